@@ -30,6 +30,8 @@ libcore_la_SOURCES = \
 	src/core/rhythm.h \
 	src/core/roster.c \
 	src/core/roster.h \
+	src/core/sumplan.c \
+	src/core/sumplan.h \
 	src/core/sumtree.c \
 	src/core/sumtree.h \
 	src/core/verdict.c \

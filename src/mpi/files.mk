@@ -5,6 +5,10 @@ libonwardmpi_la_LIBADD = $(MPI_LIBS)
 libonwardmpi_la_SOURCES = \
 	src/mpi/sum_exchange.c \
 	src/mpi/sum_exchange.h \
+	src/mpi/sum_messages.c \
+	src/mpi/sum_messages.h \
+	src/mpi/sum_rounds.c \
+	src/mpi/sum_rounds.h \
 	src/mpi/transport.c \
 	src/mpi/transport.h \
 	src/mpi/transport_end.c \

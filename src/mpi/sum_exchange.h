@@ -1,8 +1,7 @@
 /* sum_exchange.h - the canonical sum: partial sums along the tree, and their exchange by slices.
  *
- * Each worker folds its contributions into the maximal subtrees of its range (sumtree_cover). The
- * vector is then cut into as many slices as there are workers; worker j gets slice j of every
- * other worker's subtrees, folds them in tree order, and all slices are gathered. */
+ * Each worker folds its contributions into the maximal subtrees of its range (sumtree_cover).
+ * sum_rounds.h adds those of all workers. */
 #ifndef MPI_SUM_EXCHANGE_H
 #define MPI_SUM_EXCHANGE_H
 
@@ -11,13 +10,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct sum;
+#include "sum_messages.h"
 
-/* Called by a worker that has waited a second for the others, and again each further second. */
-struct sum_watcher {
-    void (*waits)(void *context);
-    void *context;
-};
+struct sum;
 
 /* is_crowded: there are more workers here than cores. Then one that waits sleeps. */
 void sum_expect_crowd(struct sum *sum, bool is_crowded);

@@ -49,6 +49,7 @@ mpi_tests += \
 	tests/mpi/stencil_room.mpi \
 	tests/mpi/stencil_scale.mpi \
 	tests/mpi/stencil_spares.mpi \
+	tests/mpi/sum_groups.mpi \
 	tests/mpi/unread_copy.mpi \
 	tests/mpi/workers.mpi
 # Programs of earlier releases, which tests/mpi/released.mpi compiles with the header of then.
@@ -59,3 +60,6 @@ noinst_PROGRAMS = mistaken
 mistaken_CPPFLAGS = $(trial_CPPFLAGS)
 mistaken_LDADD = $(trial_LDADD)
 mistaken_SOURCES = tests/mpi/mistaken.c
+sum_groups_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS)
+sum_groups_LDADD = libonwardmpi.la libcore.la libbase.la
+sum_groups_SOURCES = tests/mpi/sum_groups.c

@@ -4,4 +4,5 @@ unit_tests += \
 	tests/unit/core/test_lineup \
 	tests/unit/core/test_parts \
 	tests/unit/core/test_queue \
+	tests/unit/core/test_sumplan \
 	tests/unit/core/test_verdict

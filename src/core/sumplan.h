@@ -1,0 +1,45 @@
+/* sumplan.h - which worker adds which part of the vector in each round of a sum (doc/sum.md).
+ *
+ * The workers form a tree of groups, each a range of ranks. In a group's round its workers cut the
+ * vector into slices, and each adds one slice of the partial sums of all subgroups. */
+#ifndef CORE_SUMPLAN_H
+#define CORE_SUMPLAN_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lineup.h"
+
+/* A subgroup has at most half of its group's workers, rounded up. */
+enum { SUMPLAN_MAX_ROUNDS = 32 };
+
+struct sumplan {
+    size_t length, element_bytes; /* of the vector */
+    uint32_t subtask_count, worker_count;
+    uint32_t radix; /* the largest number of subgroups of one group, at least 2 */
+};
+
+/* The elements from begin to before end. A slice is empty where both are equal. */
+struct sumplan_slice {
+    size_t begin, end;
+};
+
+/* Both are for a group of two workers or more. */
+uint32_t sumplan_subgroup_count(const struct sumplan *plan, struct lineup_range group);
+struct lineup_range sumplan_subgroup(const struct sumplan *plan, struct lineup_range group,
+                                     uint32_t index);
+
+/* Lists the groups of a worker: all workers first, the worker alone last. groups has room for
+ * SUMPLAN_MAX_ROUNDS + 1. Returns the number of rounds, which is the index of the last group. */
+uint32_t sumplan_groups(const struct sumplan *plan, uint32_t rank, struct lineup_range *groups);
+
+/* The subtasks of all workers of the group. */
+struct lineup_range sumplan_subtasks(const struct sumplan *plan, struct lineup_range group);
+
+/* The slice that the worker adds in the group's round. A short vector leaves most of them empty. */
+struct sumplan_slice sumplan_slice(const struct sumplan *plan, struct lineup_range group,
+                                   uint32_t rank);
+/* The worker of the group whose slice has this element. */
+uint32_t sumplan_owner(const struct sumplan *plan, struct lineup_range group, size_t element);
+
+#endif

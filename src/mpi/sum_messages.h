@@ -1,0 +1,34 @@
+/* sum_messages.h - the messages of one round of a sum: posts them, then waits for all of them. */
+#ifndef MPI_SUM_MESSAGES_H
+#define MPI_SUM_MESSAGES_H
+
+#include <mpi.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Called by a worker that has waited a second for the others, and again each further second. */
+struct sum_watcher {
+    void (*waits)(void *context);
+    void *context;
+};
+
+enum sum_direction { SUM_RECEIVE, SUM_SEND };
+
+struct sum_messages;
+
+/* Returns NULL when memory is short. */
+struct sum_messages *sum_messages_create(struct sum_watcher watcher);
+void sum_messages_destroy(struct sum_messages *messages);
+/* A waiting worker sleeps while is_crowded, that is while its host has more workers than cores. */
+void sum_messages_expect_crowd(struct sum_messages *messages, bool is_crowded);
+
+/* From now on messages go over comm, and match only those of ranks that named the same place. */
+void sum_messages_begin(struct sum_messages *messages, MPI_Comm comm, uint64_t place);
+/* Starts one transfer. The next wait returns its error. */
+void sum_messages_post(struct sum_messages *messages, enum sum_direction direction, void *bytes,
+                       size_t size, int peer);
+/* Waits for all posted transfers. Returns ONWARD_OK, ONWARD_ERR_LOST or ONWARD_ERR_MEMORY. */
+int sum_messages_wait(struct sum_messages *messages);
+
+#endif

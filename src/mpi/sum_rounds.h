@@ -1,0 +1,21 @@
+/* sum_rounds.h - turns the partial sums of all workers into the total on each, by the rounds of
+ * sumplan.h. */
+#ifndef MPI_SUM_ROUNDS_H
+#define MPI_SUM_ROUNDS_H
+
+#include "sum_messages.h"
+#include "sumplan.h"
+
+/* out = left + right, where out may be left. Every addition of the canonical sum happens here. */
+void sum_add_vectors(size_t element_bytes, void *out, const void *left, const void *right,
+                     size_t length);
+
+/* How much memory this worker needs for the slices that it receives. */
+size_t sum_rounds_scratch_bytes(const struct sumplan *plan, uint32_t rank);
+
+/* Collective. partials has one vector for each node of the worker's sumtree_cover; they are
+ * overwritten. Returns what sum_messages_wait does. */
+int sum_rounds_run(const struct sumplan *plan, uint32_t rank, struct sum_messages *messages,
+                   void *const *partials, void *scratch, void *total);
+
+#endif
