@@ -3,6 +3,8 @@ libonwardmpi_la_CPPFLAGS = $(all_includes) -I$(srcdir)/src/mpi $(MPI_CFLAGS)
 libonwardmpi_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -Wno-pass-failed
 libonwardmpi_la_LIBADD = $(MPI_LIBS)
 libonwardmpi_la_SOURCES = \
+	src/mpi/outbox.c \
+	src/mpi/outbox.h \
 	src/mpi/sum_exchange.c \
 	src/mpi/sum_exchange.h \
 	src/mpi/sum_messages.c \

@@ -11,7 +11,7 @@
 #include "transport_internal.h"
 #include "ulfm.h"
 
-enum { MOVE_CHUNK_BYTES = 16 * 1024 * 1024 };
+enum { MOVE_CHUNK_BYTES = 16 * 1024 * 1024, ORDERS_PER_MEMBER = 8 };
 
 /* MPI hands an error handler nothing but the communicator, and that may be one that the user
  * derived from the team; hence the one static pointer. */
@@ -108,8 +108,6 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
     transport->control = transport->team = MPI_COMM_NULL;
     transport->candidate = transport->candidate_team = transport->movers = MPI_COMM_NULL;
     transport->own = transport->bridge = MPI_COMM_NULL;
-    for (int i = 0; i < TRANSPORT_SEND_SLOTS; i++)
-        transport->slots[i].request = MPI_REQUEST_NULL;
     ignore_broken_pipes();
     int code = begin_mpi(&base, &transport->owns_mpi, error);
     if (code == ONWARD_OK) {
@@ -148,15 +146,11 @@ void transport_retire(struct transport *transport)
 {
     if (transport->is_retired)
         return;
-    bool quiet = is_quiet(transport);
-    for (int i = 0; i < TRANSPORT_SEND_SLOTS; i++) {
-        if (quiet && transport->slots[i].request != MPI_REQUEST_NULL)
-            MPI_Wait(&transport->slots[i].request, MPI_STATUS_IGNORE);
-        if (quiet) /* else a send that never ended may still read it */
-            free(transport->slots[i].bytes);
-    }
-    if (quiet)
+    if (is_quiet(transport)) {
+        outbox_flush(&transport->outbox);
         free_communicators(transport);
+    }
+    outbox_release(&transport->outbox);
     transport->is_retired = true;
 }
 
@@ -219,31 +213,15 @@ void transport_interrupt(struct transport *transport)
         transport_revoke_all(transport);
 }
 
-static struct send_slot *free_slot(struct transport *transport)
-{
-    for (int i = 0; i < TRANSPORT_SEND_SLOTS; i++) {
-        struct send_slot *slot = &transport->slots[i];
-        int done = 1;
-        if (slot->request != MPI_REQUEST_NULL)
-            MPI_Test(&slot->request, &done, MPI_STATUS_IGNORE);
-        if (done)
-            return slot;
-    }
-    return NULL;
-}
-
+/* Rank 0 is the controller. Its orders go to every member, and none of them may be dropped. */
 int transport_send(struct transport *transport, int rank, const void *bytes, size_t size)
 {
     assert(size <= TRANSPORT_MAX_MESSAGE_BYTES);
-    struct send_slot *slot = free_slot(transport);
-    if (!slot)
-        return ONWARD_ERR_LIMIT;
-    if (!slot->bytes && !(slot->bytes = malloc(TRANSPORT_MAX_MESSAGE_BYTES)))
-        return ONWARD_ERR_MEMORY;
-    memcpy(slot->bytes, bytes, size);
-    int code = MPI_Isend(slot->bytes, (int)size, MPI_BYTE, rank, CONTROL_TAG, transport->control,
-                         &slot->request);
-    return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
+    int orders = transport->rank == 0 ? ORDERS_PER_MEMBER * transport->size : 0;
+    int code = outbox_reserve(&transport->outbox, TRANSPORT_SEND_SLOTS + orders);
+    if (code != ONWARD_OK)
+        return code;
+    return outbox_send(&transport->outbox, transport->control, rank, CONTROL_TAG, bytes, size);
 }
 
 bool transport_receive(struct transport *transport, void *bytes, size_t *size, int *source)
@@ -360,29 +338,13 @@ int transport_agree(struct transport *transport, int flags)
     return flags;
 }
 
-/* Sends on the communicator that ends now. One that is still under way may still read its bytes:
- * both are left alone. This comes before the new pair is in place, since the error that such a
- * request reports must not be taken for one of the new epoch. */
-static void settle_sends(struct transport *transport)
-{
-    for (int i = 0; i < TRANSPORT_SEND_SLOTS; i++) {
-        struct send_slot *slot = &transport->slots[i];
-        int done = 1;
-        if (slot->request != MPI_REQUEST_NULL &&
-            MPI_Test(&slot->request, &done, MPI_STATUS_IGNORE) != MPI_SUCCESS)
-            done = slot->request == MPI_REQUEST_NULL;
-        if (!done) {
-            slot->request = MPI_REQUEST_NULL;
-            slot->bytes = NULL;
-        }
-    }
-}
-
+/* Old messages are given up before the new communicators are in place. Their errors must not be
+ * taken for a loss in the new epoch. */
 void transport_adopt(struct transport *transport)
 {
     if (transport->candidate != transport->control) {
         transport->loss_seen = true; /* keeps the error handler quiet about the dead pair */
-        settle_sends(transport);
+        outbox_abandon(&transport->outbox);
     }
     transport->control = transport->candidate;
     transport->team = transport->candidate_team;

@@ -2,6 +2,7 @@
 #ifndef MPI_TRANSPORT_INTERNAL_H
 #define MPI_TRANSPORT_INTERNAL_H
 
+#include "outbox.h"
 #include "transport.h"
 
 enum { CONTROL_TAG = 1, STATE_TAG, CALL_OFF_TAG };
@@ -12,11 +13,6 @@ enum bridge_tag { /* of messages on the bridge */
                   BRIDGE_WORD,
                   BRIDGE_VERDICT,
                   BRIDGE_JOIN
-};
-
-struct send_slot {
-    MPI_Request request;
-    unsigned char *bytes;
 };
 
 struct transport {
@@ -31,11 +27,11 @@ struct transport {
     MPI_Errhandler handler;
     bool owns_mpi; /* transport_start initialised MPI */
     bool fault_tolerant;
-    bool loss_seen;    /* since the last adopt */
-    bool ever_changed; /* MPI_Finalize may hang from now on */
-    bool is_retired;   /* MPI is not to be called any more */
-    int rank, size;    /* in control */
-    struct send_slot slots[TRANSPORT_SEND_SLOTS];
+    bool loss_seen;       /* since the last adopt */
+    bool ever_changed;    /* MPI_Finalize may hang from now on */
+    bool is_retired;      /* MPI is not to be called any more */
+    int rank, size;       /* in control */
+    struct outbox outbox; /* of messages on control */
 };
 
 /* Unless it is MPI_COMM_NULL, or revoked already. */

@@ -10,8 +10,8 @@
  *
  * At each question the controller hears the newcomers, all members agree, and the controller tells
  * the newcomers the verdict: they take no part in the agreement, which runs over the communicator
- * that was there before them. The exchange connects everybody with everybody while all agree that
- * all live: a connection that is set up later, to a process that is gone by then, can hang.
+ * that was there before them. The exchange connects each newcomer with every member while all agree
+ * that all live: a connection that is set up later, to a process that is gone by then, can hang.
  *
  * Somebody may be lost at any point, and others leave because of it. So whoever fails revokes all
  * that anybody may be waiting on for it: members the candidate, newcomers their own communicator;
@@ -69,9 +69,9 @@ static bool create(struct transport *transport, MPI_Comm local, int remote_leade
     return true;
 }
 
-/* One byte to and from everybody, so that every connection is there before it is needed. What is
- * under way when the join is called off is left alone, with its bytes. */
-static bool connect_all(struct transport *transport, MPI_Comm comm)
+/* One byte to and from each rank from first on, so that these connections are there before they are
+ * needed. Requests that are open when the join is called off are left alone, with their bytes. */
+static bool connect_from(struct transport *transport, MPI_Comm comm, int first)
 {
     int size, done = 0;
     MPI_Comm_size(comm, &size);
@@ -79,10 +79,10 @@ static bool connect_all(struct transport *transport, MPI_Comm comm)
     MPI_Request *requests = calloc((size_t)size, 2 * sizeof *requests);
     bool good = bytes && requests;
     int count = 0;
-    for (int i = 0; good && i < size; i++)
+    for (int i = first; good && i < size; i++)
         good = MPI_Irecv(bytes + i, 1, MPI_BYTE, i, BRIDGE_JOIN, comm, &requests[count++]) ==
                MPI_SUCCESS;
-    for (int i = 0; good && i < size; i++)
+    for (int i = first; good && i < size; i++)
         good = MPI_Isend(bytes + size + i, 1, MPI_BYTE, i, BRIDGE_JOIN, comm, &requests[count++]) ==
                MPI_SUCCESS;
     while (good && !done) {
@@ -106,7 +106,10 @@ static bool merge(struct transport *transport, bool high, struct join *join)
         return false;
     MPI_Comm_set_errhandler(merged, transport->handler);
     join->merged = merged;
-    return connect_all(transport, merged);
+    int old_count = 0; /* the newcomers have the ranks behind these */
+    if (!high)
+        MPI_Comm_size(transport->candidate, &old_count);
+    return connect_from(transport, merged, old_count);
 }
 
 static void enter_merged(struct transport *transport, MPI_Comm merged)
