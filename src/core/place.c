@@ -24,6 +24,15 @@ bool place_same_host(const char *a, const char *b)
     return length == strcspn(b, ".") && memcmp(a, b, length) == 0;
 }
 
+const char *place_key(const char *host, char *key)
+{
+    size_t length = is_address(host) ? strlen(host) : strcspn(host, ".");
+    length = length < PLACE_NAME_BYTES ? length : PLACE_NAME_BYTES - 1;
+    memcpy(key, host, length);
+    key[length] = '\0';
+    return key;
+}
+
 /* What stands before one of these ends goes into name; false where that is nothing, or too much. */
 static bool take_name(const char **text, const char *ends, char *name)
 {

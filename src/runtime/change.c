@@ -155,8 +155,8 @@ static int make_room(struct pass *pass)
     if (pass->rank == 0)
         return ONWARD_OK;
     const struct opening *opening = &pass->opening;
-    pass->seats =
-        (struct seats){calloc(opening->seat_count, sizeof *pass->seats.list), opening->seat_count};
+    pass->seats = (struct seats){.list = calloc(opening->seat_count, sizeof *pass->seats.list),
+                                 .count = opening->seat_count};
     pass->heritage = (struct heritage){.core = malloc(opening->core_size),
                                        .core_size = opening->core_size,
                                        .hosts = malloc(opening->host_size + 1), /* never 0 bytes */

@@ -39,6 +39,7 @@ void beats_begin(struct beats *beats, int64_t incarnation)
     beats->unsettled_s = 0;
     beats->has_stepped = false;
     memset(beats->slots, 0, sizeof beats->slots);
+    memset(beats->hosts, 0, sizeof beats->hosts);
 }
 
 void beats_hurry(struct beats *beats, bool hurries)
@@ -55,6 +56,22 @@ static uint32_t hash(const char *host, int32_t pid)
     return number ^ number >> 15;
 }
 
+static uint32_t host_slot(const char *host)
+{
+    char key[PLACE_NAME_BYTES];
+    return hash(place_key(host, key), 0) % BEATS_SLOTS;
+}
+
+/* Walks over the entries of one host. Begin with entry NULL; NULL comes back behind the last. */
+static const struct entry *next_of_host(const struct beats *beats, const char *host,
+                                        const struct entry *entry)
+{
+    uint32_t next = entry ? entry->next_of_host : beats->hosts[host_slot(host)];
+    while (next != 0 && !place_same_host(beats->entries[next - 1].beat.host, host))
+        next = beats->entries[next - 1].next_of_host;
+    return next != 0 ? &beats->entries[next - 1] : NULL;
+}
+
 /* The entry of the beat's process, a new one where there is none; NULL: one too many. */
 static struct entry *find(struct beats *beats, const struct beat *beat, bool *is_new)
 {
@@ -68,7 +85,9 @@ static struct entry *find(struct beats *beats, const struct beat *beat, bool *is
     if (beats->count == BEATS_MAX_MEMBERS)
         return NULL;
     *is_new = true;
-    beats->slots[slot] = ++beats->count;
+    uint32_t *chain = &beats->hosts[host_slot(beat->host)];
+    beats->entries[beats->count] = (struct entry){.next_of_host = *chain};
+    *chain = beats->slots[slot] = ++beats->count;
     return &beats->entries[beats->count - 1];
 }
 
@@ -81,7 +100,7 @@ void beats_take(struct beats *beats, const struct beat *beat, double now_s)
     if (!entry || (!is_new && beat->sequence <= entry->beat.sequence))
         return;
     if (is_new)
-        *entry = (struct entry){.moved_s = now_s};
+        entry->moved_s = now_s;
     if (beat->tellings != entry->beat.tellings) {
         beats->telling = (struct beats_telling){now_s, beat->disk_errno};
         beats->telling_epoch = beat->epoch;
@@ -110,8 +129,10 @@ void beats_expect(struct beats *beats, const char *host, int32_t pid, int64_t ep
     struct beat beat = {.incarnation = beats->incarnation, .epoch = epoch, .pid = pid, .rank = -1};
     strncpy(beat.host, host, sizeof beat.host - 1);
     struct entry *entry = find(beats, &beat, &is_new);
-    if (is_new)
-        *entry = (struct entry){.beat = beat, .beat_s = now_s, .moved_s = now_s};
+    if (!is_new)
+        return;
+    entry->beat = beat;
+    entry->beat_s = entry->moved_s = now_s;
 }
 
 struct beats_telling beats_telling(const struct beats *beats)
@@ -121,9 +142,9 @@ struct beats_telling beats_telling(const struct beats *beats)
 
 static const struct entry *find_process(const struct beats *beats, const char *host, int32_t pid)
 {
-    for (uint32_t i = 0; i < beats->count; i++)
-        if (beats->entries[i].beat.pid == pid && place_same_host(beats->entries[i].beat.host, host))
-            return &beats->entries[i];
+    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));)
+        if (entry->beat.pid == pid)
+            return entry;
     return NULL;
 }
 
@@ -226,9 +247,8 @@ void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t 
 
 bool beats_heard(const struct beats *beats, const char *host, double since_s)
 {
-    for (uint32_t i = 0; i < beats->count; i++)
-        if (beats->entries[i].beat_s >= since_s &&
-            place_same_host(beats->entries[i].beat.host, host))
+    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));)
+        if (entry->beat_s >= since_s)
             return true;
     return false;
 }
@@ -296,13 +316,11 @@ struct beats_finding beats_make_finding(const struct beats *beats, enum beats_ki
 static enum beats_kind judge_host(const struct beats *beats, const struct entry *silent,
                                   double now_s)
 {
+    const char *host = silent->beat.host;
     double newest_s = silent->beat_s;
-    for (uint32_t i = 0; i < beats->count; i++) {
-        const struct entry *entry = &beats->entries[i];
-        if (!entry->gone && entry->beat_s > newest_s &&
-            strcmp(entry->beat.host, silent->beat.host) == 0)
+    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));)
+        if (!entry->gone && entry->beat_s > newest_s && strcmp(entry->beat.host, host) == 0)
             newest_s = entry->beat_s;
-    }
     double silent_s = now_s - newest_s, detect_s = beats->settings.detect_s;
     return silent_s > detect_s       ? BEATS_SILENT_HOST
            : silent_s > detect_s / 2 ? BEATS_NOTHING /* soon to be seen */

@@ -8,13 +8,14 @@
 enum { BEATS_SLOTS = 32768 };
 
 struct entry {
-    struct beat beat;    /* the newest */
-    double beat_s;       /* when it came */
-    double moved_s;      /* when its main thread was first seen where it is */
-    double waits_s;      /* since when it was in the library at each beat; 0: it is not */
-    double missing_s;    /* when its process was first found gone; 0: it was not */
-    uint32_t longest_ms; /* that its main thread stayed in the program, of the stays that ended */
-    uint64_t told_moves; /* beat.moves when a warning named it as late; 0: none did */
+    struct beat beat;      /* the newest */
+    double beat_s;         /* when it came */
+    double moved_s;        /* when its main thread was first seen where it is */
+    double waits_s;        /* since when it was in the library at each beat; 0: it is not */
+    double missing_s;      /* when its process was first found gone; 0: it was not */
+    uint32_t longest_ms;   /* that its main thread stayed in the program, of the stays that ended */
+    uint64_t told_moves;   /* beat.moves when a warning named it as late; 0: none did */
+    uint32_t next_of_host; /* index + 1 of the next entry in its chain of hosts; 0: the end */
     bool gone, killed;
     bool lost; /* gone, and the others know it */
 };
@@ -31,6 +32,7 @@ struct beats {
     uint32_t count;
     struct entry entries[BEATS_MAX_MEMBERS];
     uint32_t slots[BEATS_SLOTS]; /* index + 1; 0: empty */
+    uint32_t hosts[BEATS_SLOTS]; /* the same for the first entry of each hash of a host */
 };
 
 /* A finding of that entry; limit_s: what was exceeded. */

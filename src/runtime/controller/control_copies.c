@@ -21,11 +21,11 @@ static uint32_t rank_of(const struct copyset_entry *entry)
 }
 
 /* Every member of a host lists the same files: the first of each host speaks for it. */
-static bool speaks_for_host(const struct change_report *reports, int rank)
+static bool speaks_for_host(const struct change_report *report, json_t *spoken_for)
 {
-    for (int i = 0; i < rank; i++)
-        if (reports[i].copy_count > 0 && strcmp(reports[i].host, reports[rank].host) == 0)
-            return false;
+    if (report->copy_count == 0 || json_object_get(spoken_for, report->host))
+        return false;
+    json_object_set_new_nocheck(spoken_for, report->host, json_true());
     return true;
 }
 
@@ -33,8 +33,9 @@ static uint32_t collect(const struct change_report *reports, int count, const st
                         struct copyset_entry *entries)
 {
     uint32_t total = 0;
+    json_t *spoken_for = json_object();
     for (int i = 0; i < count; i++) {
-        bool speaks = speaks_for_host(reports, i);
+        bool speaks = speaks_for_host(&reports[i], spoken_for);
         for (uint32_t k = 0; k < reports[i].copy_count; k++, lists++)
             if (speaks)
                 entries[total++] = (struct copyset_entry){
@@ -45,6 +46,7 @@ static uint32_t collect(const struct change_report *reports, int count, const st
                     .shard_count = lists->shard_count,
                     .holder = holder_at((uint32_t)i, lists->is_partner != 0)};
     }
+    json_decref(spoken_for);
     return total;
 }
 
@@ -121,33 +123,33 @@ int32_t *control_copy_holders(const struct onward *ow)
     return holders;
 }
 
-static json_t *shards_of(const struct control *control, uint32_t holder)
+static void add_shard(json_t **holder, const char *host, bool is_partner, uint32_t shard)
 {
-    json_t *shards = json_array();
-    for (uint32_t i = 0; i < control->copies.count; i++)
-        if (control->copies.list[i].holder == holder)
-            json_array_append_new(shards, json_integer((json_int_t)i));
-    return shards;
+    if (!*holder)
+        *holder = json_pack("{s:s, s:[], s:[]}", "host", host, "local", "partner");
+    json_array_append_new(json_object_get(*holder, is_partner ? "partner" : "local"),
+                          json_integer(shard));
 }
 
 /* The rank of a holder is its seat. */
 void control_tell_copies(const struct onward *ow, json_t *event)
 {
-    const struct control *control = ow->control;
-    if (control->copies.count == 0)
+    const struct control_copies *copies = &ow->control->copies;
+    json_t **holders = copies->count > 0 ? calloc(ow->seats.count, sizeof *holders) : NULL;
+    if (!holders)
         return;
-    json_t *hosts = json_array();
-    for (uint32_t i = 0; i < ow->seats.count; i++) {
-        json_t *own = shards_of(control, holder_at(i, false)),
-               *sent = shards_of(control, holder_at(i, true));
-        if (json_array_size(own) + json_array_size(sent) > 0)
-            json_array_append_new(hosts,
-                                  json_pack("{s:s, s:O, s:O}", "host", ow->seats.list[i].host,
-                                            "local", own, "partner", sent));
-        json_decref(own);
-        json_decref(sent);
+    for (uint32_t i = 0; i < copies->count; i++) {
+        uint32_t seat = rank_of(&copies->list[i]);
+        if (seat < ow->seats.count)
+            add_shard(&holders[seat], ow->seats.list[seat].host, copies->list[i].holder & SENT_HERE,
+                      i);
     }
+    json_t *hosts = json_array();
+    for (uint32_t i = 0; i < ow->seats.count; i++)
+        if (holders[i])
+            json_array_append_new(hosts, holders[i]);
     json_object_set_new(event, "copies", hosts);
+    free(holders);
 }
 
 /* The newest incarnation that anyone holds, since an older copy is of a host that was cut off while

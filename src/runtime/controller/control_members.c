@@ -8,13 +8,14 @@
 #include "control.h"
 #include "traces.h"
 
-/* A member learns its ID only when all agree; in passes before that it is known by its process. */
+/* A member learns its ID only when all agree; in passes before that it is known by its process.
+ * Its rank can only have fallen since then. */
 static uint32_t known_member(const struct control_members *members,
-                             const struct change_report *report)
+                             const struct change_report *report, int rank)
 {
     if (report->member != 0)
         return report->member;
-    for (int i = 0; i < members->given_count; i++)
+    for (int i = rank; i < members->given_count; i++)
         if (members->given[i].pid == report->pid && !strcmp(members->given[i].host, report->host))
             return members->given[i].member;
     return 0;
@@ -24,7 +25,7 @@ void control_identify(struct onward *ow, const struct change_report *reports, in
                       struct seat *seats)
 {
     for (int i = 0; i < count; i++) {
-        seats[i].member = known_member(&ow->control->members, &reports[i]);
+        seats[i].member = known_member(&ow->control->members, &reports[i], i);
         seats[i].pid = reports[i].pid;
         memcpy(seats[i].host, reports[i].host, sizeof seats[i].host);
         seats[i].partner = reports[i].partner;
@@ -81,14 +82,20 @@ static int64_t newest_step(const struct onward *ow, const struct change_report *
     return step;
 }
 
+/* What the reports of one pass say about all of its losses. */
+struct witnesses {
+    int64_t step;
+    json_t *traces;
+};
+
 static void tell_loss(struct onward *ow, const struct core_member *lost,
-                      const struct change_report *reports, int count)
+                      const struct witnesses *witnesses)
 {
     const struct seat *known = seats_find(&ow->seats, lost->id);
     struct seat seat = known ? *known : (struct seat){.host = ""};
     struct trace_point point = {.step = -1, .subtask = TRACE_NO_SUBTASK};
-    int64_t step = newest_step(ow, reports, count);
-    bool is_known = traces_find(ow, reports, count, &seat, &point) && point.step >= step;
+    int64_t step = witnesses->step;
+    bool is_known = traces_find(ow, witnesses->traces, &seat, &point) && point.step >= step;
     step = is_known ? point.step : step; /* who began a step had all before it */
     json_t *extra = json_pack("{s:I, s:i, s:s, s:I}", "member", (json_int_t)lost->id, "rank",
                               lost->rank, "host", seat.host, "pid", (json_int_t)seat.pid);
@@ -107,33 +114,52 @@ static bool is_told(const struct run_told *told, uint32_t member)
 }
 
 static void lose_member(struct onward *ow, const struct core_member *lost,
-                        const struct change_report *reports, int count)
+                        const struct witnesses *witnesses)
 {
     /* An ID that a change gave, and which it did not live to see, may be another's by now. */
     bool is_known = seats_find(&ow->seats, lost->id) != NULL;
     if (!is_known || !is_told(&ow->control->told, lost->id))
-        tell_loss(ow, lost, reports, count);
+        tell_loss(ow, lost, witnesses);
     control_note_cause(ow, "lost member %u", lost->id);
     control_feed(ow, (struct controller_event){.type = EVENT_LOST, .member = lost->id});
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
+    return (left > right) - (left < right);
+}
+
+/* The list lives until the next call. */
+static const uint32_t *sort_ids(const struct seat *seats, size_t count)
+{
+    static uint32_t ids[CONTROLLER_MAX_MEMBERS];
+    for (size_t i = 0; i < count; i++)
+        ids[i] = seats[i].member;
+    qsort(ids, count, sizeof *ids, compare_ids);
+    return ids;
 }
 
 void control_lose_missing(struct onward *ow, const struct change_report *reports, int count,
                           struct seat *seats)
 {
-    const struct seats there = {seats, (uint32_t)count};
+    size_t present_count = count < CONTROLLER_MAX_MEMBERS ? (size_t)count : CONTROLLER_MAX_MEMBERS;
+    const uint32_t *present = sort_ids(seats, present_count);
+    struct witnesses witnesses = {newest_step(ow, reports, count), traces_collect(reports, count)};
     struct controller *core = ow->control->core;
     for (uint32_t i = 0; i < controller_member_count(core);) {
         const struct core_member *member = controller_member(core, i);
         uint32_t before = controller_member_count(core);
-        if (seats_find(&there, member->id)) {
+        if (bsearch(&member->id, present, present_count, sizeof *present, compare_ids)) {
             i++;
             continue;
         }
         struct core_member lost = *member;
-        lose_member(ow, &lost, reports, count);
+        lose_member(ow, &lost, &witnesses);
         if (controller_member_count(core) == before)
             i++; /* the core refused: never loop on it */
     }
+    json_decref(witnesses.traces);
 }
 
 void control_fill_seats(const struct onward *ow, const struct change_report *reports, int count,

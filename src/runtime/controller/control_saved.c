@@ -242,14 +242,14 @@ void control_count_restore(struct onward *ow, const struct opening *opening)
 void control_end_restore(struct onward *ow, uint32_t member)
 {
     struct control *control = ow->control;
-    bool is_over = true;
-    for (uint32_t i = 0; i < ow->seats.count && control->saved.restored_step >= 0; i++) {
-        struct seat *seat = &ow->seats.list[i];
-        seat->reported |= seat->member == member;
-        is_over &= seat->rank < 0 || seat->reported;
-    }
-    if (control->saved.restored_step < 0 || !is_over)
+    struct seats *seats = &ow->seats;
+    const struct seat *seat = control->saved.restored_step < 0 ? NULL : seats_find(seats, member);
+    if (!seat)
         return;
+    seats->list[seat - seats->list].reported = true;
+    for (; seats->awaited < seats->count; seats->awaited++)
+        if (seats->list[seats->awaited].rank >= 0 && !seats->list[seats->awaited].reported)
+            return;
     if (!is_fenced(ow))
         checkpoint_clear_mark(ow->run.path, control->saved.restored_step, NULL);
     control->saved.restored_step = -1;

@@ -194,15 +194,42 @@ int64_t control_present_count(const struct onward *ow)
     return (int64_t)controller_worker_count(core) + controller_spare_count(core);
 }
 
-/* Only slots of hosts that no spawn reaches are free. This is asked with each status: a lineup that
- * has all slots is not counted host by host. */
+/* {HOST: SLOTS}: what slots_used says of each host, in one pass over the seats. */
+static json_t *count_slots_used(const struct onward *ow)
+{
+    char key[PLACE_NAME_BYTES];
+    json_t *table = json_object();
+    for (uint32_t i = ow->dedicated ? 1 : 0; i < ow->seats.count; i++) {
+        const struct seat *seat = &ow->seats.list[i];
+        json_int_t used = json_integer_value(json_object_get(table, place_key(seat->host, key)));
+        used = used == UINT32_MAX || is_draining(ow, seat->member) ? UINT32_MAX : used + 1;
+        json_object_set_new_nocheck(table, key, json_integer(used));
+    }
+    return table;
+}
+
+static bool has_free_slot(const struct onward *ow)
+{
+    char name[PLACE_NAME_BYTES], own[PLACE_NAME_BYTES], key[PLACE_NAME_BYTES];
+    json_t *used = count_slots_used(ow);
+    const char *hosts = ow->options.hosts;
+    uint32_t slots;
+    bool is_free = false;
+    while (!is_free && place_next_host(&hosts, name, &slots)) {
+        place_key(control_listed_host(ow, name, own), key);
+        is_free = slots > json_integer_value(json_object_get(used, key));
+    }
+    json_decref(used);
+    return is_free;
+}
+
+/* Whether the only free slots are on hosts that no spawn reaches. Each status asks this. */
 static bool is_far_alone(const struct onward *ow)
 {
-    const char *hosts = ow->options.hosts;
-    struct placement near, any;
+    struct placement near;
     return control_present_count(ow) < control_slot_count(ow, "") &&
-           place_choose(hosts, 1, slots_used_near, ow, &near) && near.count == 0 &&
-           place_choose(hosts, 1, slots_used, ow, &any) && any.count > 0;
+           place_choose(ow->options.hosts, 1, slots_used_near, ow, &near) && near.count == 0 &&
+           has_free_slot(ow);
 }
 
 /* Beside the controller. */

@@ -2,6 +2,7 @@
  * and in a change those who live there tell what the dead left. */
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -10,7 +11,7 @@
 #include "process.h"
 #include "traces.h"
 
-enum { CLOSE_LOOKS = 16 };
+enum { CLOSE_LOOKS = 16, KEY_BYTES = HOST_BYTES + 16 };
 
 /* One that is dead and not waited for by mpirun's daemon yet is gone, too: its sockets told of it
  * already. */
@@ -44,25 +45,36 @@ void traces_of_dead(const struct onward *ow, struct change_report *report)
     }
 }
 
-static bool find(const struct change_report *reports, int count, const char *host, uint32_t pid,
-                 struct trace_point *point)
+static const char *name_process(const char *host, uint32_t pid, char key[KEY_BYTES])
 {
+    snprintf(key, KEY_BYTES, "%u %.*s", pid, HOST_BYTES - 1, host);
+    return key;
+}
+
+json_t *traces_collect(const struct change_report *reports, int count)
+{
+    char key[KEY_BYTES];
+    json_t *traces = json_object();
     for (int i = 0; i < count; i++)
         for (uint32_t k = 0; k < reports[i].trace_count && k < REPORT_TRACES; k++) {
             const struct dead_trace *dead = &reports[i].traces[k];
-            if (dead->pid != pid || strcmp(reports[i].host, host) != 0)
-                continue;
-            *point = (struct trace_point){dead->step, dead->subtask};
-            return true;
+            json_object_set_new_nocheck(
+                traces, name_process(reports[i].host, dead->pid, key),
+                json_pack("[I, I]", (json_int_t)dead->step, (json_int_t)dead->subtask));
         }
-    return false;
+    return traces;
 }
 
-bool traces_find(const struct onward *ow, const struct change_report *reports, int count,
-                 const struct seat *lost, struct trace_point *point)
+bool traces_find(const struct onward *ow, const json_t *traces, const struct seat *lost,
+                 struct trace_point *point)
 {
+    char key[KEY_BYTES];
     struct local_id id = marks_trace_id(ow);
-    return find(reports, count, lost->host, lost->pid, point) ||
-           (strcmp(lost->host, ow->host) == 0 &&
-            trace_read(&id, (int32_t)lost->pid, point) == ONWARD_OK);
+    const json_t *found = json_object_get(traces, name_process(lost->host, lost->pid, key));
+    if (!found)
+        return strcmp(lost->host, ow->host) == 0 &&
+               trace_read(&id, (int32_t)lost->pid, point) == ONWARD_OK;
+    *point = (struct trace_point){json_integer_value(json_array_get(found, 0)),
+                                  json_integer_value(json_array_get(found, 1))};
+    return true;
 }

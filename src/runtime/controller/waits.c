@@ -12,11 +12,14 @@ enum { ENOUGH_ROUNDS = 2, WAIT_TEXT_BYTES = 96 };
 struct wait {
     struct wait_point point;
     uint32_t rounds; /* in a row that this worker told it, and nobody told anything new */
+    uint64_t news;   /* that of struct waits when rounds was last counted */
 };
 
 struct waits {
     int64_t epoch;
     uint32_t count;
+    uint64_t news;    /* how often a worker told of another place than before */
+    uint32_t settled; /* workers with ENOUGH_ROUNDS since then */
     struct wait of[]; /* by rank */
 };
 
@@ -115,15 +118,14 @@ void control_take_wait(struct onward *ow, const struct message *message)
         return;
     struct wait *wait = &waits->of[member->rank];
     if (memcmp(&wait->point, &message->wait, sizeof wait->point) != 0) {
-        for (uint32_t i = 0; i < waits->count; i++)
-            waits->of[i].rounds = 0;
+        waits->news++;
+        waits->settled = 0;
         wait->point = message->wait;
     }
-    wait->rounds++;
-    for (uint32_t i = 0; i < waits->count; i++)
-        if (waits->of[i].rounds < ENOUGH_ROUNDS)
-            return;
-    end_if_they_differ(ow, waits);
+    wait->rounds = wait->news == waits->news ? wait->rounds + 1 : 1;
+    wait->news = waits->news;
+    if (wait->rounds == ENOUGH_ROUNDS && ++waits->settled == waits->count)
+        end_if_they_differ(ow, waits);
 }
 
 static const int64_t look_after_ns = 3000000000;

@@ -1,11 +1,22 @@
 /* seats.c - see seats.h. */
 #include "seats.h"
 
-#include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
+/* IDs are given in the order of the seats. Only a change of the controller in the middle of a join
+ * can break that order, and so a miss is checked seat by seat. */
 const struct seat *seats_find(const struct seats *seats, uint32_t member)
 {
+    for (uint32_t low = 0, high = seats->count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (seats->list[middle].member == member)
+            return &seats->list[middle];
+        if (seats->list[middle].member < member)
+            low = middle + 1;
+        else
+            high = middle;
+    }
     for (uint32_t i = 0; i < seats->count; i++)
         if (seats->list[i].member == member)
             return &seats->list[i];

@@ -25,6 +25,7 @@ struct seat {
 struct seats {
     struct seat *list;
     uint32_t count;
+    uint32_t awaited; /* every worker before this seat has reported */
 };
 
 /* NULL: nobody has that member ID, or that rank in the lineup. */

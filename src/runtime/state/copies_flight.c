@@ -11,28 +11,29 @@ static bool takes_copies(const struct seat *seat)
     return !seat->dedicated && !seat->draining;
 }
 
-/* The host behind `host` in the order of the seats, and behind the last the first; or NULL where
- * there is no other. */
+/* The first seat of the host that takes copies, or the number of seats where it has none. */
+static uint32_t first_taker(const struct seats *seats, const char *host)
+{
+    uint32_t i = 0;
+    while (i < seats->count &&
+           !(takes_copies(&seats->list[i]) && !strcmp(seats->list[i].host, host)))
+        i++;
+    return i;
+}
+
+/* The hosts form a ring in the order of their first seats. Returns NULL where this one is alone. */
 static const char *next_host(const struct onward *ow, const char *host)
 {
-    const char *first = NULL;
-    bool is_behind = false;
-    for (uint32_t i = 0; i < ow->seats.count; i++) {
-        const char *other = ow->seats.list[i].host;
-        bool is_new = true;
-        for (uint32_t k = 0; k < i && is_new; k++)
-            is_new =
-                !takes_copies(&ow->seats.list[k]) || strcmp(ow->seats.list[k].host, other) != 0;
-        if (!takes_copies(&ow->seats.list[i]) || !is_new)
-            continue;
-        if (strcmp(other, host) == 0)
-            is_behind = true;
-        else if (is_behind)
+    const struct seats *seats = &ow->seats;
+    uint32_t own = first_taker(seats, host);
+    for (uint32_t distance = 0; distance < seats->count; distance++) {
+        uint32_t i = (own + distance) % seats->count;
+        const char *other = seats->list[i].host;
+        if (takes_copies(&seats->list[i]) && strcmp(other, host) != 0 &&
+            first_taker(seats, other) == i)
             return other;
-        else if (!first)
-            first = other;
     }
-    return first;
+    return NULL;
 }
 
 /* The workers of a host are dealt out over the members of the next one. */

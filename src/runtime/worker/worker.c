@@ -9,7 +9,7 @@
 #include "verify.h"
 #include "worker.h"
 
-enum { POLL_NS = 1000000, REPORT_NS = 100000000 };
+enum { POLL_NS = 1000000, REPORT_NS = 100000000, REPORT_NS_PER_WORKER = 1000000 };
 
 /* A message to the controller; to itself where this member is the controller. */
 bool worker_send_bytes(struct onward *ow, const void *bytes, size_t size)
@@ -35,6 +35,14 @@ void worker_add_metrics(const struct onward *ow, struct message *message)
     memcpy(message->metrics, ow->worker->telling.metrics, sizeof message->metrics);
 }
 
+/* Worker 0 keeps the controller up to date. All others together send at most 1,000 reports a
+ * second, however many they are. */
+static int64_t report_interval_ns(const struct onward *ow)
+{
+    int64_t shared_ns = (int64_t)ow->role.size * REPORT_NS_PER_WORKER;
+    return ow->role.rank > 0 && shared_ns > REPORT_NS ? shared_ns : REPORT_NS;
+}
+
 void worker_report(struct onward *ow)
 {
     struct message report = {.kind = MESSAGE_REPORT, .step = ow->complete_step};
@@ -43,7 +51,7 @@ void worker_report(struct onward *ow)
     report.partner = copies_flight(ow);
     worker_add_metrics(ow, &report);
     worker_send(ow, &report);
-    ow->worker->telling.report_ns = clock_ns() + REPORT_NS;
+    ow->worker->telling.report_ns = clock_ns() + report_interval_ns(ow);
 }
 
 _Static_assert(sizeof(struct message) + ONWARD_MAX_ARRAYS * sizeof(struct checkpoint_array) <=
