@@ -26,6 +26,7 @@ lab_more_tests = \
 	tests/lab/farm_member.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/grow.lab \
+	tests/lab/in_place.lab \
 	tests/lab/kill.lab \
 	tests/lab/late_heal.lab \
 	tests/lab/names.lab \

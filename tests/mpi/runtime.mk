@@ -22,6 +22,7 @@ mpi_tests += \
 	tests/mpi/mistakes.mpi \
 	tests/mpi/move_state.mpi \
 	tests/mpi/no_room.mpi \
+	tests/mpi/no_spawn.mpi \
 	tests/mpi/no_sum.mpi \
 	tests/mpi/one_kept.mpi \
 	tests/mpi/orbits.mpi \

@@ -154,6 +154,17 @@ bool beats_is_lost(const struct beats *beats, const char *host, int32_t pid)
     return entry && entry->lost;
 }
 
+bool beats_are_lost(const struct beats *beats, const char *host)
+{
+    bool has_lost = false;
+    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));) {
+        if (!entry->gone)
+            return false;
+        has_lost |= entry->lost;
+    }
+    return has_lost;
+}
+
 bool beats_is_accounted(const struct beats *beats, const char *host, int32_t pid)
 {
     const struct entry *entry = find_process(beats, host, pid);
@@ -269,6 +280,13 @@ void beats_missing(struct beats *beats, uint32_t index, double now_s)
     beats_defer(beats, index, now_s);
     entry->missing_s = entry->missing_s > 0 ? entry->missing_s : now_s;
     entry->killed = true;
+}
+
+void beats_host_missing(struct beats *beats, const char *host, double now_s)
+{
+    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));)
+        if (!entry->gone)
+            beats_missing(beats, (uint32_t)(entry - beats->entries), now_s);
 }
 
 void beats_killed(struct beats *beats, uint32_t index, double now_s)

@@ -89,6 +89,8 @@ struct beats_telling beats_telling(const struct beats *beats);
 
 /* Do the others know that this process is lost, and go on without it? */
 bool beats_is_lost(const struct beats *beats, const char *host, int32_t pid);
+/* Did the host have members, and are all of them lost? */
+bool beats_are_lost(const struct beats *beats, const char *host);
 
 /* Has this process been in an epoch, or was it killed for its silence? */
 bool beats_is_accounted(const struct beats *beats, const char *host, int32_t pid);
@@ -121,6 +123,8 @@ void beats_defer(struct beats *beats, uint32_t index, double now_s);
 void beats_killed(struct beats *beats, uint32_t index, double now_s);
 /* Its process was gone when it was to be killed: it has detect_s to be missed. */
 void beats_missing(struct beats *beats, uint32_t index, double now_s);
+/* The same for every member of a silent host. */
+void beats_host_missing(struct beats *beats, const char *host, double now_s);
 /* Have all others been speaking for detect_s? A loss is noticed late where one of them holds the
  * others up. */
 bool beats_are_settled(const struct beats *beats, double now_s);

@@ -16,6 +16,7 @@ enum { MAX_BEATS_AT_ONCE = 65536, MEMBER_BYTES = 160, WARNING_BYTES = 256 };
 
 /* A member beats eight times in detect_s, or, where that is very short, at least twice. */
 static const double unheard_detections = 2;
+static const double told_end_s = 0.2;
 
 static void take_notice(void *context, const struct notice *notice)
 {
@@ -194,6 +195,13 @@ static bool is_beyond_help(const struct detector *detector, const struct beats_f
     return stays || is_unnoticed;
 }
 
+/* The others notice the loss of a host only when they come back from their step. */
+static bool leaves_to_mpi(const struct detector *detector, const struct beats_finding *finding)
+{
+    return finding->kind == BEATS_SILENT_HOST && detector->settings.awaits_mpi &&
+           (!finding->again || beats_workers_work(detector->beats, clock_now_s()));
+}
+
 /* False when the finding cannot be dealt with: *cause says why. */
 static bool deal_with(struct detector *detector, const struct beats_finding *finding,
                       const struct run_status *status, char *cause, size_t cause_bytes)
@@ -359,7 +367,9 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
         struct beats_finding finding = beats_find(detector->beats, now_s);
         if (finding.kind == BEATS_NOTHING)
             return false;
-        if (!deal_with(detector, &finding, status, cause, cause_bytes))
+        if (leaves_to_mpi(detector, &finding))
+            beats_host_missing(detector->beats, finding.host, now_s);
+        else if (!deal_with(detector, &finding, status, cause, cause_bytes))
             return true;
     }
     return false;
@@ -368,6 +378,26 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
 void detector_listen(struct detector *detector)
 {
     hear(detector);
+}
+
+/* No end is told from a host that died. Its many losses share one wait. */
+const struct process_exit *detector_await_end(struct detector *detector, const char *host,
+                                              int64_t pid)
+{
+    double now_s = hear(detector);
+    double deadline_s = now_s - detector->untold_s < told_end_s ? now_s : now_s + told_end_s;
+    while (exits_awaits(&detector->exits, host, pid) && now_s < deadline_s) {
+        sleep_s(told_end_s / 10);
+        now_s = hear(detector);
+    }
+    if (exits_awaits(&detector->exits, host, pid))
+        detector->untold_s = now_s;
+    return exits_find(&detector->exits, host, pid);
+}
+
+bool detector_lost_host(const struct detector *detector, const char *host)
+{
+    return beats_are_lost(detector->beats, host) && exits_awaits_host(&detector->exits, host);
 }
 
 bool detector_heard(const struct detector *detector, const char *host, double then_s)

@@ -15,6 +15,7 @@ struct detector_settings {
     struct rundir *rundir;
     bool hears_nobody; /* the program does not use libonward */
     bool is_local;     /* all members run on this host */
+    bool awaits_mpi;   /* MPI may go on without a silent host, and gets detect_s more for that */
     /* Kills a process on another host, in bounded time (everything waits for it); false when that
      * could not be done. NULL: there is no means to. */
     bool (*kill_on_host)(void *context, const char *host, int32_t pid);
@@ -30,6 +31,7 @@ struct detector {
     struct process_exit culprit; /* the process whose end took mpirun down; ended_s 0: none */
     double heard_s;              /* when it last listened; 0: not yet in this incarnation */
     double unheard_s; /* when to see which hosts were never heard; 0: no epoch is to be seen */
+    double untold_s;  /* when detector_await_end last waited in vain */
     int64_t incarnation;
     json_t *unheard; /* {HOST: true} of those that a warning named in this incarnation */
 };
@@ -47,6 +49,12 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
 
 /* Takes what has arrived, before something is asked of it. */
 void detector_listen(struct detector *detector);
+
+/* How a lost process ended, or NULL. Waits a moment, since MPI may tell of the loss first. */
+const struct process_exit *detector_await_end(struct detector *detector, const char *host,
+                                              int64_t pid);
+/* Whether all members of the host are lost, and no parent was left there to tell how they ended. */
+bool detector_lost_host(const struct detector *detector, const char *host);
 
 /* Was that host, as its members tell, alive within half of detect_s before then? */
 bool detector_heard(const struct detector *detector, const char *host, double then_s);

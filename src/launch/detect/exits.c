@@ -76,6 +76,14 @@ bool exits_awaits(const struct exits *exits, const char *host, int64_t pid)
     return process && process->ended_s == 0;
 }
 
+bool exits_awaits_host(const struct exits *exits, const char *host)
+{
+    for (uint32_t i = 0; i < exits->count; i++)
+        if (exits->list[i].ended_s == 0 && place_same_host(exits->list[i].notice.host, host))
+            return true;
+    return false;
+}
+
 const struct process_exit *exits_first(const struct exits *exits)
 {
     const struct process_exit *first = NULL;

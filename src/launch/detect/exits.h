@@ -34,6 +34,8 @@ const struct process_exit *exits_find(const struct exits *exits, const char *hos
 
 /* It was told that this process started, and not yet how it ended. */
 bool exits_awaits(const struct exits *exits, const char *host, int64_t pid);
+/* The same of any process of the host. */
+bool exits_awaits_host(const struct exits *exits, const char *host);
 
 /* The process that was the first to end; NULL: none did. */
 const struct process_exit *exits_first(const struct exits *exits);

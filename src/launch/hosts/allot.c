@@ -121,6 +121,18 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
     return command_build(&settings, &allotment->argv, error);
 }
 
+void allot_drop(struct allotment *allotment, struct place *place)
+{
+    struct hosts *hosts = &allotment->hosts;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < hosts->count; i++)
+        if (strcmp(hosts->list[i].name, place->host.name) != 0)
+            hosts->list[kept++] = hosts->list[i];
+    hosts->count = kept;
+    place->usable = false;
+    snprintf(place->reason, sizeof place->reason, "host %.80s: was lost", place->host.name);
+}
+
 static bool was_used(const struct hosts *hosts, const char *name)
 {
     for (uint32_t i = 0; i < hosts->count; i++)

@@ -30,6 +30,9 @@ uint32_t allot_probe(struct allotment *allotment, int64_t incarnation, bool pati
  * themselves into ONWARD_HOST_NAMES, and those that are drained into ONWARD_DRAINED_HOSTS. */
 int allot_command(struct allotment *allotment, int64_t incarnation, struct error *error);
 
+/* The mpirun that runs has lost this place, and goes on without it. */
+void allot_drop(struct allotment *allotment, struct place *place);
+
 /* Does the command name that host? */
 bool allot_uses(const struct allotment *allotment, const char *host);
 

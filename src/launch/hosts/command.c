@@ -205,11 +205,23 @@ static bool yields(const struct command_settings *settings)
     return (!settings->is_plain || is_crowded) && !has_argument(settings, "mpi_yield_when_idle");
 }
 
+bool command_recovers_in_place(const struct command_settings *settings)
+{
+    return !settings->is_plain && !settings->restarts &&
+           (!settings->dialect || settings->dialect->has_fault_tolerance);
+}
+
+bool command_may_outlive_hosts(const struct command_settings *settings)
+{
+    return command_recovers_in_place(settings) && settings->dialect &&
+           settings->dialect->may_outlive_hosts;
+}
+
 static void add_open_mpi(struct list *list, const struct command_settings *settings)
 {
     static const char *const yielding[] = {"--mca", "mpi_yield_when_idle", "1"};
     static const char *const unbound[] = {"--bind-to", "none"};
-    if (!settings->is_plain && !settings->restarts && list->dialect->has_fault_tolerance) {
+    if (command_recovers_in_place(settings)) {
         add_all(list, fault_tolerant, sizeof fault_tolerant / sizeof *fault_tolerant);
         add_parameter(list, "state_base_recoverable", "1");
     }

@@ -50,4 +50,8 @@ int command_build(const struct command_settings *settings, char ***command, stru
  * later), or "" where it cannot be found out. Asks the prte_info beside mpirun, or in PATH. */
 void command_keepalive_prefix(const char *mpirun, char *prefix, size_t prefix_bytes);
 
+/* Whether the other processes go on after the loss of one, and perhaps after that of a host. */
+bool command_recovers_in_place(const struct command_settings *settings);
+bool command_may_outlive_hosts(const struct command_settings *settings);
+
 #endif

@@ -1,6 +1,7 @@
 /* dialect.c - see dialect.h. */
 #include "dialect.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "quick.h"
@@ -33,13 +34,32 @@ static const struct dialect orte = {
 
 static const struct dialect hydra = {.name = "MPICH", .is_hydra = true};
 
+/* Open MPI 6 takes the options of Open MPI 5. */
+static const struct dialect *newer_prrte(void)
+{
+    static struct dialect newer;
+    newer = dialect_prrte;
+    newer.name = "Open MPI 6";
+    newer.may_outlive_hosts = newer.may_fail_to_spawn = true;
+    return &newer;
+}
+
+static long major_version(const char *output, const char *label)
+{
+    const char *found = strstr(output, label);
+    return found ? strtol(found + strlen(label), NULL, 10) : 0;
+}
+
 const struct dialect *dialect_ask(const char *path)
 {
     static struct quick_result result;
     char *const command[] = {(char *)path, (char *)"--version", NULL};
     if (quick_run(command, version_limit_s, &result, NULL) != ONWARD_OK)
         return &dialect_prrte;
-    if (strstr(result.output, "(Open MPI) 4.") || strstr(result.output, "(OpenRTE) 4."))
+    long major = major_version(result.output, "(Open MPI) ");
+    if (major >= 6)
+        return newer_prrte();
+    if (major == 4 || major_version(result.output, "(OpenRTE) ") == 4)
         return &orte;
     return strstr(result.output, "HYDRA") ? &hydra : &dialect_prrte;
 }

@@ -18,6 +18,8 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/hosts.h \
 	src/launch/hosts/leftovers.c \
 	src/launch/hosts/leftovers.h \
+	src/launch/hosts/mpi_probe.c \
+	src/launch/hosts/mpi_probe.h \
 	src/launch/hosts/network.c \
 	src/launch/hosts/network.h \
 	src/launch/hosts/places.c \

@@ -6,8 +6,9 @@
 #include <string.h>
 
 #include "file.h"
+#include "quick.h"
 
-enum { MAX_DEVICES = 64 };
+enum { MAX_DEVICES = 64, INFO_LIMIT_S = 10 };
 
 static void add_devices(const char *root, const char *class, char *devices, size_t devices_bytes)
 {
@@ -31,14 +32,26 @@ void network_find(const char *root, char *devices, size_t devices_bytes)
     add_devices(root, "cxi", devices, devices_bytes);        /* Slingshot */
 }
 
-bool network_survives(const char *devices)
+static bool has_uct(const char *mpirun)
 {
-    return strstr(devices, "mlx") != NULL;
+    static const char script[] = "info=${0%/*}/ompi_info; [ -x \"$info\" ] || info=ompi_info\n"
+                                 "\"$info\" --parsable | grep -q '^mca:btl:uct:'";
+    static struct quick_result result;
+    char *const command[] = {(char *)"sh", (char *)"-c", (char *)script, (char *)mpirun, NULL};
+    return quick_run(command, INFO_LIMIT_S, &result, NULL) == ONWARD_OK && result.exit_status == 0;
 }
 
-const char *network_text(const char *devices, bool restarts)
+bool network_survives(const char *devices, const char *mpirun)
 {
+    return (strstr(devices, "mlx5_0") || strstr(devices, "mlx4_0")) && has_uct(mpirun);
+}
+
+const char *network_text(const char *devices, const char *mpirun, bool restarts)
+{
+    if (!*devices)
+        return "TCP";
     if (restarts)
-        return "the network that MPI chooses";
-    return network_survives(devices) ? "InfiniBand" : "TCP";
+        return "the fast network that MPI chooses";
+    return network_survives(devices, mpirun) ? "InfiniBand"
+                                             : "TCP, not the fast network (see --recovery)";
 }

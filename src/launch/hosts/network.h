@@ -9,12 +9,12 @@
  * lists devices by class, /sys/class. */
 void network_find(const char *root, char *devices, size_t devices_bytes);
 
-/* Whether recovery in place uses one of these devices: Open MPI's component uct knows those of
- * Mellanox and NVIDIA. */
-bool network_survives(const char *devices);
+/* Whether recovery in place uses one of these devices. The Open MPI of this mpirun needs the
+ * component uct for that, which by default takes only the devices mlx4_0 and mlx5_0. */
+bool network_survives(const char *devices, const char *mpirun);
 
 /* In words, as it goes behind "messages go over". restarts: MPI chooses as it does without onward.
  */
-const char *network_text(const char *devices, bool restarts);
+const char *network_text(const char *devices, const char *mpirun, bool restarts);
 
 #endif

@@ -14,6 +14,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/host_changes.h \
 	src/launch/supervise/joins.c \
 	src/launch/supervise/joins.h \
+	src/launch/supervise/lost_hosts.c \
+	src/launch/supervise/lost_hosts.h \
 	src/launch/supervise/move.c \
 	src/launch/supervise/move.h \
 	src/launch/supervise/mpirun.c \

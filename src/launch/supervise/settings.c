@@ -61,6 +61,11 @@ void settings_export(const struct launch_options *options, const char *base,
     farm_environment_export(!strcmp(record->program, "farm") || !strcmp(record->program, "gang"));
 }
 
+void settings_export_spawns(bool can_spawn)
+{
+    export_number("ONWARD_NO_SPAWN", 1, !can_spawn);
+}
+
 /* For the members, which wait for one another at the end. */
 static void export_grace(double grace_s)
 {

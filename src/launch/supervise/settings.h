@@ -14,4 +14,7 @@ void settings_export(const struct launch_options *options, const char *base,
  * are told, too; 0: of other tasks. */
 double settings_export_grace(const struct task_record *record);
 
+/* Tells the members whether this MPI can spawn. */
+void settings_export_spawns(bool can_spawn);
+
 #endif

@@ -17,6 +17,7 @@
 #include "ending.h"
 #include "find.h"
 #include "local_strays.h"
+#include "mpi_probe.h"
 #include "network.h"
 #include "notify.h"
 #include "plain.h"
@@ -214,14 +215,13 @@ static void describe(const struct task_record *record, const struct rundir *rund
                      const struct command_settings *command, char *line, size_t line_bytes)
 {
     char devices[256];
-    bool restarts = command->restarts || !command->dialect->has_fault_tolerance;
     int used = snprintf(line, line_bytes, "task %s in %s, %u worker%s", record->task,
                         rundir_path(rundir), record->workers, record->workers == 1 ? "" : "s");
     if (!*record->hosts || command->is_plain || used < 0 || (size_t)used >= line_bytes)
         return;
     network_find("/sys/class", devices, sizeof devices);
     snprintf(line + used, line_bytes - (size_t)used, ", messages over %s",
-             network_text(devices, restarts));
+             network_text(devices, command->mpirun, !command_recovers_in_place(command)));
 }
 
 static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
@@ -298,6 +298,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->step_count >= 0 &&
         rundir_update_task(rundir, record->subtask_count, record->step_count, &error) != ONWARD_OK)
         return say_error(&error);
+    settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
     settings_export(options, base, record);
     struct notify *notify = NULL;
     if (options->notify &&

@@ -25,6 +25,7 @@
 #include "file.h"
 #include "host_changes.h"
 #include "joins.h"
+#include "lost_hosts.h"
 #include "notify.h"
 #include "prometheus.h"
 #include "say.h"
@@ -34,7 +35,7 @@
 
 enum { TURN_MS = 50 };
 
-static const double told_s = 3, untold_s = 0.3, told_end_s = 0.2, epoch_limit_s = 5;
+static const double told_s = 3, untold_s = 0.3, epoch_limit_s = 5;
 /* Once the members of a planned start have left in order, mpirun has nothing more to do. */
 static const double move_settle_s = 0.5;
 /* Prometheus looks every 15 s or more seldom. */
@@ -48,19 +49,6 @@ void supervise_defaults(struct supervise_settings *settings)
     settings->start_s = 600;
     settings->stop_s = 60;
     settings->settle_s = 10;
-}
-
-/* MPI may tell of a loss before the process has quite ended. The others go on meanwhile. */
-static const struct process_exit *await_end(struct detector *detector, const char *host,
-                                            int64_t pid)
-{
-    double deadline_s = clock_now_s() + told_end_s;
-    detector_listen(detector);
-    while (exits_awaits(&detector->exits, host, pid) && clock_now_s() < deadline_s) {
-        sleep_s(told_end_s / 10);
-        detector_listen(detector);
-    }
-    return exits_find(&detector->exits, host, pid);
 }
 
 /* The log of a later reader lacks what the launcher knows. */
@@ -84,7 +72,7 @@ static json_t *add_end(struct supervisor *s, const json_t *event)
     if (!host || !what || strcmp(what, "lost") != 0)
         return whole;
     const struct process_exit *process =
-        await_end(&s->detector, host, json_integer_value(json_object_get(event, "pid")));
+        detector_await_end(&s->detector, host, json_integer_value(json_object_get(event, "pid")));
     if (process) {
         exits_name(process, how, sizeof how);
         json_object_set_new(whole, "ended", json_string(how));
@@ -184,6 +172,7 @@ static enum outcome watch_task(struct supervisor *s)
         bool gone = s->mpirun.child.ended; /* before the look: then the look sees all it wrote */
         bool is_over = plain_turn(s, gone);
         look(s);
+        lost_hosts_look(s);
         host_changes_look(s);
         joins_look(s, false);
         move_settle(s);
@@ -380,13 +369,15 @@ static bool kill_on_host(void *context, const char *host, int32_t pid)
 
 static int open_detector(struct supervisor *s, struct error *error)
 {
-    struct detector_settings settings = {.detect_s = s->settings->detect_s,
-                                         .hang_s = s->settings->hang_s,
-                                         .rundir = s->settings->rundir,
-                                         .hears_nobody = s->settings->plain != NULL,
-                                         .is_local = s->settings->allotment->places.count == 0,
-                                         .kill_on_host = kill_on_host,
-                                         .context = s};
+    struct detector_settings settings = {
+        .detect_s = s->settings->detect_s,
+        .hang_s = s->settings->hang_s,
+        .rundir = s->settings->rundir,
+        .hears_nobody = s->settings->plain != NULL,
+        .is_local = s->settings->allotment->places.count == 0,
+        .awaits_mpi = command_may_outlive_hosts(&s->settings->allotment->command),
+        .kill_on_host = kill_on_host,
+        .context = s};
     return detector_open(&s->detector, &settings, error);
 }
 

@@ -8,7 +8,6 @@
 
 #include "dialect.h"
 #include "error.h"
-#include "quick.h"
 
 enum { DOCTOR_MAX_CHECKS = 40, DOCTOR_MAX_HOSTS_TOLD = 8 };
 
@@ -34,13 +33,6 @@ struct doctor {
 /* One more in the list; advice says what to do about a no. */
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...) __attribute__((format(printf, 6, 7)));
-
-/* Whether the probe's output has "NAME yes DETAIL". Else the detail is why not. */
-bool doctor_probe_says(const char *output, const char *name, char *detail, size_t detail_bytes);
-/* Runs a command that ends in the probe, at most limit_s; the output is "" when it could not be
- * started, or said nothing, and then the error has a text. */
-void doctor_run_probe(char *const *command, double limit_s, struct quick_result *result,
-                      struct error *error);
 
 /* doctor_mpi.c: each on this machine alone. */
 bool doctor_check_mpirun(struct doctor *doctor);

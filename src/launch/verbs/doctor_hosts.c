@@ -16,6 +16,7 @@
 #include "doctor.h"
 #include "find.h"
 #include "listen.h"
+#include "mpi_probe.h"
 #include "say.h"
 #include "start.h"
 #include "words.h"
@@ -149,7 +150,7 @@ static double start_probe(struct trip *trip, struct quick_result *result, struct
     trip->allotment.command.program_count = 2;
     result->output[0] = '\0';
     if (allot_command(&trip->allotment, 1, error) == ONWARD_OK)
-        doctor_run_probe(trip->allotment.argv, start_limit_s, result, error);
+        mpi_probe_run(trip->allotment.argv, start_limit_s, result, error);
     return clock_now_s() - begin_s;
 }
 
@@ -159,7 +160,7 @@ static bool check_start(struct trip *trip, uint32_t usable)
     struct error error = {.text = ""};
     char detail[160];
     double seconds = start_probe(trip, &result, &error);
-    bool starts = doctor_probe_says(result.output, "start", detail, sizeof detail);
+    bool starts = mpi_probe_says(result.output, "start", detail, sizeof detail);
     if (starts)
         snprintf(detail, sizeof detail,
                  "mpirun starts a program on %u host%s and ends it in %.2g s", usable,

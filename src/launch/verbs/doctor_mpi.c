@@ -8,11 +8,11 @@
 #include "command.h"
 #include "doctor.h"
 #include "find.h"
-#include "start.h"
+#include "mpi_probe.h"
 
 enum { RECOVERY_RANKS = 3, SPAWN_RANKS = 1 };
 
-static const double version_limit_s = 4, probe_limit_s = 20;
+static const double version_limit_s = 4;
 
 /* The first line that a program prints about its version. */
 static bool version_of(const char *program, char *line, size_t line_bytes)
@@ -22,7 +22,8 @@ static bool version_of(const char *program, char *line, size_t line_bytes)
     if (quick_run(command, version_limit_s, &result, NULL) != ONWARD_OK ||
         result.exit_status != 0 || !result.output[0])
         return false;
-    snprintf(line, line_bytes, "%.*s", (int)strcspn(result.output, "\n"), result.output);
+    const char *first = result.output + strspn(result.output, "\n");
+    snprintf(line, line_bytes, "%.*s", (int)strcspn(first, "\n"), first);
     return true;
 }
 
@@ -40,7 +41,7 @@ bool doctor_check_mpirun(struct doctor *doctor)
     doctor->dialect = dialect_ask(doctor->mpirun);
     doctor_check(doctor, "mpirun", true, works && !doctor->dialect->is_hydra, advice, "%.120s, %s",
                  doctor->mpirun, works ? version : "which does not say its version");
-    if (doctor->dialect != &dialect_prrte)
+    if (!doctor->dialect->has_fault_tolerance)
         return !doctor->dialect->is_hydra;
     works = version_of("prterun", version, sizeof version);
     doctor_check(doctor, "prrte", false, works, "put prterun in PATH to see its version", "%s",
@@ -48,51 +49,13 @@ bool doctor_check_mpirun(struct doctor *doctor)
     return true;
 }
 
-bool doctor_probe_says(const char *output, const char *name, char *detail, size_t detail_bytes)
-{
-    size_t length = strlen(name);
-    for (const char *line = output; line; line = strchr(line, '\n')) {
-        line += *line == '\n';
-        if (strncmp(line, name, length) != 0 || line[length] != ' ')
-            continue;
-        const char *answer = line + length + 1;
-        const char *space = strchr(answer, ' ');
-        size_t bytes = space ? strcspn(space + 1, "\n") : 0;
-        snprintf(detail, detail_bytes, "%.*s", (int)bytes, space ? space + 1 : "");
-        return !strncmp(answer, "yes", 3);
-    }
-    snprintf(detail, detail_bytes, "the probe did not get that far");
-    return false;
-}
-
-void doctor_run_probe(char *const *command, double limit_s, struct quick_result *result,
-                      struct error *error)
-{
-    result->output[0] = '\0';
-    if (quick_run(command, limit_s, result, error) != ONWARD_OK || result->output[0])
-        return;
-    if (result->timed_out)
-        error_set(error, ONWARD_ERR_TIMEOUT, "the probe did not end in %g s", limit_s);
-    else
-        error_set(error, ONWARD_ERR_MPI, "the probe said nothing: %.200s", result->error_line);
-}
-
 /* The probe in one of its modes (NULL: the first) on this machine. */
 static void run_here(const struct doctor *doctor, const char *mode, uint32_t ranks,
                      struct quick_result *result, struct error *error)
 {
-    char **command = NULL;
-    const char *program[] = {doctor->probe, mode};
-    struct command_settings settings = {.mpirun = doctor->mpirun,
-                                        .dialect = doctor->dialect,
-                                        .rank_count = ranks,
-                                        .core_count = start_core_count(),
-                                        .is_root = geteuid() == 0,
-                                        .program = program,
-                                        .program_count = mode ? 2 : 1};
-    if (command_build(&settings, &command, error) == ONWARD_OK)
-        doctor_run_probe(command, probe_limit_s, result, error);
-    free(command);
+    struct command_settings settings = {
+        .mpirun = doctor->mpirun, .dialect = doctor->dialect, .is_root = geteuid() == 0};
+    mpi_probe_here(&settings, mode, ranks, result, error);
 }
 
 bool doctor_check_recovery(struct doctor *doctor)
@@ -111,15 +74,14 @@ bool doctor_check_recovery(struct doctor *doctor)
                      error.text);
         return false;
     }
-    bool has_ulfm = doctor_probe_says(result.output, "ulfm", detail, sizeof detail);
-    doctor_check(
-        doctor, "ulfm", false, has_ulfm,
-        "a lost process costs a start of mpirun; with an Open MPI 5 that has ULFM the others "
-        "would go on",
-        "%s", detail);
+    bool has_ulfm = mpi_probe_says(result.output, "ulfm", detail, sizeof detail);
+    doctor_check(doctor, "ulfm", false, has_ulfm,
+                 "a lost process costs a start of mpirun; for milliseconds build onward with Open "
+                 "MPI 5 (scripts/setup --private DIR)",
+                 "%s", detail);
     if (!has_ulfm)
         return false;
-    bool recovers = doctor_probe_says(result.output, "recovery", detail, sizeof detail);
+    bool recovers = mpi_probe_says(result.output, "recovery", detail, sizeof detail);
     doctor_check(doctor, "recovery", false, recovers, "use --recovery restart",
                  recovers ? "a killed process was survived in %s ms" : "%s", detail);
     return recovers;
@@ -132,11 +94,13 @@ bool doctor_check_spawn(struct doctor *doctor)
     char detail[160];
     result.output[0] = '\0';
     run_here(doctor, "spawn", SPAWN_RANKS, &result, &error);
-    bool spawns = doctor_probe_says(result.output, "spawn", detail, sizeof detail);
+    bool spawns = mpi_probe_says(result.output, "spawn", detail, sizeof detail);
     const char *advice = "lost workers are replaced by spares (--spares), or at the next relaunch";
     if (!result.output[0])
         snprintf(detail, sizeof detail, "%.150s", error.text);
     doctor_check(doctor, "spawn", false, spawns, advice,
-                 spawns ? "under fault tolerance a new process joined in %s ms" : "%s", detail);
+                 spawns ? "under fault tolerance a new process joined in %s ms"
+                        : "this MPI cannot start new processes (%s)",
+                 detail);
     return spawns;
 }

@@ -117,10 +117,10 @@ static void check_network(struct doctor *doctor)
 {
     char devices[160];
     network_find("/sys/class", devices, sizeof devices);
-    bool is_used = !*devices || !doctor->recovers || network_survives(devices);
+    bool is_used = !*devices || !doctor->recovers || network_survives(devices, doctor->mpirun);
     doctor_check(doctor, "network", false, is_used, "--recovery restart lets MPI use the fast one",
                  "%s%smessages between hosts go over %s", devices, *devices ? "; " : "",
-                 network_text(devices, !doctor->recovers));
+                 network_text(devices, doctor->mpirun, !doctor->recovers));
 }
 
 static void check_machine(struct doctor *doctor)

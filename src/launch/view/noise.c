@@ -46,6 +46,8 @@ static bool is_noise(const char *line)
     for (size_t i = 0; i < sizeof line_beginnings / sizeof *line_beginnings; i++)
         if (!strncmp(line, line_beginnings[i], strlen(line_beginnings[i])))
             return true;
+    if (strstr(line, " sent help message help-")) /* Open MPI 6 has no [host:pid] before it */
+        return true;
     const char *close = line[0] == '[' ? strchr(line, ']') : NULL;
     const char *colon = close ? strchr(line, ':') : NULL;
     return colon && colon < close &&

@@ -88,7 +88,9 @@ static enum request_verdict judge(const struct onward *ow, const struct run_requ
     bool by_host = event->request == REQUEST_DRAIN || event->request == REQUEST_UNDRAIN;
     reason[0] = '\0';
     if (changes_lineup(event->request) && !transport_has_fault_tolerance(ow->transport)) {
-        snprintf(reason, reason_bytes, "MPI runs without fault tolerance");
+        snprintf(reason, reason_bytes,
+                 "MPI runs without fault tolerance: use `onward stop', then `onward resume' with "
+                 "another -n or --hosts");
         return REQUEST_UNKNOWN;
     }
     if (by_host && !request->member && !control_seat_host(ow, request->host))
@@ -106,7 +108,7 @@ static int64_t expected_workers(const struct onward *ow, const struct run_reques
     int64_t there = control_present_count(ow), slots = control_slot_count(ow, request->hosts);
     int64_t expected =
         request->count < policy->subtask_count ? request->count : policy->subtask_count;
-    bool may_come = policy->can_spawn || *ow->options.hosts;
+    bool may_come = policy->can_spawn || policy->can_relaunch || *ow->options.hosts;
     if (type_of(request->request) == REQUEST_UNDRAIN)
         return expected; /* on a host that is not in the list */
     slots = may_come && slots > there ? slots : there;

@@ -323,6 +323,26 @@ START_TEST(finds_who_is_silent_however_slow_the_launcher_is)
 }
 END_TEST
 
+START_TEST(gives_mpi_time_to_lose_a_silent_host)
+{
+    take(1, "b.cluster");
+    take(2, "b.cluster");
+    now_s += 6;
+    ck_assert(!beats_find(beats, now_s).again);
+    beats_host_missing(beats, "b", now_s);
+    expect_nothing();
+    now_s += 6;
+    expect(BEATS_SILENT_HOST, 101, "b.cluster");
+    ck_assert(beats_find(beats, now_s).again);
+    beats_lost(beats, 2, "b", 101);
+    ck_assert(!beats_are_lost(beats, "b"));
+    beats_lost(beats, 3, "b", 102);
+    ck_assert(beats_are_lost(beats, "b"));
+    ck_assert(!beats_are_lost(beats, "c"));
+    expect_nothing();
+}
+END_TEST
+
 START_TEST(is_bounded)
 {
     struct beat beat = {.incarnation = 2, .sequence = 1, .rank = -1, .host = "a"};
@@ -367,6 +387,7 @@ int main(void)
     tcase_add_test(test, leaves_who_speaks_after_all_alone);
     tcase_add_test(test, says_when_one_was_missing_for_long);
     tcase_add_test(test, knows_when_a_loss_must_have_been_noticed);
+    tcase_add_test(test, gives_mpi_time_to_lose_a_silent_host);
     tcase_add_test(test, is_bounded);
     suite_add_tcase(suite, test);
     return run_suite(suite);

@@ -8,14 +8,28 @@
 
 #include "run_suite.h"
 
+static const char slow[] = "TCP, not the fast network (see --recovery)";
 static const struct {
-    const char *device, *in_place, *devices;
+    const char *device, *component, *in_place, *devices;
 } hosts[] = {
-    {"", "TCP", ""},
-    {"infiniband/mlx5_0", "InfiniBand", "mlx5_0"},
-    {"infiniband/hfi1_0", "TCP", "hfi1_0"},
-    {"cxi/cxi0", "TCP", "cxi0"},
+    {"", "uct", "TCP", ""},
+    {"infiniband/mlx5_0", "uct", "InfiniBand", "mlx5_0"},
+    {"infiniband/mlx5_0", "tcp", slow, "mlx5_0"},
+    {"infiniband/mlx5_bond_0", "uct", slow, "mlx5_bond_0"},
+    {"infiniband/hfi1_0", "uct", slow, "hfi1_0"},
+    {"cxi/cxi0", "uct", slow, "cxi0"},
 };
+
+static void write_ompi_info(const char *directory, const char *component)
+{
+    char path[64];
+    snprintf(path, sizeof path, "%s/ompi_info", directory);
+    FILE *file = fopen(path, "w");
+    ck_assert_ptr_nonnull(file);
+    fprintf(file, "#!/bin/sh\necho mca:btl:%s:version:mca:2.1.0\n", component);
+    ck_assert_int_eq(fclose(file), 0);
+    ck_assert_int_eq(chmod(path, 0700), 0);
+}
 
 START_TEST(names_the_network)
 {
@@ -29,8 +43,11 @@ START_TEST(names_the_network)
         }
     network_find(root, devices, sizeof devices);
     ck_assert_str_eq(devices, hosts[_i].devices);
-    ck_assert_str_eq(network_text(devices, false), hosts[_i].in_place);
-    ck_assert_str_eq(network_text(devices, true), "the network that MPI chooses");
+    write_ompi_info(root, hosts[_i].component);
+    snprintf(path, sizeof path, "%s/mpirun", root);
+    ck_assert_str_eq(network_text(devices, path, false), hosts[_i].in_place);
+    ck_assert_str_eq(network_text(devices, path, true),
+                     *devices ? "the fast network that MPI chooses" : "TCP");
     snprintf(path, sizeof path, "rm -r %s", root);
     ck_assert_int_eq(system(path), 0);
 }
@@ -40,6 +57,7 @@ int main(void)
 {
     Suite *suite = suite_create("network");
     TCase *tests = tcase_create("network");
+    tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, names_the_network, 0, sizeof hosts / sizeof *hosts);
     suite_add_tcase(suite, tests);
     return run_suite(suite);

@@ -214,6 +214,7 @@ static const struct {
     {"LAUNCHER JOB OBJECT NOT FOUND\nb\n[vm:1] plm:ssh: Warning: setpgid(1,1) failed in parent\n",
      "b\n"},
     {"NBC_Progress: an error 77 was found during schedule 0x5 at row-offset 0\n\nb\n\n", "b\n\n"},
+    {"1 more process has sent help message help-errmgr-base.txt / node-died\n", ""},
     {"mpirun: Forwarding signal 18 to job\nloss 0.3\n", "loss 0.3\n"},
 };
 
