@@ -56,6 +56,11 @@ void detector_begin(struct detector *detector, int64_t incarnation)
     detector->unheard = json_object();
 }
 
+void detector_disown(struct detector *detector)
+{
+    listen_renew(&detector->listener);
+}
+
 /* Returns the time as of which all is heard. */
 static double hear(struct detector *detector)
 {

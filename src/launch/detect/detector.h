@@ -41,6 +41,9 @@ struct detector {
 int detector_open(struct detector *detector, const struct detector_settings *settings,
                   struct error *error);
 void detector_begin(struct detector *detector, int64_t incarnation);
+/* A start was given up, and the next one has the same incarnation. The end of its processes must
+ * not be taken for a failure of that next start. */
+void detector_disown(struct detector *detector);
 
 /* Hears, judges and kills. True when mpirun has to be taken down: *cause says why. status: where
  * the task stands, for the event log. */

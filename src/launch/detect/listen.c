@@ -124,6 +124,19 @@ int listen_open(struct listener *listener, bool is_local, struct error *error)
     return ONWARD_OK;
 }
 
+void listen_renew(struct listener *listener)
+{
+    char text[BEAT_TARGET_BYTES];
+    struct beat_target target;
+    const char *before = getenv("ONWARD_BEAT");
+    if (!before || !beat_target_parse(before, &target))
+        return;
+    target.token++;
+    beat_target_text(&target, text);
+    if (setenv("ONWARD_BEAT", text, 1) == 0)
+        listener->token = target.token;
+}
+
 bool listen_take(struct listener *listener, int *budget, struct beat *beat)
 {
     unsigned char bytes[BEAT_BYTES + 1];

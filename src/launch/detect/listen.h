@@ -18,6 +18,9 @@ struct listener {
  * all members run on this host, so that nobody else need reach the socket. */
 int listen_open(struct listener *listener, bool is_local, struct error *error);
 
+/* Takes a new token, and hands it down. Processes that were started before are heard no more. */
+void listen_renew(struct listener *listener);
+
 /* One beat that has arrived; false: none, or too many at once, and the rest comes the next time. */
 bool listen_take(struct listener *listener, int *budget, struct beat *beat);
 

@@ -44,6 +44,7 @@ bool early_settle(struct supervisor *s, bool wanted)
     if (wanted && !s->stopping.count && allot_fits(s->settings->allotment))
         return true;
     supervise_kill(s);
+    detector_disown(&s->detector);
     s->mpirun.is_early = false;
     return false;
 }

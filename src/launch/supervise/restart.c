@@ -263,7 +263,7 @@ static void expect_answers(struct supervisor *s)
     struct places *places = &s->settings->allotment->places;
     for (uint32_t i = 0; i < places->count; i++) {
         struct place *place = &places->list[i];
-        bool was_lost = mpirun_lost(&s->mpirun, place);
+        bool was_lost = mpirun_lost(&s->mpirun, place) && !place->returned;
         bool was_good = place->usable || place->returned;
         bool was_heard = detector_heard(&s->detector, place->host.name, s->timing.down_s) ||
                          detector_heard(&s->detector, place->own_name, s->timing.down_s);
