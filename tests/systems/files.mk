@@ -2,4 +2,4 @@
 systems = bookworm trixie testing
 check-systems:
 	@for suite in $(systems); do $(srcdir)/tests/systems/check $(srcdir) $$suite || exit 1; done
-EXTRA_DIST += tests/systems/check
+EXTRA_DIST += tests/systems/check tests/systems/inside
