@@ -331,7 +331,7 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench
+.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-scale
 
 clean-local:
 	rm -f mpi-tests.lock

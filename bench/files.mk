@@ -44,3 +44,10 @@ bench_gemm_SOURCES = bench/gemm.c bench/bench.h
 bench_ridge_CPPFLAGS = $(BLAS_CFLAGS)
 bench_ridge_LDADD = $(BLAS_LIBS) -lm
 bench_ridge_SOURCES = bench/ridge.c bench/bench.h
+
+# How the costs grow with the number of members and of hosts; see doc/scale.md. The hosts need root.
+SCALE_HOSTS = 2 8 32 128
+bench-scale: all trial bench-empty bench-loss bench-members bench-step bench-sum
+	@$(SHELL) $(srcdir)/bench/members .
+	@for hosts in $(SCALE_HOSTS); do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $$hosts || exit 1; done
+EXTRA_DIST += bench/members bench/scale

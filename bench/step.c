@@ -90,7 +90,9 @@ static int run(bool empty, const struct loop *loop)
     struct onward *ow;
     MPI_Comm plain = split_workers();
     onward_options_init(&options);
-    options.subtask_count = 16;
+    int size;
+    MPI_Comm_size(MPI_COMM_WORLD, &size);
+    options.subtask_count = (uint32_t)size; /* so that every worker has a role */
     options.step_count = empty ? NEXT_CALLS : WARM_UP_STEPS + loop->steps;
     options.checkpoint_auto = false;
     if (onward_open(MPI_COMM_WORLD, &options, &ow) != ONWARD_OK) {

@@ -24,6 +24,7 @@ lab_more_tests = \
 	tests/lab/ended.lab \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
+	tests/lab/frozen_disk.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/grow.lab \
 	tests/lab/in_place.lab \
@@ -47,6 +48,7 @@ lab_more_tests = \
 	tests/lab/run_plain.lab \
 	tests/lab/run_program.lab \
 	tests/lab/stopped.lab \
+	tests/lab/storm.lab \
 	tests/lab/two_at_once.lab \
 	tests/lab/undrain.lab \
 	tests/lab/wrong_bits.lab

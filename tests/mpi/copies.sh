@@ -5,6 +5,10 @@
 unshare -u true 2>/dev/null || { echo "a host name of its own needs rights that are not here"; exit 77; }
 local_dirs=$ONWARD_LOCAL_DIR
 past() { [ "$(steps_of "$1")" -ge "$2" ]; }
+await_step() { # TASK STEP: for as long as the task makes progress
+    await 60 past "$1" 1
+    while seen=$(steps_of "$1") && [ "$seen" -lt "$2" ]; do await 60 past "$1" $((seen + 1)); done
+}
 cat >"$work/on_host" <<END
 #!/bin/sh
 host=h\$(((OMPI_COMM_WORLD_RANK + 1) / 2))

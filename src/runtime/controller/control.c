@@ -154,7 +154,8 @@ void control_tick(struct onward *ow)
     control_change_overdue(ow);
     if (now_ns >= control->request_ns) {
         control->request_ns = now_ns + REQUEST_NS;
-        control_take_request(ow);
+        if (control_take_request(ow) && !controller_in_change(control->core))
+            control->request_ns = now_ns; /* more may be waiting */
     }
     if (now_ns >= control->status_ns) {
         control->status_ns = now_ns + STATUS_NS;

@@ -78,8 +78,8 @@ void control_refuse_size(struct onward *ow, uint32_t size);
 /* All agreed. before: those of the epoch before. */
 void control_opened(struct onward *ow, const struct seats *before);
 
-/* control_request.c: the oldest request, if there is one, with its answer in the event log. */
-void control_take_request(struct onward *ow);
+/* control_request.c: answers the oldest request in the event log. False when there is none. */
+bool control_take_request(struct onward *ow);
 
 /* control_act.c */
 void control_feed(struct onward *ow, struct controller_event event);

@@ -231,16 +231,17 @@ static void answer(struct onward *ow, struct run_request *request)
     tell(ow, request, fits || verdict == REQUEST_ALREADY, changes, reason);
 }
 
-void control_take_request(struct onward *ow)
+bool control_take_request(struct onward *ow)
 {
     struct run_request request;
     struct error error = {0};
     bool found = false;
     int code = rundir_take_request(ow->control->rundir, &request, &found, &error);
     if (code == ONWARD_ERR_FENCED)
-        return; /* the log is another's */
+        return false; /* the log is another's */
     if (code != ONWARD_OK)
         control_warn(ow, "%s", error.text);
     else if (found)
         answer(ow, &request);
+    return code == ONWARD_OK && found;
 }
