@@ -70,6 +70,9 @@ int transport_hand_out(struct transport *transport, int rank, void *bytes, size_
 /* The same from rank 0 of those who do this step, which may be fewer or in another order. */
 int transport_share(struct transport *transport, void *bytes, size_t size);
 
+/* Collective over control: every member exchanges a message with every other. */
+void transport_connect_all(struct transport *transport);
+
 /* Messages on control. send copies and does not wait; ONWARD_ERR_LIMIT when too many are under way.
  */
 int transport_send(struct transport *transport, int rank, const void *bytes, size_t size);

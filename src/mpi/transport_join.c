@@ -99,6 +99,11 @@ static bool connect_from(struct transport *transport, MPI_Comm comm, int first)
     return good;
 }
 
+void transport_connect_all(struct transport *transport)
+{
+    connect_from(transport, transport->control, 0); /* the first change meets a loss again */
+}
+
 static bool merge(struct transport *transport, bool high, struct join *join)
 {
     MPI_Comm merged = MPI_COMM_NULL;

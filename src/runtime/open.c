@@ -91,6 +91,15 @@ static int check_start(struct onward *ow)
     return code == ONWARD_OK ? rundir_check_task(ow->options.task, error) : code;
 }
 
+/* Open MPI hangs when it looks up the address of a peer that has died. The launcher has it look all
+ * up at the start; under any other mpirun a message to each peer does that. */
+static void learn_addresses(struct onward *ow)
+{
+    bool are_known = getenv("ONWARD_INCARNATION") || getenv("OMPI_MCA_mpi_add_procs_cutoff");
+    if (!are_known && !ow->spawned && transport_has_fault_tolerance(ow->transport))
+        transport_connect_all(ow->transport);
+}
+
 static int open_on_rank(struct onward *ow)
 {
     int code = check_start(ow);
@@ -102,6 +111,7 @@ static int open_on_rank(struct onward *ow)
     code = share_news(ow, code);
     if (code != ONWARD_OK)
         return code;
+    learn_addresses(ow);
     ow->watchdog = watchdog_create();
     if (!sums_create(ow) || !ow->watchdog)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory or thread to open");

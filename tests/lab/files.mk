@@ -30,6 +30,7 @@ lab_more_tests = \
 	tests/lab/in_place.lab \
 	tests/lab/kill.lab \
 	tests/lab/late_heal.lab \
+	tests/lab/lone_worker.lab \
 	tests/lab/mpich.lab \
 	tests/lab/names.lab \
 	tests/lab/node_loss.lab \

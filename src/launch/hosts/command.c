@@ -23,7 +23,7 @@
 #include "quick.h"
 #include "rank_report.h"
 
-enum { FIXED_ARGUMENTS = 64, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
 
 static const double info_limit_s = 5;
 
@@ -33,6 +33,10 @@ static const char *const fault_tolerant[] = {"--with-ft", "ulfm",
                                              "coll",      "^han,hcoll,cuda,portals4",
                                              "--mca",     "async_mpi_finalize",
                                              "1"};
+
+/* Open MPI looks a peer's address up at the first message to it, and hangs if the peer has died on
+ * another host. With this it looks all up in MPI_Init, which opens no connection. */
+static const char *const all_addresses[] = {"--mca", "mpi_add_procs_cutoff", "1000000"};
 
 /* The arguments, and the text of those that are made here. */
 struct list {
@@ -171,6 +175,8 @@ static void add_place(struct list *list, const struct command_settings *settings
         add(list, "btl_tcp_if_include");
         add_text(list, "%s", over->subnets); /* the caller's does not live as long */
     }
+    if (command_recovers_in_place(settings))
+        add_all(list, all_addresses, 3);
     add_parameter(list, "plm", list->dialect->ssh);
     add_parameter(list, list->dialect->agent, over->agent);
     add_parameter(list, list->dialect->no_tree, "1");
@@ -186,8 +192,8 @@ static size_t text_room(const struct command_settings *settings)
         return bytes;
     for (char **each = environ; *each; each++)
         bytes += strcspn(*each, "=") + 1;
-    return bytes + strlen(settings->over->base) + strlen(settings->over->subnets) +
-           settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
+    return bytes + strlen(settings->over->base) + strlen(settings->over->agent) +
+           strlen(settings->over->subnets) + settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
 }
 
 /* The user says so; mpirun refuses a second one, or takes either. */
@@ -238,7 +244,17 @@ static void add_open_mpi(struct list *list, const struct command_settings *setti
         add(list, "--allow-run-as-root");
 }
 
-/* The environment reaches all hosts by itself. */
+/* MPICH takes a program alone as its agent, and finds the program's arguments in a variable. */
+static void add_hydra_environment(struct list *list, const struct command_hosts *over)
+{
+    const char *arguments = over ? strchr(over->agent, ' ') : NULL;
+    if (!arguments)
+        return;
+    add(list, "env");
+    add_text(list, "HYDRA_LAUNCHER_EXTRA_ARGS=%s", arguments + 1);
+}
+
+/* The environment reaches all hosts by itself. As ssh, the agent would be given the option -x. */
 static void add_hydra(struct list *list, const struct command_settings *settings)
 {
     const struct command_hosts *over = settings->over;
@@ -246,9 +262,9 @@ static void add_hydra(struct list *list, const struct command_settings *settings
         return;
     add_hosts(list, "-hosts", over->hosts, false);
     add(list, "-launcher");
-    add(list, "ssh");
+    add(list, "rsh");
     add(list, "-launcher-exec");
-    add(list, over->agent);
+    add_text(list, "%.*s", (int)strcspn(over->agent, " "), over->agent);
 }
 
 int command_build(const struct command_settings *settings, char ***command, struct error *error)
@@ -262,6 +278,8 @@ int command_build(const struct command_settings *settings, char ***command, stru
     if (!list.items)
         return error_set(error, ONWARD_ERR_MEMORY, "command line of mpirun: out of memory");
     list.text = (char *)(list.items + room);
+    if (list.dialect->is_hydra)
+        add_hydra_environment(&list, settings->over);
     add(&list, settings->mpirun);
     add(&list, "-n");
     add_text(&list, "%u", settings->rank_count);

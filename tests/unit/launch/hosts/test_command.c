@@ -95,7 +95,8 @@ START_TEST(builds_the_command_over_hosts)
               "async_mpi_finalize 1 "
               "--prtemca state_base_recoverable 1 "
               "--bind-to none --host n0:4,n1:1 --map-by slot:OVERSUBSCRIBE --mca "
-              "btl_tcp_if_include 10.1.0.0/24 --prtemca plm ssh --prtemca plm_ssh_agent ssh -q "
+              "btl_tcp_if_include 10.1.0.0/24 --mca mpi_add_procs_cutoff 1000000 --prtemca plm ssh "
+              "--prtemca plm_ssh_agent ssh -q "
               "--prtemca plm_ssh_no_tree_spawn 1 --prtemca oob_tcp_keepalive_time 2 --prtemca "
               "oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 2 --prtemca "
               "prte_launch_agent env ONWARD_TASK=t 'ONWARD_DIR=/a b' ONWARD_INCARNATION=3 prted "
@@ -119,7 +120,7 @@ static const struct {
      "plm_rsh_agent ssh --mca plm_rsh_no_tree_spawn 1 --mca oob_tcp_keepalive_time 2 --mca "
      "oob_tcp_keepalive_intvl 1 --mca oob_tcp_keepalive_probes 2 --mca orte_launch_agent env "
      "ONWARD_TASK=t 'ONWARD_DIR=/a' ONWARD_INCARNATION=0 orted --mca mpi_yield_when_idle 1 prog"},
-    {"HYDRA build details:", "-n 3 -hosts n0:2,n1:1 -launcher ssh -launcher-exec ssh prog"},
+    {"HYDRA build details:", "-n 3 -hosts n0:2,n1:1 -launcher rsh -launcher-exec ssh prog"},
 };
 
 /* A program that says this of its version. */
