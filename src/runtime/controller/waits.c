@@ -49,7 +49,8 @@ static struct waits *waits_of_epoch(struct onward *ow)
     waits = calloc(1, sizeof *waits + count * sizeof *waits->of);
     if (waits)
         *waits = (struct waits){.epoch = ow->role.epoch, .count = count};
-    return ow->control->stand_still.waits = waits;
+    ow->control->stand_still.waits = waits;
+    return waits;
 }
 
 /* By how far the program has come: a sum, then the end of its step. */

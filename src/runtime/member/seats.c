@@ -1,13 +1,15 @@
 /* seats.c - see seats.h. */
 #include "seats.h"
 
-#include <stdlib.h>
+#include <stddef.h>
 #include <string.h>
 
 /* IDs are given in the order of the seats. Only a change of the controller in the middle of a join
  * can break that order, and so a miss is checked seat by seat. */
 const struct seat *seats_find(const struct seats *seats, uint32_t member)
 {
+    if (member == 0)
+        return NULL;
     for (uint32_t low = 0, high = seats->count; low < high;) {
         uint32_t middle = low + (high - low) / 2;
         if (seats->list[middle].member == member)
