@@ -20,6 +20,7 @@ PKG_INSTALLDIR
 AC_CHECK_TOOL([OBJCOPY], [objcopy], [objcopy])
 AC_PATH_PROG([CLANG], [clang])
 AC_SEARCH_LIBS([sqrt], [m])
+AC_SEARCH_LIBS([pthread_create], [pthread]) # in the C library since glibc 2.34
 
 ONWARD_WARNINGS
 ONWARD_SANITIZERS

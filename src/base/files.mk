@@ -18,6 +18,8 @@ libbase_la_SOURCES = \
 	src/base/memory.h \
 	src/base/pages.c \
 	src/base/pages.h \
+	src/base/portable.c \
+	src/base/portable.h \
 	src/base/process.c \
 	src/base/process.h \
 	src/base/spawned.c \

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "keeper_internal.h"
+#include "portable.h"
 
 static const double kill_limit_s = 10;
 
@@ -153,7 +154,7 @@ static bool set_up(struct keeper_serving *serving)
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
     serving->socket = fcntl(serving->socket, F_DUPFD_CLOEXEC, 1 << 8);
-    close_range(FIRST_FREE_FD, (1u << 8) - 1, 0);
+    portable_close_range(FIRST_FREE_FD, (1u << 8) - 1);
     serving->signals = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
     serving->nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     serving->orders = calloc(KEEPER_MAX_ORDERS, serving->settings->order_bytes);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "place.h"
+#include "portable.h"
 
 enum { FIRST_ROOM = 64 };
 
@@ -138,7 +139,7 @@ bool exits_name_running(const struct exits *exits, char *text, size_t text_bytes
 void exits_name(const struct process_exit *process, char *text, size_t text_bytes)
 {
     const struct notice *notice = &process->notice;
-    const char *signal = notice->signal ? sigabbrev_np(notice->signal) : NULL;
+    const char *signal = notice->signal ? portable_signal_name(notice->signal) : NULL;
     if (signal)
         snprintf(text, text_bytes, "SIG%s", signal);
     else if (notice->signal)

@@ -8,11 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "host_names.h"
+#include "portable.h"
 #include "process.h"
 #include "say.h"
 #include "words.h"
@@ -45,9 +45,9 @@ static bool is_of_task(const struct strike *strike, int64_t pid)
 /* The descriptor keeps meaning the process that was looked at. */
 static int signal_here(const struct strike *strike, int64_t pid, int signal, struct error *error)
 {
-    int process = pidfd_open((pid_t)pid, 0);
-    bool found = process >= 0 && is_of_task(strike, pid);
-    int failed = found && pidfd_send_signal(process, signal, NULL, 0) != 0;
+    int process = portable_pidfd_open((pid_t)pid);
+    bool found = is_of_task(strike, pid);
+    int failed = found && portable_pidfd_signal(process, (pid_t)pid, signal) != 0;
     int problem = errno;
     if (process >= 0)
         close(process);

@@ -25,7 +25,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -34,6 +33,7 @@
 #include <unistd.h>
 
 #include "child.h"
+#include "portable.h"
 #include "process.h"
 #include "rank_report.h"
 #include "say.h"
@@ -201,7 +201,7 @@ static bool take_signals(const struct program *program, int signals, int orders,
 /* Ends with the program, and takes it along when mpirun's daemon is gone. */
 static void watch(struct program *program, pid_t inner, int orders, pid_t daemon)
 {
-    int status, signals = open_signals(), parent = pidfd_open(daemon, 0);
+    int status, signals = open_signals(), parent = portable_pidfd_open(daemon);
     struct pollfd fds[] = {{signals, POLLIN, 0}, {parent, POLLIN, 0}};
     if (signals < 0)
         _exit(NOT_STARTED);

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "child.h"
+#include "portable.h"
 #include "say.h"
 
 /* One packet of the socket between the two. */
@@ -181,7 +182,7 @@ static void become_runner(const char *command, const char *base, const char *tas
     struct runner runner = {.command = command, .socket = STDERR_FILENO + 1};
     if (socket != runner.socket)
         dup2(socket, runner.socket);
-    closefrom(runner.socket + 1);
+    portable_close_range((unsigned)runner.socket + 1, ~0u);
     fcntl(runner.socket, F_SETFD, FD_CLOEXEC);
     snprintf(runner.log, sizeof runner.log, "%.2000s/%.100s/logs/notify.log", base, task);
     setsid();

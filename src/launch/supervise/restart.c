@@ -16,6 +16,7 @@
 #include "early.h"
 #include "joins.h"
 #include "notify.h"
+#include "portable.h"
 #include "rehearsal.h"
 #include "say.h"
 #include "segments.h"
@@ -102,7 +103,7 @@ static void end_by_signal(struct supervisor *s)
     int signal = s->stopping.signal;
     if (signal)
         snprintf(text, sizeof text, "killed after SIG%s, before it had stopped by itself",
-                 sigabbrev_np(signal));
+                 portable_signal_name(signal));
     else
         snprintf(text, sizeof text, "killed, since it did not stop as asked; it can be resumed");
     end_result(s, signal ? 128 + signal : EXIT_RESUMABLE, "stopped", text);

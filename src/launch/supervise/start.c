@@ -21,6 +21,7 @@
 #include "network.h"
 #include "notify.h"
 #include "plain.h"
+#include "portable.h"
 #include "python_use.h"
 #include "say.h"
 #include "session.h"
@@ -273,7 +274,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     bool requeues = options->job.requeue && has_more_to_do(&result, exit_code);
     if (requeues && batch && batch->deletes_by_signal && result.signal)
         say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
-            sigabbrev_np(result.signal), batch_job());
+            portable_signal_name(result.signal), batch_job());
     else if (requeues && batch)
         batch->requeue();
     else if (requeues)

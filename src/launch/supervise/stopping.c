@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "portable.h"
 #include "say.h"
 #include "supervise_internal.h"
 
@@ -80,7 +81,7 @@ void stopping_take_signal(struct supervisor *s, int number, bool is_own)
     display_clear(s->settings->display);
     if (!stopping->fails)
         say("SIG%s: asked the task to stop, with a checkpoint; Ctrl-C %s kills it",
-            sigabbrev_np(number), number == SIGINT ? "once more" : "twice");
+            portable_signal_name(number), number == SIGINT ? "once more" : "twice");
 }
 
 void stopping_look(struct supervisor *s)

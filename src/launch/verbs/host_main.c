@@ -22,6 +22,7 @@
 #include "leftovers.h"
 #include "local_strays.h"
 #include "options.h"
+#include "portable.h"
 #include "rundir.h"
 #include "say.h"
 #include "segments.h"
@@ -44,7 +45,7 @@ static int signal_of(const char *text)
     if (!strncmp(text, "SIG", 3))
         text += 3;
     for (int i = 1; i < NSIG; i++) {
-        const char *name = sigabbrev_np(i);
+        const char *name = portable_signal_name(i);
         if (name && !strcmp(name, text))
             return i;
     }

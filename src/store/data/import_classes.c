@@ -139,15 +139,19 @@ static bool are_numbered(const struct classes *classes)
     return classes->other_count == 0 && classes->is_used[0] && classes->most < 2 * classes->used;
 }
 
-/* For twalk_r: those of one kind get the next numbers, in their order. */
+/* The classes of one kind get the next numbers, in their order. */
 struct numbering {
     struct classes *classes;
     bool of_numbers, below_0;
 };
 
-static void number_other(const void *node, VISIT visit, void *context)
+/* twalk hands its callback no context, and twalk_r needs glibc 2.30. */
+static _Thread_local struct numbering walked;
+
+static void number_other(const void *node, VISIT visit, int depth)
 {
-    const struct numbering *numbering = context;
+    (void)depth;
+    const struct numbering *numbering = &walked;
     struct classes *classes = numbering->classes;
     struct other *other = *(struct other *const *)node;
     if ((visit != postorder && visit != leaf) || other->is_number != numbering->of_numbers ||
@@ -157,20 +161,26 @@ static void number_other(const void *node, VISIT visit, void *context)
     other->number = (int32_t)classes->count++;
 }
 
+static void number_others(struct numbering numbering)
+{
+    walked = numbering;
+    twalk(numbering.classes->others, number_other);
+}
+
 /* Numbers below 0, from 0 to IMPORT_MAX_LABEL, above it, and texts. */
 static void number_all(struct classes *classes)
 {
     struct numbering below = {classes, true, true}, above = {classes, true, false},
                      texts = {classes, false, false};
-    twalk_r(classes->others, number_other, &below);
+    number_others(below);
     for (uint32_t label = 0; label <= classes->most; label++) {
         if (!classes->is_used[label])
             continue;
         snprintf(classes->names[classes->count], FIELD_NAME_BYTES, "%u", label);
         classes->numbers[label] = (int32_t)classes->count++;
     }
-    twalk_r(classes->others, number_other, &above);
-    twalk_r(classes->others, number_other, &texts);
+    number_others(above);
+    number_others(texts);
 }
 
 int classes_settle(struct classes *classes, struct error *error)
