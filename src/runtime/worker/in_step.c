@@ -6,15 +6,25 @@
 
 enum { MAX_BUSY_S = 30 * 24 * 3600 };
 
-bool onward_poll(struct onward *ow)
+static bool poll_at(struct onward *ow, enum beat_place place)
 {
-    mark_place(ow, ow->in_step ? BEAT_STEP : BEAT_FINAL);
+    mark_place(ow, place);
     worker_poll(ow);
     fault_at_progress(ow);
     if (ow->ended || transport_loss_seen(ow->transport))
         return false;
     worker_note_step(ow);
     return ow->complete_step < ow->options.step_count;
+}
+
+bool onward_poll(struct onward *ow)
+{
+    return poll_at(ow, ow->in_step ? BEAT_STEP : BEAT_FINAL);
+}
+
+bool onward_waiting(struct onward *ow)
+{
+    return poll_at(ow, BEAT_INSIDE);
 }
 
 int onward_busy(struct onward *ow, double seconds)
