@@ -9,8 +9,8 @@ def summary(kind: Type[BaseException], error: BaseException, trace: Optional[typ
     """The exception and its place in one line, which the launcher prints at the end."""
     frames = traceback.extract_tb(trace)
     place = f" ({os.path.basename(frames[-1].filename)}, line {frames[-1].lineno})" if frames else ""
-    text = "".join(traceback.format_exception_only(kind, error)).strip().splitlines()
-    return (text[-1] if text else kind.__name__)[:200] + place
+    lines = str(error).strip().splitlines()
+    return ": ".join([kind.__name__, *lines[:1]])[:200] + place
 
 
 def is_first(directory: str, kind: Type[BaseException], error: BaseException,

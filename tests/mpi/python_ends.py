@@ -11,7 +11,7 @@ how = sys.argv[1] if len(sys.argv) > 1 else ""
 is_thrown = False
 for step in task:
     if step == 20 and how in ("all", str(task.rank)):
-        raise ValueError("a bug")
+        raise ValueError("a bug\nwith advice in a second line")
     if how == "busy" and step == 20 and task.rank == 0:
         task.busy(30)
         time.sleep(4)
