@@ -8,6 +8,7 @@ python_files = \
 	python/onward/endings.py \
 	python/onward/failure.py \
 	python/onward/gradients.py \
+	python/onward/group.py \
 	python/onward/library.py \
 	python/onward/loop.py \
 	python/onward/py.typed \

@@ -61,6 +61,7 @@ _SIGNATURES = {
     "sum_buffer": (C.c_void_p, Handle),
     "sum_end": (C.c_int, Handle, C.c_void_p),
     "poll": (C.c_bool, Handle),
+    "waiting": (C.c_bool, Handle),
     "busy": (C.c_int, Handle, C.c_double),
     "share": (C.c_int, Handle, C.c_void_p, C.c_size_t),
     "discard": (C.c_int, Handle),

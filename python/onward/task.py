@@ -14,6 +14,7 @@ import json
 import os
 import signal
 import sys
+import time
 import types
 from typing import TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, List, Optional, Type, Union
 
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 Setting = Union[str, int, float, bool]
 _TYPES = {"float32": library.FLOAT, "float64": library.DOUBLE, "int32": library.INT32,
           "int64": library.INT64, "uint64": library.UINT64}
+_NOTICE_S = 2  # in which the library learns of a loss that a connection of the program has noticed
 
 
 def _text(value: Setting) -> str:
@@ -48,7 +50,7 @@ class Task:
         self._library = library.load()
         self._kept: List[Any] = []  # memory that the library uses until the task is closed
         self._hold: Callable[[], ContextManager[None]] = contextlib.nullcontext
-        self._group: Any = None  # torch's, where it sums the gradients
+        self._models: Any = None  # those of ddp()
         self._metrics: Dict[str, List[float]] = {}
         self._metrics_file = -1
         self._phase = "start"  # then "steps", "final" (behind the loop) and "ended"
@@ -146,9 +148,9 @@ class Task:
         The body runs once for each part of the batch that is this worker's. The optimizer steps once
         a step, with the mean gradient of all parts.
         """
-        if self._group:
+        if self._models:
             from . import ddp
-            return ddp.shared(self, self._group, source, state)
+            return ddp.shared(self, self._models, source, state)
         from . import loop
         return loop.summed(self, source, state)
 
@@ -160,9 +162,9 @@ class Task:
         are this worker's. The result then depends on the number of workers in its last bits.
         """
         from . import ddp
-        self._group = self._group or ddp.Group(self, backend, timeout_s)
-        self._group.replicas.append(ddp.Replica(model, self._group, options))
-        return self._group.replicas[-1]
+        self._models = self._models or ddp.Models(self, backend, timeout_s)
+        self._models.replicas.append(ddp.Replica(model, self._models, options))
+        return self._models.replicas[-1]
 
     def no_sync(self) -> ContextManager[None]:
         """Calls of backward() inside only add up, for a body that calls it more than once."""
@@ -240,10 +242,17 @@ class Task:
         try:
             work()
         except Exception:
-            if self._library.ok(self._handle):
+            if not self._await_loss():
                 raise
         self.lost = self.lost or not self._library.ok(self._handle)
         return not self.lost
+
+    def _await_loss(self) -> bool:
+        """After an error of a connection: whether the cause is a loss, or a step that a worker discarded."""
+        limit = time.monotonic() + _NOTICE_S
+        while self._library.poll(self._handle) and time.monotonic() < limit:
+            time.sleep(0.002)
+        return not self._library.ok(self._handle)
 
     def discard(self) -> None:
         """Lets all workers discard this step and repeat it, as when a connection of the program broke."""
@@ -315,6 +324,8 @@ class Task:
         if self._phase == "ended" or self._pid != os.getpid():
             self._hook(kind, error, trace)
             return
+        if self._models and self._phase == "steps" and isinstance(error, RuntimeError):
+            self._await_loss()  # the error may be one of torch's process group
         if not self._library.ok(self._handle):
             # Another worker was lost in this step, so its numbers mean nothing, and may have caused the
             # exception. This process cannot return to the loop. It ends, as a lost worker.

@@ -16,16 +16,15 @@ import torch.distributed as dist  # noqa: E402
 device = os.environ.get("ONWARD_TEST_DEVICE", "cpu")
 break_at = int(sys.argv[1]) if len(sys.argv) > 1 else -1
 if break_at >= 0:
-    from onward import ddp
-    add = ddp._Store.add
+    init_process_group = dist.init_process_group
 
-    def die(store, key, amount):
-        """In place of what a worker does once it has found the others."""
+    def die(*arguments, **named):
+        """The other workers wait for this one in the making of the group."""
         if task.rank == 1 and task.workers == 3:
             os.kill(os.getpid(), signal.SIGKILL)
-        return add(store, key, amount)
+        init_process_group(*arguments, **named)
 
-    ddp._Store.add = die
+    dist.init_process_group = die
 torch.manual_seed(1)
 model = task.ddp(torch.nn.Sequential(torch.nn.Linear(10, 32), torch.nn.BatchNorm1d(32), torch.nn.Tanh(),
                                      torch.nn.Linear(32, 1)).to(device))

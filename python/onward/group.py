@@ -1,0 +1,183 @@
+"""torch's default process group, made again for each lineup.
+
+A backend need not notice that a worker is lost. NCCL waits on, and so does gloo while a child of the lost
+process holds its sockets. So each collective call is only begun in torch. The wait for it is here, where
+the library's word of a loss ends it.
+"""
+import contextlib
+import ctypes as C
+import datetime
+import functools
+import glob
+import inspect
+import os
+import time
+from typing import Any, Callable, Iterator, List, Optional, Tuple
+
+import torch
+import torch.distributed as dist
+
+from .task import Task
+
+_MEETING_S = 60  # in which the workers of a new group have to find each other
+_LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits for the store looks for losses
+_LONGEST_NAP_S = 0.002
+_COLLECTIVES = ("all_gather", "all_gather_into_tensor", "all_reduce", "all_to_all", "all_to_all_single",
+                "barrier", "broadcast", "gather", "reduce", "reduce_scatter", "reduce_scatter_tensor",
+                "scatter")
+
+
+class _Store(dist.Store):
+    """The shared file by which the workers of a new group find each other. A loss ends each wait for it."""
+
+    def __init__(self, task: Task, path: str) -> None:
+        super().__init__()
+        self._task, self._file = task, dist.FileStore(path, task.workers)
+
+    def set(self, key: str, value: str) -> None:
+        self._file.set(key, value)
+
+    def get(self, key: str) -> bytes:
+        self.wait([key])
+        return self._file.get(key)
+
+    def check(self, keys: List[str]) -> bool:
+        """NCCL's monitor thread asks this, so the library is not called here."""
+        return self._file.check(keys)
+
+    def add(self, key: str, amount: int) -> int:
+        if not self._task._library.poll(self._task._handle):  # torch asks again and again until all are there
+            raise RuntimeError("a worker was lost")
+        return self._file.add(key, amount)
+
+    def wait(self, keys: List[str], timeout: Optional[datetime.timedelta] = None) -> None:
+        limit = time.monotonic() + _MEETING_S
+        while True:
+            try:
+                return self._file.wait(keys, _LOOK)
+            except RuntimeError:
+                if time.monotonic() > limit or not self._task._library.poll(self._task._handle):
+                    raise
+
+
+def _abort_on_gpu() -> None:
+    """Ends the kernels of NCCL that wait for a lost worker. Until then, they block the GPU."""
+    with contextlib.suppress(AttributeError, RuntimeError):  # before PyTorch 2, or no backend for GPUs
+        backend = dist.group.WORLD._get_backend(torch.device("cuda"))
+        names = [name for name in ("abort", "_abort", "_shutdown") if hasattr(backend, name)]
+        if names:  # the name depends on the version of PyTorch
+            getattr(backend, names[0])()
+
+
+class Group:
+    """The process group of one lineup. Its errors set `is_broken`, and never reach the program."""
+
+    def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
+        self._task, self._backend, self._timeout = task, backend, datetime.timedelta(seconds=timeout_s)
+        self.is_broken = False
+        self._store: Optional[_Store] = None
+        self._works: List[Any] = []  # collective calls that were begun and not waited for
+        self._abandoned: List[Tuple[Any, List[Any]]] = []  # earlier groups with their unfinished calls
+        self._calls = {name: getattr(dist, name) for name in _COLLECTIVES if hasattr(dist, name)}
+        self._guarded = {name: self._guard_call(call) for name, call in self._calls.items()}
+        # After an error, torch aborts NCCL's communicator. By default it would end the process, too.
+        os.environ.setdefault("TORCH_NCCL_ASYNC_ERROR_HANDLING", "2")
+
+    def _find_place(self, number: int) -> str:
+        """The path of this group's file. Those of earlier groups are deleted."""
+        name = f"torch.{number}"
+        for path in glob.glob(os.path.join(glob.escape(self._task.directory), "torch.*")):
+            if self._task.rank == 0 and os.path.basename(path) != name:
+                with contextlib.suppress(OSError):
+                    os.unlink(path)
+        return os.path.join(self._task.directory, name)
+
+    def open(self, number: int) -> None:
+        """Makes a new group. Its `number` is the same on all workers, and no other group has it."""
+        self.is_broken = False
+        self._store = _Store(self._task, self._find_place(number))
+        # torch names its keys in the store by a count of groups, which a failed attempt leaves too high.
+        dist.distributed_c10d._group_count = 0
+        dist.init_process_group(self._backend, store=self._store, rank=self._task.rank,
+                                world_size=self._task.workers, timeout=self._timeout)
+
+    def give_up(self) -> None:
+        """No call of this group is waited for any more."""
+        if not self.is_broken and "nccl" in self._backend and dist.is_initialized():
+            _abort_on_gpu()
+        self.is_broken = True
+
+    @property
+    def takes_calls(self) -> bool:
+        """A broken group of gloo still gets all calls: a gap would pair later ones with the wrong ones."""
+        return not (self.is_broken and "nccl" in self._backend)
+
+    def close(self) -> None:
+        """Forgets the group. One with unfinished calls is kept alive, since its destructor waits for them."""
+        if self._works:
+            group = dist.group.WORLD
+            C.pythonapi.Py_IncRef(C.py_object(group))  # or the exit of Python would run the destructor
+            self._abandoned.append((group, self._works))
+            self._works = []
+        if dist.is_initialized():
+            dist.destroy_process_group()
+        self.sweep()
+
+    def sweep(self) -> None:
+        """Frees the earlier groups whose calls have ended meanwhile."""
+        for i, (group, works) in reversed(list(enumerate(self._abandoned))):
+            if all(work.is_completed() for work in works):
+                del self._abandoned[i]
+                C.pythonapi.Py_DecRef(C.py_object(group))
+
+    def add_up(self, values: torch.Tensor) -> None:
+        """Begins to sum a tensor over all workers, in place. wait() ends the sum."""
+        try:
+            if self.takes_calls:
+                self._works.append(self._calls["all_reduce"](values, async_op=True))
+        except (RuntimeError, ValueError):
+            self.give_up()
+
+    def wait(self) -> None:
+        """Waits until all calls that were begun have ended, or the group is broken."""
+        while self._works and not self.is_broken:
+            try:
+                self._await(self._works[0])
+                del self._works[0]
+            except RuntimeError:
+                self.give_up()
+
+    def _await(self, work: Any) -> None:
+        library, handle, began = self._task._library, self._task._handle, time.monotonic()
+        try:
+            while not work.is_completed():
+                waited = time.monotonic() - began
+                if not library.waiting(handle) or waited > self._timeout.total_seconds():
+                    raise RuntimeError("a worker was lost, or did not come")
+                time.sleep(min(waited / 32, _LONGEST_NAP_S))
+        finally:
+            library.poll(handle)
+        work.wait()  # raises the call's error
+
+    def _guard_call(self, call: Callable[..., Any]) -> Callable[..., Any]:
+        signature = inspect.signature(call)
+
+        @functools.wraps(call)
+        def guarded(*arguments: Any, **named: Any) -> Any:
+            given = signature.bind(*arguments, **named).arguments
+            if given.get("async_op") or given.get("group") not in (None, dist.group.WORLD):
+                return call(*arguments, **named)
+            if self.takes_calls:
+                self._works.append(call(**{**given, "async_op": True}))
+            self.wait()
+            return None
+        return guarded
+
+    @contextlib.contextmanager
+    def guard(self) -> Iterator[None]:
+        """Inside, dist.all_reduce() and similar calls of the program return when a worker is lost."""
+        vars(dist).update(self._guarded)
+        try:
+            yield
+        finally:
+            vars(dist).update(self._calls)
