@@ -16,6 +16,7 @@ from .task import Task
 FORMAT = 1
 TEXT = "state.text"
 _ALIGNMENT = 16
+_LARGE = 1 << 18  # elements
 # The array for the tensors of each type. Those of other types are in one of bytes.
 _NAMES = {torch.float32: "state.float32", torch.float64: "state.float64",
           torch.int32: "state.int32", torch.int64: "state.int64"}
@@ -77,6 +78,16 @@ def view(address: int, dtype: torch.dtype, shape: List[int]) -> torch.Tensor:
     return torch.frombuffer((C.c_char * size).from_address(address), dtype=dtype).view(shape)
 
 
+def _store(place: torch.Tensor, tensor: torch.Tensor) -> None:
+    """place.copy_(tensor). With one thread, the C library copies a large block a quarter faster."""
+    if (tensor.numel() >= _LARGE and type(tensor) is torch.Tensor and tensor.device.type == "cpu"
+            and tensor.layout == torch.strided and tensor.is_floating_point() and tensor.is_contiguous()
+            and torch.get_num_threads() == 1):
+        C.memmove(place.data_ptr(), tensor.data_ptr(), tensor.numel() * tensor.element_size())
+    else:
+        place.copy_(tensor)
+
+
 class State:
     """Keeps the state of some objects in arrays of the library."""
 
@@ -130,7 +141,7 @@ class State:
             views = self._views[key] = [view(bases[array] + at, tensor.dtype, shape) for
                                         tensor, (_, _, shape, array, at) in zip(now.tensors, now.places)]
         for place, tensor in zip(views, now.tensors):
-            place.copy_(tensor)
+            _store(place, tensor)
 
     def load(self) -> None:
         """Gives all objects the state of the newest complete step."""
