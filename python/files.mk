@@ -9,8 +9,10 @@ python_files = \
 	python/onward/failure.py \
 	python/onward/gradients.py \
 	python/onward/group.py \
+	python/onward/leftovers.py \
 	python/onward/library.py \
 	python/onward/loop.py \
+	python/onward/places.py \
 	python/onward/py.typed \
 	python/onward/seeds.py \
 	python/onward/state.py \

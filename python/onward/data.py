@@ -88,12 +88,16 @@ class _PartFunction(Source):
     """load(step, part) of the program loads a single part, so that each worker loads only its own."""
 
     def __init__(self, task: Task, load: Callable[[int, int], Any]) -> None:
-        self._parts, self._load = task.parts, load
+        self._parts, self._seed, self._load = task.parts, task.seed, load
+
+    def _load_seeded(self, step: int, part: int) -> Any:
+        seeds.plant(seeds.mix(self._seed, step, part, 1))
+        return self._load(step, part)
 
     def pieces(self, first_step: int, groups: List[List[int]]) -> Iterator[Piece]:
         for step in itertools.count(first_step):
             for group in groups:
-                batch = _concatenate([self._load(step, part) for part in group])
+                batch = _concatenate([self._load_seeded(step, part) for part in group])
                 yield Piece(batch, len(group) / self._parts)
 
 

@@ -185,7 +185,7 @@ def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> 
         parts = list(task.own_parts)
         if task.changed:
             models.disconnect()
-            loop.state.load()
+            loop.restore()
             pieces = loop.source.pieces(step, [parts])
         piece = next(pieces)  # before the group is made, or a DataLoader's processes would hold its sockets
         number = _meet(task)
@@ -195,7 +195,7 @@ def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> 
             models.share = piece.share
             buffers.begin_step()
             loop.plant(step, parts[0])
-            with endings.guard(), group.guard():
+            with endings.guard(), group.guard(), loop.leftovers.watch(lambda: endings.has_stepped):
                 yield piece.batch
             means.settle()
             group.sweep()

@@ -19,27 +19,33 @@ class Endings:
     def __init__(self, objects: Dict[str, Any], is_due: Callable[[], bool], takes_closure: bool) -> None:
         """Each call first asks `is_due`, and does nothing if the answer is no."""
         self._is_due, self._takes_closure = is_due, takes_closure
+        self.has_stepped = False  # the body has called step() of an optimizer or of a gradient scaler
         self._endings = [ending for each in objects.values() for ending in self._find(each)]
 
     def _find(self, target: Any) -> Iterator[Ending]:
         for name in _NAMES:
             method = getattr(target, name, None)
             if callable(method) and (name == "update_parameters" or not isinstance(target, torch.nn.Module)):
-                refuses = isinstance(target, torch.optim.Optimizer) and not self._takes_closure
-                yield target, name, vars(target).get(name), self._replace(method, refuses)
+                yield target, name, vars(target).get(name), self._replace(target, name)
 
-    def _replace(self, method: Callable[..., Any], refuses_closure: bool) -> Callable[..., Any]:
+    def _replace(self, target: Any, name: str) -> Callable[..., Any]:
+        method, is_optimizer = getattr(target, name), isinstance(target, torch.optim.Optimizer)
+        refuses_closure = is_optimizer and not self._takes_closure
+        uses_gradients = name == "step" and (is_optimizer or hasattr(target, "unscale_"))
+
         @functools.wraps(method)
         def ending(*arguments: Any, **named: Any) -> Optional[Any]:
             if refuses_closure and any(callable(each) for each in (*arguments, *named.values())):
                 raise TypeError("optimizer.step(closure) computes gradients of one part alone; expected an "
                                 "optimizer that needs no closure, or a model of task.ddp()")
+            self.has_stepped |= uses_gradients
             return method(*arguments, **named) if self._is_due() else None
         return ending
 
     @contextlib.contextmanager
     def guard(self) -> Iterator[None]:
         """Replaces the methods while the body runs, and no longer: a schedule saves all its attributes."""
+        self.has_stepped = False
         for target, name, _, ending in self._endings:
             setattr(target, name, ending)
         try:

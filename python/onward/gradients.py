@@ -12,6 +12,7 @@ import torch
 
 from . import library
 from .buffers import Buffers
+from .leftovers import Leftovers
 from .state import view
 from .task import Task
 
@@ -19,8 +20,8 @@ from .task import Task
 class Gradients:
     """The gradients of all parameters that the optimizers train."""
 
-    def __init__(self, task: Task, objects: Dict[str, Any], buffers: Buffers) -> None:
-        self._task, self._buffers = task, buffers
+    def __init__(self, task: Task, objects: Dict[str, Any], buffers: Buffers, leftovers: Leftovers) -> None:
+        self._task, self._buffers, self._leftovers = task, buffers, leftovers
         self._optimizers = [each for each in objects.values() if isinstance(each, torch.optim.Optimizer)]
         self._parameters: List[torch.nn.Parameter] = []
         self._hooks: List[Any] = []
@@ -89,6 +90,7 @@ class Gradients:
         if self._is_added:
             return
         self._is_added = True
+        self._leftovers.withdraw()
         with torch.no_grad():
             self._add()
             self._buffers.take(self._part)

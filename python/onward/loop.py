@@ -9,6 +9,7 @@ from . import data, seeds
 from .buffers import Buffers
 from .endings import Endings
 from .gradients import Gradients
+from .leftovers import Leftovers
 from .state import Snapshot, State
 from .task import Task
 
@@ -58,6 +59,12 @@ class Loop:
         self.source = data.make_source(task, source)
         self.state = State(task, self.objects, _measure(self.objects))
         self.state.save()
+        self.leftovers = Leftovers(self.objects)
+
+    def restore(self) -> None:
+        """Goes back to the newest complete step."""
+        self.leftovers.withdraw()
+        self.state.load()
 
     def plant(self, step: int, part: int) -> None:
         """Seeds all random generators for a part."""
@@ -68,14 +75,14 @@ def summed(task: Task, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
     """Yields the parts of this worker, step by step. onward sums the gradients."""
     loop = Loop(task, source, objects)
     buffers = Buffers(task, objects)
-    gradients = Gradients(task, objects, buffers)
+    gradients = Gradients(task, objects, buffers, loop.leftovers)
     endings = Endings(objects, gradients.is_due, takes_closure=False)
     pieces: Iterator[data.Piece] = iter(())
     gradients.find()  # takes memory now, and not in the first step of a replacement, when others wait
     for step in task:
         parts = list(task.own_parts)
         if task.changed:
-            loop.state.load()
+            loop.restore()
             pieces = loop.source.pieces(step, [[part] for part in parts])
         gradients.begin_step()
         buffers.begin_step()
@@ -84,7 +91,7 @@ def summed(task: Task, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
             gradients.begin_part(part, piece.share, part == parts[-1])
             loop.plant(step, part)
             task._hold = gradients.hold
-            with endings.guard():
+            with endings.guard(), loop.leftovers.watch(lambda: endings.has_stepped):
                 yield piece.batch
             gradients.settle()
             buffers.end_part()

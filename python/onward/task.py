@@ -10,6 +10,7 @@ discard that step, and the loop repeats it with the remaining workers.
 import atexit
 import contextlib
 import ctypes as C
+import functools
 import json
 import os
 import signal
@@ -18,7 +19,7 @@ import time
 import types
 from typing import TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, List, Optional, Type, Union
 
-from . import failure, library
+from . import failure, library, places
 from .checkpoint import METRICS
 
 if TYPE_CHECKING:
@@ -73,7 +74,7 @@ class Task:
             if "ONWARD_SPAWNED" in os.environ or error.code != library.ERR_NO_FAULT_TOLERANCE and \
                     "OMPI_COMM_WORLD_SIZE" in os.environ:
                 raise
-            raise library.Error(f"{error}; expected a start by `onward run --elastic -n 4 -- python3 "
+            raise library.Error(f"{error}; expected a start by `onward run -n 4 -- python3 "
                                 f"{os.path.basename(sys.argv[0])}'", error.code) from None
         finally:
             self._library.options_destroy(options)
@@ -83,6 +84,16 @@ class Task:
     def rank(self) -> int:
         """The place of this worker in the lineup, from 0."""
         return self._role.rank
+
+    @functools.cached_property
+    def local_rank(self) -> int:
+        """The number of this process on its host, from 0, by which to choose a GPU. It never changes.
+
+        A process that replaces a lost one gets the number of that one. Spares have numbers, too.
+        """
+        number, holder = places.claim(self.directory)
+        self._kept.append(holder)
+        return number
 
     @property
     def workers(self) -> int:

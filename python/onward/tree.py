@@ -4,9 +4,11 @@ A checkpoint may come from somebody else. Reading it must not run code, as unpic
 does not have are written as {"?": KIND, "=": VALUE}.
 """
 import base64
+import collections
 import inspect
 import json
 import pickle
+import sys
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 _KIND, _VALUE = "?", "="
@@ -30,10 +32,19 @@ def _join(path: str, name: Any) -> str:
     return f"{path}/{str(name).replace('/', '.')}" if path else str(name)
 
 
+def _is_numpy_number(value: Any) -> bool:
+    numpy = sys.modules.get("numpy")
+    return numpy is not None and isinstance(value, numpy.generic) and type(value.item()) in (bool, int, float)
+
+
 def plain(value: Any, take: Callable[[str, Any], int], path: str = "") -> Any:
     """`value` in types of JSON. `take` gets each tensor with its path and returns its number."""
     if value is None or isinstance(value, (bool, str)) or type(value) in (int, float):
         return value
+    if _is_numpy_number(value):  # not a tensor: it often takes the place of a float, where there is no room
+        return _mark("number", [value.dtype.name, value.item()])
+    if type(value) is collections.Counter:
+        return _mark("counter", plain(dict(value), take, path))
     if hasattr(value, "shape") and hasattr(value, "dtype"):
         return _mark("tensor", take(path, value))
     if isinstance(value, (list, tuple)) and type(value) in (list, tuple):
@@ -70,6 +81,11 @@ def whole(value: Any, give: Callable[[int], Any], pickled: bool) -> Any:
     kind, content = value[_KIND], value[_VALUE]
     if kind == "tensor":
         return give(content)
+    if kind == "number":
+        import numpy
+        return numpy.dtype(content[0]).type(content[1])
+    if kind == "counter":
+        return collections.Counter(whole(content, give, pickled))
     if kind == "tuple":
         return tuple(whole(content, give, pickled))
     if kind == "dict":
