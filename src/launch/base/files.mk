@@ -18,6 +18,8 @@ liblaunch_la_SOURCES += \
 	src/launch/base/pager.h \
 	src/launch/base/processes.c \
 	src/launch/base/processes.h \
+	src/launch/base/python_imports.c \
+	src/launch/base/python_imports.h \
 	src/launch/base/python_use.c \
 	src/launch/base/python_use.h \
 	src/launch/base/quick.c \

@@ -1,4 +1,4 @@
-/* python_use.c - looks for a line that imports onward in the file that Python will run. */
+/* python_use.c - finds the file that Python will run, and prepares its environment. */
 #include "python_use.h"
 
 #include <limits.h>
@@ -9,28 +9,9 @@
 #include <unistd.h>
 
 #include "find.h"
+#include "python_imports.h"
 
 enum { MAX_LINE_BYTES = 4096 };
-
-/* "import onward", "from onward import Task", "import torch, onward as o". */
-static bool is_import(const char *line)
-{
-    static const char name[] = "onward", separators[] = " \t\r\n,;#";
-    char words[MAX_LINE_BYTES], *rest = NULL;
-    snprintf(words, sizeof words, "%s", line);
-    const char *word = strtok_r(words, " \t", &rest);
-    if (!word || (strcmp(word, "import") != 0 && strcmp(word, "from") != 0))
-        return false;
-    bool takes_many = strcmp(word, "import") == 0;
-    while ((word = strtok_r(NULL, separators, &rest))) {
-        size_t length = strcspn(word, ".");
-        if (length == sizeof name - 1 && strncmp(word, name, length) == 0)
-            return true;
-        if (!takes_many)
-            return false;
-    }
-    return false;
-}
 
 static bool names_python(const char *first_line)
 {
@@ -45,7 +26,7 @@ static bool ends_in_py(const char *path)
 
 enum finding { NO_PYTHON, PYTHON, PYTHON_WITH_ONWARD };
 
-static enum finding look_at(const char *path)
+static enum finding look_at(const char *path, bool is_module)
 {
     char line[MAX_LINE_BYTES];
     struct stat status;
@@ -54,10 +35,7 @@ static enum finding look_at(const char *path)
     if (!file)
         return NO_PYTHON;
     if (ends_in_py(path) || (fgets(line, sizeof line, file) && names_python(line)))
-        found = PYTHON;
-    while (found == PYTHON && fgets(line, sizeof line, file))
-        if (is_import(line))
-            found = PYTHON_WITH_ONWARD;
+        found = python_imports_onward(path, is_module) ? PYTHON_WITH_ONWARD : PYTHON;
     fclose(file);
     return found;
 }
@@ -74,7 +52,7 @@ static enum finding look_at_module(const char *module)
             return NO_PYTHON;
         for (char *dot = path; (dot = strchr(dot, '.')) && dot < path + strlen(module);)
             *dot = '/';
-        found = look_at(path);
+        found = look_at(path, true);
     }
     return found;
 }
@@ -83,7 +61,7 @@ const char *python_program(char *const *words, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         bool is_module = i > 0 && strcmp(words[i - 1], "-m") == 0;
-        enum finding found = is_module ? look_at_module(words[i]) : look_at(words[i]);
+        enum finding found = is_module ? look_at_module(words[i]) : look_at(words[i], false);
         if (found != NO_PYTHON)
             return found == PYTHON_WITH_ONWARD ? words[i] : NULL;
     }

@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 /* The first script (FILE.py, or a file whose first line names python) or module (-m MODULE) among
- * the words of the command, if it imports onward; NULL: it does not, or there is none. What it
- * imports itself is not looked at. The result is one of the words. */
+ * the words of the command, if it imports onward; NULL: it does not, or there is none. Imports by
+ * the project's own modules count. The result is one of the words. */
 const char *python_program(char *const *words, uint32_t count);
 
 /* Sets the environment for such a command, before it is started; does nothing for others.

@@ -22,6 +22,10 @@ static const struct {
     {"script", "#!/usr/bin/env python3\nimport onward\n"},
     {"shell", "#!/bin/sh\nimport onward\n"},
     {"tools/train.py", "import onward\n"},
+    {"far.py", "import os; from tools import near\n"},
+    {"tools/near.py", "from .train import main\n"},
+    {"tools/beside.py", "import train\n"},
+    {"circle.py", "import circle, no  # not yes\n"},
 };
 
 static const struct {
@@ -33,6 +37,10 @@ static const struct {
     {{"python3", "part.py"}, "part.py"},
     {{"python3", "no.py", "yes.py"}, NULL},
     {{"script", "--fast"}, "script"},
+    {{"python3", "far.py"}, "far.py"},
+    {{"python3", "tools/beside.py"}, "tools/beside.py"},
+    {{"python3", "-m", "tools.beside"}, NULL},
+    {{"python3", "circle.py"}, NULL},
     {{"shell"}, NULL},
     {{"python3", "-m", "tools.train"}, "tools.train"},
     {{"python3", "-m", "tools.other"}, NULL},
