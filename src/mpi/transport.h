@@ -80,6 +80,8 @@ bool transport_receive(struct transport *transport, void *bytes, size_t *size, i
 /* A rank of MPI_COMM_WORLD that has sent a message there to this process, which has not received
  * it: in a collective call, say. -1: none, or this MPI does not tell. */
 int transport_find_waiting_in_world(void);
+/* Whether such a message is one of MPI_Send, which the program may receive after the task. */
+bool transport_has_send_in_world(void);
 
 /* Rank 0 calls off what the workers wait for in calls on the team, which a revoke of control does
  * not reach. Whether it did, to be asked inside of such a wait. */

@@ -38,3 +38,10 @@ int transport_find_waiting_in_world(void)
     MPI_T_finalize();
     return found;
 }
+
+bool transport_has_send_in_world(void)
+{
+    int found = 0;
+    int code = MPI_Iprobe(MPI_ANY_SOURCE, MPI_ANY_TAG, MPI_COMM_WORLD, &found, MPI_STATUS_IGNORE);
+    return code == MPI_SUCCESS && found;
+}

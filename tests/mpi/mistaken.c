@@ -79,8 +79,12 @@ static void do_step(struct onward *ow, const struct onward_role *role, const cha
     }
     if (here && is("close"))
         exit(onward_exit_code(onward_close(ow)));
-    if (is("world"))
+    if (is("world") || is("asleep"))
         usleep(50000);
+    if (is("asleep") && role->step == AT_STEP) {
+        fputs("falls asleep\n", stderr);
+        sleep(600);
+    }
     if (is("world") && role->step == AT_STEP)
         MPI_Barrier(MPI_COMM_WORLD); /* the controller is in it, too */
     if (is("files"))

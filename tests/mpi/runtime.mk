@@ -19,6 +19,7 @@ mpi_tests += \
 	tests/mpi/kill_worker.mpi \
 	tests/mpi/layout_size.mpi \
 	tests/mpi/local_copy.mpi \
+	tests/mpi/mistake_world.mpi \
 	tests/mpi/mistakes.mpi \
 	tests/mpi/move_state.mpi \
 	tests/mpi/no_room.mpi \

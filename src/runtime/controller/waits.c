@@ -127,26 +127,40 @@ void control_take_wait(struct onward *ow, const struct message *message)
 }
 
 static const int64_t look_after_ns = 3000000000;
+enum { LOOKS_BEFORE_END = 4 };
+
+/* A message on MPI_COMM_WORLD proves no wait: a small reduction returns before the root takes part.
+ * So the task ends only if it has not moved since the message was first seen. */
+static void judge_world(struct onward *ow, struct stand_still *watch, int rank)
+{
+    char text[256];
+    snprintf(text, sizeof text,
+             "rank %d waits in step %lld for the controller in a call on MPI_COMM_WORLD, which "
+             "the controller does not make: in a step, use the communicator of the role",
+             rank, (long long)watch->step);
+    if (++watch->looks == 1)
+        control_warn(ow, "%s", text);
+    watch->is_over = watch->looks == LOOKS_BEFORE_END;
+    if (watch->is_over && watch->step < ow->options.step_count && !control_ends(ow) &&
+        !transport_has_send_in_world())
+        end_task(ow, text);
+}
 
 void control_look_at_world(struct onward *ow)
 {
     struct stand_still *watch = &ow->control->stand_still;
     int64_t step = controller_current_step(ow->control->core), now_ns = clock_ns();
     if (watch->since_ns == 0 || step != watch->step || epoch_is_changing(ow)) {
+        watch->is_over |= watch->looks > 0;
         watch->step = step;
         watch->since_ns = now_ns;
         return;
     }
-    if (watch->is_told || !ow->dedicated || ow->options.service ||
+    if (watch->is_over || !ow->dedicated || ow->options.service ||
         now_ns - watch->since_ns < look_after_ns)
         return;
     watch->since_ns = now_ns;
     int rank = transport_find_waiting_in_world();
-    if (rank < 0)
-        return;
-    watch->is_told = true;
-    control_warn(ow,
-                 "rank %d waits in step %lld for the controller in a call on MPI_COMM_WORLD, which "
-                 "the controller does not make: in a step, use the communicator of the role",
-                 rank, (long long)step);
+    if (rank >= 0)
+        judge_world(ow, watch, rank);
 }

@@ -20,12 +20,14 @@ uint64_t waits_number(const struct wait_point *point);
 /* waits.c alone knows the fields. */
 struct stand_still {
     int64_t step, since_ns; /* so long the task has been at that step */
-    bool is_told;           /* that somebody waits for the controller */
+    int looks;              /* so often a worker was found waiting for the controller */
+    bool is_over;           /* that wait was judged, or it ended */
     struct waits *waits;    /* of the workers for each other; NULL: none was told */
 };
 
 /* Warns where a worker waits for the controller outside of the library: in a collective call on
- * MPI_COMM_WORLD, of which a dedicated controller is one of the ranks, and takes no part. */
+ * MPI_COMM_WORLD, of which a dedicated controller is one of the ranks, and takes no part. Ends the
+ * task if that wait lasts. */
 void control_look_at_world(struct onward *ow);
 /* The controller takes what a worker told. */
 void control_take_wait(struct onward *ow, const struct message *message);
