@@ -74,7 +74,7 @@ class Task:
             if "ONWARD_SPAWNED" in os.environ or error.code != library.ERR_NO_FAULT_TOLERANCE and \
                     "OMPI_COMM_WORLD_SIZE" in os.environ:
                 raise
-            raise library.Error(f"{error}; expected a start by `onward run -n 4 -- python3 "
+            raise library.Error(f"{error}; expected a start by `onward run --elastic -n 4 -- python3 "
                                 f"{os.path.basename(sys.argv[0])}'", error.code) from None
         finally:
             self._library.options_destroy(options)
