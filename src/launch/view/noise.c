@@ -94,6 +94,10 @@ static void close_block(struct noise *noise,
 void noise_line(struct noise *noise, const char *line, size_t bytes,
                 void (*show)(void *context, const char *text, size_t bytes), void *context)
 {
+    if (bytes > 1 && line[0] == '\0') { /* of mpirun's message before; the rest is the program's */
+        line++;
+        bytes--;
+    }
     if (noise->block_bytes) {
         if (noise->block_bytes + bytes + 2 <= sizeof noise->block) {
             hold(noise, line, bytes);

@@ -255,6 +255,16 @@ START_TEST(shows_a_block_that_grows_too_long)
 }
 END_TEST
 
+START_TEST(shows_the_line_behind_a_message_of_mpirun)
+{
+    static struct noise noise;
+    shown[0] = '\0';
+    noise_line(&noise, "\0result", 7, show, NULL);
+    noise_line(&noise, "\0", 1, show, NULL);
+    ck_assert_str_eq(shown, "result\n");
+}
+END_TEST
+
 #define LOOP(tests, test, table)                                                                   \
     tcase_add_loop_test(tests, test, 0, (int)(sizeof table / sizeof *table))
 
@@ -270,6 +280,7 @@ int main(void)
     LOOP(tests, tells_where_a_relaunch_goes_on, resumptions);
     LOOP(tests, tells_the_end, ends);
     LOOP(tests, shows_what_is_the_programs, outputs);
+    tcase_add_test(tests, shows_the_line_behind_a_message_of_mpirun);
     tcase_add_test(tests, shows_a_block_that_grows_too_long);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
