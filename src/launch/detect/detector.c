@@ -273,6 +273,19 @@ static void tell_loss(const struct detector *detector, const struct run_status *
     json_decref(extra);
 }
 
+void detector_tell_first_loss(struct detector *detector, const struct run_status *status,
+                              int exit_status)
+{
+    struct run_member member = {.rank = -1};
+    const struct process_exit *first = exits_first(&detector->exits);
+    if (!first || first->is_settled || exit_status == 0)
+        return;
+    const struct notice *notice = &first->notice;
+    if (exit_status == (notice->signal ? 128 + notice->signal : notice->exit_status) &&
+        find_in_roster(detector, notice->host, notice->pid, &member))
+        tell_loss(detector, status, &member);
+}
+
 /* True with its cause when the others wait for a process that has ended. One that left in order, or
  * was spawned and never joined, is missed by nobody. */
 static bool is_waited_for(struct detector *detector, const struct run_status *status, char *cause,

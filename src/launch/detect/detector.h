@@ -45,6 +45,11 @@ void detector_begin(struct detector *detector, int64_t incarnation);
 bool detector_look(struct detector *detector, const struct run_status *status, char *cause,
                    size_t cause_bytes);
 
+/* mpirun without fault tolerance has ended with exit_status, and so has the controller. Logs the
+ * loss of the member that ended first, if that is its status. */
+void detector_tell_first_loss(struct detector *detector, const struct run_status *status,
+                              int exit_status);
+
 /* Takes what has arrived, before something is asked of it. */
 void detector_listen(struct detector *detector);
 

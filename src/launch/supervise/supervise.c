@@ -238,6 +238,17 @@ static void tell_running(struct supervisor *s, double limit_s)
     display_warning(s->settings->display, text);
 }
 
+/* Where each loss ends mpirun, no controller is left to log it. */
+static void tell_fatal_loss(struct supervisor *s)
+{
+    const struct command_settings *command = &s->settings->allotment->command;
+    int status = s->mpirun.child.status;
+    bool restarts =
+        command->restarts || (command->dialect && !command->dialect->has_fault_tolerance);
+    if (restarts && s->watch.seen && !s->plain.settings && !s->stopping.signal && WIFEXITED(status))
+        detector_tell_first_loss(&s->detector, &s->watch.status, WEXITSTATUS(status));
+}
+
 /* Gives mpirun its time to end, then ends whatever is left, and shows the last of its output. */
 static void settle(struct supervisor *s, enum outcome outcome)
 {
@@ -259,6 +270,8 @@ static void settle(struct supervisor *s, enum outcome outcome)
     if (outcome == OUTCOME_GONE)
         await_news(s);
     detector_listen(&s->detector); /* before those that are killed now tell of their ends, too */
+    if (outcome == OUTCOME_GONE)
+        tell_fatal_loss(s);
     supervise_kill(s);
     watch_look(&s->watch, show_event, s);
     if (moves)
