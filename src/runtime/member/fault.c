@@ -111,7 +111,8 @@ static size_t bytes_of(const struct checkpoint_array *array)
     return bytes;
 }
 
-/* A bit in the middle of the largest array. */
+/* A bit in the middle of the largest array. In a real number it is a high bit of the mantissa,
+ * since rounding would undo a low one before the next comparison. */
 static void flip_state(struct onward *ow)
 {
     const struct checkpoint_array *largest = ow->arrays;
@@ -119,8 +120,11 @@ static void flip_state(struct onward *ow)
         if (bytes_of(&ow->arrays[i]) > bytes_of(largest))
             largest = &ow->arrays[i];
     unsigned char *bytes = ow->array_count > 0 ? largest->data : NULL;
-    if (bytes)
-        bytes[bytes_of(largest) / 2] ^= 4;
+    if (!bytes)
+        return;
+    size_t width = handle_type_bytes(largest->type), at = bytes_of(largest) / width / 2 * width;
+    bool is_real = largest->type == ONWARD_FLOAT || largest->type == ONWARD_DOUBLE;
+    bytes[is_real ? at + width - 2 : at] ^= 4;
 }
 
 static void happen(struct onward *ow, int i)
