@@ -14,6 +14,9 @@ import torch  # noqa: E402: the process that leads the others does not come here
 import torch.distributed as dist  # noqa: E402
 
 device = os.environ.get("ONWARD_TEST_DEVICE", "cpu")
+backend = os.environ.get("ONWARD_TEST_BACKEND", "gloo")
+if backend == "nccl":
+    torch.cuda.set_device(task.local_rank)
 break_at = int(sys.argv[1]) if len(sys.argv) > 1 else -1
 if break_at >= 0:
     init_process_group = dist.init_process_group
@@ -27,7 +30,7 @@ if break_at >= 0:
     dist.init_process_group = die
 torch.manual_seed(1)
 model = task.ddp(torch.nn.Sequential(torch.nn.Linear(10, 32), torch.nn.BatchNorm1d(32), torch.nn.Tanh(),
-                                     torch.nn.Linear(32, 1)).to(device))
+                                     torch.nn.Linear(32, 1)).to(device), backend=backend)
 optimizer = torch.optim.Adam(model.parameters(), lr=0.01)
 for x in task.batches(lambda step: torch.rand(48, 10), model=model, optimizer=optimizer):
     x = x.to(device)

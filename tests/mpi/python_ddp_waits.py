@@ -2,7 +2,7 @@
 
     silent   a worker dies in step 5, and another one in step 10, while children hold their sockets open.
              gloo then reports no error, which NCCL does not either.
-    hang     a worker never ends step 5.
+    hang     a worker never ends step 5. The program asks for NCCL, for which gloo stands in.
     unused   a parameter gets no gradient, which DistributedDataParallel refuses.
 """
 import os
@@ -49,7 +49,12 @@ torch.manual_seed(1)
 module = torch.nn.Linear(4, 1)
 if case == "unused":
     module.unused = torch.nn.Parameter(torch.zeros(1))
-model = task.ddp(module).eval()
+if case == "hang":
+    from onward import group
+    init_process_group = dist.init_process_group
+    dist.init_process_group = lambda _backend, **named: init_process_group("gloo", **named)
+    group._abort_on_gpu = lambda: print("aborted in step", task.step)
+model = task.ddp(module, backend="nccl" if case == "hang" else "gloo").eval()
 optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
 before_group = descriptors()
 for x in task.batches(lambda step: torch.rand(12, 4), model=model, optimizer=optimizer):
