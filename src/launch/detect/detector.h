@@ -46,7 +46,7 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
                    size_t cause_bytes);
 
 /* mpirun without fault tolerance has ended with exit_status, and so has the controller. Logs the
- * loss of the member that ended first, if that is its status. */
+ * loss of the member that was the first to end with that status. */
 void detector_tell_first_loss(struct detector *detector, const struct run_status *status,
                               int exit_status);
 
