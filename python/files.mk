@@ -8,8 +8,11 @@ python_files = \
 	python/onward/endings.py \
 	python/onward/failure.py \
 	python/onward/gradients.py \
+	python/onward/group.py \
+	python/onward/leftovers.py \
 	python/onward/library.py \
 	python/onward/loop.py \
+	python/onward/places.py \
 	python/onward/py.typed \
 	python/onward/seeds.py \
 	python/onward/state.py \

@@ -286,6 +286,22 @@ static void tell_loss(const struct detector *detector, const struct run_status *
     json_decref(extra);
 }
 
+void detector_tell_first_loss(struct detector *detector, const struct run_status *status,
+                              int exit_status)
+{
+    struct run_member member = {.rank = -1};
+    const struct process_exit *first = NULL;
+    for (uint32_t i = 0; i < detector->exits.count && exit_status != 0; i++) {
+        const struct process_exit *each = &detector->exits.list[i];
+        int own = each->notice.signal ? 128 + each->notice.signal : each->notice.exit_status;
+        if (each->ended_s > 0 && own == exit_status && (!first || each->ended_s < first->ended_s))
+            first = each;
+    }
+    if (first && !first->is_settled &&
+        find_in_roster(detector, first->notice.host, first->notice.pid, &member))
+        tell_loss(detector, status, &member);
+}
+
 /* True with its cause when the others wait for a process that has ended. One that left in order, or
  * was spawned and never joined, is missed by nobody. */
 static bool is_waited_for(struct detector *detector, const struct run_status *status, char *cause,
