@@ -9,7 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "farm_foreign.h"
 #include "farm_log.h"
+#include "farm_script.h"
 #include "find.h"
 #include "halt.h"
 #include "launch_arguments.h"
@@ -29,15 +31,13 @@ enum {
     KEY_DRY_RUN,
     KEY_JOBLOG,
     KEY_TAG,
-    KEY_COLSEP,
     KEY_LINK,
     KEY_HALT,
     KEY_DELAY,
     KEY_MEMFREE,
     KEY_LOAD,
     MAX_RETRIES = 100,
-    MAX_LOSSES = 15,
-    MAX_ARGUMENTS = 32
+    MAX_LOSSES = 15
 };
 
 static const double max_seconds = 1e9;
@@ -59,8 +59,18 @@ static void add_number(struct farm_options *options, const char *name, char *tex
     add_argument(options, name, text);
 }
 
+/* Accepts the units of sleep(1), and hands plain seconds to onward-farm. */
 static void add_seconds(struct farm_options *options, const char *name, char *text)
 {
+    static const char units[] = "smhd";
+    static const double unit_s[] = {1, 60, 3600, 86400};
+    char *end;
+    double number = strtod(text, &end);
+    const char *unit = number > 0 && *end && !end[1] ? strchr(units, *end) : NULL;
+    if (unit) {
+        text = options->numbers[options->program_count];
+        snprintf(text, sizeof *options->numbers, "%.9g", number * unit_s[unit - units]);
+    }
     options_seconds(name, text, max_seconds);
     add_argument(options, name, text);
 }
@@ -72,17 +82,6 @@ static uint32_t find_mark(char *const *words, uint32_t count)
     while (mark < count && !farm_input_mark(words[mark], &of_files, &is_linked))
         mark++;
     return mark;
-}
-
-/* A binary is a COMMAND; a script may as well be a list of commands. */
-static bool is_binary(const char *path)
-{
-    char begin[4] = "";
-    FILE *file = fopen(path, "re");
-    bool is_elf = file && fread(begin, 1, 4, file) == 4 && !memcmp(begin, "\177ELF", 4);
-    if (file)
-        fclose(file);
-    return is_elf;
 }
 
 /* A FILE of commands, behind which options may follow, and not the first word of a COMMAND: a file
@@ -98,7 +97,7 @@ static bool is_file(const struct farm_options *options, char *const *words, uint
         return true;
     if (stat(words[0], &status) == 0)
         return !S_ISREG(status.st_mode) || !(status.st_mode & S_IXUSR) ||
-               (count == 1 && !is_binary(words[0]));
+               (count == 1 && !farm_script_is_program(words[0]));
     return count == 1 && !strpbrk(words[0], " {") &&
            (isatty(STDIN_FILENO) || find_program(words[0], path, sizeof path, &error) != ONWARD_OK);
 }
@@ -233,7 +232,7 @@ static void take_halt(struct farm_options *options, char *text)
     add_argument(options, "--halt", text);
 }
 
-/* As bytes. */
+/* Accepts K, M, G and T, and hands plain bytes to onward-farm. */
 static void take_free_memory(struct farm_options *options, const char *text)
 {
     static const char units[] = "KMGT";
@@ -244,8 +243,9 @@ static void take_free_memory(struct farm_options *options, const char *text)
         options_refuse("farm: --memfree %s: expected a size, such as 500M or 2G", text);
     for (long i = unit ? unit - units + 1 : 0; i > 0; i--)
         size *= 1024;
-    snprintf(options->free_bytes, sizeof options->free_bytes, "%.0f", size);
-    add_argument(options, "--memfree", options->free_bytes);
+    char *bytes = options->numbers[options->program_count];
+    snprintf(bytes, sizeof *options->numbers, "%.0f", size);
+    add_argument(options, "--memfree", bytes);
 }
 
 static void take_load(struct farm_options *options, char *text)
@@ -305,11 +305,14 @@ static bool parse_lines(int key, char *text, struct farm_options *options)
         return true;
     case 'N':
         options->input.max_values = (uint32_t)options_number("--max-args", text, 1, 100000);
+        options->input.repeats_words = true;
         return true;
     case 'm':
+    case 'X':
+        options->input.repeats_words = key == 'X';
         options->input.max_values = UINT32_MAX;
         return true;
-    case KEY_COLSEP:
+    case 'C':
         options->input.column_pattern = text;
         return true;
     case KEY_LINK:
@@ -408,8 +411,9 @@ static const struct argp_option option_table[] = {
      GROUP_VALUES},
     {"max-args", 'N', "N", 0, "give N values to each command", GROUP_VALUES},
     {"xargs", 'm', NULL, 0, "give each command as many values as it can take", GROUP_VALUES},
+    {"context", 'X', NULL, 0, "as -m, but repeat the word around {} for each value", GROUP_VALUES},
     {"replace-string", 'I', "TEXT", 0, "TEXT stands for the value, instead of {}", GROUP_VALUES},
-    {"colsep", KEY_COLSEP, "REGEX", 0, "what separates the columns of a value, for {1} {2} ...",
+    {"colsep", 'C', "REGEX", 0, "what separates the columns of a value, for {1} {2} ...",
      GROUP_VALUES},
     {"csv", KEY_CSV, NULL, 0, "the lines of FILE are rows, with commas between the columns",
      GROUP_VALUES},
@@ -428,23 +432,10 @@ static const struct argp farm_argp = {
     .children = children,
 };
 
-/* `-j 2' is the number of jobs for make and for GNU parallel, and JSON for onward. */
-static void check_jobs(int argc, char *const *argv)
-{
-    for (int i = 1; i < argc && argv[i][0] == '-' && argv[i][1]; i++) {
-        const char *value = !strcmp(argv[i], "-j") || !strcmp(argv[i], "--jobs") ? argv[i + 1]
-                            : !strncmp(argv[i], "-j", 2)                         ? argv[i] + 2
-                            : !strncmp(argv[i], "--jobs=", 7)                    ? argv[i] + 7
-                                                                                 : NULL;
-        if (value && *value && value[strspn(value, "+0123456789%")] == '\0')
-            options_refuse("farm: %s: the number of workers is `-n %s'", argv[i], value);
-    }
-}
-
 void farm_options_parse(struct farm_options *options, int argc, char **argv)
 {
     launch_options_init(&options->launch);
-    check_jobs(argc, argv);
+    argc = farm_foreign_translate(&farm_argp, argc, argv);
     options_parse(&farm_argp, "onward farm", argc, argv, options);
 }
 

@@ -17,10 +17,10 @@ struct farm_options {
     uint32_t program_count;
     struct farm_input input;
     struct farm_text template;
-    char **words;       /* what input.values is; to free() */
-    bool has_arguments; /* a FILE or a COMMAND was read */
-    char free_bytes[24];
-    bool is_rehearsal; /* --dry-run */
+    char **words;                         /* what input.values is; to free() */
+    bool has_arguments;                   /* a FILE or a COMMAND was read */
+    char numbers[FARM_MAX_ARGUMENTS][24]; /* room for arguments whose unit was converted */
+    bool is_rehearsal;                    /* --dry-run */
     struct commands_writer *commands, *tags;
 };
 

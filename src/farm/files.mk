@@ -35,7 +35,11 @@ liblaunch_la_SOURCES += \
 	src/farm/farm_again.h \
 	src/farm/farm_conclude.c \
 	src/farm/farm_conclude.h \
+	src/farm/farm_foreign.c \
+	src/farm/farm_foreign.h \
 	src/farm/farm_options.c \
 	src/farm/farm_options.h \
+	src/farm/farm_script.c \
+	src/farm/farm_script.h \
 	src/farm/farm_stream.c \
 	src/farm/farm_stream.h

@@ -64,14 +64,29 @@ static int add_line(struct group *group, const char *line, struct error *error)
     return ONWARD_OK;
 }
 
-static int load_file(struct group *group, const char *path, bool ends_with_nul, struct error *error)
+static bool has_pairs(const struct farm_input *input)
+{
+    bool of_files, is_linked;
+    for (uint32_t i = 0; i < input->value_count; i++)
+        if (farm_input_mark(input->values[i], &of_files, &is_linked) && is_linked)
+            return true;
+    return input->is_linked;
+}
+
+/* If groups are paired, an empty line is an empty value: skipping it would shift all later pairs.
+ */
+static int load_file(struct group *group, const char *path, const struct farm_input *input,
+                     struct error *error)
 {
     struct farm_reader *reader;
     uint32_t count;
-    bool found = true;
-    int code = farm_reader_open(path, ends_with_nul, &reader, error);
+    bool found = true, keeps_empty = has_pairs(input);
+    int code = farm_reader_open(path, input->ends_with_nul, &reader, error);
     while (code == ONWARD_OK && found) {
         code = farm_reader_next(reader, 0, &found, error);
+        while (code == ONWARD_OK && found && keeps_empty &&
+               group->count + 1 < farm_reader_line(reader))
+            code = add_line(group, "", error);
         if (code == ONWARD_OK && found)
             code = add_line(group, farm_reader_values(reader, &count)[0], error);
     }
@@ -110,7 +125,7 @@ static int split_groups(const struct farm_input *input, struct group *groups, ui
         if (!is_mark && of_files)
             code = add_group(groups, count, &group, error);
         if (!is_mark && of_files && code == ONWARD_OK)
-            code = load_file(&groups[*count - 1], input->values[i], input->ends_with_nul, error);
+            code = load_file(&groups[*count - 1], input->values[i], input, error);
     }
     return code;
 }

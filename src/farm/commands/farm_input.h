@@ -19,7 +19,8 @@ struct farm_input {
     const char *column_pattern; /* a regular expression between the columns of a value, or NULL */
     bool header;                /* the first row, or value of each group, has the columns' names */
     bool is_linked;             /* all groups move together; shorter ones begin again */
-    uint32_t max_values;        /* for one command; 0: those of one row */
+    uint32_t max_values;        /* rows that one command gets; 0: one */
+    bool repeats_words;         /* the word around {} is repeated for each value */
     /* Groups, each behind a mark, which the first may lack: ":::" before values, "::::" before
      * files, of which each is a group. Each combination of the groups is a row. With a "+" behind
      * the mark a group moves along with the one before, as far as both go. */

@@ -128,6 +128,17 @@ static int read_value(struct farm_reader *reader, char separator, int *end, stru
     return code == ONWARD_OK ? end_column(reader, begin, error) : code;
 }
 
+/* False for an empty row. In a table, blanks and Excel's first line "sep=;" count as empty. */
+static bool has_values(const struct farm_reader *reader, char separator)
+{
+    if (separator && reader->line == 1 && !strcmp(reader->row.bytes, "sep="))
+        return false;
+    for (size_t i = 0; i < reader->row.length; i++)
+        if (reader->row.bytes[i] && !(separator && strchr(" \t", reader->row.bytes[i])))
+            return true;
+    return false;
+}
+
 int farm_reader_next(struct farm_reader *reader, char separator, bool *found, struct error *error)
 {
     *found = false;
@@ -139,7 +150,7 @@ int farm_reader_next(struct farm_reader *reader, char separator, bool *found, st
             if (code != ONWARD_OK)
                 return code;
         } while (end != reader->line_end && end != EOF);
-        *found = reader->row.length > reader->count; /* more than the end of each value */
+        *found = has_values(reader, separator);
     }
     if (ferror(reader->file))
         return error_set_errno(error, ONWARD_ERR_INPUT, errno, "%s", reader->name);
@@ -153,12 +164,19 @@ char farm_reader_separator(struct farm_reader *reader, char separator)
     long begin = ftell(reader->file);
     int byte;
     char other = separator;
-    if (separator != ',' || begin < 0)
+    bool is_settled = separator != ',';
+    if (!separator || begin < 0)
         return separator;
-    while ((byte = getc(reader->file)) != EOF && byte != '\n' && byte != separator)
+    bool in_quotes = reader->ahead_count == 1 && reader->ahead[0] == '"';
+    while ((byte = getc(reader->file)) != EOF && byte != '\n' && (byte != '\r' || in_quotes)) {
+        is_settled |= byte == separator;
+        in_quotes ^= byte == '"';
         if (byte == ';' || byte == '\t')
             other = (char)byte;
-    return fseek(reader->file, begin, SEEK_SET) == 0 && byte != separator ? other : separator;
+    }
+    if (byte == '\r' && (byte = getc(reader->file)) != '\n' && byte != '\r')
+        reader->line_end = '\r'; /* Excel's "CSV (Macintosh)" */
+    return fseek(reader->file, begin, SEEK_SET) == 0 && !is_settled ? other : separator;
 }
 
 int farm_reader_open(const char *path, bool ends_with_nul, struct farm_reader **opened,
@@ -205,7 +223,7 @@ const char *farm_reader_where(struct farm_reader *reader)
     return reader->where;
 }
 
-const char *farm_reader_name(const struct farm_reader *reader)
+uint64_t farm_reader_line(const struct farm_reader *reader)
 {
-    return reader->name;
+    return reader->line;
 }

@@ -17,17 +17,17 @@ int farm_reader_open(const char *path, bool ends_with_nul, struct farm_reader **
                      struct error *error);
 void farm_reader_close(struct farm_reader *reader); /* NULL is allowed */
 
-/* What separates the columns: where a comma is expected and the first line has none, the semicolon
- * or tab that is there, as a spreadsheet writes it where the comma is decimal. Only a file that can
- * be read twice is looked at. */
+/* Returns the separator of a table, judged by its first line, and detects lines that end in a lone
+ * carriage return. A semicolon or tab replaces an expected comma that is absent. A pipe is not
+ * examined, because it cannot be read twice. */
 char farm_reader_separator(struct farm_reader *reader, char separator);
 
 /* The next row that is not empty; *found is false at the end. separator 0: a line is one value. */
 int farm_reader_next(struct farm_reader *reader, char separator, bool *found, struct error *error);
 
-/* Of that row, until the next one: its values, and where it stands, as "FILE: line 3". */
+/* The values of the current row, and its position, as "FILE: line 3". Valid until the next row. */
 const char *const *farm_reader_values(const struct farm_reader *reader, uint32_t *count);
 const char *farm_reader_where(struct farm_reader *reader);
-const char *farm_reader_name(const struct farm_reader *reader);
+uint64_t farm_reader_line(const struct farm_reader *reader); /* from 1 */
 
 #endif

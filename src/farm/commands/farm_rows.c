@@ -1,7 +1,7 @@
 /* farm_rows.c - see farm_rows.h.
  *
- * A row is taken apart into columns first (--colsep), then rows are gathered until they have the
- * number of values that a command is to get (--max-args). */
+ * A row is taken apart into columns first (--colsep), then rows are gathered until there are
+ * enough for one command (--max-args). */
 #include "farm_rows.h"
 
 #include <ctype.h>
@@ -29,6 +29,7 @@ struct farm_rows {
     bool has_header, has_pattern;
     regex_t pattern;
     struct kept columns, gathered;
+    uint32_t gathered_rows;
     char where[WHERE_BYTES]; /* of the first row that was gathered */
     struct farm_text command;
 };
@@ -163,8 +164,12 @@ static int make_command(struct farm_rows *rows, const char *const *values, uint3
     if (code == ONWARD_OK && rows->input->tags)
         code = write_command(rows->input->tags, command, where, error);
     if (code == ONWARD_OK && rows->template) {
-        const struct farm_row row = {values, count, rows->input->max_values > 0,
-                                     commands_added(rows->writer) + 1ull, where};
+        const struct farm_row row = {values,
+                                     count,
+                                     rows->input->max_values > 0,
+                                     commands_added(rows->writer) + 1ull,
+                                     where,
+                                     rows->input->repeats_words};
         command->length = 0;
         code = farm_template_expand(rows->template, &row, command, error);
     }
@@ -176,24 +181,28 @@ static int flush(struct farm_rows *rows, struct error *error)
     int code =
         make_command(rows, kept_values(&rows->gathered), rows->gathered.count, rows->where, error);
     empty(&rows->gathered);
+    rows->gathered_rows = 0;
     return code;
 }
 
+/* The values of one row always go to the same command. */
 static int gather(struct farm_rows *rows, const char *const *values, uint32_t count,
                   const char *where, struct error *error)
 {
     int code = ONWARD_OK;
-    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
-        if (rows->gathered.count > 0 &&
-            rows->gathered.text.length + strlen(values[i]) > GATHERED_BYTES)
-            code = flush(rows, error);
-        if (rows->gathered.count == 0)
-            snprintf(rows->where, sizeof rows->where, "%s", where);
-        if (code == ONWARD_OK)
-            code = keep(&rows->gathered, values[i], strlen(values[i]), error);
-        if (code == ONWARD_OK && rows->gathered.count == rows->input->max_values)
-            code = flush(rows, error);
-    }
+    size_t bytes = rows->gathered.text.length;
+    for (uint32_t i = 0; i < count; i++)
+        bytes += strlen(values[i]);
+    if (rows->input->repeats_words && rows->template)
+        bytes += rows->gathered.count * farm_template_repeated_bytes(rows->template);
+    if (rows->gathered.count > 0 && bytes > GATHERED_BYTES)
+        code = flush(rows, error);
+    if (rows->gathered.count == 0)
+        snprintf(rows->where, sizeof rows->where, "%s", where);
+    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
+        code = keep(&rows->gathered, values[i], strlen(values[i]), error);
+    if (code == ONWARD_OK && ++rows->gathered_rows == rows->input->max_values)
+        code = flush(rows, error);
     return code;
 }
 

@@ -16,6 +16,7 @@ struct piece {
     enum quotes quotes;
     const char *text; /* PLACE_LITERAL */
     size_t length;
+    bool is_gap; /* a blank or an operator of the shell, between two words */
 };
 
 struct farm_template {
@@ -86,6 +87,12 @@ static int read_place(const char *at, const char *replaced, const struct farm_co
     return farm_place_read(at + 1, (size_t)(*end - at - 1), names, place, error);
 }
 
+/* As in GNU parallel, a blank ends a word even inside quotes. */
+static bool is_gap(char byte, enum quotes quotes)
+{
+    return strchr(quotes == QUOTES_NONE ? " \t\n;&|<>()`" : " \t\n", byte) != NULL;
+}
+
 static int cut(struct farm_template *made, const char *replaced,
                const struct farm_columns_names *names, bool *has_places, struct error *error)
 {
@@ -97,13 +104,16 @@ static int cut(struct farm_template *made, const char *replaced,
         int code = read_place(at, replaced, names, &piece.place, &end, error);
         if (code != ONWARD_OK && !is_of_others(made, at, end))
             return code;
-        if (piece.place.kind == PLACE_LITERAL) {
+        if (piece.place.kind == PLACE_LITERAL && is_gap(*at, quotes)) {
+            piece = (struct piece){.quotes = quotes, .text = at, .length = 1, .is_gap = true};
+            end = at;
+        } else if (piece.place.kind == PLACE_LITERAL) {
             quotes = follow_quotes(&at, quotes);
             continue;
         }
         add_literal(made, literal, at);
         made->pieces[made->count++] = piece;
-        *has_places = true;
+        *has_places |= !piece.is_gap;
         at = end;
         literal = end + 1;
     }
@@ -132,7 +142,7 @@ int farm_template_create(const char *text, const char *replaced, const char *con
         return code;
     }
     if (!has_places) {
-        made->pieces[made->count++] = (struct piece){.text = " ", .length = 1};
+        made->pieces[made->count++] = (struct piece){.text = " ", .length = 1, .is_gap = true};
         made->pieces[made->count++] = (struct piece){.place = {.kind = PLACE_ALL}};
     }
     *created = made;
@@ -230,11 +240,63 @@ static int add_piece(const struct piece *piece, const struct farm_row *row,
     }
 }
 
+/* A run of pieces without a gap, or one gap. */
+struct word {
+    const struct piece *pieces;
+    uint32_t count;
+    size_t literal_bytes;
+    bool repeats; /* holds {}, and closes all quotes that it opens */
+};
+
+static struct word word_at(const struct farm_template *made, uint32_t first)
+{
+    struct word word = {.pieces = made->pieces + first};
+    uint32_t end = first;
+    do {
+        word.repeats |= made->pieces[end].place.kind == PLACE_ALL;
+        word.literal_bytes += made->pieces[end++].length;
+    } while (end < made->count && !word.pieces->is_gap && !made->pieces[end].is_gap);
+    enum quotes before = first > 0 ? made->pieces[first - 1].quotes : QUOTES_NONE;
+    word.repeats &= before == (end < made->count ? made->pieces[end].quotes : QUOTES_NONE);
+    word.count = end - first;
+    return word;
+}
+
+size_t farm_template_repeated_bytes(const struct farm_template *made)
+{
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < made->count;) {
+        struct word word = word_at(made, i);
+        bytes += word.repeats ? word.literal_bytes : 0;
+        i += word.count;
+    }
+    return bytes;
+}
+
+static int add_word(const struct word *word, const struct farm_row *row, struct farm_text *command,
+                    struct error *error)
+{
+    bool repeats = word->repeats && row->repeats_words;
+    int code = ONWARD_OK;
+    for (uint32_t value = 0; value < (repeats ? row->count : 1) && code == ONWARD_OK; value++) {
+        if (value > 0)
+            code = farm_text_add(command, " ", 1, error);
+        for (uint32_t i = 0; i < word->count && code == ONWARD_OK; i++)
+            code = repeats && word->pieces[i].place.kind == PLACE_ALL
+                       ? add_value(command, &word->pieces[i], row->values[value], error)
+                       : add_piece(&word->pieces[i], row, command, error);
+    }
+    return code;
+}
+
 int farm_template_expand(const struct farm_template *made, const struct farm_row *row,
                          struct farm_text *command, struct error *error)
 {
     int code = ONWARD_OK;
-    for (uint32_t i = 0; i < made->count && code == ONWARD_OK; i++)
-        code = add_piece(&made->pieces[i], row, command, error);
+    for (uint32_t i = 0; i < made->count && code == ONWARD_OK;) {
+        struct word word = word_at(made, i);
+        code = add_word(&word, row, command, error);
+        i += word.count;
+    }
     return code;
 }

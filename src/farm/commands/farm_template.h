@@ -39,10 +39,14 @@ void farm_template_destroy(struct farm_template *farm_template); /* NULL is allo
 struct farm_row {
     const char *const *values;
     uint32_t count;
-    bool may_end;      /* a column that it does not have is empty, and no error */
-    uint64_t number;   /* of the command, from 1 */
-    const char *where; /* it stands, for errors */
+    bool may_end;       /* a column that it does not have is empty, and no error */
+    uint64_t number;    /* of the command, from 1 */
+    const char *where;  /* file and line, for errors */
+    bool repeats_words; /* in/{}.x gives "in/a.x in/b.x", not "in/a b.x" */
 };
+
+/* The bytes of literal text that repeats_words adds for each value. */
+size_t farm_template_repeated_bytes(const struct farm_template *farm_template);
 
 /* Appends the command for this row. ERR_INPUT when the row has no such column. */
 int farm_template_expand(const struct farm_template *farm_template, const struct farm_row *row,
