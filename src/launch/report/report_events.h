@@ -11,7 +11,7 @@
 /* What the page needs of the log, as it becomes known. Times are milliseconds since 1970. */
 struct report_events {
     json_t *runs;                   /* {start_ms, end_ms, end}: from a start to its end */
-    json_t *outages;                /* see outage_json in report_events.c; all of them */
+    json_t *outages;                /* all outages, as open_outage makes them */
     struct report_list changes;     /* of the workers, where nobody was lost: {time_ms, step, cause,
                                        workers, stall_s} */
     struct report_list lineups;     /* {time_ms, workers}, and hosts where that is known */

@@ -2,6 +2,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "file.h"
@@ -71,11 +72,29 @@ static int add_task(const struct report_input *input, const char *name, json_t *
     return code;
 }
 
+/* A slip of -o must not cost a config or a result, nor put a file in the place of a device. */
+static bool may_replace(const char *path)
+{
+    struct stat status;
+    if (stat(path, &status) != 0)
+        return true;
+    FILE *file = S_ISREG(status.st_mode) ? fopen(path, "re") : NULL;
+    if (!file)
+        return false;
+    int first = getc(file);
+    fclose(file);
+    return first == '<' || status.st_size == 0;
+}
+
 /* A reader of the file sees the old page or the new one. */
 static int write_file(const char *path, const json_t *data, struct error *error)
 {
     char temporary[PATH_MAX + 64];
     int fd;
+    if (!may_replace(path))
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s: exists and is no HTML file: name another, or - for standard output",
+                         path);
     int code = file_temporary(path, temporary, sizeof temporary, &fd, error);
     if (code != ONWARD_OK) /* the name is the user's */
         return error->code = code == ONWARD_ERR_IO ? ONWARD_ERR_INPUT : code;

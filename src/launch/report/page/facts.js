@@ -30,14 +30,14 @@ function without_repeated(points, step_of) {
     return kept.reverse();
 }
 
-// Hours, minutes and seconds for which the task had existed when it was at that step.
+// Returns a function from a step to the seconds since the task's first start.
 function clock_of(task) {
     const clock = without_repeated(task.events.clock.sort((a, b) => a[0] - b[0]), entry => entry[1]);
     const start_ms = task.events.runs.length ? task.events.runs[0].start_ms : 0;
     if (task.status && task.status.time_ms && clock.length && task.status.step >= clock.at(-1)[1])
         clock.push([task.status.time_ms, task.status.step]);
     let at = 0;
-    return step => { // of growing steps
+    return step => { // steps must come in ascending order
         while (at + 1 < clock.length && clock[at + 1][1] < step) at++;
         const [from, to] = [clock[at], clock[Math.min(at + 1, clock.length - 1)]];
         if (!from) return 0;
@@ -73,15 +73,33 @@ function stuck_s(task) {
     return still_s > Math.max(60, status.steps_per_s > 0 ? 20 / status.steps_per_s : 600) ? still_s : 0;
 }
 
-// "good", "warning" or "bad", and in one word.
+// A loss that ends far above its lowest level, or null. Medians over tenths of the curve hide the noise of single steps.
+function risen_loss(task) {
+    const curve = main_curve(task);
+    const points = /loss/i.test(curve?.name) ? without_repeated(curve.points, point => point[0]) : [];
+    if (points.length < 10) return null;
+    const tenths = Array.from({length: 10}, (_, i) => {
+        const part = points.slice(i * points.length / 10, (i + 1) * points.length / 10), middle = part.length >> 1;
+        return {step: part[middle][0], value: part.map(point => point[1]).sort((a, b) => a - b)[middle]};
+    });
+    const lowest = tenths.reduce((a, b) => b.value < a.value ? b : a), last = tenths[9].value;
+    const limit = Math.max(Math.abs(lowest.value), Math.abs(curve.first) / 4);
+    return last - lowest.value > limit ? {name: curve.name, lowest, last} : null;
+}
+
+function has_not_learned(task) {
+    return task.events.warnings.some(warning => warning.text.includes("the model has not learned"));
+}
+
+// The task's state in one word, and its level: "good", "warning" or "bad".
 function state_of(task) {
     const broken = task.curves.find(curve => curve.broken_step >= 0);
     const states = {complete: ["good", "finished"], stopped: ["warning", "stopped"], failed: ["bad", "failed"],
                     interrupted: ["bad", "interrupted"], waiting: ["warning", "waiting"],
                     restarting: ["good", "running"], starting: ["good", "starting"], running: ["good", "running"]};
     const [level, word] = states[task.state] || ["warning", task.state];
-    const has_failures = task.farm && task.farm.failed + task.farm.set_aside > 0;
+    const needs_a_look = task.farm ? task.farm.failed + task.farm.set_aside > 0 : risen_loss(task) || has_not_learned(task);
     if (broken) return {level: "bad", word: "diverged", broken};
     if (stuck_s(task)) return {level: "warning", word: "stuck"};
-    return {level: level === "good" && has_failures ? "warning" : level, word};
+    return {level: level === "good" && needs_a_look ? "warning" : level, word};
 }

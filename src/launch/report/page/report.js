@@ -56,7 +56,11 @@ function times(count) {
 function health_sentence(task) {
     const broken = state_of(task).broken, still_s = stuck_s(task);
     if (broken) return `${title(broken.name)} has not been a number since step ${grouped.format(broken.broken_step)}.`;
-    return still_s ? `No step has ended for ${duration(still_s)}.` : "";
+    if (still_s) return `No step has ended for ${duration(still_s)}.`;
+    if (has_not_learned(task)) return "The model has not learned.";
+    const risen = risen_loss(task);
+    return risen ? `${title(risen.name)} has risen from about ${number(risen.lowest.value)} ` +
+                   `near step ${grouped.format(risen.lowest.step)} to ${number(risen.last)}.` : "";
 }
 
 function figure(label, value, note, level) {
@@ -71,7 +75,7 @@ function figures(task) {
         list.push(figure("Done", percent(status.step, status.step_count), progress_words(task)));
     else
         list.push(figure("Time", duration(time.total_s)));
-    if (curve)
+    if (curve && !farm)
         list.push(figure(title(curve.name), curve.broken_step < 0 ? number(curve.last) : "not a number",
                          `${number(curve.first)} at the start`));
     if (farm)

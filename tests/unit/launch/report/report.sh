@@ -86,6 +86,7 @@ is '{(777, -5), (50001, 99)} < {tuple(point) for point in t["curves"][0]["points
 [ "$(wc -c <"$work/page.html")" -lt 1000000 ] || fail "the page about 100,000 events has $(wc -c <"$work/page.html") bytes"
 
 refused; refused nobody; refused mlp nobody; refused mlp --nonsense; refused mlp -o "$work/no/page.html"
+mkfifo "$work/pipe"; refused mlp -o "$work/pipe"; refused mlp -o "$work/farm/task.yaml"
 "$onward" report mlp -o - | cmp -s - /dev/null && fail "-o -: expected the page on standard output"
 
 echo "$tests tests, $failures failures"

@@ -47,6 +47,9 @@ shows "Worker 1 on $markup"
 shows 'Crashed (SIGSEGV)'
 shows 'Was silent for 5 s and was killed'
 shows Diverged
+seq 0 99 | awk '{ printf "{\"step\": %d, \"loss\": %d}\n", $1, $1 < 10 ? 2 : $1 < 20 ? 1 : 5 }' >"$work/nasty/metrics.jsonl"
+look nasty
+grep -q '^Loss has risen from about 1 near step 15 to 5' "$work/page.txt" || fail "expected a word about the rising loss"
 look farm
 shows 'How long the commands took'
 look mlp farm
