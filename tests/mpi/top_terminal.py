@@ -98,7 +98,7 @@ def main() -> None:
     shown = terminal.wait(f">{task} +running")
     assert shown.count("\n") == 23, f"expected 24 rows:\n{shown}"
     terminal.type("\r")
-    terminal.wait("workers 0 1 2")
+    terminal.wait("worker ranks 0 1 2")
     terminal.type("c")
     terminal.wait("Take a checkpoint of task .* now.*y/n")
     terminal.type("n")
@@ -114,7 +114,7 @@ def main() -> None:
     terminal.ends(128 + signal.SIGINT)
 
     terminal = Terminal(10, 40, f"{onward} top {task}; echo status $?.; fg; echo status $?.")
-    shown = terminal.wait("(?s)step .*2 workers.*loss.*workers 0 1")
+    shown = terminal.wait("(?s)step .*2 workers.*loss.*worker ranks 0 1")
     assert shown.count("\n") == 9 and max(map(len, shown.split("\n"))) <= 40, f"expected 40x10:\n{shown}"
     terminal.type("\x1a")
     terminal.wait_text(f"status {128 + signal.SIGTSTP}.")

@@ -90,7 +90,7 @@ static int draw_metrics(const struct task_view *view, struct screen *screen, int
     return row;
 }
 
-/* "controller, workers 0 1 2, 1 spare" */
+/* "controller, worker ranks 0 1 2, 1 spare" */
 static void describe_host(const struct run_members *members, const char *host, struct words *words)
 {
     uint32_t spares = 0, drained = 0, workers = 0;
@@ -108,7 +108,7 @@ static void describe_host(const struct run_members *members, const char *host, s
         if (strcmp(one->host, host) != 0 || one->rank < 0)
             continue;
         if (workers++ == 0)
-            words_add(words, "%sworkers", words->used ? ", " : "");
+            words_add(words, "%sworker ranks", words->used ? ", " : "");
         if (workers <= RANKS_SHOWN)
             words_add(words, " %d", (int)one->rank);
     }
