@@ -1,5 +1,6 @@
 /* import_columns.c - which column of a table is the class, which are features, and which are left
  * out. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,10 +46,10 @@ static int refuse_column(const struct table *table, const char *name, struct err
         used += (size_t)snprintf(list + used, sizeof list - used, "%s%s", i ? ", " : ": ",
                                  table->names[i]);
     return error_set(error, ONWARD_ERR_INPUT,
-                     "%s:%" PRIu64 ": has %" PRIu64 " columns%s%s, expected one with the %s %s",
+                     "%s:%" PRIu64 ": has %" PRIu64 " columns%s%s, expected one with the %s %s%s",
                      table->path, table->names_line, table->columns, list,
                      used >= sizeof list ? "..." : "", table->names ? "name or number" : "number",
-                     name);
+                     name, isdigit((unsigned char)*name) ? "; options count columns from 0" : "");
 }
 
 static bool is_class_name(const struct table *table, uint64_t column)

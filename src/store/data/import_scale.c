@@ -7,6 +7,9 @@
 
 enum { FLOAT_WHOLE = 1 << 24, COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32, PIXEL_FEATURES = 16 };
 
+/* So many consecutive numbers in a column are no coincidence. */
+enum { SURE_ROW_NUMBERS = 20 };
+
 /* No measured value is so large beside another one of its feature that is not 0. */
 static const double stand_in = 1e18;
 /* Features are learned from as they are if the root mean square of none is above the one, and the
@@ -32,6 +35,7 @@ void feature_note(struct feature *feature, double value, const char *path, uint6
     if (magnitude > 0 && (feature->smallest == 0 || magnitude < feature->smallest))
         feature->smallest = magnitude;
     double difference = value - feature->first;
+    feature->left_sequence |= difference != (double)(feature->count - 1);
     feature->sum += difference;
     feature->squares += difference * difference;
     if (magnitude < FLOAT_WHOLE)
@@ -80,6 +84,11 @@ int features_check(const struct feature *features, const struct table *table,
                         "out with --leave-out if it is an ID, or subtract a start from it",
                         table->path, column_of(table, i, column), feature->rounded,
                         (double)(float)feature->rounded);
+        else if (feature->count >= SURE_ROW_NUMBERS && !feature->left_sequence)
+            import_tell(options, true,
+                        "%s: %s counts the rows, so a model would learn their order: leave it out "
+                        "with --leave-out if it is an ID",
+                        table->path, column_of(table, i, column));
     }
     return ONWARD_OK;
 }

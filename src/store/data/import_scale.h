@@ -17,6 +17,7 @@ struct feature {
     double smallest; /* magnitude above 0; 0: none yet */
     double rounded;  /* a whole number that float32 cannot hold; 0: none */
     bool has_decimals;
+    bool left_sequence; /* some value was not its predecessor plus 1 */
 };
 
 void feature_note(struct feature *feature, double value, const char *path, uint64_t line);

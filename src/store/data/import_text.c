@@ -187,7 +187,8 @@ int text_open(struct text_file *text, const char *path, const char *encoding, st
         return error_set_errno(error, errno == ENOENT ? ONWARD_ERR_NOT_FOUND : ONWARD_ERR_INPUT,
                                errno, "%s: cannot read", path);
     if (!S_ISREG(status.st_mode)) /* a pipe cannot be read twice */
-        return error_set(error, ONWARD_ERR_INPUT, "%s: expected a regular file", path);
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s: expected a regular file, since a table is read twice", path);
     errno = 0;
     text->file = gzopen(path, "rb");
     if (!text->file)

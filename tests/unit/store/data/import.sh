@@ -73,6 +73,12 @@ for option in '--header maybe' '--missing some' '--test-fraction 2' '--label-col
     # shellcheck disable=SC2086
     tries 2 csv --train "$work/a.csv" --label-column kind $option "$work/t.h5"
 done
+tries 2 csv --train "$work/a.csv" --label-column 3 "$work/t.h5"
+says 'options count columns from 0'
+seq 30 | awk 'BEGIN { print "Id,size,class" } { print $1 "," $1 * 7 % 31 "," ($1 > 15) }' >"$work/sorted.csv"
+tries 0 csv --train "$work/sorted.csv" "$work/t.h5"
+says 'warning: .*column 1 (Id) counts the rows'
+! grep -q '(size) counts' "$work/err" || fail "size is no row number"
 tries 2 idx --train "$work/images" "$work/labels" --header yes "$work/t.h5"
 says 'are for csv'
 
