@@ -139,13 +139,20 @@ static bool to_number(const char *text, double *number)
     return end != text && *end == '\0' && errno == 0 && isfinite(*number);
 }
 
+/* Accepts 100_000, 1e5 and 100000.0 too. A double holds the range of every key exactly. */
 static bool to_whole(const char *text, int64_t *whole)
 {
-    char *end;
-    errno = 0;
-    long long value = strtoll(text, &end, 10);
-    *whole = value;
-    return end != text && *end == '\0' && errno == 0;
+    char digits[64];
+    size_t length = 0;
+    double number;
+    for (; *text && length + 1 < sizeof digits; text++)
+        if (*text != '_' || length == 0)
+            digits[length++] = *text;
+    digits[length] = '\0';
+    if (*text || !to_number(digits, &number) || number != floor(number) || fabs(number) > 9e15)
+        return false;
+    *whole = (int64_t)number;
+    return !strstr(digits, ".000"); /* 10.000 may mean ten thousand */
 }
 
 /* True, TRUE and the like are what YAML says, too. */
@@ -180,6 +187,15 @@ static bool to_text(const char *text, char *out, size_t bytes)
     return wrote > 0 && (size_t)wrote < bytes;
 }
 
+/* Expands ~/ as a shell does. */
+static bool to_path(const char *text, char *path)
+{
+    const char *home = getenv("HOME");
+    if (!home || strncmp(text, "~/", 2) != 0)
+        return to_text(text, path, PATH_MAX);
+    return snprintf(path, PATH_MAX, "%s%s", home, text + 1) < PATH_MAX;
+}
+
 /* Writes the value to its place; false: it is not of the kind or not in the range. The default of
  * a key may lie outside of the range, as 0 for "not given". */
 static bool convert(const struct key *key, const char *text, bool given, void *to)
@@ -188,7 +204,7 @@ static bool convert(const struct key *key, const char *text, bool given, void *t
     int64_t *whole = to;
     switch (key->kind) {
     case KIND_FILE:
-        return to_text(text, to, PATH_MAX);
+        return to_path(text, to);
     case KIND_NAME:
         return to_text(text, to, CONFIG_NAME_BYTES);
     case KIND_WHOLE:

@@ -217,6 +217,22 @@ START_TEST(defaults_are_filled_in)
 END_TEST
 
 /* Words of YAML that mean the same, null for a key that does not stand there, and an alias. */
+START_TEST(numbers_and_paths_as_people_write_them)
+{
+    static const char text[] =
+        "trainer: mlp\ndata: {file: ~/a.h5}\n"
+        "train: {batch: 1_024, steps: 1e5, subtasks: 4.0, optimizer: {learning_rate: 0.1}}\n";
+    static struct config config;
+    struct error error = {.text = ""};
+    ck_assert_int_eq(setenv("HOME", "/home/ann", 1), 0);
+    ck_assert_msg(config_parse(text, sizeof text - 1, "c", &config, &error) == ONWARD_OK, "%s",
+                  error.text);
+    ck_assert_str_eq(config.data_file, "/home/ann/a.h5");
+    ck_assert_int_eq(config.batch, 1024);
+    ck_assert_int_eq(config.steps, 100000);
+}
+END_TEST
+
 START_TEST(values_mean_what_yaml_says)
 {
     static const char text[] =
@@ -312,6 +328,7 @@ int main(void)
     tcase_add_test(cases, good_config_is_read);
     tcase_add_test(cases, defaults_are_filled_in);
     tcase_add_test(cases, values_mean_what_yaml_says);
+    tcase_add_test(cases, numbers_and_paths_as_people_write_them);
     tcase_add_test(cases, ridge_config_is_read);
     tcase_add_loop_test(cases, epochs_become_steps, 0, sizeof lengths / sizeof lengths[0]);
     tcase_add_test(cases, unreasonable_lengths_are_refused);
