@@ -57,12 +57,6 @@ void farm_control_open(struct farm_control *control, struct onward *ow)
     control->ow = ow;
 }
 
-/* What cannot be written now could be later: the task can be resumed. */
-static void stop_for(struct farm_control *control, const struct error *error)
-{
-    onward_give_up(control->ow, ONWARD_ERR_STOPPED, error->text);
-}
-
 /* Where there may be room again nobody is given anything for a while, and what came waits. */
 static bool waits_for_room(struct farm_control *control)
 {
@@ -76,22 +70,6 @@ static bool waits_for_room(struct farm_control *control)
         onward_warn(control->ow, text);
     }
     return now_ms() - control->no_room_ms < control->room_limit_ms;
-}
-
-void farm_add(struct farm_control *control, const struct journal_record *record)
-{
-    if (journal_add(control->journal, record) == ONWARD_OK)
-        return;
-    if (journal_flush(control->journal, &control->error) != ONWARD_OK)
-        stop_for(control, &control->error);
-    else
-        journal_add(control->journal, record);
-}
-
-void farm_count_failure(struct farm_control *control)
-{
-    control->failed++;
-    control->failed_now += control->reads_own;
 }
 
 static void restore(void *context, const struct journal_record *record)
@@ -298,7 +276,7 @@ static bool keep(struct farm_control *control)
     if (code == ONWARD_OK)
         control->no_room_ms = 0;
     else if (!waits_for_room(control))
-        stop_for(control, &control->error);
+        farm_stop_for(control, &control->error);
     return code == ONWARD_OK;
 }
 

@@ -48,11 +48,13 @@ struct farm_control {
     struct error error;
 };
 
-/* To the journal, which is in its file after the next journal_flush. */
+/* farm_members.c */
+/* Adds a record to the journal. The record reaches the file with the next journal_flush. */
 void farm_add(struct farm_control *control, const struct journal_record *record);
+/* Ends the task because of this error. */
+void farm_stop_for(struct farm_control *control, const struct error *error);
 void farm_count_failure(struct farm_control *control);
 
-/* farm_members.c */
 /* The slot of a member for what is given to it, found when it is first asked for. */
 uint16_t farm_slot(struct farm_control *control, struct farm_member *member);
 /* The first problem with outputs that a member has told of; 0: there is none. */

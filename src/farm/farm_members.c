@@ -237,3 +237,25 @@ int farm_output_problem(const struct farm_control *control)
             return control->members[i].problem;
     return 0;
 }
+
+void farm_add(struct farm_control *control, const struct journal_record *record)
+{
+    if (journal_add(control->journal, record) == ONWARD_OK)
+        return;
+    if (journal_flush(control->journal, &control->error) != ONWARD_OK)
+        farm_stop_for(control, &control->error);
+    else
+        journal_add(control->journal, record);
+}
+
+void farm_count_failure(struct farm_control *control)
+{
+    control->failed++;
+    control->failed_now += control->reads_own;
+}
+
+/* What cannot be written now could be later: the task can be resumed. */
+void farm_stop_for(struct farm_control *control, const struct error *error)
+{
+    onward_give_up(control->ow, ONWARD_ERR_STOPPED, error->text);
+}

@@ -20,6 +20,7 @@ libfarm_la_SOURCES = \
 	src/farm/keeper_output.c \
 	src/farm/keeper_run.c \
 	src/farm/keeper_serve.c \
+	src/farm/keeper_socket.c \
 	src/farm/keeper_spawn.c \
 	src/farm/member.c \
 	src/farm/member.h \

@@ -37,6 +37,13 @@ struct keeper_serving {
 
 /* The keeper's side of the fork: never returns. */
 void keeper_serve(const struct keeper_settings *settings, int fd) __attribute__((noreturn));
+
+/* keeper_socket.c: reads all messages that have arrived, without waiting. */
+void keeper_take_messages(struct keeper_serving *serving);
+/* Moves the oldest order out of the queue, which must not be empty. */
+void keeper_take_order(struct keeper_serving *serving, void *order);
+/* Hands all queued orders back to the worker. */
+void keeper_drop_orders(struct keeper_serving *serving);
 void keeper_add_result(struct keeper_serving *serving, const struct keeper_result *result);
 /* Sends as many results as the socket takes. */
 void keeper_tell_results(struct keeper_serving *serving);

@@ -356,3 +356,11 @@ void checkpoint_free_staged(struct checkpoint_staged *staged)
         image_close(&staged->image);
     free(staged);
 }
+
+void checkpoint_part_name(char *name, const struct checkpoint_array *array, uint32_t index)
+{
+    if (array->sharded)
+        snprintf(name, CHECKPOINT_NAME_BYTES + 16, "%s/%" PRIu32, array->name, index);
+    else
+        snprintf(name, CHECKPOINT_NAME_BYTES + 16, "%s", array->name);
+}

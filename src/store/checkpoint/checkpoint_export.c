@@ -107,29 +107,13 @@ static int lay_out(struct image *image, const char *master_path,
     return code;
 }
 
-/* Takes the room on the disk, so that a full one is an error here and not a signal later. */
-int checkpoint_map_export(int fd, const char *path, char **bytes, size_t *size, struct error *error)
-{
-    off_t end = lseek(fd, 0, SEEK_END);
-    if (end <= 0)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
-    int failed = posix_fallocate(fd, 0, end);
-    if (failed)
-        return error_set_errno(error, ONWARD_ERR_IO, failed, "%s: cannot write", path);
-    *size = (size_t)end;
-    *bytes = mmap(NULL, *size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-    if (*bytes == MAP_FAILED)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
-    return ONWARD_OK;
-}
-
 static int fill_arrays(const char *run, int64_t step, struct checkpoint_array *arrays,
                        uint32_t array_count, const uint64_t *offsets, int fd, const char *path,
                        struct error *error)
 {
     char *bytes = NULL;
     size_t size = 0;
-    int code = checkpoint_map_export(fd, path, &bytes, &size, error);
+    int code = file_map_reserved(fd, path, &bytes, &size, error);
     if (code != ONWARD_OK)
         return code;
     for (uint32_t i = 0; i < array_count; i++) {

@@ -156,9 +156,6 @@ int checkpoint_master_load(const char *run, int64_t step, struct checkpoint_mast
                            struct error *error);
 void checkpoint_master_clear(struct checkpoint_master *master);
 
-/* Maps all of an export, once the disk has the room for it. */
-int checkpoint_map_export(int fd, const char *path, char **bytes, size_t *size,
-                          struct error *error);
 /* The arrays as .npz; their data and whether they are sharded are overwritten. */
 int checkpoint_write_npz(const char *run, int64_t step, struct checkpoint_array *arrays,
                          uint32_t array_count, int fd, const char *path, struct error *error);

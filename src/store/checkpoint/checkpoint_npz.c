@@ -12,6 +12,7 @@
 #include <zlib.h>
 
 #include "checkpoint_internal.h"
+#include "file.h"
 #include "h5.h"
 
 enum {
@@ -182,7 +183,7 @@ int checkpoint_write_npz(const char *run, int64_t step, struct checkpoint_array 
     for (uint32_t i = 0; i < array_count; i++)
         end += CENTRAL_BYTES + strlen(entries[i].name) + PLACE_BYTES;
     int code = ftruncate(fd, (off_t)(end + END_BYTES)) == 0
-                   ? checkpoint_map_export(fd, path, &bytes, &size, error)
+                   ? file_map_reserved(fd, path, &bytes, &size, error)
                    : error_set(error, ONWARD_ERR_IO, "%s: cannot write: %m", path);
     if (code == ONWARD_OK) {
         code = fill(run, step, arrays, array_count, entries, (unsigned char *)bytes, error);

@@ -54,14 +54,6 @@ bool checkpoint_part_of(const struct checkpoint_master *master, uint32_t array, 
     return true;
 }
 
-void checkpoint_part_name(char *name, const struct checkpoint_array *array, uint32_t index)
-{
-    if (array->sharded)
-        snprintf(name, CHECKPOINT_NAME_BYTES + 16, "%s/%" PRIu32, array->name, index);
-    else
-        snprintf(name, CHECKPOINT_NAME_BYTES + 16, "%s", array->name);
-}
-
 /* What HDF5 came to: a block that it asked for says more than it does. */
 static int prefer_block_error(const struct checkpoint_source *source, int code, struct error *error)
 {

@@ -8,6 +8,7 @@
 #include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -334,4 +335,19 @@ void time_text(char *text, size_t text_bytes)
     gmtime_r(&now.tv_sec, &parts);
     strftime(seconds, sizeof seconds, "%Y-%m-%dT%H:%M:%S", &parts);
     snprintf(text, text_bytes, "%s.%06ldZ", seconds, now.tv_nsec / 1000);
+}
+
+int file_map_reserved(int fd, const char *path, char **bytes, size_t *size, struct error *error)
+{
+    off_t end = lseek(fd, 0, SEEK_END);
+    if (end <= 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
+    int failed = posix_fallocate(fd, 0, end);
+    if (failed)
+        return error_set_errno(error, ONWARD_ERR_IO, failed, "%s: cannot write", path);
+    *size = (size_t)end;
+    *bytes = mmap(NULL, *size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    if (*bytes == MAP_FAILED)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
+    return ONWARD_OK;
 }

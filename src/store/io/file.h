@@ -88,4 +88,8 @@ int file_parent(char *directory, size_t directory_bytes, const char *path, struc
 /* RFC 3339 UTC with microseconds of the present time, into text (at least 40 bytes). */
 void time_text(char *text, size_t text_bytes);
 
+/* Maps a whole file for writing; the caller unmaps it. The disk space is reserved first, so that a
+ * full disk is an error here and not SIGBUS later. */
+int file_map_reserved(int fd, const char *path, char **bytes, size_t *size, struct error *error);
+
 #endif
