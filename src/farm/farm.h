@@ -22,7 +22,7 @@ enum {
     FARM_MAX_MEMBERS = 16384 /* as the core's */
 };
 
-/* In the run directory: how the names begin under which outputs grow. The incarnation follows. */
+/* The prefix of unfinished output files in the run directory. The incarnation follows it. */
 #define FARM_SCRATCH "logs/.output-"
 
 struct farm_settings {

@@ -121,7 +121,7 @@ static int read_files(struct farm_control *control)
     return code;
 }
 
-/* What commands had written that died with an earlier incarnation takes room, and is of no use. */
+/* Removes the unfinished outputs of commands that died with an earlier incarnation. */
 static void remove_scratch(const struct farm_control *control)
 {
     static const char prefix[] = FARM_SCRATCH;
@@ -173,8 +173,7 @@ static bool is_halting(const struct farm_control *control)
                        control->subtask_count);
 }
 
-/* With a delay between the starts of subtasks one is given at a time, to a member that starts it at
- * once. */
+/* With --delay, commands go out one at a time, and only to an idle worker. */
 static bool is_delayed(struct farm_control *control, uint32_t slot)
 {
     if (control->settings.delay_s <= 0)
@@ -241,7 +240,7 @@ static void answer(struct farm_control *control, uint32_t slot)
         queue_return(control->queue, slot, message.items[i].name.id);
 }
 
-/* To the disk now and then, and at once when the task may end. */
+/* Syncs the journal at intervals, and at once when the task is about to end. */
 static int sync_settled(struct farm_control *control)
 {
     control->settled = settled_count(control);
@@ -264,8 +263,8 @@ static int check_outputs(struct farm_control *control)
                            "the output of a command cannot be stored in logs/");
 }
 
-/* What came is in the journal, and the workers can store what their commands write. False: it may
- * be so later. */
+/* Writes the journal, and checks that workers can store output. Returns false while either
+ * fails. */
 static bool keep(struct farm_control *control)
 {
     int code = journal_flush(control->journal, &control->error);

@@ -293,7 +293,7 @@ static void add_file(struct farm_options *options, char *path)
     add_words(options, words, 2);
 }
 
-/* What concerns the input and the output; false: another option. */
+/* Parses an option about input or output. Returns false for any other option. */
 static bool parse_lines(int key, char *text, struct farm_options *options)
 {
     switch (key) {

@@ -276,8 +276,8 @@ static void work_until_change(struct farm_worker *worker, const struct onward_ro
     }
 }
 
-/* Where the disk is full they are written when there is room; where none comes the task ends as
- * one that can be resumed, and has everything but these. */
+/* Writes the result files, waiting for room on a full disk. If none comes, the task stops and can
+ * be resumed. */
 static void write_results(struct onward *ow, const char *run, const struct farm_settings *settings)
 {
     const char *task = strrchr(run, '/'), *room = getenv("ONWARD_ROOM_S");

@@ -66,7 +66,7 @@ struct keeper_result {
     uint8_t problem; /* KEEPER_ROOM: the errno that keeps output from being stored, or 0 */
 };
 
-/* Of this host, for a command to be started; 0: none. */
+/* The conditions that this host must meet before a command starts; 0 means no condition. */
 struct keeper_limits {
     uint64_t free_bytes; /* of memory, at least */
     double load;         /* processes that want a core, fewer than this, */

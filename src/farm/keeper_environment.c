@@ -21,7 +21,7 @@ static bool is_handed_on(const char *variable)
     return true;
 }
 
-/* Of two variables of one name getenv() finds the first, so that there may be only one. */
+/* Whether one of our variables overrides this inherited one. getenv() would find only the first. */
 static bool is_replaced(const char *variable, char *const *own, size_t own_count)
 {
     size_t length = strcspn(variable, "=") + 1;

@@ -19,7 +19,7 @@ enum {
         sizeof(struct keeper_head) + KEEPER_ORDERS_AT_ONCE * KEEPER_MAX_ORDER_BYTES
 };
 
-/* What the keeper's side of the fork knows. */
+/* The state of the keeper process. */
 struct keeper_serving {
     const struct keeper_settings *settings;
     int socket, signals, nothing;
@@ -62,7 +62,7 @@ void keeper_run_order(struct keeper_serving *serving, const void *order);
 struct keeper_output;
 struct keeper_output *keeper_output_create(void); /* NULL: out of memory */
 void keeper_output_destroy(struct keeper_output *output);
-/* For the next command. Returns 0 or an errno. */
+/* Prepares the output for the next command. Returns 0 or an errno. */
 int keeper_output_open(struct keeper_output *output, const struct keeper_launch *launch,
                        const char *path);
 int keeper_output_for_command(const struct keeper_output *output); /* the descriptor to write to */

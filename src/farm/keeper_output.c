@@ -136,7 +136,7 @@ int keeper_output_fd(const struct keeper_output *output)
     return output->held > output->written ? -1 : output->ends[0];
 }
 
-/* What was read from the pipe, to the file. */
+/* Writes the bytes buffered from the pipe to the output file. */
 static int write_held(struct keeper_output *output)
 {
     while (output->written < output->held) {

@@ -58,7 +58,7 @@ static void tell_background(struct run *run)
     keeper_tell_results(run->serving);
 }
 
-/* What was written until now. False: there is no room for it. */
+/* Stores the command's output so far. Returns false if there is no room. */
 static bool store(struct keeper_serving *serving)
 {
     int problem = keeper_output_store(serving->output);
@@ -98,7 +98,7 @@ static bool is_over(struct run *run)
            !keeper_has_background();
 }
 
-/* Until the command has ended, by itself or not. */
+/* Waits until the command has exited or was killed. */
 static void await_end(struct run *run)
 {
     for (bool stored = true;; stored = store(run->serving)) {

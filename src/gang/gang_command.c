@@ -45,7 +45,7 @@ static void set_text(struct gang_command *command, int place, const char *name, 
     snprintf(command->variables[place], VARIABLE_BYTES, "%s=%s", name, value);
 }
 
-/* Those of torchrun, whose workers all have one role, and then onward's own. */
+/* Sets torchrun's variables, with one role for all ranks, and then onward's own. */
 static void set_variables(struct gang_command *command, const struct gang_order *order)
 {
     const struct {
@@ -76,7 +76,7 @@ static void set_variables(struct gang_command *command, const struct gang_order 
              command->run);
 }
 
-/* What the user has set counts, as under torchrun. */
+/* The user's OMP_NUM_THREADS and NCCL settings win over the defaults, as under torchrun. */
 struct gang_command *gang_command_create(const struct gang_settings *settings, const char *task)
 {
     const struct gang_order nobody = {.port = 0};

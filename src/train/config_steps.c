@@ -12,7 +12,7 @@ static void set_ridge_steps(struct config *config, uint64_t learned)
     config->steps = (int64_t)((learned + batch - 1) / batch) + config->lambda_count + 1;
 }
 
-/* Of the rows those that are learned from stay. */
+/* Sets aside the held-out rows, and reduces *rows to the rows for training. */
 static int hold_out(struct config *config, uint64_t *rows, struct error *error)
 {
     bool is_needed =

@@ -251,7 +251,7 @@ static unsigned find_tab(const char *text, size_t size)
     return 0;
 }
 
-/* What libyaml does not understand at all. */
+/* Turns a syntax error of libyaml into a message. */
 static int complain_of_syntax(const char *text, size_t size, const char *name,
                               const struct report *report, struct error *error)
 {

@@ -44,8 +44,7 @@ static int score_part(const struct evaluator *evaluator, uint32_t subtask, const
     return ONWARD_OK;
 }
 
-/* What a subtask contributes: rows classified right, loss, and the confusion matrix if it is
- * wanted. */
+/* Adds a subtask's scores to the sum: correct rows, loss, and optionally the confusion matrix. */
 static int add_subtask(const struct evaluator *evaluator, uint32_t subtask, const float *parameters,
                        size_t cells, struct error *error)
 {

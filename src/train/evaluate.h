@@ -13,7 +13,7 @@ struct evaluation {
     double *confusion; /* the caller's: rows of each class [actual, found]; NULL: not wanted */
 };
 
-/* Which rows are scored, and with what. */
+/* The rows to score, and the means to score them. */
 struct evaluator {
     struct onward *ow;
     struct reader *reader;

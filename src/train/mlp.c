@@ -168,8 +168,7 @@ static int keep_patience(struct mlp *mlp, int64_t step, const struct evaluation 
     return ONWARD_OK;
 }
 
-/* All workers come to the same numbers, and so to this end. The step does not count: the state that
- * is kept is the one before it. */
+/* Fails the task on all workers alike, since all have the same numbers. The step is discarded. */
 static int end_diverged(const struct mlp *mlp, int64_t step, const char *what, struct error *error)
 {
     return error_set(error, ONWARD_ERR_GAVE_UP,

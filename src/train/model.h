@@ -49,8 +49,8 @@ bool model_has_classes(const struct model *model);
  * brought to a sum of 1. */
 void model_predict(struct model *model, const float *x, uint32_t rows, double *outputs);
 
-/* What model_open is made of: fills a model in from a result, or from the checkpoint of a step (-1:
- * the newest) in a run directory (model_read.c). */
+/* The two sources of model_open: a result file, or a checkpoint, the newest for step -1
+ * (model_read.c). */
 int model_read_result(struct model *model, const char *path, struct error *error);
 int model_read_checkpoint(struct model *model, const char *run, int64_t step, struct error *error);
 

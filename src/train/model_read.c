@@ -163,7 +163,7 @@ static int read_weights(struct model *model, const struct stored_result *result,
     return code == ONWARD_OK ? make_map(model, dims[1], error) : code;
 }
 
-/* What the result says of the data that it was trained on. */
+/* Reads the names and scales of the training data from the result file. */
 static int read_inputs(struct model *model, const struct stored_result *result, struct error *error)
 {
     uint64_t count = 0, unit_count = 0;
@@ -246,7 +246,7 @@ static double *copy_numbers(const double *numbers, uint32_t count)
     return copy;
 }
 
-/* What the data file says of the inputs. */
+/* Reads the names and scales of the inputs from the data file. */
 static int take_inputs(struct model *model, struct error *error)
 {
     struct dataset dataset;
@@ -267,7 +267,7 @@ static int take_inputs(struct model *model, struct error *error)
     return code;
 }
 
-/* Those of the best evaluation, if they were kept and there was one. */
+/* Reads the parameters of the best evaluation if they were kept, otherwise the latest ones. */
 static int read_parameters(struct model *model, const char *run, int64_t step, struct error *error)
 {
     double best[2] = {0, -1};

@@ -43,7 +43,7 @@ void onnx_set_texts(struct onnx_graph *graph, const char *name, const char *cons
 /* The newest node's value is a result, [rows, columns], or [rows] where columns is 0. */
 void onnx_output(struct onnx_graph *graph, const char *name, enum onnx_type type, uint32_t columns);
 
-/* What programs can ask the file for, besides the graph. */
+/* Adds an entry to the model's metadata. */
 void onnx_tell(struct onnx_graph *graph, const char *key, const char *value);
 
 /* Errors of the file are the caller's to see. INPUT: the model is larger than the format allows. */

@@ -105,7 +105,7 @@ static const char *columns_axis(struct onnx_graph *graph)
     return onnx_array(graph, ONNX_INT64, 1, &count, &axis);
 }
 
-/* Of each row: 0, or NaN where a value is missing. */
+/* Adds a node that gives NaN for each row with a missing value, and 0 for other rows. */
 static const char *add_gaps(struct onnx_graph *graph, const char *x)
 {
     return ONNX_NODE(graph, "ReduceSum",
@@ -200,7 +200,7 @@ static int add_label(struct onnx_graph *graph, const struct model *model, const 
     return ONWARD_OK;
 }
 
-/* What a user of the file may want to know of its inputs and results. */
+/* Stores the names of the features and of the target as metadata. */
 static int tell_names(struct onnx_graph *graph, const struct model *model)
 {
     json_t *features = json_array();

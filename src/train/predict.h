@@ -10,7 +10,7 @@
 #include "import.h"
 #include "model.h"
 
-/* Where the rows are: a table, IDX images or an HDF5 data file. */
+/* The input of a prediction: a table, IDX images or an HDF5 data file. */
 struct predict_data {
     const char *path;
     const char *split;             /* of a data file; NULL: test, else the one that is there */
@@ -31,7 +31,7 @@ void predict_write_head(const struct model *model, FILE *file);
 int predict_write_rows(struct model *model, struct reader *reader, uint64_t first, uint64_t count,
                        FILE *file, uint64_t *missing, struct error *error);
 
-/* All rows into the file, which is replaced when it is whole. */
+/* Predicts all rows on all workers. The output file is replaced only once it is complete. */
 int predict_members(struct model *model, struct reader *reader, const char *output,
                     struct error *error);
 

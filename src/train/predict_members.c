@@ -94,7 +94,7 @@ static int write_all(const struct parts *parts, FILE *file, struct error *error)
     return code;
 }
 
-/* By the first worker alone. */
+/* Joins the workers' parts into the output file. Only the first worker calls this. */
 static int join_parts(const struct parts *parts, struct error *error)
 {
     char temporary[PATH_MAX];

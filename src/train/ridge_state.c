@@ -224,7 +224,7 @@ void ridge_samples(const struct ridge *ridge, int64_t step, uint32_t first_subta
     *first += begin;
 }
 
-/* Of row i of the chunk. */
+/* Fills in the targets for row i of the chunk: its value, or its class as a one-hot vector. */
 static void make_targets(const struct ridge *ridge, uint64_t i, double *targets)
 {
     if (ridge->config->target == TARGET_VALUE)

@@ -155,7 +155,7 @@ static const char *base_of(const char *value)
     return slash ? slash + 1 : value;
 }
 
-/* As dirname(1) does. */
+/* Returns the directory of a path, as dirname(1) does. */
 static const char *directory_of(const char *value, size_t *length)
 {
     size_t end = strlen(value);

@@ -9,7 +9,7 @@
 
 enum farm_place_kind { PLACE_LITERAL, PLACE_ALL, PLACE_NUMBER, PLACE_SLOT, PLACE_COLUMN };
 
-/* What is taken of a value. */
+/* The part of a path that a placeholder selects: {} {.} {/} {//} {/.}. */
 enum farm_place_part { PART_WHOLE, PART_STEM, PART_NAME, PART_DIRECTORY, PART_NAME_STEM };
 
 struct farm_place {
@@ -27,7 +27,7 @@ struct farm_columns_names {
 int farm_place_read(const char *inside, size_t length, const struct farm_columns_names *names,
                     struct farm_place *place, struct error *error);
 
-/* That part of a value: *length bytes from the returned pointer, within the value or constant. */
+/* Returns the selected part of a value, *length bytes long. Nothing is allocated. */
 const char *farm_place_part(enum farm_place_part part, const char *value, size_t *length);
 
 #endif

@@ -140,8 +140,7 @@ static int write_command(struct commands_writer *writer, const struct farm_text 
     return code == ONWARD_OK ? code : error_set(error, code, "%s: %s", where, inner.text);
 }
 
-/* All values with blanks between them: a tag as GNU parallel has it, or, without a template, the
- * command itself. */
+/* Joins the values with blanks. The result is the tag, and without a template also the command. */
 static int join(struct farm_text *text, const char *const *values, uint32_t count,
                 struct error *error)
 {

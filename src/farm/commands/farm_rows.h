@@ -13,7 +13,7 @@ int farm_rows_begin(const struct farm_input *input, struct commands_writer *writ
 int farm_rows_add(struct farm_rows *rows, const char *const *values, uint32_t count,
                   const char *where, struct error *error);
 
-/* Behind the last row: what waited for more values becomes a command. */
+/* Call after the last row: makes a command of the values that are left over. */
 int farm_rows_end(struct farm_rows *rows, struct error *error);
 void farm_rows_destroy(struct farm_rows *rows); /* NULL is allowed */
 

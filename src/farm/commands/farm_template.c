@@ -53,7 +53,7 @@ static void add_literal(struct farm_template *made, const char *text, const char
         made->pieces[made->count++] = (struct piece){.text = text, .length = (size_t)(end - text)};
 }
 
-/* In which quotes the shell is behind the byte at `at`; *at moves over one that is escaped. */
+/* Returns the shell's quoting state after the byte at *at. Advances *at over an escaped byte. */
 static enum quotes follow_quotes(const char **at, enum quotes quotes)
 {
     if (**at == '\\' && quotes != QUOTES_SINGLE && (*at)[1])
@@ -71,7 +71,7 @@ static bool is_of_others(const struct farm_template *made, const char *at, const
     return at > made->text && (at[-1] == '$' || (at[-1] == '{' && end[1] == '}'));
 }
 
-/* What begins at `at`: a place, up to *end, or literal text. */
+/* Reads the placeholder at `at`, if there is one, and sets *end to its last byte. */
 static int read_place(const char *at, const char *replaced, const struct farm_columns_names *names,
                       struct farm_place *place, const char **end, struct error *error)
 {

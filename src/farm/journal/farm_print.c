@@ -68,8 +68,8 @@ static struct position describe_output(int fd)
     return position;
 }
 
-/* What became of the piece that was being written shows in the size of its file. A terminal or a
- * pipe most probably had all of it. A file that was emptied gets everything again. */
+/* Finds how much of an interrupted write arrived, from the size of the output file. A terminal or
+ * pipe is assumed to have all of it. A truncated file gets all output again. */
 static void take_position(struct farm_print *print)
 {
     struct position *last = &print->last;
@@ -126,7 +126,7 @@ bool farm_print_was_cut(const struct farm_print *print)
 /* ---- which command is next ----------------------------------------------------------------------
  */
 
-/* At the command where an earlier launcher was cut. */
+/* Continues printing where an earlier launcher was interrupted. */
 static void go_on(struct farm_print *print)
 {
     print->kind = print->last.kind;
@@ -195,7 +195,7 @@ static void add_ended(struct farm_print *print, uint32_t subtask)
     print->ended[print->ended_count++] = subtask;
 }
 
-/* As the results have it: the first final record counts, and the newest attempt has the output. */
+/* A command's first final record counts, as in the results. Its newest attempt has the output. */
 void farm_print_take(struct farm_print *print, const struct journal_record *record)
 {
     if (record->kind < JOURNAL_DONE || print->marks[record->subtask])

@@ -38,11 +38,10 @@ enum farm_print_verdict {
 };
 enum farm_print_verdict farm_print_some(struct farm_print *print, size_t bytes);
 
-/* All commands are settled, and all is printed: the next start begins anew. */
+/* Call when all output is printed: the next start then prints from the beginning. */
 void farm_print_end(struct farm_print *print);
 
-/* For a journal out of which commands were taken to run again: those that are still in it,
- * `settled` of them, count as printed. */
+/* Marks the `settled` commands that stay in the journal as printed, for `resume --failed`. */
 int farm_print_skip(const char *run, uint32_t settled, struct error *error);
 
 #endif

@@ -56,8 +56,8 @@ void child_spare(pid_t pid)
     bystanders.count = (int)count + 1;
 }
 
-/* In the child: never returns; errno goes to `report` when the command cannot be executed. Without
- * the launcher nobody bounds its end, and mpirun may wait for ever in one that SIGTERM began. */
+/* Executes the command in the child; on failure writes errno to `report`. The child gets SIGKILL
+ * when the launcher dies, because mpirun can hang for ever after SIGTERM. */
 static void become(char *const *command, int output, int error_output, int report, pid_t parent)
 {
     sigset_t none;

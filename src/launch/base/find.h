@@ -12,9 +12,9 @@
 int find_own(const char *name, const char *variable, char *path, size_t path_bytes,
              struct error *error);
 
-/* Where a directory or file of the installation lies, which `configure` was told to put at
- * `configured`: an installation that was moved keeps the way there from this executable. Whether
- * something is there is for the caller to see. False: the path is too long. */
+/* Translates a path given to `configure` into its place relative to this executable, so that an
+ * installation can be moved. Does not check that the file exists. Returns false if the path is too
+ * long. */
 bool find_installed(const char *configured, char *path, size_t path_bytes);
 
 /* A program as execvp would find it. ONWARD_ERR_INPUT says what was expected. */

@@ -59,7 +59,7 @@ static void mark(struct option_list *list, const struct argp_option *table)
     }
 }
 
-/* Those shown first, then by group. */
+/* The sort key of help: the most needed options first, then the others by group. */
 static int rank_of(const struct option_entry *entry)
 {
     return entry->first ? entry->first : 1000 * (entry->option->group + 1);

@@ -7,8 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* What an option is for: the `group' of its entry in the table of argp. Help shows them in this
- * order. */
+/* The purpose of an option, as the `group' of its argp entry. Help shows groups in this order. */
 enum option_group {
     GROUP_OWN, /* of this verb alone */
     GROUP_VALUES,
@@ -46,7 +45,7 @@ struct option_list {
     int count, first_count;
 };
 
-/* In the order in which help shows them. */
+/* Lists the options of argp and its children, in the order of help. */
 void option_list_make(struct option_list *list, const struct argp *argp);
 
 /* Writes what is wrong with `word', which argp did not take, into text: "--hots: no such option;

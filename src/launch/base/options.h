@@ -14,14 +14,14 @@ void options_parse(const struct argp *argp, const char *name, int argc, char **a
 int options_show(const struct argp *argp, const char *name);
 /* Whether help is all that is asked for: for verbs that look at their words before the options. */
 bool options_ask_help(int argc, char **argv);
-/* From now on --help hands them to `show' instead, whose result is the exit status. */
+/* Makes --help call `show' instead of printing the options. Its result is the exit status. */
 void options_show_by(int (*show)(const struct argp *argp, const char *name));
 
 /* For a parser: says "onward: TEXT" and ends the process with status 2. */
 void options_refuse(const char *format, ...) __attribute__((noreturn, format(printf, 1, 2)));
 
-/* For a verb whose first word names what it does: moves that to argv[1] from behind options, of
- * which `valued` (up to NULL) take the argument behind them. False: there is no word. */
+/* Moves a subcommand, such as `ls' of `ckpt', before the options. `valued` lists the options that
+ * take an argument, and ends with NULL. Returns false if there is no subcommand. */
 bool options_word_first(int argc, char **argv, const char *const *valued);
 
 /* A whole number from low to high, as the value of `option`; refuses anything else. */

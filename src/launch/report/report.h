@@ -8,7 +8,7 @@
 #include "rundir.h"
 #include "standing.h"
 
-/* All that the page shows of a task, from its run directory. */
+/* Collects the facts for the page from a task's run directory. */
 int report_task(const struct rundir *rundir, const struct standing *standing, json_t **task,
                 struct error *error);
 

@@ -8,7 +8,7 @@
 
 #include "report_list.h"
 
-/* What the page needs of the log, as it becomes known. Times are milliseconds since 1970. */
+/* The facts collected from the event log so far. Times are milliseconds since 1970. */
 struct report_events {
     json_t *runs;                   /* {start_ms, end_ms, end}: from a start to its end */
     json_t *outages;                /* all outages, as open_outage makes them */

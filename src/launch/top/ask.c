@@ -24,7 +24,7 @@ static const struct ask_kind kinds[] = {
     {'d', "drain", "Which host or member of task %s is to leave? ",
      "Let task %s go on without %s? y/n"}};
 
-/* In this time a verb has put its request into the run directory, and only waits. */
+/* The time that a verb needs at most to put its request into the run directory. */
 static const double put_s = 1;
 
 static void ask_value(struct ask *ask)

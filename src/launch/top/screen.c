@@ -11,7 +11,7 @@
 
 enum { TEXT_BYTES = 1024 };
 
-/* By ECMA-48; the second one is for who wants no colours. */
+/* The escape sequences (ECMA-48) of each style, with and without colour. */
 static const char *const styles[][2] = {[STYLE_PLAIN] = {"", ""},
                                         [STYLE_TITLE] = {"\033[7m", "\033[7m"},
                                         [STYLE_STRONG] = {"\033[1m", "\033[1m"},

@@ -41,13 +41,13 @@ int screen_text(struct screen *screen, int row, int column, int limit, enum scre
 __attribute__((format(printf, 5, 6))) int screen_print(struct screen *screen, int row, int column,
                                                        enum screen_style style, const char *format,
                                                        ...);
-/* One character, such as a block of a plot. */
+/* Puts one character, such as a block of a plot. */
 void screen_put(struct screen *screen, int row, int column, enum screen_style style,
                 wchar_t character);
 
-/* For a terminal: over the picture before. */
+/* Draws the picture on a terminal, over the previous one. */
 void screen_draw(const struct screen *screen, FILE *out);
-/* As plain lines, without empty ones at the end. */
+/* Writes the picture as plain lines, without empty lines at the end. */
 void screen_write(const struct screen *screen, FILE *out);
 
 #endif

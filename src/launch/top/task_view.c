@@ -12,7 +12,7 @@
 #include "report_metrics.h"
 #include "say.h"
 
-/* Of the event log, when it is opened; and how often new ones are read on in one go. */
+/* TAIL_BYTES of the event log are read at first. One refresh reads at most READS more pieces. */
 enum { TAIL_BYTES = 60000, READS = 64 };
 
 /* Reading the metrics of a long task takes a while: they get a twentieth of the time. */

@@ -71,7 +71,7 @@ static void draw_workers(const struct task_view *view, struct screen *screen, in
     screen_text(screen, row, 1, 0, STYLE_PLAIN, text);
 }
 
-/* Each in the same number of rows; returns the row behind. */
+/* Draws the metrics at equal height, and returns the next free row. */
 static int draw_metrics(const struct task_view *view, struct screen *screen, int row, int room)
 {
     int count = (int)view->curves.count < room ? (int)view->curves.count : room;
@@ -120,7 +120,7 @@ static void describe_host(const struct run_members *members, const char *host, s
         words_add(words, "%s%u drained", words->used ? ", " : "", drained);
 }
 
-/* Of several hosts the last row says how many are not shown. */
+/* Draws a row for each host. If they do not fit, the last row counts the hidden hosts. */
 static int draw_hosts(const struct task_view *view, struct screen *screen, int row, int room)
 {
     const struct run_members *members = &view->members;
@@ -169,7 +169,7 @@ static int draw_event(struct screen *screen, const char *text, int row)
     return rows;
 }
 
-/* As many of the newest as there is room for. */
+/* Draws as many of the newest events as fit. */
 static void draw_events(const struct task_view *view, struct screen *screen, int row, int end)
 {
     int first = view->event_count, oldest = first > VIEW_EVENTS ? first - VIEW_EVENTS : 0;

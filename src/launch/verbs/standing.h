@@ -23,7 +23,7 @@ int standing_open(const struct task_options *options, struct rundir **rundir, st
 /* Looks once. */
 int standing_read(const struct rundir *rundir, struct standing *standing, struct error *error);
 
-/* What the run directory takes, and the copies in the memory of this host. Looks at each file. */
+/* Measures the size of the run directory and of this host's copies, by visiting every file. */
 void standing_measure(const struct rundir *rundir, struct standing *standing);
 
 #endif

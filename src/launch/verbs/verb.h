@@ -14,7 +14,7 @@ const struct verb *verb_find(const struct verb *verbs, const char *name);
 /* The list of them, or the manual of the one that argv[1] names. */
 int verb_help(const struct verb *verbs, int argc, char **argv);
 
-/* For the shells: what the last word of a command line can become (complete.c). */
+/* Prints the completions of the last word of a command line (complete.c). */
 int complete(const struct verb *verbs, int argc, char **argv);
 
 int verb_run(int argc, char **argv);

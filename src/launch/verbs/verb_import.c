@@ -275,7 +275,7 @@ static void print_samples(const char *before, const char *split, uint64_t done, 
             after);
 }
 
-/* What the callbacks of an import need. */
+/* The context of the callbacks that print an import's progress and messages. */
 struct talk {
     bool quiet, json, live;
     double next_s; /* of progress off a terminal */

@@ -168,7 +168,7 @@ static int print_file(const char *path)
     return finish_output(0);
 }
 
-/* What the members needed is removed; without FILE the predictions are printed. */
+/* Removes the workers' temporary files, and prints the predictions unless -o was given. */
 static int conclude(const struct predict_input *input, const char *run, const char *predictions)
 {
     char path[PATH_MAX];
@@ -180,7 +180,7 @@ static int conclude(const struct predict_input *input, const char *run, const ch
     return input->output ? 0 : print_file(predictions);
 }
 
-/* Where the predictions go: FILE from here, or a file of the run directory. */
+/* Finds the absolute path of the output: that of -o, or a file in the run directory. */
 static int find_output(const struct predict_input *input, const char *run, char *path,
                        struct error *error)
 {

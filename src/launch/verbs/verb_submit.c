@@ -42,7 +42,7 @@ struct submit_input {
     int word_count;
 };
 
-/* For help and completion; read_own reads them, as what follows is sbatch's. */
+/* This table serves only help and completion. read_own parses, since other options go to sbatch. */
 static const struct argp_option option_table[] = {
     {"print", 0, NULL, 0, "print the script, and submit nothing", 0},
     {"join", 0, "TASK", 0, "lend the nodes of the job to TASK, which runs in another job", 0},
@@ -133,7 +133,7 @@ static void write_word(FILE *script, const char *word)
         quote_word(script, word);
 }
 
-/* As batch systems read it: no escapes, but quotes of two kinds. */
+/* Quotes an option for a batch directive, which knows both kinds of quotes but no escapes. */
 static void write_option(FILE *script, const char *option)
 {
     const char *quote =
@@ -176,7 +176,7 @@ static void make_name(const struct submit_input *input, char *name, size_t name_
         name[strcspn(name, ".")] = '\0';
 }
 
-/* One that the user names comes later, and counts. */
+/* Writes a default --task. The user's own --task comes later on the line, and overrides it. */
 static void write_task(FILE *script, const struct submit_input *input)
 {
     char name[64], task[RUNDIR_TASK_BYTES];

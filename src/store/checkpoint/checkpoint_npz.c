@@ -84,7 +84,7 @@ static uint64_t lay_out(const struct checkpoint_array *arrays, uint32_t count,
     return at;
 }
 
-/* What the head of an entry and the list of them have in common, up to the length of the name. */
+/* Writes the fields that a ZIP entry's local header and its directory record share. */
 static void put_entry(unsigned char **at, const struct entry *entry)
 {
     put(at, VERSION_ZIP64, 2);

@@ -18,7 +18,7 @@ void local_note_home(const struct local_id *id, const char *home);
  * whose task is complete, and which no process has files of open. A run directory on a file system
  * that is not mounted now counts as there. Returns how many. */
 uint32_t local_remove_strays(const char *directory);
-/* The same, or only a count; *bytes: what they take, or took. */
+/* Finds stray copies, and removes them if `removes` is set. *bytes is their size. */
 uint32_t local_find_strays(const char *directory, bool removes, uint64_t *bytes);
 
 #endif

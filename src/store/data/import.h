@@ -32,7 +32,7 @@ enum import_target { IMPORT_TARGET_AUTO, IMPORT_TARGET_CLASS, IMPORT_TARGET_VALU
 enum import_scaling { IMPORT_SCALING_AUTO, IMPORT_SCALING_YES, IMPORT_SCALING_NO };
 enum { IMPORT_LABEL_AUTO = INT_MIN, IMPORT_NAME_BYTES = 128 };
 
-/* What a model takes that is there already. */
+/* The features that an already trained model expects. */
 struct import_wanted {
     const char *names; /* of its features: texts of IMPORT_NAME_BYTES each; NULL: not known */
     uint64_t count;

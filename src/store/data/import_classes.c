@@ -139,7 +139,7 @@ static bool are_numbered(const struct classes *classes)
     return classes->other_count == 0 && classes->is_used[0] && classes->most < 2 * classes->used;
 }
 
-/* For twalk_r: those of one kind get the next numbers, in their order. */
+/* Context of twalk_r: gives the next class numbers to the classes of one kind, in sorted order. */
 struct numbering {
     struct classes *classes;
     bool of_numbers, below_0;

@@ -47,7 +47,7 @@ static struct import_layout *layout_of(struct csv_import *import, uint32_t sourc
     return &import->layouts[is_split_off ? import->split_count : from->split];
 }
 
-/* Which splits there are, and which files they have. */
+/* Assigns each file to its split. */
 static int find_splits(struct csv_import *import, struct error *error)
 {
     for (uint32_t i = 0; i < import->source_count; i++) {

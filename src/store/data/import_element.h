@@ -8,7 +8,7 @@
 
 enum { IDX_UNSIGNED_BYTE = 8, IDX_BYTE = 9, IDX_INT16 = 11, IDX_INT32, IDX_FLOAT, IDX_DOUBLE };
 
-/* Of one element of a type; 0: there is no such type. */
+/* The size of one element of a type; 0 for an unknown type. */
 size_t element_bytes(int type);
 double element_value(int type, const uint8_t *bytes);
 

@@ -36,7 +36,7 @@ static const char *find_separator(const struct field_style *style, const char *f
     return found ? found : line_end;
 }
 
-/* Behind a separator; a run of blanks separates once, and at the end of a line not at all. */
+/* Returns the start of the next field, or NULL at the end. A run of blanks is one separator. */
 static const char *skip_separator(const struct field_style *style, const char *at,
                                   const char *line_end)
 {
@@ -230,7 +230,7 @@ bool field_value(const struct field_style *style, const struct field *field, dou
     return *value != 0 || field_is(field, "false") || field_is(field, "no");
 }
 
-/* What spreadsheets write where they could not compute a value. */
+/* The texts that spreadsheets write for a value they could not compute. */
 static const char *const sheet_errors[] = {"#N/A",   "#DIV/0!", "#REF!",  "#VALUE!",
                                            "#NAME?", "#NUM!",   "#NULL!", NULL};
 

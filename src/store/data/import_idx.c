@@ -79,7 +79,7 @@ static int idx_read_end(struct idx_file *idx, struct error *error)
                      number == Z_BUF_ERROR ? "it is truncated" : reason);
 }
 
-/* What else a file is that begins so, as far as people meet it. */
+/* Recognises files that are often mistaken for IDX, and returns a hint for the error message. */
 static const char *kind_of(const uint8_t magic[4])
 {
     static const struct {
@@ -145,7 +145,7 @@ static int idx_open(struct idx_file *idx, const char *path, int min_ndims, int m
     return code;
 }
 
-/* Which labels there are in all splits, and once that is known the class of each. */
+/* The labels that occur in any split, and the class number of each. */
 struct labels {
     bool used[256];
     int32_t numbers[256];
@@ -191,7 +191,7 @@ static int take_label(const struct idx_file *idx, const uint8_t *bytes, struct l
     return ONWARD_OK;
 }
 
-/* All labels of a file in pieces: noted, or to the output where there is one. */
+/* Reads a file's labels in pieces. Writes them to output, or only notes them if output is NULL. */
 static int stream_labels(struct idx_file *idx, const struct import_layout *layout,
                          struct labels *known, struct import_output *output, struct error *error)
 {

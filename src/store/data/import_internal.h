@@ -30,7 +30,7 @@ struct import_layout {
     uint64_t x_offset, y_offset;
 };
 
-/* What the data file says of all splits. */
+/* The description of a data file, common to all its splits. */
 struct import_content {
     struct import_layout *layouts;
     uint32_t layout_count;

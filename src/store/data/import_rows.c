@@ -8,11 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Where values may be missing, one of at least this size stands for a missing one: climate data and
- * others have 1e20, 1e36 or 9.97e36. */
+/* With --missing, a value this large counts as missing. Climate data use 1e20 or 9.97e36 so. */
 static const double stand_in = 1e20;
 
-/* What a line came to. */
+/* The result of reading one line. */
 enum outcome { ROW_TAKEN, ROW_PASSED_OVER, ROW_REFUSED };
 
 int rows_open(struct rows *rows, const struct table *table, const struct texts *texts,

@@ -72,9 +72,9 @@ static struct field_style with_comma(char separator)
     return (struct field_style){separator, ','};
 }
 
-/* What part of the fields are values; 1 more where the later lines have as many as each other, and
- * another 1 where the first line has so too; 0: one column alone. The first lines may hold titles.
- */
+/* Scores a separator by the share of fields that are values; 0 if it gives only one column. The
+ * score gains 1 if the later lines have equally many fields, and 1 more if the first line does
+ * too. */
 static double rate_separator(const struct sample *sample, char separator)
 {
     uint64_t head_fields = field_count(&(struct field_style){separator, '.'},
@@ -161,7 +161,7 @@ int sample_find_style(const struct sample *sample, const struct import_options *
     return ONWARD_OK;
 }
 
-/* What the fields of a possible header are, compared with the lines below it. */
+/* Evidence for or against a header: its fields compared with the lines below. */
 struct head {
     uint64_t texts, numbers;
     uint64_t above_numbers; /* texts that stand above numbers */

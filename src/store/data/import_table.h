@@ -34,10 +34,10 @@ int table_open(struct table *table, const char *path, const struct import_option
                struct error *error);
 void table_close(struct table *table);
 
-/* Which column is the class, and which are features (import_columns.c). */
+/* Decides which column is the class, and which are features (import_columns.c). */
 int table_place_columns(struct table *table, const struct import_options *options,
                         struct error *error);
-/* The same for a further split, whose columns are those of the first. */
+/* Matches the columns of a further file with those of the first file. */
 int table_match_columns(struct table *table, const struct table *first,
                         const struct import_options *options, struct error *error);
 

@@ -48,7 +48,7 @@ static int refuse_other_formats(const struct text_file *text, struct error *erro
     return ONWARD_OK;
 }
 
-/* What a byte-order mark or the place of zero bytes tells; NULL: UTF-8, or any code page. */
+/* Guesses the encoding from a byte-order mark or zero bytes. NULL means UTF-8 or a code page. */
 static const char *encoding_of(const char *bytes, size_t size)
 {
     if (size >= 4 &&

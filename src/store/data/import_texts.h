@@ -15,12 +15,11 @@ struct texts {
     struct classes **of;        /* the texts of a column; NULL: it holds numbers */
 };
 
-/* For rows that a model takes, options->wanted: places the columns of the table, without a class
- * (import_wanted.c). */
+/* Matches a table's columns with a trained model's features, options->wanted (import_wanted.c). */
 int texts_take_wanted(struct texts *texts, struct table *table,
                       const struct import_options *options, struct error *error);
 
-/* For a table whose columns have their places. */
+/* Prepares the text columns. Call after table_place_columns. */
 int texts_open(struct texts *texts, const struct table *table, struct error *error);
 void texts_close(struct texts *texts);
 

@@ -44,7 +44,7 @@ static int add_text(struct texts *texts, const struct table *table, const char *
                            table->path);
 }
 
-/* All columns but those that are left out, in their order. */
+/* Matches columns with features by position, skipping the columns that are left out. */
 static int take_by_order(struct texts *texts, struct table *table,
                          const struct import_options *options, struct error *error)
 {
@@ -76,7 +76,7 @@ static int take_by_order(struct texts *texts, struct table *table,
                      table->path, table->names_line, table->features, texts->columns);
 }
 
-/* Those with a name that the model does not know. */
+/* Tells the user about named columns that the model does not know. */
 static void tell_new_columns(const struct table *table, const struct import_options *options)
 {
     const char *target = options->wanted->target;

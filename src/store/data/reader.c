@@ -142,7 +142,7 @@ int reader_read_y(const struct reader *reader, uint64_t first, uint64_t count, i
     return read_slab(reader, &view, first, count, buffer, error);
 }
 
-/* In double: an offset may be large beside its unit. */
+/* Scales in double precision, because an offset may be much larger than its unit. */
 static void use_units(const struct reader *reader, uint64_t rows, float *restrict x)
 {
     const double *restrict offsets = reader->offsets, *restrict units = reader->units;

@@ -22,7 +22,7 @@ struct reader;
 
 enum { READER_SUM_BYTES = 33, READER_NAME_BYTES = 128 };
 
-/* Where a split is in its file. */
+/* The location of a split: file, group and dataset names. */
 struct reader_place {
     const char *path, *split;
     const char *x, *y; /* names of the datasets; NULL: x and y */
@@ -64,7 +64,7 @@ int reader_rows_at(struct reader *reader, const uint64_t *indices, uint64_t coun
 /* Rows first .. first+count-1. */
 int reader_rows_range(struct reader *reader, uint64_t first, uint64_t count, float *x, int32_t *y,
                       struct error *error);
-/* What y holds of these rows, as numbers. */
+/* Reads the targets (y) of these rows as numbers. */
 int reader_values(struct reader *reader, uint64_t first, uint64_t count, double *values,
                   struct error *error);
 
@@ -81,7 +81,7 @@ int reader_sum(struct reader *reader, char sum[READER_SUM_BYTES], struct error *
 char *reader_names(const struct reader *reader, const char *dataset, uint64_t count);
 /* The name of the column that y was in; "": it is not known. Returns name. */
 char *reader_target(const struct reader *reader, char *name, size_t name_bytes);
-/* By which stored values are multiplied: 1/255 for bytes, if the file does not say otherwise. */
+/* The factor for stored values: 1/255 for bytes, unless the file gives another. */
 float reader_scale(const struct reader *reader);
 /* Offsets and units of features; NULL: there are none, or they are not used. */
 const double *reader_offsets(const struct reader *reader);

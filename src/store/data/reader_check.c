@@ -11,7 +11,7 @@
 
 static const uint64_t most_checked_bytes = (uint64_t)4 << 30, most_summed_bytes = (uint64_t)1 << 30;
 
-/* Of a value of at least this size it is asked whether it stands for a missing one. */
+/* A value this large may be a fill value that stands for missing data. */
 static const float large_value = 1e18F;
 
 const void *reader_get_rows(const struct reader *reader, uint64_t first, uint64_t count, void *room,

@@ -192,7 +192,7 @@ static int read_attributes(struct reader *reader, const char *split, struct erro
     return ONWARD_OK;
 }
 
-/* Of the numbers that y holds. */
+/* A summary of the values in y. */
 struct labels {
     double most;
     bool are_classes; /* whole numbers from 0 on */

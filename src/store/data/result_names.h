@@ -13,8 +13,8 @@
 int names_put(hid_t file, const char *name, const char *texts, size_t text_bytes, uint64_t count,
               hid_t *dataset, struct error *error);
 
-/* The same read back, or as h5py writes them, to be freed: `count` texts of text_bytes each. NULL:
- * there are none, or not so many. */
+/* Reads `count` names of text_bytes each, as onward or h5py wrote them; the caller frees them.
+ * Returns NULL if the file does not have that many. */
 char *names_get(hid_t file, const char *name, size_t text_bytes, uint64_t count);
 
 #endif

@@ -111,7 +111,7 @@ void file_remove_tree(const char *path)
     nftw(path, remove_entry, MAX_OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS);
 }
 
-/* For nftw, which hands nothing on. */
+/* The running total of nftw's callback, which has no context argument. */
 static _Thread_local uint64_t tree_bytes;
 
 static int add_entry(const char *path, const struct stat *status, int type, struct FTW *place)

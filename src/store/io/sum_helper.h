@@ -1,9 +1,8 @@
 /* sum_helper.h - a second thread for the checksums of blocks that lie in memory.
  *
- * Who writes the blocks to a file comes from the front, and sums each as it passes; the helper sums
- * from the end, until the two meet. A core that has nothing else to do so takes most of the sums
- * off the writer; where there is none the writer sums as it would without, while the bytes are in
- * its cache. */
+ * The writer checksums blocks from the first onward; the helper works back from the last, until the
+ * two meet. With an idle core the helper does most of the work. Without one the writer checksums
+ * each block while it is in the cache. */
 #ifndef STORE_SUM_HELPER_H
 #define STORE_SUM_HELPER_H
 

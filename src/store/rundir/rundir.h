@@ -75,9 +75,8 @@ int rundir_base(const char *directory, char *path, size_t path_bytes, struct err
  * nothing is changed. Without record: ERR_NOT_FOUND when there is none. */
 int rundir_open(const char *base, const char *task, const struct task_record *record,
                 struct rundir **rundir, struct error *error);
-/* The same for a launcher, which owns the task from here on (see rundir_claim), before it looks at
- * anything: of two that start at the same moment one gets ONWARD_ERR_IN_USE, and has changed
- * nothing. */
+/* rundir_open for a launcher: takes ownership (see rundir_claim) before reading anything. If two
+ * launchers start at once, one gets ONWARD_ERR_IN_USE and changes nothing. */
 int rundir_open_owned(const char *base, const char *task, const struct task_record *record,
                       struct rundir **rundir, struct error *error);
 /* For a start that was refused: removes the run directory if rundir_open made it and no event was
@@ -112,7 +111,7 @@ int rundir_newest_incarnation(const struct rundir *rundir, int64_t *incarnation,
                               struct error *error);
 /* Whether a living process owns the task; never waits, changes nothing. */
 int rundir_is_owned(const struct rundir *rundir, bool *owned, struct error *error);
-/* For the owner, at least every half minute: shows that it lives, where its lock does not. */
+/* Shows that the owner is alive, for hosts that cannot see its lock. Call at least every 30 s. */
 void rundir_live(struct rundir *rundir);
 /* On which host the owner runs (room for RUNDIR_HOST_BYTES), as its kernel calls it, and as which
  * process, by what it wrote when it claimed; that is there after its death too. */
@@ -218,7 +217,7 @@ bool rundir_may_recover(const struct error *error);
 /* Can a file be written there? What is written is removed again. */
 int rundir_try_write(const struct rundir *rundir, struct error *error);
 
-/* What is in the log of this incarnation, but for lost_ever. */
+/* The losses and the newest epoch that the event log already records for this incarnation. */
 struct run_told {
     uint32_t
         *losses; /* of members; loss_count of them. The caller's to free, whatever the result */
@@ -248,7 +247,7 @@ bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
  * was expected. ONWARD_ERR_FENCED: it is for the incarnation that took over, and stays. */
 int rundir_take_request(struct rundir *rundir, struct run_request *request, bool *found,
                         struct error *error);
-/* The same where the oldest one is of that kind; any other stays. */
+/* Takes the oldest request only if it is of this kind. */
 int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_request *request,
                            bool *found, struct error *error);
 

@@ -107,7 +107,7 @@ static int report_owner(const struct rundir *rundir, struct error *error)
                      rundir->task, (long long)pid, host, rundir->path);
 }
 
-/* As Lustre says with noflock, and others in their own words. */
+/* Whether errno means a file system without locks, such as Lustre with noflock. */
 static bool has_no_locks(int problem)
 {
     return problem == ENOSYS || problem == EOPNOTSUPP || problem == ENOLCK;
@@ -150,8 +150,7 @@ static void sign_lock(const struct rundir *rundir, int64_t incarnation)
     json_decref(owner);
 }
 
-/* That the locked file still is the one of that name: whoever had the lock before may have removed
- * the run directory. */
+/* Whether the locked file still has its name. The previous owner may have removed the directory. */
 static bool is_current(const struct rundir *rundir)
 {
     char path[PATH_MAX];
