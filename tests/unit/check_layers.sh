@@ -35,4 +35,8 @@ seq 500 | sed 's/.*/int x&;/' >src/core/long.c
 refuses src/core/long.c 'more than 499 lines'
 echo 'int x;' >src/core/unlisted.c
 refuses src/core/unlisted.c 'in no files.mk'
+echo src/base/loop.h >>src/base/files.mk
+echo '#include "loop.h"' >src/base/low.h
+echo '#include "low.h"' >src/base/loop.h
+refuses src/base/loop.h 'low.h: include each other in a circle'
 exit $failed
