@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "halt.h"
+#include "rundir_request.h"
 #include "say.h"
 
 enum { MOST_BYTES = 1 << 24, NOT_FOUND = 127 /* for a shell */ };

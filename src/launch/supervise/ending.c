@@ -11,6 +11,7 @@
 #include "notify.h"
 #include "progress.h"
 #include "rehearsal.h"
+#include "rundir_completion.h"
 #include "say.h"
 
 static const char *result_place(const struct rundir *rundir, char *path, size_t path_bytes)

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "launch_options.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

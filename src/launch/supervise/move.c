@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "joins.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

@@ -12,6 +12,8 @@
 #include "clock.h"
 #include "file.h"
 #include "restart_file.h"
+#include "rundir_completion.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

@@ -6,6 +6,7 @@
 
 #include "batch.h"
 #include "host_changes.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "rundir.h"
+#include "rundir_request.h"
 
 struct supervisor;
 

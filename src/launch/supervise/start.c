@@ -21,6 +21,7 @@
 #include "notify.h"
 #include "plain.h"
 #include "python_use.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "session.h"
 #include "settings.h"

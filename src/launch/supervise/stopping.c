@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

@@ -9,6 +9,7 @@
 #include "host_changes.h"
 #include "joins.h"
 #include "notify.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

@@ -3,6 +3,7 @@
 #define LAUNCH_STANDING_H
 
 #include "rundir.h"
+#include "rundir_completion.h"
 #include "task_options.h"
 
 struct standing {

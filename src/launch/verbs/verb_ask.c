@@ -5,6 +5,7 @@
 
 #include "answer.h"
 #include "options.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "standing.h"
 #include "task_options.h"

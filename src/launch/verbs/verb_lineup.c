@@ -8,6 +8,7 @@
 #include "host_names.h"
 #include "hosts.h"
 #include "options.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "standing.h"
 #include "task_options.h"

@@ -9,6 +9,7 @@
 
 #include "event.h"
 #include "place.h"
+#include "rundir_request.h"
 #include "words.h"
 
 void answer_start(struct answer *answer, const struct run_request *request)

@@ -4,6 +4,7 @@
 #define LAUNCH_ANSWER_H
 
 #include "rundir.h"
+#include "rundir_request.h"
 
 enum { ANSWER_LIST_MAX = 16, ANSWER_TEXT_BYTES = 768 };
 

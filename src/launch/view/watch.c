@@ -9,6 +9,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "rundir_completion.h"
 #include "say.h"
 
 enum { EVENTS_AT_ONCE_BYTES = 65536, PATH_BYTES = 4096 };

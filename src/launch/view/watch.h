@@ -3,6 +3,7 @@
 #define LAUNCH_WATCH_H
 
 #include "rundir.h"
+#include "rundir_completion.h"
 
 struct watch {
     struct rundir *rundir;

@@ -6,6 +6,7 @@
 
 #include "control.h"
 #include "options.h"
+#include "rundir_completion.h"
 
 /* Members learn it from the opening of a change: of the one that is under way, or of one that
  * begins now. */

@@ -15,6 +15,7 @@
 #include "control.h"
 #include "options.h"
 #include "place.h"
+#include "rundir_request.h"
 
 /* Merged with the changes, or NULL where one of them cannot be read. */
 static char *merge(const char *hosts, const char *changes, bool grows, uint32_t *added,

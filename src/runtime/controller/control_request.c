@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control.h"
+#include "rundir_request.h"
 
 struct request_name {
     const char *name;

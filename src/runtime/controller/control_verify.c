@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control.h"
+#include "rundir_request.h"
 
 static const char by_whom[] = "the verification of steps";
 

@@ -17,6 +17,7 @@
 #include "local_internal.h"
 #include "process.h"
 #include "rundir.h"
+#include "rundir_completion.h"
 
 enum { MAX_STRAYS = 65536 };
 

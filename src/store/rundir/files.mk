@@ -4,11 +4,13 @@ libstore_la_SOURCES += \
 	src/store/rundir/rundir.h \
 	src/store/rundir/rundir_claim.c \
 	src/store/rundir/rundir_completion.c \
+	src/store/rundir/rundir_completion.h \
 	src/store/rundir/rundir_event.c \
 	src/store/rundir/rundir_history.c \
 	src/store/rundir/rundir_internal.h \
 	src/store/rundir/rundir_life.c \
 	src/store/rundir/rundir_members.c \
 	src/store/rundir/rundir_request.c \
+	src/store/rundir/rundir_request.h \
 	src/store/rundir/rundir_status.c \
 	src/store/rundir/rundir_task.c

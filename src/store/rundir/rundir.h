@@ -1,5 +1,5 @@
 /* rundir.h - the run directory of a task, all but its HDF5 files: who owns it, what was started,
- * how it stands, what happened, what the operator asks for, and that it is complete.
+ * how it stands, and what happened. See also rundir_request.h and rundir_completion.h.
  *
  *     DIR/TASK/task.yaml        as started            lock             held by the owner
  *              status.json      replaced atomically   incarnation.json the newest one
@@ -226,39 +226,5 @@ struct run_told {
     int64_t epoch;      /* the newest that has a line; 0: none has */
 };
 int rundir_read_told(const struct rundir *rundir, struct run_told *told, struct error *error);
-
-/* Operator requests: requests/NAME.json, made by atomic rename. */
-struct run_request {
-    char name[64];    /* file name without .json; given by rundir_put_request */
-    char request[24]; /* checkpoint stop restart scale drain undrain hosts */
-    int64_t count;    /* of workers; for hosts 0: as many more as slots are added */
-    int64_t member;   /* 0: none */
-    char host[RUNDIR_HOST_BYTES];
-    char hosts[RUNDIR_HOSTS_BYTES];  /* NAME:SLOTS,... to be used from now on; 0 slots: no more */
-    char by[RUNDIR_HOST_BYTES + 32]; /* user@host, or what asks by itself */
-};
-/* Writes it for the task of rundir; request->name is filled in, and request->by where that is "".
- */
-int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error);
-/* Takes back the request of that name. False: somebody has taken it. */
-bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
-/* The oldest request that is waiting: ONWARD_OK and *found. A file that is no request, or one for
- * another task, is moved to NAME.rejected and reported as ONWARD_ERR_INPUT with its name and what
- * was expected. ONWARD_ERR_FENCED: it is for the incarnation that took over, and stays. */
-int rundir_take_request(struct rundir *rundir, struct run_request *request, bool *found,
-                        struct error *error);
-/* Takes the oldest request only if it is of this kind. */
-int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_request *request,
-                           bool *found, struct error *error);
-
-/* The completion record. Written only under the newest incarnation. */
-struct run_completion {
-    int64_t incarnation, epoch, step;
-    double seconds;
-};
-int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
-                            struct error *error);
-int rundir_read_completion(const struct rundir *rundir, struct run_completion *completion,
-                           bool *complete, struct error *error);
 
 #endif

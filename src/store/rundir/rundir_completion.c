@@ -1,6 +1,7 @@
 /* rundir_completion.c - complete.json: the task is complete when this is there, and not before. */
 #include <string.h>
 
+#include "rundir_completion.h"
 #include "rundir_internal.h"
 
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "rundir_internal.h"
+#include "rundir_request.h"
 
 #define SUFFIX ".json"
 

@@ -5,6 +5,7 @@
 
 #include "answer.h"
 #include "run_suite.h"
+#include "rundir_request.h"
 
 #define REQUEST "{\"event\":\"request\",\"name\":\"r\",\"epoch\":1,\"step\":9,\"accepted\":"
 #define CHANGES REQUEST "true,\"changes\":true}"

@@ -1,0 +1,17 @@
+/* rundir_completion.h - complete.json, the record that a task is complete. Only the newest
+ * incarnation can write it. */
+#ifndef STORE_RUNDIR_COMPLETION_H
+#define STORE_RUNDIR_COMPLETION_H
+
+#include "rundir.h"
+
+struct run_completion {
+    int64_t incarnation, epoch, step;
+    double seconds;
+};
+int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
+                            struct error *error);
+int rundir_read_completion(const struct rundir *rundir, struct run_completion *completion,
+                           bool *complete, struct error *error);
+
+#endif
