@@ -3,9 +3,7 @@
 #include <errno.h>
 
 #include "run_suite.h"
-#include "rundir_completion.h"
 #include "rundir_fixture.h"
-#include "rundir_request.h"
 
 START_TEST(gives_back_the_status)
 {
