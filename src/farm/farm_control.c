@@ -57,12 +57,6 @@ void farm_control_open(struct farm_control *control, struct onward *ow)
     control->ow = ow;
 }
 
-/* What cannot be written now could be later: the task can be resumed. */
-static void stop_for(struct farm_control *control, const struct error *error)
-{
-    onward_give_up(control->ow, ONWARD_ERR_STOPPED, error->text);
-}
-
 /* Where there may be room again nobody is given anything for a while, and what came waits. */
 static bool waits_for_room(struct farm_control *control)
 {
@@ -76,22 +70,6 @@ static bool waits_for_room(struct farm_control *control)
         onward_warn(control->ow, text);
     }
     return now_ms() - control->no_room_ms < control->room_limit_ms;
-}
-
-void farm_add(struct farm_control *control, const struct journal_record *record)
-{
-    if (journal_add(control->journal, record) == ONWARD_OK)
-        return;
-    if (journal_flush(control->journal, &control->error) != ONWARD_OK)
-        stop_for(control, &control->error);
-    else
-        journal_add(control->journal, record);
-}
-
-void farm_count_failure(struct farm_control *control)
-{
-    control->failed++;
-    control->failed_now += control->reads_own;
 }
 
 static void restore(void *context, const struct journal_record *record)
@@ -143,7 +121,7 @@ static int read_files(struct farm_control *control)
     return code;
 }
 
-/* What commands had written that died with an earlier incarnation takes room, and is of no use. */
+/* Removes the unfinished outputs of commands that died with an earlier incarnation. */
 static void remove_scratch(const struct farm_control *control)
 {
     static const char prefix[] = FARM_SCRATCH;
@@ -195,8 +173,7 @@ static bool is_halting(const struct farm_control *control)
                        control->subtask_count);
 }
 
-/* With a delay between the starts of subtasks one is given at a time, to a member that starts it at
- * once. */
+/* With --delay, commands go out one at a time, and only to an idle worker. */
 static bool is_delayed(struct farm_control *control, uint32_t slot)
 {
     if (control->settings.delay_s <= 0)
@@ -263,7 +240,7 @@ static void answer(struct farm_control *control, uint32_t slot)
         queue_return(control->queue, slot, message.items[i].name.id);
 }
 
-/* To the disk now and then, and at once when the task may end. */
+/* Syncs the journal at intervals, and at once when the task is about to end. */
 static int sync_settled(struct farm_control *control)
 {
     control->settled = settled_count(control);
@@ -286,8 +263,8 @@ static int check_outputs(struct farm_control *control)
                            "the output of a command cannot be stored in logs/");
 }
 
-/* What came is in the journal, and the workers can store what their commands write. False: it may
- * be so later. */
+/* Writes the journal, and checks that workers can store output. Returns false while either
+ * fails. */
 static bool keep(struct farm_control *control)
 {
     int code = journal_flush(control->journal, &control->error);
@@ -298,7 +275,7 @@ static bool keep(struct farm_control *control)
     if (code == ONWARD_OK)
         control->no_room_ms = 0;
     else if (!waits_for_room(control))
-        stop_for(control, &control->error);
+        farm_stop_for(control, &control->error);
     return code == ONWARD_OK;
 }
 

@@ -20,6 +20,7 @@ libfarm_la_SOURCES = \
 	src/farm/keeper_output.c \
 	src/farm/keeper_run.c \
 	src/farm/keeper_serve.c \
+	src/farm/keeper_socket.c \
 	src/farm/keeper_spawn.c \
 	src/farm/member.c \
 	src/farm/member.h \
@@ -35,7 +36,11 @@ liblaunch_la_SOURCES += \
 	src/farm/farm_again.h \
 	src/farm/farm_conclude.c \
 	src/farm/farm_conclude.h \
+	src/farm/farm_foreign.c \
+	src/farm/farm_foreign.h \
 	src/farm/farm_options.c \
 	src/farm/farm_options.h \
+	src/farm/farm_script.c \
+	src/farm/farm_script.h \
 	src/farm/farm_stream.c \
 	src/farm/farm_stream.h

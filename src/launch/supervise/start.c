@@ -23,6 +23,7 @@
 #include "plain.h"
 #include "portable.h"
 #include "python_use.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "session.h"
 #include "settings.h"

@@ -8,6 +8,7 @@
 
 #include "clock.h"
 #include "portable.h"
+#include "rundir_request.h"
 #include "say.h"
 #include "supervise_internal.h"
 

@@ -1,5 +1,5 @@
 /* rundir.h - the run directory of a task, all but its HDF5 files: who owns it, what was started,
- * how it stands, what happened, what the operator asks for, and that it is complete.
+ * how it stands, and what happened. See also rundir_request.h and rundir_completion.h.
  *
  *     DIR/TASK/task.yaml        as started            lock             held by the owner
  *              status.json      replaced atomically   incarnation.json the newest one
@@ -75,9 +75,8 @@ int rundir_base(const char *directory, char *path, size_t path_bytes, struct err
  * nothing is changed. Without record: ERR_NOT_FOUND when there is none. */
 int rundir_open(const char *base, const char *task, const struct task_record *record,
                 struct rundir **rundir, struct error *error);
-/* The same for a launcher, which owns the task from here on (see rundir_claim), before it looks at
- * anything: of two that start at the same moment one gets ONWARD_ERR_IN_USE, and has changed
- * nothing. */
+/* rundir_open for a launcher: takes ownership (see rundir_claim) before reading anything. If two
+ * launchers start at once, one gets ONWARD_ERR_IN_USE and changes nothing. */
 int rundir_open_owned(const char *base, const char *task, const struct task_record *record,
                       struct rundir **rundir, struct error *error);
 /* For a start that was refused: removes the run directory if rundir_open made it and no event was
@@ -112,7 +111,7 @@ int rundir_newest_incarnation(const struct rundir *rundir, int64_t *incarnation,
                               struct error *error);
 /* Whether a living process owns the task; never waits, changes nothing. */
 int rundir_is_owned(const struct rundir *rundir, bool *owned, struct error *error);
-/* For the owner, at least every half minute: shows that it lives, where its lock does not. */
+/* Shows that the owner is alive, for hosts that cannot see its lock. Call at least every 30 s. */
 void rundir_live(struct rundir *rundir);
 /* On which host the owner runs (room for RUNDIR_HOST_BYTES), as its kernel calls it, and as which
  * process, by what it wrote when it claimed; that is there after its death too. */
@@ -218,7 +217,7 @@ bool rundir_may_recover(const struct error *error);
 /* Can a file be written there? What is written is removed again. */
 int rundir_try_write(const struct rundir *rundir, struct error *error);
 
-/* What is in the log of this incarnation, but for lost_ever. */
+/* The losses and the newest epoch that the event log already records for this incarnation. */
 struct run_told {
     uint32_t
         *losses; /* of members; loss_count of them. The caller's to free, whatever the result */
@@ -227,39 +226,5 @@ struct run_told {
     int64_t epoch;      /* the newest that has a line; 0: none has */
 };
 int rundir_read_told(const struct rundir *rundir, struct run_told *told, struct error *error);
-
-/* Operator requests: requests/NAME.json, made by atomic rename. */
-struct run_request {
-    char name[64];    /* file name without .json; given by rundir_put_request */
-    char request[24]; /* checkpoint stop restart scale drain undrain hosts */
-    int64_t count;    /* of workers; for hosts 0: as many more as slots are added */
-    int64_t member;   /* 0: none */
-    char host[RUNDIR_HOST_BYTES];
-    char hosts[RUNDIR_HOSTS_BYTES];  /* NAME:SLOTS,... to be used from now on; 0 slots: no more */
-    char by[RUNDIR_HOST_BYTES + 32]; /* user@host, or what asks by itself */
-};
-/* Writes it for the task of rundir; request->name is filled in, and request->by where that is "".
- */
-int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error);
-/* Takes back the request of that name. False: somebody has taken it. */
-bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
-/* The oldest request that is waiting: ONWARD_OK and *found. A file that is no request, or one for
- * another task, is moved to NAME.rejected and reported as ONWARD_ERR_INPUT with its name and what
- * was expected. ONWARD_ERR_FENCED: it is for the incarnation that took over, and stays. */
-int rundir_take_request(struct rundir *rundir, struct run_request *request, bool *found,
-                        struct error *error);
-/* The same where the oldest one is of that kind; any other stays. */
-int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_request *request,
-                           bool *found, struct error *error);
-
-/* The completion record. Written only under the newest incarnation. */
-struct run_completion {
-    int64_t incarnation, epoch, step;
-    double seconds;
-};
-int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
-                            struct error *error);
-int rundir_read_completion(const struct rundir *rundir, struct run_completion *completion,
-                           bool *complete, struct error *error);
 
 #endif
