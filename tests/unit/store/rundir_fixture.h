@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "rundir_completion.h"
+#include "rundir_request.h"
 #include "test_record.h"
 
 static char base[64];
