@@ -19,7 +19,7 @@ struct controller *controller_create(const struct controller_policy *policy)
     state->plain.policy = *policy;
     state->plain.max_workers = policy->max_workers;
     state->plain.best_step = -1;
-    state->plain.progress_step = state->plain.change_step = -1;
+    state->plain.progress_step = state->plain.change.step = -1;
     state->plain.checkpoint.miss_factor = 1;
     return state;
 }
@@ -113,7 +113,7 @@ static int take_report(struct controller *state, const struct controller_event *
     checkpoint_step_complete(state, event->step);
     if (!member->at_end && event->step >= plain->policy.step_count) {
         member->at_end = 1;
-        plain->at_end_count++;
+        plain->end.at_end_count++;
     }
     return 0;
 }
@@ -234,13 +234,13 @@ uint32_t controller_next_member_id(const struct controller *state)
 
 bool controller_is_stopping(const struct controller *state)
 {
-    return state->plain.stop_requested;
+    return state->plain.end.stop_requested;
 }
 
 void controller_stop_spawns(struct controller *state)
 {
     state->plain.policy.can_spawn = false;
-    state->plain.spawn_free = 0;
+    state->plain.spawn.is_free = 0;
 }
 
 const struct controller_policy *controller_get_policy(const struct controller *state)

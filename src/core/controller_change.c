@@ -13,27 +13,27 @@ static void forget_epoch_work(struct controller *state)
         member->shown.reported = false;
         member->at_end = member->shard_written = member->final_done = 0;
     }
-    state->plain.at_end_count = 0;
-    state->plain.final_done_count = 0;
-    state->plain.finish_given = 0;
+    state->plain.end.at_end_count = 0;
+    state->plain.end.final_done_count = 0;
+    state->plain.end.finish_given = 0;
 }
 
 static void mark_unplanned(struct controller_plain *plain)
 {
-    if (plain->planned)
+    if (plain->change.planned)
         interval_observe_failure(&plain->checkpoint.interval);
-    plain->planned = 0;
+    plain->change.planned = 0;
 }
 
 void change_begin(struct controller *state, bool planned, struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
     if (!plain->in_change) {
-        plain->in_change = plain->planned = 1;
-        plain->opening = plain->stall_counted = plain->spawn_tried = 0;
-        plain->reform_wanted = REFORM_NO;
-        plain->passes = 0;
-        plain->change_step = plain->progress_step;
+        plain->in_change = plain->change.planned = 1;
+        plain->change.opening = plain->change.stall_counted = plain->spawn.tried = 0;
+        plain->change.reform_wanted = REFORM_NO;
+        plain->change.passes = 0;
+        plain->change.step = plain->progress_step;
         checkpoint_leave(state, actions);
         forget_epoch_work(state);
         controller_act(actions, ACTION_REFORM);
@@ -47,8 +47,8 @@ void change_want(struct controller *state, bool planned, struct controller_actio
     struct controller_plain *plain = &state->plain;
     uint8_t wanted = planned ? REFORM_PLANNED : REFORM_UNPLANNED;
     change_begin(state, planned, actions);
-    if (plain->opening && plain->reform_wanted < wanted)
-        plain->reform_wanted = wanted;
+    if (plain->change.opening && plain->change.reform_wanted < wanted)
+        plain->change.reform_wanted = wanted;
 }
 
 /* The clock of the controller before is gone, and so is what it had under way. */
@@ -60,8 +60,8 @@ static void take_over(struct controller *state, struct controller_actions *actio
     plain->checkpoint.last_us = plain->checkpoint.front_us = plain->now_us;
     plain->checkpoint.not_before_us = plain->now_us;
     plain->budget.not_before_us = plain->now_us;
-    plain->spawn_pending = plain->spawn_came = plain->opening = 0;
-    plain->reform_wanted = REFORM_NO;
+    plain->spawn.pending = plain->spawn.came = plain->change.opening = 0;
+    plain->change.reform_wanted = REFORM_NO;
     if (!plain->in_change) {
         change_begin(state, false, actions);
         return;
@@ -76,10 +76,10 @@ int change_start(struct controller *state, const struct controller_event *event,
 {
     struct controller_plain *plain = &state->plain;
     if (!plain->started) {
-        plain->started = plain->in_change = plain->planned = 1;
+        plain->started = plain->in_change = plain->change.planned = 1;
         plain->epoch_given = plain->epoch_opened = event->epoch;
         plain->known_step = event->step;
-        plain->end_us = event->end_us;
+        plain->end.deadline_us = event->end_us;
         interval_remember(&plain->checkpoint.interval, event->cost_us, event->observed_us,
                           event->count);
         return 0;
@@ -92,7 +92,7 @@ int change_start(struct controller *state, const struct controller_event *event,
     successor->shown.is_controller = true;
     state->waits_for_start = false;
     plain->now_us = event->now_us;
-    plain->end_us = event->end_us;
+    plain->end.deadline_us = event->end_us;
     take_over(state, actions);
     return 0;
 }
@@ -101,7 +101,8 @@ int change_start(struct controller *state, const struct controller_event *event,
 void change_note_step(struct controller *state, const struct roster_member *member, int64_t step)
 {
     struct controller_plain *plain = &state->plain;
-    bool is_first_pass = !plain->in_change || plain->passes == 0; /* another has other ranks */
+    bool is_first_pass =
+        !plain->in_change || plain->change.passes == 0; /* another has other ranks */
     bool counts = !plain->has_worked || (is_first_pass && member->shown.rank != CONTROLLER_NO_RANK);
     if (counts && step > plain->known_step)
         plain->known_step = step;
@@ -139,21 +140,21 @@ int change_lost(struct controller *state, const struct controller_event *event,
 /* Those who came were not all that were ordered: the others are next, in this change too. */
 static void order_others_again(struct controller_plain *plain)
 {
-    plain->spawn_tried = 0;
-    plain->spawn_free = plain->spawn_was_free;
+    plain->spawn.tried = 0;
+    plain->spawn.is_free = plain->spawn.was_free;
 }
 
 int change_spawn_result(struct controller *state, const struct controller_event *event,
                         struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
-    if (!plain->spawn_pending)
+    if (!plain->spawn.pending)
         return -1;
-    bool in_part = event->tried > 0 && event->tried < plain->spawn_asked;
-    uint32_t tried = in_part ? event->tried : plain->spawn_asked;
-    plain->spawn_pending = 0;
-    plain->spawn_came = event->count > 0;
-    plain->spawn_goal = roster_usable_count(&state->roster) + event->count;
+    bool in_part = event->tried > 0 && event->tried < plain->spawn.asked;
+    uint32_t tried = in_part ? event->tried : plain->spawn.asked;
+    plain->spawn.pending = 0;
+    plain->spawn.came = event->count > 0;
+    plain->spawn.goal = roster_usable_count(&state->roster) + event->count;
     if (event->count < tried && plain->policy.can_spawn)
         controller_note(actions, NOTE_SPAWN_FAILED, 0, plain->best_step, tried - event->count);
     if (event->count == 0)
@@ -170,11 +171,11 @@ int change_spawn_result(struct controller *state, const struct controller_event 
 static void judge_spawn(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
-    if (!plain->spawn_came)
+    if (!plain->spawn.came)
         return;
-    plain->spawn_came = 0;
+    plain->spawn.came = 0;
     uint32_t usable = roster_usable_count(&state->roster);
-    if (usable >= plain->desired || usable >= plain->spawn_goal)
+    if (usable >= plain->desired || usable >= plain->spawn.goal)
         policy_spawn_succeeded(&plain->budget);
     else
         policy_spawn_failed(&plain->policy, &plain->budget, plain->now_us);
@@ -194,7 +195,7 @@ static void enter_epoch(struct controller *state)
         member->shown.complete_step = plain->resume_step;
         member->shown.clean = true;
         member->at_end = at_end;
-        plain->at_end_count += at_end;
+        plain->end.at_end_count += at_end;
     }
 }
 
@@ -202,17 +203,17 @@ int change_opened(struct controller *state, const struct controller_event *event
                   struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
-    uint8_t again = plain->reform_wanted;
-    if (!plain->opening || event->epoch != plain->epoch_given)
+    uint8_t again = plain->change.reform_wanted;
+    if (!plain->change.opening || event->epoch != plain->epoch_given)
         return -1;
-    plain->in_change = plain->opening = plain->scaled = 0;
-    plain->size_limit = 0;
-    plain->reform_wanted = REFORM_NO;
+    plain->in_change = plain->change.opening = plain->change.scaled = 0;
+    plain->change.size_limit = 0;
+    plain->change.reform_wanted = REFORM_NO;
     plain->epoch_opened = plain->epoch_given;
     plain->known_step = plain->resume_step;
     plain->has_worked = 1;
     if (state->lineup_size >= plain->desired)
-        plain->spawn_free = 0; /* grown by those who were there */
+        plain->spawn.is_free = 0; /* grown by those who were there */
     judge_spawn(state);
     enter_epoch(state);
     checkpoint_epoch_opened(state);
@@ -228,19 +229,19 @@ int change_size_refused(struct controller *state, const struct controller_event 
 {
     struct controller_plain *plain = &state->plain;
     (void)actions;
-    if (!plain->opening || event->count != state->lineup_size ||
+    if (!plain->change.opening || event->count != state->lineup_size ||
         event->count <= plain->policy.min_workers)
         return -1;
-    plain->size_limit = event->count - 1;
+    plain->change.size_limit = event->count - 1;
     return 0;
 }
 
 void change_advance_spawn(struct controller *state, struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
-    if (plain->in_change || plain->finish_given || plain->stop_requested || plain->spawn_pending ||
-        state->lineup_size >= plain->desired || end_all_at_end(state) || !change_may_spawn(plain) ||
-        plain->now_us < plain->budget.not_before_us)
+    if (plain->in_change || plain->end.finish_given || plain->end.stop_requested ||
+        plain->spawn.pending || state->lineup_size >= plain->desired || end_all_at_end(state) ||
+        !change_may_spawn(plain) || plain->now_us < plain->budget.not_before_us)
         return;
     uint32_t usable = roster_usable_count(&state->roster);
     if (usable < plain->desired)

@@ -21,21 +21,21 @@ static bool flags_are_valid(const struct controller_plain *plain)
         plain->started,
         plain->ended,
         plain->in_change,
-        plain->opening,
-        plain->planned,
-        plain->stall_counted,
+        plain->change.opening,
+        plain->change.planned,
+        plain->change.stall_counted,
         plain->has_worked,
-        plain->scaled,
-        plain->spawn_pending,
-        plain->spawn_tried,
-        plain->spawn_free,
-        plain->spawn_was_free,
-        plain->spawn_came,
+        plain->change.scaled,
+        plain->spawn.pending,
+        plain->spawn.tried,
+        plain->spawn.is_free,
+        plain->spawn.was_free,
+        plain->spawn.came,
         plain->spare_noted,
-        plain->stop_requested,
-        plain->end_is_near,
-        plain->finish_given,
-        plain->final_noted,
+        plain->end.stop_requested,
+        plain->end.is_near,
+        plain->end.finish_given,
+        plain->end.final_noted,
         plain->checkpoint.requested,
         plain->checkpoint.flight.active,
         plain->checkpoint.flight.committing,
@@ -44,7 +44,7 @@ static bool flags_are_valid(const struct controller_plain *plain)
     for (uint32_t i = 0; i < sizeof(flags); i++)
         if (flags[i] > 1)
             return false;
-    return plain->reform_wanted <= REFORM_UNPLANNED;
+    return plain->change.reform_wanted <= REFORM_UNPLANNED;
 }
 
 static bool checkpoints_are_valid(const struct restore_checkpoints *committed)
@@ -87,22 +87,22 @@ const char *controller_check_plain(const struct controller_plain *plain)
     if (!flags_are_valid(plain))
         return "a flag is neither 0 nor 1";
     if (!in_range(plain->now_us, 0) || !in_range(plain->budget.not_before_us, 0) ||
-        !in_range(plain->end_us, 0))
+        !in_range(plain->end.deadline_us, 0))
         return "the time is out of range";
     if (!in_range(plain->epoch_opened, 0) || !in_range(plain->epoch_given, 0) ||
         plain->epoch_opened > plain->epoch_given)
         return "the epoch that opened is newer than the newest given out";
     if (!in_range(plain->resume_step, 0) || !in_range(plain->best_step, -1) ||
         !in_range(plain->known_step, -1) || !in_range(plain->progress_step, -1) ||
-        !in_range(plain->change_step, -1) || !in_range(plain->stop_step, -1) ||
+        !in_range(plain->change.step, -1) || !in_range(plain->end.stop_step, -1) ||
         plain->progress_step > plain->best_step)
         return "a step is out of range";
-    if (plain->opening && !plain->in_change)
+    if (plain->change.opening && !plain->in_change)
         return "an epoch is opening outside of a change";
     if (plain->max_workers < plain->policy.min_workers)
         return "the maximum of workers is below the minimum";
-    if (plain->size_limit > 0 &&
-        (!plain->in_change || plain->size_limit < plain->policy.min_workers))
+    if (plain->change.size_limit > 0 &&
+        (!plain->in_change || plain->change.size_limit < plain->policy.min_workers))
         return "a size is refused outside of a change, or below the minimum";
     if (plain->desired > policy_ceiling(&plain->policy, plain->max_workers))
         return "more workers are desired than there may be";
@@ -215,7 +215,7 @@ static const char *check_counters(const struct controller *state)
             member->at_end != (member->shown.complete_step >= plain->policy.step_count))
             return "who is at the end is not known";
     }
-    if (at_end != plain->at_end_count || final_done != plain->final_done_count)
+    if (at_end != plain->end.at_end_count || final_done != plain->end.final_done_count)
         return "a counter of the end does not agree with a recount";
     if (!plain->checkpoint.flight.committing && shards != plain->checkpoint.flight.shard_count)
         return "the count of shards does not agree with a recount";

@@ -264,7 +264,7 @@ static bool is_due_now(const struct controller_plain *plain)
 {
     const struct checkpoint_planner *planner = &plain->checkpoint;
     int64_t interval = checkpoint_interval_us(plain);
-    if (plain->stop_requested)
+    if (plain->end.stop_requested)
         return true;
     if (plain->now_us < planner->not_before_us)
         return false;
@@ -316,7 +316,7 @@ void checkpoint_advance(struct controller *state, struct controller_actions *act
 {
     struct controller_plain *plain = &state->plain;
     end_when_overdue(state, actions);
-    if (plain->in_change || plain->finish_given || end_all_at_end(state))
+    if (plain->in_change || plain->end.finish_given || end_all_at_end(state))
         return;
     if (is_due_now(plain))
         order_due(state, actions);

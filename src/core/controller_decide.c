@@ -13,7 +13,7 @@ bool change_may_spawn(const struct controller_plain *plain)
 {
     if (!plain->policy.can_spawn)
         return false;
-    if (plain->spawn_free)
+    if (plain->spawn.is_free)
         return true;
     return plain->policy.replace == REPLACE_SPAWN &&
            policy_budget_left(&plain->policy, &plain->budget);
@@ -22,10 +22,11 @@ bool change_may_spawn(const struct controller_plain *plain)
 static struct policy_supply take_stock(const struct controller *state)
 {
     const struct controller_plain *plain = &state->plain;
-    struct policy_supply supply = {
-        .desired = plain->desired, .max_workers = plain->max_workers, .scaled = plain->scaled};
-    if (plain->size_limit > 0 && plain->size_limit < supply.max_workers)
-        supply.max_workers = plain->size_limit;
+    struct policy_supply supply = {.desired = plain->desired,
+                                   .max_workers = plain->max_workers,
+                                   .scaled = plain->change.scaled};
+    if (plain->change.size_limit > 0 && plain->change.size_limit < supply.max_workers)
+        supply.max_workers = plain->change.size_limit;
     for (uint32_t i = 0; i < state->roster.count; i++) {
         const struct roster_member *member = state->roster.members[i];
         if (!roster_is_usable(member))
@@ -41,10 +42,10 @@ static struct policy_supply take_stock(const struct controller *state)
 /* A change without a new complete step counts once, if something was lost in it. */
 static bool progress_is_made(struct controller_plain *plain)
 {
-    if (plain->best_step > plain->change_step) {
+    if (plain->best_step > plain->change.step) {
         plain->stalled = 0;
-    } else if (!plain->planned && !plain->stall_counted) {
-        plain->stall_counted = 1;
+    } else if (!plain->change.planned && !plain->change.stall_counted) {
+        plain->change.stall_counted = 1;
         plain->stalled++;
     }
     return plain->stalled < plain->policy.no_progress_limit;
@@ -68,7 +69,7 @@ static uint32_t spawn_count(const struct controller_plain *plain,
 {
     const struct controller_policy *policy = &plain->policy;
     uint32_t wanted = plain->desired > policy->min_workers ? plain->desired : policy->min_workers;
-    if (supply->usable >= policy->min_workers || plain->spawn_tried || !change_may_spawn(plain))
+    if (supply->usable >= policy->min_workers || plain->spawn.tried || !change_may_spawn(plain))
         return 0;
     return wanted - supply->usable;
 }
@@ -76,20 +77,20 @@ static uint32_t spawn_count(const struct controller_plain *plain,
 void change_order_spawn(struct controller_plain *plain, uint32_t count,
                         struct controller_actions *actions)
 {
-    plain->spawn_was_free = plain->spawn_free;
-    if (plain->spawn_free)
-        plain->spawn_free = 0;
+    plain->spawn.was_free = plain->spawn.is_free;
+    if (plain->spawn.is_free)
+        plain->spawn.is_free = 0;
     else
         plain->budget.used++;
-    plain->spawn_tried = plain->spawn_pending = 1;
-    plain->spawn_asked = count;
+    plain->spawn.tried = plain->spawn.pending = 1;
+    plain->spawn.asked = count;
     controller_act(actions, ACTION_SPAWN)->count = count;
 }
 
 static uint8_t reason_of_too_few(const struct controller_plain *plain)
 {
     bool may_replace = plain->policy.can_spawn && plain->policy.replace == REPLACE_SPAWN;
-    if (plain->stop_requested)
+    if (plain->end.stop_requested)
         return GIVE_UP_STOPPED;
     if (may_replace && plain->policy.restart_budget > 0 && !plain->policy.can_relaunch &&
         !policy_budget_left(&plain->policy, &plain->budget))
@@ -145,7 +146,7 @@ static void set_lineup(struct controller *state, uint32_t *chosen, uint32_t size
 static uint32_t new_desired(const struct controller_plain *plain, uint32_t size)
 {
     uint32_t ceiling = policy_ceiling(&plain->policy, plain->max_workers);
-    bool shrinks = plain->policy.replace == REPLACE_NONE && !plain->scaled;
+    bool shrinks = plain->policy.replace == REPLACE_NONE && !plain->change.scaled;
     uint32_t desired = shrinks || size > plain->desired ? size : plain->desired;
     return desired < ceiling ? desired : ceiling;
 }
@@ -178,7 +179,7 @@ static void open_epoch(struct controller *state, const struct policy_supply *sup
     if (choice->step > plain->known_step)
         plain->known_step = choice->step;
     plain->progress_step = plain->best_step;
-    plain->opening = 1;
+    plain->change.opening = 1;
     struct controller_action *action = controller_act(actions, ACTION_OPEN_EPOCH);
     action->source = choice->source;
     action->member = choice->member;
@@ -186,7 +187,7 @@ static void open_epoch(struct controller *state, const struct policy_supply *sup
     action->epoch = plain->epoch_given;
     action->step = choice->step;
     action->steps_lost = lost;
-    plain->holds = plain->stop_requested;
+    plain->holds = plain->end.stop_requested;
     action->holds = plain->holds;
 }
 
@@ -215,7 +216,7 @@ static void close_open_spawn(struct controller *state, bool too_few,
                              struct controller_actions *actions)
 {
     struct controller_event none = {.type = EVENT_SPAWN_RESULT};
-    if (state->plain.spawn_pending && (state->plain.spawn_tried || too_few))
+    if (state->plain.spawn.pending && (state->plain.spawn.tried || too_few))
         change_spawn_result(state, &none, actions);
 }
 
@@ -230,12 +231,12 @@ int change_gathered(struct controller *state, const struct controller_event *eve
         return -1;
     struct policy_supply supply = take_stock(state);
     close_open_spawn(state, supply.usable < plain->policy.min_workers, actions);
-    plain->opening = 0;
-    plain->reform_wanted = REFORM_NO;
+    plain->change.opening = 0;
+    plain->change.reform_wanted = REFORM_NO;
     uint32_t spawn = spawn_count(plain, &supply);
-    if (!progress_is_made(plain) || plain->passes++ > SPARE_PASSES + 2 * state->roster.count)
+    if (!progress_is_made(plain) || plain->change.passes++ > SPARE_PASSES + 2 * state->roster.count)
         controller_give_up(state, GIVE_UP_NO_PROGRESS, actions);
-    else if (plain->stop_requested && plain->epoch_given == 0)
+    else if (plain->end.stop_requested && plain->epoch_given == 0)
         controller_give_up(state, GIVE_UP_STOPPED, actions);
     else if (is_better_relaunched(plain, &choice))
         controller_give_up(state, GIVE_UP_STATE_ON_HOSTS, actions);

@@ -24,8 +24,8 @@ static int request_scale(struct controller *state, uint32_t count,
     struct controller_plain *plain = &state->plain;
     plain->max_workers = count;
     plain->desired = policy_ceiling(&plain->policy, count);
-    plain->scaled = 1;
-    plain->spawn_free = plain->policy.can_spawn && plain->desired > state->lineup_size;
+    plain->change.scaled = 1;
+    plain->spawn.is_free = plain->policy.can_spawn && plain->desired > state->lineup_size;
     if (plain->desired < state->lineup_size ||
         (plain->desired > state->lineup_size && controller_spare_count(state) > 0))
         change_want(state, true, actions);
@@ -124,7 +124,7 @@ enum request_verdict controller_judge_request(const struct controller *state,
         return REQUEST_FITS;
     if (event->request < REQUEST_CHECKPOINT || event->request > REQUEST_UNDRAIN)
         return REQUEST_UNKNOWN;
-    if (plain->finish_given || plain->stop_requested || plain->ended)
+    if (plain->end.finish_given || plain->end.stop_requested || plain->ended)
         return REQUEST_ENDING;
     return event->request == REQUEST_SCALE ? judge_scale(&plain->policy, event->count)
                                            : judge_members(state, event);

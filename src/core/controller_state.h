@@ -50,48 +50,64 @@ struct checkpoint_planner {
     int64_t duration_us;       /* the same from a first write to the commit; 0: unknown */
 };
 
+/* The change of the lineup that is under way. */
+struct change_progress {
+    int64_t step; /* progress_step when the change began */
+    uint32_t passes;
+    uint32_t size_limit;   /* the program refused larger lineups; 0: it refused none */
+    uint8_t opening;       /* an epoch was given out and is not agreed to yet */
+    uint8_t planned;       /* no member was lost in this change */
+    uint8_t stall_counted; /* this change is counted in `stalled` already */
+    uint8_t reform_wanted; /* enum reform_wanted */
+    uint8_t scaled;        /* the operator set `desired` in this change */
+};
+
+struct spawn_progress {
+    uint32_t asked; /* the count of the ACTION_SPAWN that has no result yet */
+    uint32_t goal;  /* the number of usable members once all newcomers have joined */
+    uint8_t pending, tried;
+    uint8_t is_free;  /* the next spawn is planned growth, and is not taken from the budget */
+    uint8_t was_free; /* is_free of the pending spawn */
+    uint8_t came;     /* newcomers have started, and may still die before they get a role */
+};
+
+/* How near the task is to its completion, or to a stop. */
+struct end_progress {
+    int64_t stop_step;     /* the checkpoint before a stop is of this step or a later one */
+    int64_t deadline_us;   /* when the job's time is over; 0: never */
+    uint32_t at_end_count; /* workers that completed step_count */
+    uint32_t final_done_count;
+    uint8_t stop_requested;
+    uint8_t is_near;      /* deadline_us is the reason for the stop */
+    uint8_t finish_given; /* ACTION_FINISH was given in this epoch */
+    uint8_t final_noted;  /* NOTE_NO_FINAL_CHECKPOINT was given */
+};
+
 /* Everything but the members and the lineup. */
 struct controller_plain {
     struct controller_policy policy;
     int64_t now_us;
-    int64_t epoch_given;  /* newest that was given out */
-    int64_t epoch_opened; /* newest that all agreed to */
-    int64_t resume_step;  /* of epoch_given */
-    int64_t best_step;    /* newest ever reported complete; -1: none */
-    int64_t known_step; /* newest of this epoch, or before the first one of the incarnation before:
-                           what was lost by going back is counted once */
+    int64_t epoch_given;  /* the newest epoch that was given out */
+    int64_t epoch_opened; /* the newest epoch that all agreed to */
+    int64_t resume_step;  /* where epoch_given begins */
+    int64_t best_step;    /* the newest step ever reported complete; -1: none */
+    /* The newest step of this epoch, or of the previous incarnation before the first epoch. Lost
+     * steps are counted from it, so each is counted once. */
+    int64_t known_step;
     int64_t progress_step; /* best_step when the newest epoch was given out */
-    int64_t change_step;   /* progress_step when this change began */
-    int64_t stop_step;     /* the checkpoint before a stop is of this step or a later one */
-    int64_t end_us;        /* when the time of the job is over; 0: never */
     uint32_t stalled;      /* unplanned changes in a row without a new complete step */
-    uint32_t passes;       /* in this change */
-    uint32_t desired;      /* workers that were reached or asked for */
-    uint32_t max_workers;  /* from now on */
-    uint32_t size_limit;   /* of this change: those of more were refused; 0: none was */
-    uint32_t spawn_asked;  /* count of the ACTION_SPAWN that has no result yet */
-    uint32_t spawn_goal;   /* how many can be used if those who came get as far as a lineup */
-    uint32_t at_end_count; /* workers that completed step_count */
-    uint32_t final_done_count;
+    uint32_t desired;      /* the number of workers that was reached or asked for */
+    uint32_t max_workers;
     struct policy_budget budget;
     struct checkpoint_planner checkpoint;
+    struct change_progress change;
+    struct spawn_progress spawn;
+    struct end_progress end;
     uint8_t started, ended;
-    uint8_t in_change;     /* from the first sign of a change until OPENED */
-    uint8_t opening;       /* an epoch was given out and not agreed to yet */
-    uint8_t planned;       /* nothing was lost in this change */
-    uint8_t stall_counted; /* this change is in `stalled` already */
-    uint8_t reform_wanted; /* enum reform_wanted */
-    uint8_t has_worked;    /* an epoch was opened in this start */
-    uint8_t scaled;        /* the operator asked for `desired` in this change */
-    uint8_t spawn_pending, spawn_tried, spawn_free; /* free: planned growth, not from the budget */
-    uint8_t spawn_was_free;                         /* the one that is pending */
-    uint8_t spawn_came; /* some came, and whether they get as far as a lineup is not known yet */
+    uint8_t in_change;  /* from the first sign of a change until OPENED */
+    uint8_t has_worked; /* an epoch was opened in this start */
     uint8_t spare_noted;
-    uint8_t stop_requested;
     uint8_t holds; /* the workers begin no step of this epoch before a checkpoint is ordered */
-    uint8_t end_is_near;  /* it was the time of the job that asked for the stop */
-    uint8_t finish_given; /* in this epoch */
-    uint8_t final_noted;  /* NOTE_NO_FINAL_CHECKPOINT was given */
 };
 
 struct controller {

@@ -4,8 +4,8 @@
  * An error handler on both notes that a loss was seen and revokes both, so that no member waits
  * for one that has left. An epoch change builds the next pair beside them:
  *
- *     transport_shrink -> (candidate) gather, broadcast, split, move state -> transport_agree
- *     -> transport_adopt, or transport_shrink again
+ *     transport_candidate -> gather, broadcast, split, move state -> transport_agree
+ *     -> transport_adopt, or transport_candidate again
  *
  * Communicators of a dead epoch are never freed: a revoke can be lost when its communicator is
  * freed at once (measured), a few kilobytes an epoch are the price, and restarts are bounded.

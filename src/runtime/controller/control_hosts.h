@@ -14,7 +14,6 @@ struct run_request;
 /* The core's number of a host: the same on any member that takes over. */
 uint32_t control_host_number(const char *host);
 
-/* control_names.c */
 /* What members call the host of that name in the list, into own of PLACE_NAME_BYTES at need. Where
  * the list has no other, or it is localhost and nothing more is known of it, it is the controller's
  * own, whatever that calls itself. */
