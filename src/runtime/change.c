@@ -300,7 +300,7 @@ static void commit(struct onward *ow, struct pass *pass)
     if (first && transport_has_fault_tolerance(ow->transport))
         leave_guard(ow);
     epoch_end_change(ow);
-    worker_forget_epoch(ow); /* nothing of it is valid in the new one */
+    worker_forget_epoch(ow); /* the old epoch's orders are invalid in the new one */
     take_role(ow, pass);
     if (pass->opening.holds && ow->role.rank >= 0)
         worker_checkpoint_hold(ow);

@@ -4,8 +4,8 @@
 
 struct onward;
 
-/* Returns ONWARD_OK with a role, or none, or the outcome of the task; else an error that ends this
- * member. */
+/* Returns ONWARD_OK once this member has a role, knows that it has none, or knows the task's
+ * outcome. Any error ends this member. */
 int change_run(struct onward *ow);
 
 #endif

@@ -20,7 +20,7 @@ enum {
 /* What one pass leaves for the next. */
 struct change {
     int passes_left;
-    int restore_code; /* of a state that could not be read; a warning says why */
+    int restore_code; /* why a state could not be read; a warning has the details */
 };
 
 struct pass {

@@ -101,7 +101,8 @@ static int next(struct onward *ow, struct onward_role *role)
         final_work_end(ow); /* again where it could not be said */
         if (ow->role.epoch > 0)
             worker_poll(ow);
-        /* Before a loss: whoever dies from now on changes nothing. */
+        /* The task's end takes priority over a loss: a member that dies after the end changes
+         * nothing. */
         if (!ow->ended && (ow->role.epoch == 0 || transport_loss_seen(ow->transport))) {
             int code = change_run(ow);
             if (code != ONWARD_OK && !ending_was_missed(ow))

@@ -44,8 +44,8 @@ bool onward_is_controller(const struct onward *ow)
     return ow->dedicated;
 }
 
-/* By this the launcher knows a program that has the library in it (src/launch/base/library_use.h).
- */
+/* The launcher recognizes a program that contains the library by this string
+ * (src/launch/base/library_use.h). */
 static const char mark[] __attribute__((used)) = "libonward " ONWARD_VERSION;
 
 static int exchange_news(struct onward *ow, struct open_news *news)
@@ -83,7 +83,7 @@ static int check_start(struct onward *ow)
         return error_set(error, ONWARD_ERR_INPUT,
                          "1 process was started, expected at least 2: rank 0 is the controller, "
                          "the others are workers (mpirun -n 2 or more)");
-    bool is_launched = getenv("ONWARD_INCARNATION") != NULL; /* by one who starts it again */
+    bool is_launched = getenv("ONWARD_INCARNATION") != NULL; /* a launcher can restart the task */
     if (ow->options.wants_ft && !is_launched && !transport_has_fault_tolerance(ow->transport))
         return error_set(error, ONWARD_ERR_NO_FAULT_TOLERANCE,
                          "MPI runs without fault tolerance; start with mpirun --with-ft ulfm");
@@ -91,8 +91,9 @@ static int check_start(struct onward *ow)
     return code == ONWARD_OK ? rundir_check_task(ow->options.task, error) : code;
 }
 
-/* Open MPI hangs when it looks up the address of a peer that has died. The launcher has it look all
- * up at the start; under any other mpirun a message to each peer does that. */
+/* Open MPI hangs when it looks up the address of a peer that has died. The launcher makes Open MPI
+ * look up all addresses at the start. Under any other mpirun, a message to each peer has the same
+ * effect. */
 static void learn_addresses(struct onward *ow)
 {
     bool are_known = getenv("ONWARD_INCARNATION") || getenv("OMPI_MCA_mpi_add_procs_cutoff");
@@ -119,7 +120,7 @@ static int open_on_rank(struct onward *ow)
     return code == ONWARD_OK ? marks_begin(ow) : code;
 }
 
-/* The handle as it is before MPI is asked for anything. */
+/* Initializes the parts of the handle that need no MPI call. */
 static int prepare(struct onward *ow, const struct onward_options *options, size_t size)
 {
     int code = options_take(&ow->options, options, size, &ow->error);
@@ -155,7 +156,7 @@ static void release(struct onward *ow)
     free(ow);
 }
 
-/* The handle, and behind it what its rooms know of; to free the handle frees all. */
+/* Allocates the handle and its parts in one block, so freeing the handle frees them all. */
 static struct onward *create(void)
 {
     struct whole {

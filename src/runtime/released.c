@@ -1,8 +1,8 @@
-/* released.c - the functions that programs call which were compiled with the first released
- * onward.h. There struct onward_options ends behind `service`, and its size is no argument.
+/* released.c - entry points for programs compiled with the first released onward.h. In that header,
+ * struct onward_options ends after `service`, and no call passes its size.
  *
- * In the header of today onward_options_init and onward_open are inline functions, so the ones here
- * have other names in C, and the old ones for the linker. */
+ * The current header defines onward_options_init and onward_open inline. The functions here
+ * therefore have different C names but keep the old linker names. */
 #include "options.h"
 
 ONWARD_API void

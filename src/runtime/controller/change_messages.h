@@ -8,7 +8,7 @@
 
 enum { OPENING_MAGIC = 0x0e9e0001, REPORT_TEXT_BYTES = 256, REPORT_TRACES = 4, CAUSE_BYTES = 64 };
 
-/* Where a process that is gone was, on the host of who reports it. */
+/* The last position of a dead process on the reporting member's host. */
 struct dead_trace {
     uint32_t pid;
     int64_t step, subtask;
@@ -20,9 +20,9 @@ struct change_report {
     uint32_t pid;
     int64_t complete_step;
     int64_t seen_epoch;
-    uint64_t signature;  /* of the protected arrays; 0 for a dedicated controller */
-    struct held_id held; /* on its host */
-    uint32_t copy_count; /* of shards, on its host; their list comes behind the reports */
+    uint64_t signature;  /* signature of the protected arrays; 0 for a dedicated controller */
+    struct held_id held; /* the copy of replicated state on the member's host */
+    uint32_t copy_count; /* shard copies on the host; their list follows the reports */
     uint32_t trace_count;
     struct dead_trace traces[REPORT_TRACES];
     bool clean, dedicated, sharded;
@@ -30,17 +30,17 @@ struct change_report {
     char host[HOST_BYTES];
     struct partner_address partner;
     char warning[WARNING_BYTES]; /* "": none */
-    /* Why what may be the newest state could not be read; "": all was. */
+    /* Why a possibly newest state could not be read; "" if everything was read. */
     char unread[WARNING_BYTES];
     int32_t unread_code;
     int32_t restore_code; /* why the state of the pass before could not be read */
     uint64_t replicated_bytes, sharded_bytes; /* of the whole state */
-    /* Why this member has no use for a start: an array could not be protected, or the program ends;
-     * "": it has. */
+    /* Why this member refuses to start: an array could not be protected, or the program is ending.
+     * The text is "" if the member can start. */
     char refusal[WARNING_BYTES];
     int32_t refusal_code;
-    uint32_t wrong_member; /* that the workers found to compute wrong bits; 0: none */
-    int64_t reached_step;  /* before the worker went back to the verified state; -1: it did not */
+    uint32_t wrong_member; /* the member found to compute wrong bits; 0: none */
+    int64_t reached_step;  /* step before the rollback to the verified state; -1: no rollback */
 };
 
 /* The task ends, and there is no epoch. */
@@ -51,30 +51,34 @@ struct opening_end {
     char text[REPORT_TEXT_BYTES];
 };
 
-/* What the controller sends to all in an epoch change; seats, the core's bytes and, where hosts
- * have changed, the bytes of control_save_hosts() come behind. */
+/* The controller sends an opening to all members in an epoch change. The seats and the serialized
+ * core follow. If hosts have changed, the bytes of control_save_hosts() come last. */
 struct opening {
     uint32_t magic;
     struct opening_end end;
-    bool again;          /* no epoch yet: newcomers join in the next pass */
-    bool move_state;     /* some worker's memory is not the state of step */
-    bool move_to_all;    /* to every member but a dedicated controller, not just to the team */
-    bool saved;          /* its step, or at the end the newest, is in a committed checkpoint */
-    bool may_shrink;     /* where the layouts cannot do so many workers, fewer are tried */
+    bool again;      /* no epoch yet: newcomers join in the next pass */
+    bool move_state; /* some worker's memory is not the state of step */
+    /* The state goes to every member except a dedicated controller, not just to the team. */
+    bool move_to_all;
+    bool saved;      /* A committed checkpoint holds `step`, or the newest step if the task ends. */
+    bool may_shrink; /* fewer workers are tried if the layouts reject this size */
     bool is_disputed;    /* not all local copies of step are the same */
     bool holds;          /* the task is to stop: a checkpoint of step is ordered at once */
     uint8_t source;      /* enum state_source */
-    int32_t source_seat; /* who has the state that moves */
+    int32_t source_seat; /* the member that sends the state */
     uint32_t size, seat_count;
     int64_t epoch, step, incarnation;
-    struct held_id held; /* SOURCE_HELD of replicated state: what it comes from */
+    struct held_id held; /* the source copy, for SOURCE_HELD with replicated state */
     int64_t steps_lost;  /* for the event log, as are the next two */
     uint32_t source_member;
     char cause[CAUSE_BYTES];
     uint64_t core_size, host_size, run_number;
-    uint64_t state_bytes; /* that a worker takes in at most; 0: those of the lineup have it. At the
-                             end what one leaves on its host; 0: nobody does */
-    struct copy_id copy;  /* SOURCE_HELD of sharded state: shard_count shards; the holders behind */
+    /* The most bytes that one worker receives; 0 if the lineup already has the state. When the task
+     * ends, this is the size that a member leaves on its host, or 0 if none does. */
+    uint64_t state_bytes;
+    /* The source for SOURCE_HELD with sharded state. The holders of its shard_count shards follow
+     * the opening. */
+    struct copy_id copy;
 };
 
 #endif

@@ -34,7 +34,8 @@ static void take_report(struct onward *ow, const struct message *message)
     fault_of_controller(ow, controller_best_step(control->core));
 }
 
-/* What may end the task tells how far this worker is: its last report is of some steps before. */
+/* A message that may end the task also updates the worker's step, because its last report is
+ * several steps old. */
 static void note_step(struct onward *ow, const struct message *message, int64_t step)
 {
     control_feed(ow, (struct controller_event){.type = EVENT_REPORT,
@@ -175,7 +176,7 @@ static void start_core(struct onward *ow, int count)
     control_event(ow, "registered", json_pack("{s:i}", "members", count));
 }
 
-/* Where the state comes from, and who needs it. */
+/* Fills in where the state comes from and which members need it. */
 static void fill_source(struct onward *ow, const struct change_report *reports, int count,
                         struct opening *opening, const struct seat *seats)
 {
@@ -301,7 +302,8 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
 
 void control_refuse_size(struct onward *ow, uint32_t size)
 {
-    bool is_told = ow->error.code == ONWARD_ERR_INPUT; /* who knew it may be lost */
+    /* the member that knew the reason may be lost */
+    bool is_told = ow->error.code == ONWARD_ERR_INPUT;
     control_warn(ow, "the program cannot be laid out for %u workers, fewer are tried: %.300s", size,
                  is_told ? ow->error.text : "no reason was given");
     control_feed(ow, (struct controller_event){.type = EVENT_SIZE_REFUSED, .count = size});

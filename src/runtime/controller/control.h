@@ -20,28 +20,31 @@
 #include "spawn.h"
 #include "waits.h"
 
-/* Its parts belong to the files that these headers are of: others call their functions. */
+/* Each nested struct is private to the module that declares it. Other files call that module's
+ * functions. */
 struct control {
     struct controller *core;
     struct rundir *rundir;
-    struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* that the program protects */
+    struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* the program's protected arrays */
     uint32_t array_count;
-    struct run_status before; /* the last of the incarnation before; "" for its task: none */
-    struct run_told told;     /* what the event log has of this incarnation, and all losses */
-    bool started;             /* the core has had EVENT_START */
+    /* The previous incarnation's last status. Its task is "" if there is none. */
+    struct run_status before;
+    struct run_told told; /* what the event log has of this incarnation, and all losses */
+    bool started;         /* the core has had EVENT_START */
     struct controller_action opened; /* the newest ACTION_OPEN_EPOCH */
-    char cause[CAUSE_BYTES];         /* of the change under way, see epoch.h; "": not known yet */
-    char worker_warning[WARNING_BYTES]; /* the newest from a worker; each host has several */
-    int64_t request_ns, status_ns;      /* when to look for a request, and write the status, next */
-    int64_t busy_ns;                    /* control_stay_awake() */
-    bool hosts_changed;                 /* they are not those that the launcher named any more */
+    char cause[CAUSE_BYTES];         /* cause of the current change (epoch.h); "": not known yet */
+    /* The newest warning from a worker. The workers of a host may all send the same one. */
+    char worker_warning[WARNING_BYTES];
+    int64_t request_ns, status_ns; /* when to look for a request, and write the status, next */
+    int64_t busy_ns;               /* control_stay_awake() */
+    bool hosts_changed;            /* the hosts differ from the launcher's list */
 
     struct control_status status;
     struct control_members members;
     struct control_end end;
     struct planned_change change;
     struct spawns spawns;
-    struct attempt attempt; /* at a checkpoint */
+    struct attempt attempt; /* the newest checkpoint attempt */
     struct control_saved saved;
     struct control_copies copies;
     struct control_verdicts verdicts;
@@ -50,32 +53,35 @@ struct control {
 };
 
 /* control_open.c */
-/* Opens the run directory and the core; member 0, before the first epoch. */
+/* Opens the run directory and the core. Member 0 calls this before the first epoch. */
 int control_create(struct onward *ow);
 /* A worker becomes the controller: the core's state is that of the last opening. */
 int control_take_over(struct onward *ow);
 void control_destroy(struct onward *ow);
 
 /* control.c */
-/* One message of a member; bytes are aligned as a struct message is. */
+/* Handles one message from a member. bytes must be aligned for a struct message. */
 void control_take(struct onward *ow, const void *bytes, size_t size);
-/* Text of a worker's warning, WARNING_BYTES at most; "", and what the one before said, is none. */
+/* Logs a worker's warning of at most WARNING_BYTES, unless it is empty or repeats the previous
+ * one. */
 void control_take_warning(struct onward *ow, const char *text);
-/* Time: requests, deadlines, status. */
+/* Does the periodic work: takes requests, checks deadlines and writes the status. */
 void control_tick(struct onward *ow);
-/* Something is about to come: so long a dedicated controller looks every millisecond. It drives
- * MPI's progress, and each message of a new connection needs several looks. */
+/* Makes a dedicated controller poll every millisecond for for_ns, because a message is expected.
+ * Polling drives MPI's progress, and each message on a new connection needs several polls. */
 void control_stay_awake(struct onward *ow, int64_t for_ns);
-/* Until a dedicated controller looks again. */
+/* Returns how long a dedicated controller sleeps before its next poll. */
 int64_t control_pause_ns(const struct onward *ow);
 bool control_has_shards(const struct control *control); /* the task has sharded state */
 
-/* In an epoch change: reports of all members by rank of the candidate -> opening and seats. */
+/* Decides the opening and the seats in an epoch change. reports has one entry per member, by rank
+ * in the candidate communicator. */
 void control_decide(struct onward *ow, const struct change_report *reports, int count,
                     struct opening *opening, struct seat *seats);
-/* The program's layouts cannot do so many workers: ow->error says why. */
+/* Call this when the program's layouts reject `size` workers. ow->error holds the reason. */
 void control_refuse_size(struct onward *ow, uint32_t size);
-/* All agreed. before: those of the epoch before. */
+/* Call this once all members have agreed to the opening. `before` holds the previous epoch's
+ * seats. */
 void control_opened(struct onward *ow, const struct seats *before);
 
 /* control_request.c: answers the oldest request in the event log. False when there is none. */
@@ -83,11 +89,11 @@ bool control_take_request(struct onward *ow);
 
 /* control_act.c */
 void control_feed(struct onward *ow, struct controller_event event);
-/* To every worker, or to every member. */
+/* Sends an order to every worker, or to every member. */
 void control_order(struct onward *ow, struct message message, bool workers_only);
 void control_warn(struct onward *ow, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void control_event(struct onward *ow, const char *event, json_t *extra);
-/* The same, where the core does not know the newest step yet. */
+/* Logs an event with an explicit step, for when the core does not know the newest step yet. */
 void control_event_at(struct onward *ow, const char *event, int64_t step, json_t *extra);
 
 #endif

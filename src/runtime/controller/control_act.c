@@ -30,7 +30,6 @@ void control_warn(struct onward *ow, const char *format, ...)
     control_event(ow, "warning", json_pack("{s:s}", "text", text));
 }
 
-/* To every worker, or to every member. */
 void control_order(struct onward *ow, struct message message, bool workers_only)
 {
     for (uint32_t i = 0; i < ow->seats.count; i++) {
@@ -49,9 +48,9 @@ static void note(struct onward *ow, const struct controller_action *action)
     switch (action->note) {
     case NOTE_STEPS_LOST:
         if (action->step == 0 && control_must_not_start_over(ow))
-            return; /* it does not start over: control_refuse_to_start_over() */
+            return; /* control_refuse_to_start_over() prevents the fresh start */
         if (control_went_back(ow))
-            return; /* the workers said why */
+            return; /* the workers have logged the reason */
         snprintf(text, sizeof text,
                  "%u complete steps are done again, from step %lld: no copy of a "
                  "newer state is left",
@@ -88,7 +87,7 @@ static void note(struct onward *ow, const struct controller_action *action)
                  (long long)action->step, action->count);
         break;
     case NOTE_SPAWN_FAILED:
-        if (control_lacks_slots(ow)) /* spawn.c said why */
+        if (control_lacks_slots(ow)) /* spawn.c has logged the reason */
             return;
         snprintf(text, sizeof text, "%u spawned workers did not come; tried again later",
                  action->count);
@@ -131,7 +130,7 @@ static void act(struct onward *ow, const struct controller_action *action)
     case ACTION_NOTE:
         note(ow, action);
         break;
-    case ACTION_ABANDON_CHECKPOINT: /* its shards go before the next one */
+    case ACTION_ABANDON_CHECKPOINT: /* the shards are removed before the next checkpoint */
         control_abandon_checkpoint(ow);
         break;
     default:

@@ -1,4 +1,4 @@
-/* control_change.h - when a change of the lineup that was asked for begins: between two steps. */
+/* control_change.h - makes a requested change of the lineup begin between two steps. */
 #ifndef RUNTIME_CONTROL_CHANGE_H
 #define RUNTIME_CONTROL_CHANGE_H
 
@@ -9,10 +9,10 @@ struct onward;
 
 /* control_change.c alone knows the fields. */
 struct planned_change {
-    int64_t epoch;       /* that it is to end */
+    int64_t epoch;       /* the epoch that the change ends */
     int64_t limit_ns;    /* the change begins by then; 0: it has begun */
-    int64_t copy_step;   /* that workers were told to copy before it; -1: none */
-    uint32_t copy_count; /* of them have answered */
+    int64_t copy_step;   /* the step that workers must copy before the change; -1: none */
+    uint32_t copy_count; /* workers that have answered the order to copy */
     uint32_t copy_tries;
 };
 

@@ -50,7 +50,7 @@ void control_fill_flights(const struct onward *ow, struct run_status *status)
     }
 }
 
-/* Of the worker that sent the message; NULL: it is none of this epoch. */
+/* Returns the sender's shard record, or NULL if the sender is not a worker of this epoch. */
 static struct worker_shard *shard_of(const struct onward *ow, const struct message *message)
 {
     const struct attempt *attempt = &ow->control->attempt;
@@ -235,7 +235,7 @@ static struct commit *make_commit(const struct onward *ow, int64_t step)
     return commit;
 }
 
-/* The shards of all workers, and their slabs, one shard behind the other. */
+/* Copies the shards of all workers into the commit, and concatenates their slabs in shard order. */
 static int take_shards(const struct attempt *attempt, struct commit *commit, struct error *error)
 {
     for (uint32_t i = 0; i < attempt->shard_count; i++)

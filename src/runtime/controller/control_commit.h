@@ -10,12 +10,12 @@ struct commit; /* control_commit.c */
 struct message;
 struct onward;
 
-/* What a worker has told of its part. */
+/* A worker's report on its part of the checkpoint. */
 struct worker_shard {
     struct checkpoint_shard shard;
     struct checkpoint_slab *slabs; /* what the shard holds of sharded arrays */
     uint32_t slab_count;
-    struct run_flight partner, shared; /* on its way, by the newest report */
+    struct run_flight partner, shared; /* transfers in progress, from the newest report */
 };
 
 /* The newest attempt at a checkpoint; control_commit.c alone knows the fields. */
@@ -24,47 +24,50 @@ struct attempt {
     int64_t step;
     int64_t room_number;   /* the newest attempt that room was made for */
     bool is_put_off;       /* the workers are told once `commit` has ended */
-    struct commit *commit; /* the one that runs, perhaps of an attempt before; or NULL */
-    struct checkpoint_listing *listed; /* for the next commit; of the thread of the one that runs */
-    struct worker_shard *shards;       /* by rank */
-    uint32_t shard_count;              /* how many there is room for */
-    int64_t epoch;                     /* of these workers */
-    struct run_metric metrics[RUNDIR_METRICS]; /* that came with the shard of rank 0 */
+    struct commit *commit; /* the running commit, perhaps of an earlier attempt; or NULL */
+    /* The listing is kept for the next commit. While a commit runs, its thread owns the listing. */
+    struct checkpoint_listing *listed;
+    struct worker_shard *shards;               /* by rank */
+    uint32_t shard_count;                      /* capacity of shards */
+    int64_t epoch;                             /* the epoch that shards belongs to */
+    struct run_metric metrics[RUNDIR_METRICS]; /* sent with the shard of rank 0 */
     uint32_t metric_count;
-    int64_t sum_number; /* the attempt that state_sum is of, as its first shard says */
+    int64_t sum_number; /* the attempt whose first shard gave state_sum */
     uint64_t state_sum;
 };
 
-/* An epoch of so many workers opened: makes room for their shards, and forgets those before. */
+/* Allocates shard records for the `size` workers of a new epoch, and drops the old records. */
 void control_make_shards(struct onward *ow, uint32_t size, int64_t epoch);
-/* What a worker's report says of what is on its way; and what it comes to in all, added to
- * the status. */
+/* The first function records the transfers in progress from a worker's report. The second adds the
+ * totals of all workers to the status. */
 void control_take_flights(struct onward *ow, const struct message *message);
 void control_fill_flights(const struct onward *ow, struct run_status *status);
-/* What a worker says of a checkpoint is an answer to the newest order, and not to one before of the
- * same step, which another worker's failure ended. */
+/* Returns whether a worker's message answers the newest checkpoint order. Another worker's failure
+ * may have ended an earlier order for the same step. */
 bool control_is_of_attempt(const struct onward *ow, const struct message *message);
-/* A worker's shard is written; what it holds of sharded arrays is behind the message. */
+/* Records that a worker has written its shard. The shard's hyperslabs follow the message. */
 void control_take_shard(struct onward *ow, const struct message *message, size_t size);
-/* The hyperslabs behind the message; false: they are none of the shard that is waited for. */
+/* Records the hyperslabs that follow the message. Returns false if they do not belong to the
+ * awaited shard. */
 bool control_take_slabs(struct onward *ow, const struct message *message, size_t size);
-/* Removes what attempts before left, and tells the workers; the last checkpoint waits until nothing
- * is under way any more. */
+/* Removes the leftovers of earlier attempts and orders the workers to write. The last checkpoint
+ * first waits until nothing else is in progress. */
 void control_order_checkpoint(struct onward *ow, int64_t step);
-/* The core gave the order up: workers who were not told yet never are. */
+/* Call this when the core abandons a checkpoint. An order that was put off is never sent. */
 void control_abandon_checkpoint(struct onward *ow);
-/* All shards of the step are there: begins to write the master; and looks whether it is there. */
+/* control_commit starts writing the master file once all shards of the step exist.
+ * control_look_at_commit polls for the result. */
 void control_commit(struct onward *ow, int64_t step);
 void control_look_at_commit(struct onward *ow);
-/* In a change, where no tick does that: tells the core of a checkpoint that was committed since.
- * What it replaces is being removed from then on. Does not wait. */
+/* Tells the core of a newly committed checkpoint during a change, when no tick runs. Removal of the
+ * checkpoints that it replaces then begins. The call does not wait. */
 void control_settle_commit(struct onward *ow);
-/* The checkpoint of this step failed, with this code. Where that is for want of room, those go that
- * are older than what is to be kept: a kill between a commit and the removal of old ones left one
- * too many, and on a disk that is full then no other commit would ever remove it. Once an attempt,
- * in which all workers may meet the full disk. */
+/* Removes checkpoints older than those to keep, if `code` says that this step's checkpoint failed
+ * for lack of space. A kill between a commit and its cleanup leaves one checkpoint too many. On a
+ * full disk no later commit would remove it. The removal runs once per attempt, although every
+ * worker may report the full disk. */
 void control_make_room(struct onward *ow, int code, int64_t step);
-/* At the end: waits for the commit that runs. */
+/* Waits for the running commit when the controller ends. */
 void control_release_commit(struct onward *ow);
 
 #endif

@@ -1,13 +1,13 @@
-/* control_copies.c - see control_copies.h. Of the copies of shards that all hosts hold: which state
- * can be put together from them, and who is to give which shard. */
+/* control_copies.c - finds which state can be assembled from the shard copies on all hosts, and
+ * which member supplies each shard. See control_copies.h. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "control.h"
 #include "copyset.h"
 
-/* What a holder is to copyset, which takes the lowest: its rank in the candidate, and more than any
- * where the copy is of a worker of another host, so that a worker's own copy comes first. */
+/* copyset prefers the lowest holder number, which is the rank in the candidate communicator. This
+ * bit marks a copy from another host, so that a worker's own copy wins. */
 #define SENT_HERE 0x80000000u
 
 static uint32_t holder_at(uint32_t rank, bool is_partner)
@@ -50,7 +50,8 @@ static uint32_t collect(const struct change_report *reports, int count, const st
     return total;
 }
 
-/* One file for all members of a host: what one of them could not get at, none is asked for. */
+/* The members of a host share each file. If one member could not read a copy, no member of that
+ * host is asked for it. */
 static uint32_t leave_out(const struct change_report *reports, int rank, const struct copy_id *copy,
                           struct copyset_entry *entries, uint32_t total)
 {
@@ -103,7 +104,7 @@ void control_choose_copies(struct onward *ow)
             control->copies.count * sizeof *control->copies.list);
 }
 
-/* The set as one copy of the whole state that the holder of its first shard has. */
+/* The core sees the set as one copy of the whole state, held by the holder of the first shard. */
 bool control_copies_held(const struct onward *ow, int rank, int64_t *step)
 {
     const struct control *control = ow->control;
@@ -113,7 +114,6 @@ bool control_copies_held(const struct onward *ow, int rank, int64_t *step)
     return true;
 }
 
-/* NULL: memory is short. */
 int32_t *control_copy_holders(const struct onward *ow)
 {
     const struct control *control = ow->control;
@@ -152,9 +152,9 @@ void control_tell_copies(const struct onward *ow, json_t *event)
     free(holders);
 }
 
-/* The newest incarnation that anyone holds, since an older copy is of a host that was cut off while
- * the task went on elsewhere; and not one that is older than the newest checkpoint, for the same
- * reason. */
+/* Only the newest held incarnation counts: an older copy comes from a host that was cut off while
+ * the task continued. For the same reason, an incarnation older than the newest checkpoint's does
+ * not count. */
 int64_t control_held_incarnation(const struct onward *ow, const struct change_report *reports,
                                  int count)
 {

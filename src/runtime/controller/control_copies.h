@@ -1,4 +1,4 @@
-/* control_copies.h - what the controller makes of the copies of the state on the hosts. */
+/* control_copies.h - the controller chooses among the copies of the state on the hosts. */
 #ifndef RUNTIME_CONTROL_COPIES_H
 #define RUNTIME_CONTROL_COPIES_H
 
@@ -8,27 +8,30 @@
 
 /* control_copies.c alone knows the fields. */
 struct control_copies {
-    struct copyset_entry *list; /* all copies of shards; once chosen the newest whole state */
-    uint32_t count;             /* 0: there is none */
+    /* All shard copies. After the choice, only those of the newest complete state remain. */
+    struct copyset_entry *list;
+    uint32_t count; /* 0: there is none */
 };
 
-/* The lists of all members, one behind the other, before control_decide. */
+/* Takes the concatenated copy lists of all members. Call this before control_decide. */
 int control_take_copies(struct onward *ow, const struct change_report *reports, int count,
                         const struct copy_id *lists, uint32_t list_count);
-/* Which sharded state can be put together from them. */
+/* Chooses the newest sharded state that can be assembled from the listed copies. */
 void control_choose_copies(struct onward *ow);
-/* That state; false: there is none. */
+/* Gets the chosen sharded state. Returns false if there is none. */
 bool control_chosen_copy(const struct onward *ow, struct copy_id *copy);
-/* Whether the member at that rank of the candidate speaks for the whole set. */
+/* Returns whether the member at this rank of the candidate communicator represents the chosen set
+ * of copies. */
 bool control_copies_held(const struct onward *ow, int rank, int64_t *step);
 /* Adds to the event of an epoch which host gave which shards, its own or those of another. Only the
  * controller that chose them knows. */
 void control_tell_copies(const struct onward *ow, json_t *event);
-/* By shard, ranks of the candidate; the caller's to free. NULL: memory is short. */
+/* Returns the candidate rank that holds each shard, or NULL if out of memory. The caller frees the
+ * array. */
 int32_t *control_copy_holders(const struct onward *ow);
 void control_release_copies(struct onward *ow);
 
-/* Which copies of replicated state may be used: those of an incarnation, or 0: none. */
+/* Returns the incarnation whose copies of replicated state may be used, or 0 if none may. */
 int64_t control_held_incarnation(const struct onward *ow, const struct change_report *reports,
                                  int count);
 

@@ -8,8 +8,8 @@
 #include "options.h"
 #include "rundir_completion.h"
 
-/* Members learn it from the opening of a change: of the one that is under way, or of one that
- * begins now. */
+/* Members learn of the end from the opening of the current change, or of a change that begins
+ * now. */
 static void decide(struct onward *ow, int code, const char *text)
 {
     struct control_end *end = &ow->control->end;
@@ -18,7 +18,7 @@ static void decide(struct onward *ow, int code, const char *text)
     snprintf(end->text, sizeof end->text, "%.*s", (int)sizeof end->text - 1, text);
 }
 
-/* Nothing is said in the run directory, which is another incarnation's. */
+/* A fenced controller writes nothing, because the run directory belongs to another incarnation. */
 bool control_is_fenced(struct onward *ow)
 {
     struct error error;
@@ -32,7 +32,7 @@ bool control_is_fenced(struct onward *ow)
     return true;
 }
 
-/* Both ways the fence is asked, once: the record is not put in place by a side that is fenced. */
+/* Both paths check the fence once, so a fenced controller never writes the completion record. */
 static int record_completion(struct onward *ow, struct error *error)
 {
     struct control *control = ow->control;
@@ -97,7 +97,7 @@ void control_give_up(struct onward *ow, uint8_t reason)
     control_end(ow, give_up_code(reason), reasons[reason]);
 }
 
-/* Workers report at times, not each step: only of those who live is the newest step known. */
+/* Workers do not report every step, so the newest step is known only for surviving workers. */
 static bool is_witnessed(const struct controller *core, int64_t step)
 {
     for (uint32_t i = 0; i < controller_member_count(core); i++) {
@@ -108,7 +108,7 @@ static bool is_witnessed(const struct controller *core, int64_t step)
     return false;
 }
 
-/* Then local copies are of no more use. */
+/* Local copies are no longer needed once a checkpoint holds the newest step. */
 static bool newest_is_saved(const struct onward *ow)
 {
     const struct controller *core = ow->control->core;
@@ -124,9 +124,9 @@ static bool is_on_host(const struct seat *seats, int count, const char *host)
     return false;
 }
 
-/* Replicated state that is in the program's own memory ends with its processes. So where the core
- * ends the task before its end, one member of each host that has the newest state leaves it there,
- * unless a checkpoint is as new. All wait for them, and the launcher does. */
+/* Replicated state that is in the program's own memory ends with its processes. If the core ends
+ * the task early, one member per host therefore leaves the newest state there, unless a checkpoint
+ * is as new. The other members and the launcher wait for these writes. */
 static void choose_leavers(struct onward *ow, const struct change_report *reports, int count,
                            struct opening *opening, struct seat *seats)
 {
@@ -171,7 +171,7 @@ void control_lack_final_state(struct onward *ow)
     ow->control->end.is_unsaved = true;
 }
 
-/* A stop for good is the stronger one, whichever comes first. */
+/* A final stop overrides a stop with a restart, whichever is requested first. */
 void control_note_stop(struct onward *ow, bool restarts)
 {
     if (!restarts || !controller_is_stopping(ow->control->core))
@@ -185,7 +185,7 @@ enum behind control_behind_checkpoint(const struct onward *ow)
     return ow->control->end.restarts ? BEHIND_START : BEHIND_STOP;
 }
 
-/* Where it ended well, everyone is told. */
+/* If the previous controller completed the task, the next opening tells all members. */
 void control_inherit_end(struct onward *ow)
 {
     struct run_completion completion;

@@ -7,7 +7,7 @@
 /* control_end.c alone knows the fields. */
 struct control_end {
     bool is_decided; /* the next opening is an end */
-    bool restarts;   /* the stop that was asked for is one before a start */
+    bool restarts;   /* a restart follows the requested stop */
     bool is_unsaved; /* the final state could not be written: the task must not complete */
     int code;
     char text[REPORT_TEXT_BYTES];
@@ -15,25 +15,28 @@ struct control_end {
 
 /* The task ends with this code before its last step. */
 void control_end(struct onward *ow, int code, const char *text);
-/* The same, but no change is begun for it: one is under way, or begins in another way. */
+/* Works like control_end but starts no change. Use it when a change is running or will start in
+ * another way. */
 void control_end_in_change(struct onward *ow, int code, const char *text);
-/* The same where the core gave up; reason: enum give_up_reason. */
+/* Ends the task because the core gave up. reason is an enum give_up_reason. */
 void control_give_up(struct onward *ow, uint8_t reason);
 /* The workers have done all their work. */
 void control_complete(struct onward *ow);
-/* The task is about to end, and members learn it in a change: nothing new is begun. */
+/* Returns whether the task is about to end, so that nothing new may begin. Members learn of the end
+ * in a change. */
 bool control_ends(const struct onward *ow);
-/* True when another incarnation has taken over: then this side ends, and has written its last. */
+/* Returns true if another incarnation has taken over. This incarnation then ends and writes nothing
+ * more. */
 bool control_is_fenced(struct onward *ow);
 
 /* The final checkpoint failed for good. */
 void control_lack_final_state(struct onward *ow);
-/* A stop was asked for, for good or before a start. */
+/* Records a requested stop, and whether a restart follows it. */
 void control_note_stop(struct onward *ow, bool restarts);
-/* What comes after the checkpoint that is ordered now. */
+/* Returns what follows the checkpoint that is being ordered. */
 enum behind control_behind_checkpoint(const struct onward *ow);
 
-/* A new controller: the one before may have ended the task just before it died. */
+/* Lets a new controller check whether its predecessor ended the task just before dying. */
 void control_inherit_end(struct onward *ow);
 /* The opening that ends the task. Marks the seats of members that leave their state on their hosts;
  * opening->state_bytes is its size then. */

@@ -1,13 +1,13 @@
 /* control_hosts.c - see control_hosts.h.
  *
- * A host that comes is none of mpirun's before its next start, which the launcher makes in order
- * once the host has answered (launch/supervise/move.c); until then it is not in the table, by which
- * the controller decides where it can spawn. Once the table has changed, each opening of an epoch
- * carries it to all, so that a member that takes over as the controller knows it.
+ * mpirun knows an added host only after a restart. The launcher makes an orderly restart once the
+ * host has answered (launch/supervise/move.c). Until then the host is not in the table that tells
+ * the controller where it can spawn. Once the table has changed, every opening carries it to all
+ * members, so that a new controller knows it.
  *
- * A member calls its host as the kernel does, a person or the list of hosts may call it otherwise.
- * What the launcher found out about that is in ONWARD_HOST_NAMES; the hosts that it left out since
- * they are drained are in ONWARD_DRAINED_HOSTS. */
+ * A member uses the kernel's name for its host; a user or the host list may use another. The
+ * launcher passes the names that it found in ONWARD_HOST_NAMES. The drained hosts that it left out
+ * are in ONWARD_DRAINED_HOSTS. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

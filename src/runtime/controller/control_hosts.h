@@ -11,41 +11,41 @@
 struct onward;
 struct run_request;
 
-/* The core's number of a host: the same on any member that takes over. */
+/* Returns the core's number for a host. Every member that takes over computes the same number. */
 uint32_t control_host_number(const char *host);
 
-/* What members call the host of that name in the list, into own of PLACE_NAME_BYTES at need. Where
- * the list has no other, or it is localhost and nothing more is known of it, it is the controller's
- * own, whatever that calls itself. */
+/* Translates a name from the host list to the name that members use. `own` is a buffer of
+ * PLACE_NAME_BYTES that may hold the result. The list's only host, or an otherwise unknown
+ * localhost, means the controller's host, whatever its name. */
 const char *control_listed_host(const struct onward *ow, const char *name, char *own);
 
-/* Was mpirun started without that host, since it is drained? Then *slots is how many members more
- * there would be with it. */
+/* Returns whether mpirun was started without this host because it is drained. If so, *slots is the
+ * number of members that the host would add. */
 bool control_is_drained(const char *name, uint32_t *slots);
 
-/* Their names. */
+/* Returns the names of the drained hosts that mpirun was started without. */
 json_t *control_drained_hosts(void);
 
-/* {NAME: OWN} of the hosts that the list calls otherwise than they do. */
+/* Returns {NAME: OWN} for each host whose listed name differs from its own name. */
 json_t *control_host_names(void);
 
-/* What the members of a host that a person names call it; NULL: none of them is there. */
+/* Translates a user's name for a host to the name that its members use. Returns NULL if the host
+ * has no member. */
 const char *control_seat_host(const struct onward *ow, const char *name);
 
-/* control_hosts.c */
-/* So many workers there is room for with such changes of hosts, as far as that is known. */
+/* Returns how many workers the hosts can hold after `changes`, as far as is known. */
 uint32_t control_slot_count(const struct onward *ow, const char *changes);
 
-/* Whether a request for other hosts can be met; else the reason. A count of 0 becomes what the
- * slots that are added lead to; *grows: somebody may be spawned. */
+/* Returns whether a request to change hosts can be met, and fills in reason if not. A count of 0 is
+ * replaced by the count that the added slots give. *grows tells whether a member may be spawned. */
 bool control_judge_hosts(const struct onward *ow, struct run_request *request, bool *grows,
                          char *reason, size_t reason_bytes);
 
-/* NAME:SLOTS,... that were judged: the table of hosts changes where it has them already. */
+/* Applies accepted changes (NAME:SLOTS,...) to the hosts that are already in the table. */
 void control_take_hosts(struct onward *ow, const char *changes);
 
-/* The hosts as bytes for the opening, which are the caller's to free; NULL with a size of 0 while
- * they are those that the launcher named. */
+/* Serializes the hosts for the opening; the caller frees the result. Returns NULL and size 0 while
+ * the hosts match the launcher's list. */
 void *control_save_hosts(const struct onward *ow, size_t *size);
 
 /* A new controller takes over what the last opening carried. */

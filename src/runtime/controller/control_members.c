@@ -61,7 +61,8 @@ static void remember_seats(struct control_members *members, const struct seat *s
     members->given_count = count;
 }
 
-/* First those who know their ID from an opening that this controller did not see: IDs only grow. */
+/* IDs only grow. Members that got an ID from an opening that this controller missed therefore
+ * register first. */
 void control_register_new(struct onward *ow, const struct change_report *reports, int count,
                           struct seat *seats)
 {
@@ -73,7 +74,7 @@ void control_register_new(struct onward *ow, const struct change_report *reports
     remember_seats(&ow->control->members, seats, count);
 }
 
-/* What the reports of a change say before the core has them. */
+/* Returns the newest complete step, including reports that the core has not seen yet. */
 static int64_t newest_step(const struct onward *ow, const struct change_report *reports, int count)
 {
     int64_t step = controller_best_step(ow->control->core);
@@ -96,7 +97,8 @@ static void tell_loss(struct onward *ow, const struct core_member *lost,
     struct trace_point point = {.step = -1, .subtask = TRACE_NO_SUBTASK};
     int64_t step = witnesses->step;
     bool is_known = traces_find(ow, witnesses->traces, &seat, &point) && point.step >= step;
-    step = is_known ? point.step : step; /* who began a step had all before it */
+    /* A worker that began a step had completed all earlier steps. */
+    step = is_known ? point.step : step;
     json_t *extra = json_pack("{s:I, s:i, s:s, s:I}", "member", (json_int_t)lost->id, "rank",
                               lost->rank, "host", seat.host, "pid", (json_int_t)seat.pid);
     if (is_known && point.subtask >= 0)
@@ -116,7 +118,7 @@ static bool is_told(const struct run_told *told, uint32_t member)
 static void lose_member(struct onward *ow, const struct core_member *lost,
                         const struct witnesses *witnesses)
 {
-    /* An ID that a change gave, and which it did not live to see, may be another's by now. */
+    /* If the change that gave an ID never completed, the ID may belong to another member by now. */
     bool is_known = seats_find(&ow->seats, lost->id) != NULL;
     if (!is_known || !is_told(&ow->control->told, lost->id))
         tell_loss(ow, lost, witnesses);
@@ -204,7 +206,7 @@ static void write_members(struct onward *ow)
         snprintf(one->role, sizeof one->role, "%s", role_of(seat));
         snprintf(one->host, sizeof one->host, "%s", seat->host);
     }
-    /* As the status: a full disk must not stop the training. */
+    /* A failed write is tolerated, as for the status: a full disk must not stop the training. */
     int code = rundir_write_members(ow->control->rundir, &members, NULL);
     ow->control->members.is_unwritten = code != ONWARD_OK;
     run_members_clear(&members);

@@ -7,27 +7,27 @@
 
 /* control_members.c alone knows the fields. */
 struct control_members {
-    struct seat *given; /* by the newest pass, agreed to or not; given_count of them */
+    struct seat *given; /* given_count seats from the newest pass, agreed to or not */
     int given_count;
     bool is_unwritten; /* members.json is of an older epoch */
 };
 void control_release_members(struct onward *ow);
 
-/* In a change, in this order: fills the members' IDs and hosts in, tells the core who is gone, and
- * registers those that are new. */
+/* A change calls these three in order. They fill in member IDs and hosts, report lost members to
+ * the core, and register new members. */
 void control_identify(struct onward *ow, const struct change_report *reports, int count,
                       struct seat *seats);
 void control_lose_missing(struct onward *ow, const struct change_report *reports, int count,
                           struct seat *seats);
 void control_register_new(struct onward *ow, const struct change_report *reports, int count,
                           struct seat *seats);
-/* What the core decided, for all; member IDs and hosts are there already. */
+/* Writes the core's decision into all seats. Member IDs and hosts must be filled in already. */
 void control_fill_seats(const struct onward *ow, const struct change_report *reports, int count,
                         struct seat *seats);
 
-/* An epoch opened: events of those who joined or were drained, and members.json. */
+/* Logs which members joined or were drained in the new epoch, and writes members.json. */
 void control_tell_members(struct onward *ow, const struct seats *before);
-/* The disk takes files: writes members.json where it did not do so before. */
+/* Retries a failed write of members.json. Call this when the disk accepts files again. */
 void control_catch_up_members(struct onward *ow);
 
 #endif

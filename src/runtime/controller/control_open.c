@@ -32,8 +32,8 @@ static int open_run_directory(struct onward *ow, bool create, struct rundir **ru
     return code;
 }
 
-/* The launcher starts mpirun while it still asks the hosts what is left of the incarnation before,
- * and claims the new one when nothing is. */
+/* The launcher starts mpirun while it still checks the hosts for remains of the previous
+ * incarnation. It claims the new incarnation only when none remain, so wait for that claim. */
 static int join_task(struct onward *ow, struct rundir *rundir)
 {
     const char *start = getenv("ONWARD_START");
@@ -45,7 +45,8 @@ static int join_task(struct onward *ow, struct rundir *rundir)
                        &ow->error);
 }
 
-/* Under a launcher, which holds the lock, its incarnation; else this process takes the task. */
+/* Joins the launcher's incarnation, since the launcher holds the lock. Without a launcher, this
+ * process claims the task itself. */
 static int take_task(struct onward *ow, struct rundir *rundir)
 {
     const char *incarnation = getenv("ONWARD_INCARNATION");
@@ -86,7 +87,7 @@ static int install_control(struct onward *ow, struct controller *core, bool crea
 
 int control_create(struct onward *ow)
 {
-    const char *incarnation = getenv("ONWARD_INCARNATION"); /* of a launcher */
+    const char *incarnation = getenv("ONWARD_INCARNATION"); /* set by the launcher */
     struct controller_policy policy = options_policy(&ow->options);
     policy.can_relaunch = incarnation && *incarnation;
     int code = install_control(ow, controller_create(&policy), true);
@@ -96,7 +97,7 @@ int control_create(struct onward *ow)
     code = rundir_number(ow->control->rundir, &ow->run.number, &ow->error);
     if (code != ONWARD_OK)
         return code;
-    if (policy.can_relaunch) /* how many steps there are the launcher says */
+    if (policy.can_relaunch) /* the launcher decides the number of steps */
         rundir_update_task(ow->control->rundir, ow->options.subtask_count, -1, NULL);
     if (rundir_read_status(ow->control->rundir, &ow->control->before, NULL) != ONWARD_OK)
         ow->control->before = (struct run_status){.task = ""};
@@ -121,7 +122,8 @@ int control_take_over(struct onward *ow)
     control_inherit_spawn(ow);
     memcpy(control->arrays, ow->arrays, ow->array_count * sizeof *ow->arrays);
     control->array_count = ow->array_count;
-    /* The bytes are from before the opening was agreed to; it was, or this member had none. */
+    /* The core was serialized before the members agreed to the opening. They did agree, or this
+     * member would not have the bytes. */
     control_feed(ow, (struct controller_event){.type = EVENT_OPENED, .epoch = ow->role.epoch});
     control_tell_epoch(ow);
     struct controller_event start = {.type = EVENT_START, .member = ow->member};

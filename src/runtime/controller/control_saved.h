@@ -1,5 +1,5 @@
-/* control_saved.h - what the controller makes of stored states that it finds: the newest checkpoint
- * that can be used, those that cannot, and copies on hosts that nobody could read. */
+/* control_saved.h - the controller's view of stored states. It tracks the newest usable checkpoint,
+ * the unusable ones, and unreadable copies on hosts. */
 #ifndef RUNTIME_CONTROL_SAVED_H
 #define RUNTIME_CONTROL_SAVED_H
 
@@ -7,45 +7,49 @@
 
 /* control_saved.c alone knows the fields. */
 struct control_saved {
-    bool is_known;                           /* the core was told what the run directory holds */
-    int64_t incarnation;                     /* of the newest checkpoint; 0: there is none */
-    uint32_t unusable_count;                 /* checkpoints that are there and failed to be read */
-    char unread[HOST_BYTES + WARNING_BYTES]; /* host and text of the first in this pass; "": none */
-    int unread_code;                         /* its error */
-    int64_t tried_step;                      /* no checkpoint from this step on is tried again */
-    int64_t bad_step;      /* of one that a worker could not read; why is to come; or -1 */
-    int64_t restored_step; /* of the checkpoint that not all are known to have read; or -1 */
+    bool is_known;           /* the core was told what the run directory holds */
+    int64_t incarnation;     /* incarnation of the newest checkpoint; 0: there is none */
+    uint32_t unusable_count; /* checkpoints that are there and failed to be read */
+    /* The host and text of the first read failure in this pass; "" if none. */
+    char unread[HOST_BYTES + WARNING_BYTES];
+    int unread_code;    /* error code of that failure */
+    int64_t tried_step; /* no checkpoint from this step on is tried again */
+    /* The step of a checkpoint that a worker could not read, or -1. The reason arrives later. */
+    int64_t bad_step;
+    int64_t restored_step; /* step of a checkpoint that workers may still be reading; or -1 */
 };
 
 /* A member becomes the controller. The epoch that is open may be from a checkpoint whose readers
  * have not all reported. */
 void control_begin_saved(struct onward *ow);
-/* Tells the core the newest checkpoint that can be used, and marks those that cannot: once, and
- * again where that one could not be read. */
+/* Tells the core the newest usable checkpoint and marks the unusable ones. The search is repeated
+ * only if the chosen checkpoint could not be read. */
 void control_find_checkpoint(struct onward *ow);
-/* One of this incarnation was committed. */
+/* Records that this incarnation has committed a checkpoint. */
 void control_note_saved(struct onward *ow);
 /* Copies on hosts that are of an older incarnation than the newest checkpoint are not used. */
 int64_t control_saved_incarnation(const struct onward *ow);
 /* A worker could not read the checkpoint of this step: it is marked, and not used again. */
 void control_checkpoint_bad(struct onward *ow, int64_t step);
-/* What reports say of the pass before, and of before it. */
+/* Takes the warnings that the reports carry from the previous pass or earlier. */
 void control_take_warnings(struct onward *ow, const struct change_report *reports, int count);
 
-/* Whether the initial values are not to be taken: there are checkpoints, none of them whole, or
- * local copies that could not be read. */
+/* Returns whether starting from the initial values is forbidden. It is if checkpoints exist but
+ * none is intact, or if local copies were unreadable. */
 bool control_must_not_start_over(const struct onward *ow);
-/* After a decision: gives up where they would be. */
+/* Gives up if the core has decided on the initial values although they are forbidden. */
 void control_refuse_to_start_over(struct onward *ow);
 
-/* How much a worker takes in at most in this opening, whose other fields are filled. */
+/* Returns the most bytes that one worker receives in this opening. The opening's other fields must
+ * be filled in. */
 uint64_t control_state_bytes(const struct change_report *reports, int count,
                              const struct opening *opening);
-/* To the event log, where the restore will take long. */
+/* Logs an event if the restore will take long. */
 void control_tell_restore(struct onward *ow, const struct opening *opening);
-/* The state is read from a checkpoint now: counts that, for who dies of it. */
+/* Counts a restore from a checkpoint, in case reading it kills a worker. */
 void control_count_restore(struct onward *ow, const struct opening *opening);
-/* This worker of the epoch reports; once all have, none died of what it read. */
+/* Records a worker's report in this epoch. Once all workers have reported, the restore is known to
+ * have killed none. */
 void control_end_restore(struct onward *ow, uint32_t member);
 
 #endif

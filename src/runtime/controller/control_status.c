@@ -10,9 +10,9 @@
 #include "marks.h"
 #include "options.h"
 
-static const double max_end_s = 1e9; /* from now: beyond it there is no end */
+static const double max_end_s = 1e9; /* an end further away than this counts as no end */
 
-/* When the job is over, on the clock of this host that does not jump. 0: never. */
+/* Returns when the job ends, on this host's monotonic clock, or 0 for never. */
 static int64_t end_us(const struct onward *ow)
 {
     if (!(ow->options.end_time_s > 0))
@@ -29,9 +29,8 @@ static int64_t us_of(double seconds)
     return seconds > 0 && seconds < max_end_s ? (int64_t)(seconds * 1e6) : 0;
 }
 
-/* Where nothing is left of the state that the incarnation before had reached, the steps are done
- * again, and the event log has to tell how many. One that ended without a word ended by a failure.
- */
+/* If the previous incarnation's state is lost, its steps are repeated, and the event log must say
+ * how many. An incarnation that recorded no exit code counts as a failure. */
 void control_fill_start(const struct onward *ow, struct controller_event *start)
 {
     const struct run_status *before = &ow->control->before;
@@ -119,7 +118,7 @@ void control_write_status(struct onward *ow, const char *state)
     mark_telling(ow, error.errno_value);
 }
 
-/* A side that is fenced says nothing: the log is another's. */
+/* A fenced controller writes nothing, because the log belongs to another incarnation. */
 void control_write_end(struct onward *ow, int code, const char *text)
 {
     struct run_status *status = &ow->control->status.now;

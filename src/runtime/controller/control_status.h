@@ -24,7 +24,7 @@ void control_take_metrics(struct onward *ow, const struct message *message);
 double control_steps_per_s(const struct onward *ow);
 void control_write_running(struct onward *ow, int64_t now_ns);
 void control_write_status(struct onward *ow, const char *state);
-/* The last status: what the task came to, with the launcher's exit code. */
+/* Writes the final status, with the task's outcome and the launcher's exit code. */
 void control_write_end(struct onward *ow, int code, const char *text);
 /* How long this member has been the controller. */
 double control_seconds(const struct onward *ow);

@@ -1,5 +1,5 @@
-/* control_verify.c - the controller's part in what the workers verify: they found one of them wrong
- * by themselves, and it is gone when the controller hears of it. */
+/* control_verify.c - the controller's part in verification. The workers identify a faulty worker
+ * themselves, and it is gone before the controller hears of it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 
 static const char by_whom[] = "the verification of steps";
 
-/* How many members that could work are on the host, or are not. */
+/* Counts the members able to work that are on the host (is_there) or elsewhere. */
 static int count_members(const struct change_report *reports, int count, const char *host,
                          bool is_there)
 {
@@ -18,8 +18,8 @@ static int count_members(const struct change_report *reports, int count, const c
     return found;
 }
 
-/* As if an operator had asked for it: the launcher hears of it, and `onward undrain` takes it back.
- * With nobody left there the lineup does not change, and only the next start has to know. */
+/* Drains the host as an operator would, so the launcher learns of it and `onward undrain` reverts
+ * it. If the host has no members left, the lineup stays, and only the next start needs to know. */
 static void drain_host(struct onward *ow, const char *host, bool has_members)
 {
     struct run_request request = {.request = "drain"};

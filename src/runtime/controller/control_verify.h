@@ -7,7 +7,7 @@
 /* control_verify.c alone knows the fields. */
 struct control_verdicts {
     bool went_back;        /* in this change some worker had gone back to the verified state */
-    uint32_t wrong_member; /* the newest whose host was asked to be drained */
+    uint32_t wrong_member; /* the last faulty member for whose host a drain was requested */
 };
 
 /* A worker that computed wrong bits is gone, and its host is drained where the task can go on
@@ -16,7 +16,8 @@ void control_take_verdict(struct onward *ow, const struct change_report *reports
 /* Steps that were complete and are done again are counted as lost. */
 void control_count_repeated(struct onward *ow, const struct change_report *reports, int count,
                             const struct seat *seats);
-/* There are such steps, and the workers said why. */
+/* Returns whether workers rolled back to the verified state in this change. They have reported the
+ * reason themselves. */
 bool control_went_back(const struct onward *ow);
 
 #endif

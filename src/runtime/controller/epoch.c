@@ -9,7 +9,7 @@
 #include "clock.h"
 #include "control.h"
 
-/* Since the last step of the incarnation before, which the launcher saw. */
+/* Returns the time since the launcher saw the previous incarnation's last step. */
 static double restart_stall_s(void)
 {
     const char *text = getenv("ONWARD_STEPPED_AT");
@@ -18,8 +18,8 @@ static double restart_stall_s(void)
     return stepped_at_s > 0 && stall_s > 0 ? stall_s : 0;
 }
 
-/* The complete steps that are done again. How far the incarnation before came is known to the
- * launcher alone: a status is older than the newest step. */
+/* Counts the complete steps that are repeated. Only the launcher knows how far the previous
+ * incarnation got, because the status lags behind. */
 static int64_t steps_lost(const struct onward *ow, const struct opening *opening)
 {
     const char *text = ow->role.epoch > 0 || ow->spawned ? NULL : getenv("ONWARD_REACHED_STEP");
@@ -27,7 +27,7 @@ static int64_t steps_lost(const struct onward *ow, const struct opening *opening
     return lost > opening->steps_lost ? lost : opening->steps_lost;
 }
 
-/* Whether a worker of before is one now. */
+/* Returns whether any worker of the previous epoch is still a worker. */
 static bool works_on(const struct onward *ow, const struct seats *seats)
 {
     for (uint32_t i = 0; i < seats->count; i++) {
@@ -95,8 +95,8 @@ static json_t *workers_of_hosts(const struct onward *ow)
     return hosts;
 }
 
-/* The epoch's line in the log comes with the first report of a worker that knows the stall. Of a
- * set of copies only the controller that chose it knows whose they were. */
+/* The epoch's line in the log comes with the first report of a worker that knows the stall. Only
+ * the controller that chose a set of copies knows which hosts supplied them. */
 void control_report_epoch(struct onward *ow, double stall_s)
 {
     struct control *control = ow->control;

@@ -1,7 +1,7 @@
 /* epoch.h - the epoch that is open, the change to the next one, and what the event log says of it.
  *
- * Each member remembers how the epoch came to be, since any of them may be the next controller. For
- * how long no step was done, the workers tell the controller. */
+ * Each member remembers how the epoch came to be, since any of them may be the next controller. The
+ * workers report the stall, the time without a step, to the controller. */
 #ifndef RUNTIME_EPOCH_H
 #define RUNTIME_EPOCH_H
 
@@ -12,35 +12,39 @@ struct epoch {
     struct controller_action action; /* what the controller decided */
     char cause[CAUSE_BYTES];
     bool is_of_copies;     /* its state is from copies of shards */
-    double stall_s;        /* until it opened, as far as this member knows */
-    double untold_stall_s; /* for the next report; -1: none */
+    double stall_s;        /* stall before the epoch opened, as far as this member knows */
+    double untold_stall_s; /* stall to send in the next report; -1: none */
     int64_t step_end_ns;   /* when the last complete step ended */
     int64_t change_ns;     /* when the change under way began; 0: none is */
-    int64_t newest;        /* that an opening named, agreed to or not */
+    int64_t newest;        /* the newest epoch named in an opening, agreed to or not */
 };
 
 void epoch_begin_change(struct onward *ow);
-/* It is over, with a new epoch or with an error. */
+/* Records that the change has ended, with a new epoch or with an error. */
 void epoch_end_change(struct onward *ow);
 bool epoch_is_changing(const struct onward *ow);
-/* An opening named that epoch, or 0. Returns the newest that one named, agreed to or not. */
+/* Records the epoch that an opening named; 0 records nothing. Returns the newest epoch named so
+ * far, agreed to or not. */
 int64_t epoch_see(struct onward *ow, int64_t epoch);
-/* All agreed to this opening, and nothing of it counts yet: its story, and the stall before it. */
+/* Records how the epoch came about, and the stall before it. Call this after all members agree to
+ * the opening and before it takes effect. */
 void epoch_remember(struct onward *ow, const struct opening *opening, const struct seats *seats);
 const struct controller_action *epoch_action(const struct onward *ow);
 /* A step ended, or the first one can begin. */
 void epoch_note_step(struct onward *ow, int64_t now_ns);
-/* How long no step was done, for the controller; -1: others know better, or it was taken before. */
+/* Returns the stall to report to the controller. Returns -1 if other members know it better or it
+ * was already taken. */
 double epoch_take_stall(struct onward *ow);
 
 /* Why the lineup changes; the newest reason counts. */
 void control_note_cause(struct onward *ow, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* For the opening. */
+/* Copies out the cause of the change for the opening. */
 void control_tell_cause(const struct onward *ow, char cause[CAUSE_BYTES]);
 bool control_has_told_epoch(const struct onward *ow);
-/* The epoch's line in the log, where it is not there yet: a worker told the stall; or a change
- * follows, and all who knew it died before they told it, or the controller. */
+/* Both functions log the epoch's event unless it is already logged. The first runs when a worker
+ * reports the stall. The second runs before the next change, in case the controller died, or every
+ * worker that knew the stall died before reporting. */
 void control_report_epoch(struct onward *ow, double stall_s);
 void control_tell_epoch(struct onward *ow);
 

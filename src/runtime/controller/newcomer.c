@@ -9,7 +9,7 @@
 #include "process.h"
 #include "spawned.h"
 
-/* Where MPI notices the end by itself it does so within the second. */
+/* If MPI notices the newcomer's death at all, it does so within this one second. */
 enum { LOOK_NS = 20000000, LOOKS_WITHOUT_IT = 50 };
 
 static void watch_newcomer(void *argument)

@@ -1,7 +1,7 @@
-/* newcomer.h - while the controller is inside of MPI_Comm_spawn: is the new process still there?
+/* newcomer.h - watches the new process while the controller is inside MPI_Comm_spawn.
  *
- * If it dies before it has started MPI, the call does not return, and nobody leads the task. Then
- * this process ends itself after a second, and another member becomes the controller. */
+ * If the new process dies before starting MPI, the call never returns and the task has no leader.
+ * The controller then kills itself after a second, and another member takes over. */
 #ifndef RUNTIME_NEWCOMER_H
 #define RUNTIME_NEWCOMER_H
 
@@ -15,7 +15,7 @@ struct newcomer_watch {
     char path[PATH_MAX]; /* as in spawned.h */
 };
 
-/* Without a thread the watchdog bounds the spawn, which takes longer. */
+/* If the watching thread cannot start, the watchdog still bounds the spawn, but takes longer. */
 void newcomer_watch_begin(struct newcomer_watch *watch, const char *path);
 void newcomer_watch_end(struct newcomer_watch *watch);
 

@@ -1,13 +1,13 @@
-/* service.c - what a program tells the library in the middle of its work; and a task whose work is
- * given out in messages: the program's service beside the controller, messages between it and the
- * workers, and how its progress becomes steps.
+/* service.c - a task whose work is given out in messages by the program's service, beside the
+ * controller. This file passes messages between the service and the workers, and turns the
+ * service's progress into steps.
  *
  * The core knows steps that workers complete. Here the service alone counts them, and what it
- * counted is safe in its files. So in a change every member is said to have the state of the newest
- * step, which makes it the step to resume at, with nothing to bring; outside of one the worker of
- * rank 0 stands for all in the reports to the core. At the last step every worker is told, again
- * and again until its own report says that it knows: then the task ends as any other. A step that
- * was counted is a checkpoint that was committed, so that a stop has nothing to wait for. */
+ * counted is safe in its files. In a change, every member therefore counts as having the newest
+ * step. The task resumes there and moves no state. Outside a change, rank 0 represents all workers
+ * in reports to the core. The last step is announced repeatedly until each worker's report confirms
+ * it. The task then ends as usual. A step that was counted is a checkpoint that was committed, so
+ * that a stop has nothing to wait for. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,16 +8,17 @@
 /* The controller's part; service.c alone knows the fields. */
 struct served {
     bool leads;              /* the service was told that this member leads */
-    int64_t step, told_step; /* that the service counted, and that the core was told */
-    int64_t tell_ns;         /* the workers are told next */
+    int64_t step, told_step; /* the step that the service counted, and the one the core knows */
+    int64_t tell_ns;         /* when to tell the workers next */
 };
 
-/* In a change, before the decision: what counts is what the service says, whoever reports. */
+/* Call this in a change, before the decision. The service's step overrides the steps in all
+ * reports. */
 void control_lead_service(struct onward *ow, struct change_report *reports, int count);
 void control_tell_service(struct onward *ow); /* an epoch opened */
 void control_serve(struct onward *ow);
 
-/* Takes a message of the program; false: it is none. */
+/* Handles a message of the program. Returns false for any other kind of message. */
 bool service_take(struct onward *ow, const void *bytes, size_t size);
 void service_changed(struct onward *ow); /* an epoch opened */
 /* What onward_next does while it waits. */

@@ -1,18 +1,16 @@
 /* spawn.c - the controller's spawns: where, with what environment, and what became of them.
  *
  * The controller spawns alone (transport_spawn.c), so the team works on. A spawn that hangs ends
- * the controller by its watchdog; the member that takes over then does not spawn any more, since
- * every member was told that one had begun and not that it was over: the launcher has to start the
- * task again for more workers. In a change, where too few are left to go on, the newcomers are
- * waited for, within a bound.
+ * the controller by its watchdog. Every member was told that the spawn began but not that it ended,
+ * so the next controller never spawns. The launcher must then restart the task to add workers. In a
+ * change, where too few are left to go on, the newcomers are waited for, within a bound.
  *
- * What Open MPI 5.0.7 can do bounds what is asked of it. Beside the controller it spawns any number
- * of times. A spawn onto another host of the job ends a daemon of mpirun, and the job with it, in
- * one of four cases, and a second one in all; one onto a host that the job did not have
- * (PMIX_ADD_HOST) hangs or is the last that works. And once one of several who were spawned in one
- * call is lost, nobody can join any more. So slots beside the controller are filled, one by one;
- * for those of other hosts the launcher starts the task again, in order (launch/supervise/move.c).
- */
+ * Open MPI 5.0.7 limits what is possible. Spawns on the controller's host work any number of times.
+ * A first spawn onto another host kills an mpirun daemon, and the job, one time in four; a second
+ * always does. A spawn onto a host outside the job (PMIX_ADD_HOST) hangs or is the last that works.
+ * If one of several processes spawned in one call is lost, no process can join any more. The
+ * controller therefore fills only its own host's slots, one at a time. For other hosts, the
+ * launcher makes an orderly restart (launch/supervise/move.c). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,9 +40,9 @@ enum { COMMAND_BYTES = 128 * 1024, MAX_ARGUMENTS = 1024, PROGRAM_BYTES = 4096 };
 
 #define SPAWN_FILE "spawned.env"
 
-/* The command line of this process, which is that of every member. Below an onward-rank the
- * newcomer gets one, too: it takes over the whole environment before the program begins, and tells
- * how that ends. */
+/* All members share this process's command line. If this process runs under onward-rank, so does
+ * the newcomer. onward-rank adopts the whole environment before the program starts, and reports how
+ * the program ends. */
 struct command {
     char parent[PROGRAM_BYTES]; /* "": there is no onward-rank */
     char program[PROGRAM_BYTES];
@@ -52,7 +50,7 @@ struct command {
     char *arguments[MAX_ARGUMENTS + 3];
 };
 
-/* 0: there is none above this process. */
+/* Returns the onward-rank among this process's ancestors, or 0. */
 static pid_t find_parent(void)
 {
     struct process process = {.parent = getppid()};
@@ -86,7 +84,7 @@ static int read_command(struct command *command, struct error *error)
         command->arguments[count++] = (char *)RANK_SPAWNED;
         command->arguments[count++] = command->program;
     } else {
-        next += strlen(next) + 1; /* MPI gives it the name of the program */
+        next += strlen(next) + 1; /* skip argv[0], which MPI supplies */
     }
     for (; next < end; next += strlen(next) + 1) {
         if (count == MAX_ARGUMENTS)
@@ -246,7 +244,8 @@ static int choose_place(const struct onward *ow, struct placement *place, struct
                                       : "no slot is free on any host");
 }
 
-/* MPI refuses what cannot be executed. Of an onward-rank it sees that alone. */
+/* MPI rejects a file that cannot be executed, but it sees only the onward-rank wrapper. The program
+ * itself is checked here. */
 static int spawn_program(struct onward *ow, const struct command *command,
                          const struct transport_spawn *spawn, const struct open_news *news,
                          struct error *error)

@@ -10,31 +10,33 @@ struct onward;
 
 /* spawn.c alone knows the fields. */
 struct spawns {
-    uint32_t wanted;         /* ordered, and not begun: the epoch's line in the log comes first */
-    int64_t after_ns;        /* or so late */
-    uint32_t refusals;       /* by MPI, in a row */
-    bool lacks_slots;        /* for the newest that was ordered, and that was said */
+    uint32_t wanted;         /* spawns that are put off until the epoch's event is logged */
+    int64_t after_ns;        /* when the wanted spawns start even without that event */
+    uint32_t refusals;       /* consecutive spawns that MPI refused */
+    bool lacks_slots;        /* the newest spawn found no slot, and the event log says so */
     uint32_t newcomer_count; /* spawned, and the core does not know yet how many came */
-    int64_t deadline_ns;     /* for them */
+    int64_t deadline_ns;     /* when the wait for the newcomers ends */
 };
 
-/* So many newcomers are to be started; their result comes later, in a change at once. */
+/* Orders `count` newcomers. The core gets the result later, or at once during a change. */
 void control_order_spawn(struct onward *ow, uint32_t count);
-/* Workers and spares that are there. */
+/* Counts the workers and spares that are present. */
 int64_t control_present_count(const struct onward *ow);
-/* Starts those that were ordered, looks how they stand, and tells the core once that is known. */
+/* Starts the ordered newcomers, polls them, and tells the core the result once it is known. */
 void control_look_at_newcomers(struct onward *ow);
-/* Some were ordered, or are on their way. */
+/* Returns whether any newcomer is ordered or starting. */
 bool control_awaits_newcomers(const struct onward *ow);
-/* In a change: there are newcomers who can join now, and the core counts on them. */
+/* Returns, during a change, whether newcomers that the core expects can join now. */
 bool control_offers_newcomers(struct onward *ow);
 /* The newest spawn failed for want of slots, and the event log says so. */
 bool control_lacks_slots(const struct onward *ow);
-/* A new controller: one spawn that the one before did not return from is the last of all. */
+/* Makes a new controller stop spawning for good if its predecessor never returned from a spawn. */
 void control_inherit_spawn(struct onward *ow);
-/* Nobody can be spawned: not any more, or not while no slot is free where that is possible. */
+/* Returns whether spawning is impossible, either for good or until a slot is free on a host that
+ * spawns can reach. */
 bool control_is_barred(const struct onward *ow);
-/* How many of the minimum could be spawned on hosts that nobody is drained from, after this one. */
+/* Returns how many workers, up to the minimum, could be spawned after this drain request. Hosts
+ * with a draining member do not count. */
 uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request);
 
 #endif

@@ -11,8 +11,8 @@ enum { ENOUGH_ROUNDS = 2, WAIT_TEXT_BYTES = 96 };
 
 struct wait {
     struct wait_point point;
-    uint32_t rounds; /* in a row that this worker told it, and nobody told anything new */
-    uint64_t news;   /* that of struct waits when rounds was last counted */
+    uint32_t rounds; /* consecutive reports of this point while no worker reported a new one */
+    uint64_t news;   /* value of waits.news when rounds was last counted */
 };
 
 struct waits {
@@ -53,7 +53,7 @@ static struct waits *waits_of_epoch(struct onward *ow)
     return waits;
 }
 
-/* By how far the program has come: a sum, then the end of its step. */
+/* Orders wait points by the program's progress: a sum comes before the end of its step. */
 static int compare(const struct wait_point *a, const struct wait_point *b)
 {
     if (a->step != b->step)
@@ -77,8 +77,9 @@ static void describe(const struct wait_point *point, char text[WAIT_TEXT_BYTES])
         snprintf(text, WAIT_TEXT_BYTES, "the end of the task");
 }
 
-/* All workers are in calls on the team, which the dedicated controller cannot revoke. So they are
- * told, and begin the change themselves: with control revoked the word would not reach them. */
+/* All workers are in calls on the team, which the dedicated controller cannot revoke. The workers
+ * are therefore told to begin the change themselves. Revoking the control communicator would keep
+ * that message from reaching them. */
 static void end_task(struct onward *ow, const char *text)
 {
     if (!ow->dedicated) {

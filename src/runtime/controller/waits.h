@@ -14,22 +14,23 @@ struct onward;
 struct wait_point; /* handle.h */
 struct waits;      /* the controller's list of all workers */
 
-/* The same for all workers that wait for each other, and another one for each other point. */
+/* Returns a number that identifies the wait point. Workers at the same point get the same
+ * number. */
 uint64_t waits_number(const struct wait_point *point);
 
 /* waits.c alone knows the fields. */
 struct stand_still {
-    int64_t step, since_ns; /* so long the task has been at that step */
-    int looks;              /* so often a worker was found waiting for the controller */
+    int64_t step, since_ns; /* the task's step, and when it was reached */
+    int looks;              /* how often a worker was found waiting for the controller */
     bool is_over;           /* that wait was judged, or it ended */
-    struct waits *waits;    /* of the workers for each other; NULL: none was told */
+    struct waits *waits;    /* where workers wait for each other; NULL: none has reported */
 };
 
-/* Warns where a worker waits for the controller outside of the library: in a collective call on
- * MPI_COMM_WORLD, of which a dedicated controller is one of the ranks, and takes no part. Ends the
- * task if that wait lasts. */
+/* Warns if a worker waits for the controller in the program's own collective call on
+ * MPI_COMM_WORLD. A dedicated controller is a rank of that communicator but never makes the call.
+ * Ends the task if the wait lasts. */
 void control_look_at_world(struct onward *ow);
-/* The controller takes what a worker told. */
+/* Records where a worker says that it is waiting. */
 void control_take_wait(struct onward *ow, const struct message *message);
 void control_forget_waits(struct onward *ow);
 

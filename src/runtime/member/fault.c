@@ -1,9 +1,9 @@
-/* fault.c - rehearsed faults (--inject): this process kills or stops itself where it was asked to,
- * and where it is to be a host, all members of that host with it.
+/* fault.c - rehearsed faults (--inject). This process kills or stops itself at the requested point.
+ * A host fault also hits all other members of the host.
  *
- * A fault happens once: the launcher tells each incarnation which have happened. Who it hits cannot
- * tell the others any more, and another member may take its place at the same step: hence a file in
- * the run directory, which only one can make, says that it happened. */
+ * A fault happens once: the launcher tells each incarnation which faults have happened. The victim
+ * cannot tell the others, and another member may take its place at the same step. An exclusively
+ * created file in the run directory therefore records the fault. */
 #include "fault.h"
 
 #include <errno.h>
@@ -51,8 +51,8 @@ static const struct inject_fault *next_due(const struct onward *ow, int *i)
     return NULL;
 }
 
-/* Whether this process is the one that the fault hits. Where the file cannot be made for another
- * reason than that it is there, the fault happens: it was asked for. */
+/* Returns whether this process is the fault's victim. If creating the file fails with anything but
+ * EEXIST, the fault still happens, because the user requested it. */
 static bool claim(const struct onward *ow, int i)
 {
     char name[64], path[PATH_MAX];
@@ -67,8 +67,8 @@ static bool claim(const struct onward *ow, int i)
     return true;
 }
 
-/* mpirun or its daemon, which started this member: directly, or through the two processes of an
- * onward-rank. 0: the member is gone. */
+/* Returns the mpirun or daemon that started the member, directly or through the two processes of
+ * onward-rank. Returns 0 if the member is gone. */
 static pid_t starter_of(pid_t pid)
 {
     struct process process;
@@ -80,7 +80,7 @@ static pid_t starter_of(pid_t pid)
     return pid;
 }
 
-/* A number that passed to another process since the opening has another starter. */
+/* A PID that was reused since the opening has a different starter. */
 static bool is_sibling(long pid)
 {
     return starter_of((pid_t)pid) == starter_of(getpid());
@@ -95,7 +95,7 @@ static void signal_other_members(const struct onward *ow, int signal)
     }
 }
 
-/* mpirun itself, which stands above the members of its own host, has another name. */
+/* The name check spares mpirun, which is the starter of the members on its own host. */
 static void kill_daemon(void)
 {
     pid_t starter = starter_of(getpid());
@@ -111,8 +111,8 @@ static size_t bytes_of(const struct checkpoint_array *array)
     return bytes;
 }
 
-/* A bit in the middle of the largest array. In a real number it is a high bit of the mantissa,
- * since rounding would undo a low one before the next comparison. */
+/* Flips a bit in the middle of the largest array. In a real number it is a high bit of the
+ * mantissa, since rounding would undo a low one before the next comparison. */
 static void flip_state(struct onward *ow)
 {
     const struct checkpoint_array *largest = ow->arrays;
@@ -162,7 +162,8 @@ static bool hits_me(const struct onward *ow, const struct inject_fault *fault)
     }
 }
 
-/* The faults of these steps; exempt: a target that is hit elsewhere. */
+/* Triggers the faults of steps first to last. Faults whose target is `exempt` are triggered
+ * elsewhere. */
 static void happen_by_step(struct onward *ow, int exempt, int64_t first, int64_t last)
 {
     const struct inject_fault *fault;

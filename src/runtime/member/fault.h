@@ -8,8 +8,8 @@
 /* Reads the faults from the options, and from the environment which of them have happened. */
 int fault_open(struct onward *ow);
 
-/* Where a fault may happen: at the start of a step; while steps are counted elsewhere; in a phase
- * (enum inject_phase); in the controller, once a step is complete. */
+/* These hooks trigger faults. They run at the start of a step, while steps are counted elsewhere,
+ * and in a phase (enum inject_phase). The last one runs in the controller after a complete step. */
 void fault_at_step(struct onward *ow);
 void fault_at_progress(struct onward *ow);
 void fault_at_phase(struct onward *ow, int phase);

@@ -1,8 +1,8 @@
 /* handle.h - one member's handle on the task: what the files of src/runtime share.
  *
- * A member is a worker's side (protected arrays, the step it has reached, its role) and, where it
- * is the controller, also a controller's side (struct control: the decision core and the run
- * directory). A worker that took over has both. */
+ * The worker's side of a member holds the protected arrays, the step reached and the role. The
+ * controller's side (struct control) holds the decision core and the run directory. A worker that
+ * took over has both. */
 #ifndef RUNTIME_HANDLE_H
 #define RUNTIME_HANDLE_H
 
@@ -29,10 +29,10 @@ struct state;   /* state/state.h */
 struct verify;  /* verify/verify.h */
 struct worker;  /* worker/worker.h */
 
-/* What could not be read is read a second time after this. */
+/* A failed read is retried once after this pause. */
 enum { READ_AGAIN_NS = 1000000000 };
 
-/* Of which run, and which start of it. */
+/* Identifies a run and one incarnation of it. */
 struct run_place {
     char path[4096];     /* of the run directory */
     uint64_t number;     /* of the run directory, the same in each incarnation */
@@ -46,7 +46,7 @@ struct open_news {
     struct error error;
 };
 
-/* What a member has for the case that it takes over as the controller. */
+/* Each member keeps this data in case it takes over as the controller. */
 struct heritage {
     void *core; /* the core's state, from the newest opening */
     size_t core_size;
@@ -67,7 +67,7 @@ struct onward {
     struct run_place run;
     char host[HOST_BYTES];
     bool dedicated; /* opened as the controller: never in the lineup */
-    bool spawned;   /* by the controller, and not joined to the others yet */
+    bool spawned;   /* the controller spawned this member, which has not joined yet */
 
     uint32_t member; /* 0 until registered */
     struct seats seats;
@@ -75,12 +75,12 @@ struct onward {
     struct onward_role role; /* epoch 0: none has opened yet; rank -1: none in this epoch */
     bool in_step;            /* onward_next returned ONWARD_STEP and the step has not ended */
     int64_t complete_step;   /* -1: no state */
-    bool ended;              /* the task, and this member knows */
-    int end_code;            /* enum onward_error, then */
-    struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* that the program protects */
+    bool ended;              /* this member knows that the task has ended */
+    int end_code;            /* enum onward_error; valid once ended is set */
+    struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* the program's protected arrays */
     uint32_t array_count;
 
-    /* Each room knows the fields of its own. */
+    /* Each of these structs is private to the folder that defines it. */
     struct marks marks;
     struct watchdog *watchdog;
     struct faults *faults; /* NULL: there are none */

@@ -1,4 +1,4 @@
-/* marks.c - see marks.h. One store each: only the main thread writes them. */
+/* marks.c - see marks.h. Each mark is a single store, because only the main thread writes marks. */
 #include "marks.h"
 
 #include "handle.h"
@@ -82,6 +82,7 @@ void marks_open_trace(struct onward *ow)
     struct local_id id = marks_trace_id(ow);
     if (ow->marks.trace || ow->dedicated)
         return;
-    trace_open(&id, &ow->marks.trace, NULL); /* without it, it will not be known */
+    /* If this fails, the position at which this member dies stays unknown. */
+    trace_open(&id, &ow->marks.trace, NULL);
     local_note_home(&id, ow->run.path);
 }

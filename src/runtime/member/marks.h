@@ -1,5 +1,6 @@
-/* marks.h - where the main thread of this member is: told to the launcher in heartbeats, and left
- * on the host for those who find the member dead. To leave a mark costs a few nanoseconds. */
+/* marks.h - records where this member's main thread is. Heartbeats carry the marks to the launcher.
+ * A trace on the host keeps them in case the member dies. Setting a mark costs a few
+ * nanoseconds. */
 #ifndef RUNTIME_MARKS_H
 #define RUNTIME_MARKS_H
 
@@ -28,16 +29,17 @@ void mark_step(struct onward *ow, int64_t step);
 void mark_subtask(struct onward *ow, int64_t subtask);
 /* The step ended; the place is the same. */
 void mark_complete_step(struct onward *ow);
-/* Until then it is no sign of a hang when the main thread stays where it is. */
+/* Declares that a main thread without progress is not hung before until_ns. */
 void mark_busy(struct onward *ow, int64_t until_ns);
-/* The controller told how the task stands; the launcher hears it even where it cannot be written,
- * and why not. */
+/* Records that the controller has tried to write the status. The launcher learns this even if the
+ * write failed, along with disk_errno. */
 void mark_telling(struct onward *ow, int disk_errno);
-/* The controller is held up by a spawn; its heartbeats tell for it meanwhile. */
+/* Records whether a spawn blocks the controller. Meanwhile its heartbeats stand in for status
+ * updates. */
 void mark_spawning(struct onward *ow, bool spawns);
 
-/* Begins the trace, once this member knows who it is. Of whoever else is on this host,
- * marks_trace_id is where the traces are. */
+/* Open the trace once this member knows its identity. marks_trace_id locates the traces of the
+ * other members on this host. */
 void marks_open_trace(struct onward *ow);
 struct local_id marks_trace_id(const struct onward *ow);
 void marks_close_trace(struct onward *ow);

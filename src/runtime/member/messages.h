@@ -10,20 +10,19 @@ struct onward;
 
 enum { WARNING_BYTES = 256 };
 
-/* Messages on control. Fixed size: one kind of buffer, one bound. */
+/* These messages travel on the control communicator. Their fixed size allows one kind of buffer and
+ * one bound. */
 enum message_kind {
     MESSAGE_REPORT = 1, /* worker: complete_step, metrics; after a change stall_s */
-    MESSAGE_SHARD,  /* worker: its shard of step is written; the last of its hyperslabs behind the
-                       message */
-    MESSAGE_SLABS,  /* worker: such as do not fit behind that, which comes next; behind the message
-                     */
-    MESSAGE_MISSED, /* worker: it was past step */
-    MESSAGE_FAILED, /* worker: its shard could not be written; text */
+    MESSAGE_SHARD,      /* worker: its shard of step is written; the last hyperslabs follow */
+    MESSAGE_SLABS,      /* worker: carries hyperslabs that do not fit in the coming MESSAGE_SHARD */
+    MESSAGE_MISSED,     /* worker: it was past step */
+    MESSAGE_FAILED,     /* worker: its shard could not be written; text */
     MESSAGE_FINAL_DONE, /* worker: its final work is done */
     MESSAGE_ARRAYS,     /* worker 0: descriptions of the protected arrays, behind the message */
     MESSAGE_WARNING,    /* worker: text, for the event log */
     MESSAGE_GIVE_UP,    /* worker: the program ends the task; code, text */
-    MESSAGE_COPIED,     /* worker: the copy of step that was ordered is written; code: it is not */
+    MESSAGE_COPIED,     /* worker: the ordered copy of step is written, unless code is set */
     ORDER_CHECKPOINT,   /* controller: write the shard when step is complete; code: enum behind */
     ORDER_FINISH,       /* controller: do the final work */
     ORDER_COMPLETE,     /* controller: the task is complete */
@@ -40,14 +39,14 @@ enum message_kind {
 /* What comes after a checkpoint that was ordered. */
 enum behind {
     BEHIND_STEPS,
-    BEHIND_STOP, /* a step that is begun meanwhile would be lost */
-    BEHIND_START /* the same, and the launcher starts again at once */
+    BEHIND_STOP, /* the task stops, so a step begun meanwhile would be lost */
+    BEHIND_START /* the task stops, and the launcher restarts it at once */
 };
 
 /* Where a worker waits for the others, see waits.h. */
 enum wait_place {
     WAIT_SUM = 1,  /* in onward_sum_end */
-    WAIT_STEP_END, /* in onward_next, behind a step without a sum */
+    WAIT_STEP_END, /* in onward_next, after a step without a sum */
     WAIT_END       /* in onward_next, with every step done */
 };
 
@@ -59,21 +58,21 @@ struct wait_point {
     uint32_t is_final;   /* in the final work */
 };
 
-/* A shard has so many table entries at most, and a message has room for so many of them. */
+/* These limit the table entries in one message and in one shard. */
 enum { SHARDS_ENTRIES_AT_ONCE = 200, SHARDS_MAX_ENTRIES = ONWARD_MAX_ARRAYS * ONWARD_MAX_SLABS };
 
 struct message {
     uint32_t kind, member;
     int64_t epoch, step;
-    int64_t attempt; /* with a checkpoint: the order's number; no other answer counts */
-    double cost_s;   /* for so long the step was held up */
+    int64_t attempt; /* number of the checkpoint order; answers to other orders are ignored */
+    double cost_s;   /* how long the checkpoint held up the step */
     double took_s;   /* from then to when the shard was written */
     double stall_s;
-    uint64_t state_sum; /* with a shard: of the whole replicated state; 0: not known */
-    struct run_flight partner, shared; /* in a report: what is on its way from here */
+    uint64_t state_sum; /* with a shard: checksum of all replicated state; 0: not known */
+    struct run_flight partner, shared; /* in a report: the worker's transfers in progress */
     struct checkpoint_shard shard;
     uint32_t metric_count, array_count, slab_count;
-    uint32_t slab_first; /* so many came in messages before */
+    uint32_t slab_first; /* number of hyperslabs sent in earlier messages */
     struct run_metric metrics[RUNDIR_METRICS];
     int32_t code;
     struct wait_point wait;
@@ -81,15 +80,16 @@ struct message {
 };
 
 /* worker/worker.c */
-/* A message to the controller; to itself where this member is the controller. False: it did not get
- * on its way, since a loss came before or too many are under way. */
+/* Sends a message to the controller, which may be this member. Returns false if a loss or too many
+ * pending messages prevented the send. */
 bool worker_send(struct onward *ow, struct message *message);
 bool worker_send_bytes(struct onward *ow, const void *bytes, size_t size);
 void worker_report(struct onward *ow);
-/* For the event log: with the next look for messages, or in the next change; or at once. */
+/* Both functions send a warning to the event log. worker_note_warning defers it to the next poll or
+ * change; worker_warn sends it at once. */
 void worker_note_warning(struct onward *ow, const char *text);
 void worker_warn(struct onward *ow, const char *text);
-/* One of the controller. */
+/* Handles an order from the controller. */
 void worker_take_order(struct onward *ow, const struct message *message);
 
 #endif

@@ -1,5 +1,5 @@
-/* options.c - the options of a task: defaults, then what the launcher handed down in the
- * environment, then what the program set, whichever onward.h it was compiled with. */
+/* options.c - the options of a task. The launcher's environment overrides the defaults, and the
+ * program overrides both, whichever onward.h it was compiled with. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,14 +42,14 @@ bool options_is_host(const char *host, const char *name)
     return place_is_one(options_host_names(), host, name);
 }
 
-/* One call of MPI may have to wait for several silent members in turn, each of whom the launcher
- * kills when it has found it. */
+/* One MPI call may wait for several silent members in turn, until the launcher has detected and
+ * killed each. */
 static double default_reform_limit_s(void)
 {
     return DEFAULT_REFORM_LIMIT_S + DETECTIONS * options_detect_s();
 }
 
-/* Every setting of this library, whatever the program knows of. */
+/* Fills in every setting of this library, including those that the program's header lacks. */
 static void fill_in(struct onward_options *options)
 {
     *options = (struct onward_options){.min_workers = 1,
@@ -95,7 +95,7 @@ static bool is_zero(const char *bytes, size_t size)
     return true;
 }
 
-/* ONWARD_STEPS is stronger than the program: by it the launcher shortens or prolongs a task. */
+/* ONWARD_STEPS overrides the program, so that the launcher can shorten or extend a task. */
 static int take_steps(struct onward_options *options, struct error *error)
 {
     const char *steps = getenv("ONWARD_STEPS");
@@ -117,7 +117,8 @@ int options_take(struct onward_options *options, const struct onward_options *gi
     struct onward_options scratch;
     size_t known = size < sizeof *options ? size : sizeof *options;
     fill_in(options);
-    if (known > RELEASED_OPTIONS_BYTES && given->size == 0) /* not of onward_options_init */
+    /* onward_options_init did not fill in this struct. */
+    if (known > RELEASED_OPTIONS_BYTES && given->size == 0)
         known = RELEASED_OPTIONS_BYTES;
     if (size > sizeof *options && !is_zero((const char *)given + known, size - known))
         return error_set(error, ONWARD_ERR_ARGUMENT,
@@ -181,7 +182,7 @@ struct controller_policy options_policy(const struct onward_options *options)
         options->max_workers > 0 ? (uint32_t)options->max_workers : options->subtask_count;
     if (max < (uint32_t)options->min_workers)
         max = (uint32_t)options->min_workers;
-    bool has_state = !options->service; /* else there is nothing for a checkpoint to hold */
+    bool has_state = !options->service; /* a service has no state to checkpoint */
     int64_t checkpoint_us = (int64_t)(options->checkpoint_s * 1e6);
     return (struct controller_policy){.subtask_count = options->subtask_count,
                                       .step_count = options->step_count,

@@ -6,32 +6,32 @@
 #include "error.h"
 #include "onward.h"
 
-/* struct onward_options of the first released onward.h ends behind `service`. */
+/* struct onward_options of the first released onward.h ends after `service`. */
 enum { RELEASED_OPTIONS_BYTES = offsetof(struct onward_options, size) };
 
-/* Copies the program's options, of which it knows the first `size` bytes; what it does not know
- * gets its default. Checks ranges and the environment, and applies ONWARD_STEPS. The strings stay
- * the program's. */
+/* Copies the first `size` bytes of the program's options. Fields beyond them get their defaults.
+ * Checks ranges and the environment, and applies ONWARD_STEPS. The strings stay the program's. */
 int options_take(struct onward_options *options, const struct onward_options *given, size_t size,
                  struct error *error);
 /* Replaces the borrowed strings by own copies (never NULL), and frees those. */
 int options_own(struct onward_options *options, struct error *error);
 void options_release(struct onward_options *options);
-/* After how long a silence the launcher takes a member for lost; 0: there is no launcher. */
+/* Returns the silence after which the launcher considers a member lost, or 0 without a launcher. */
 double options_detect_s(void);
-/* For how long others wait in a change for a member that takes so much state in: as for any change,
- * and as long as that may take on the slowest file system or network that is put up with. */
+/* Returns how long a change waits for a member that receives state_bytes. This is the usual limit
+ * plus the transfer time on the slowest tolerated file system or network. */
 double options_change_limit_s(const struct onward_options *options, uint64_t state_bytes);
 /* How long a call of MPI that spawns may take. */
 double options_spawn_limit_s(void);
-/* NAME=OWN,... of the hosts that the list of hosts calls otherwise than they call themselves. */
+/* Returns NAME=OWN,... for each host whose listed name differs from its own name. */
 const char *options_host_names(void);
-/* Is the host that its members call `host` meant by the name, of the list of hosts or a person's?
- */
+/* Returns whether `name`, from the host list or a user, means the host that its members call
+ * `host`. */
 bool options_is_host(const char *host, const char *name);
 struct controller_policy options_policy(const struct onward_options *options);
 
-/* open.c: the error that onward_text(NULL) tells, of calls that have no handle. */
+/* Returns the error of calls without a handle, which onward_text(NULL) reports. Defined in
+ * open.c. */
 struct error *open_error(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* seats.h - who the members are; the same table on each of them, from the newest opening. */
+/* seats.h - the table of members. Every member has the same table, from the newest opening. */
 #ifndef RUNTIME_SEATS_H
 #define RUNTIME_SEATS_H
 
@@ -13,22 +13,24 @@ struct seat {
     uint32_t member, pid;
     int32_t rank; /* in the lineup; -1: none */
     bool draining;
-    bool reported;  /* since the epoch opened; known to its controller while a restore is counted */
-    bool dedicated; /* as the controller */
+    /* The member has reported in this epoch. The controller tracks this only while a restore is
+     * counted. */
+    bool reported;
+    bool dedicated; /* the member is a dedicated controller */
     bool leaves;    /* the task ends here: its state goes to its host, see slots_leave */
-    int64_t epoch;  /* since which it is a member */
+    int64_t epoch;  /* the epoch in which the member joined */
     char host[HOST_BYTES];
     struct partner_address partner;
 };
 
-/* In the order of ranks in control. */
+/* Seats are ordered by rank in the control communicator. */
 struct seats {
     struct seat *list;
     uint32_t count;
     uint32_t awaited; /* every worker before this seat has reported */
 };
 
-/* NULL: nobody has that member ID, or that rank in the lineup. */
+/* Both lookups return NULL if no seat has that member ID or lineup rank. */
 const struct seat *seats_find(const struct seats *seats, uint32_t member);
 const struct seat *seats_of_rank(const struct seats *seats, int32_t rank);
 uint32_t seats_count_workers(const struct seats *seats, const char *host);

@@ -26,7 +26,7 @@ enum setting_kind {
     KIND_CHECKPOINT /* three fields in one text, as the launcher's --checkpoint */
 };
 
-/* A program may give any number where ANY is the least one: it was never checked. */
+/* A setting whose minimum is ANY accepts every number from a program, as it always has. */
 #define ANY INT64_MIN
 
 static const struct setting {
@@ -186,7 +186,7 @@ static bool is_metric(const char *text)
     return !text || !*text || checkpoint_parse_best(text, &best);
 }
 
-/* text is borrowed. False: it does not fit the setting, which keeps its value. */
+/* text is borrowed. Returns false and leaves the setting unchanged if text is invalid. */
 static bool parse(struct onward_options *options, const struct setting *setting, const char *text)
 {
     void *field = (char *)options + setting->offset;

@@ -11,7 +11,7 @@
  * are those of the environment. error may be NULL. */
 int settings_read_environment(struct onward_options *options, struct error *error);
 
-/* Refuses numbers below the least that a setting can have, and what is no metric to keep by. */
+/* Rejects a number below its setting's minimum, and an invalid metric for keeping checkpoints. */
 int settings_check(const struct onward_options *options, struct error *error);
 
 #endif

@@ -47,7 +47,7 @@ static void plan_next(struct onward *ow)
 void copies_opened(struct onward *ow, const struct copy_id *from)
 {
     int64_t saved_step = ow->state->copies.saved_step;
-    /* Else it could not be read, or is gone. */
+    /* A checkpoint newer than complete_step was unreadable or is gone. */
     bool is_usable = saved_step > 0 && saved_step <= ow->complete_step;
     ow->state->copies = (struct copies){.whole_step = -1,
                                         .newest_step = -1,

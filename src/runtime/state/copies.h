@@ -34,7 +34,7 @@ struct copies {
     int64_t begin_ns, begin_step; /* of the steps since the newest was written */
     int64_t cost_ns;
     uint64_t bytes;     /* of one copy */
-    int64_t saved_step; /* of the newest committed checkpoint that this worker was told of; or -1 */
+    int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
     struct flight flight;
     int64_t ordered_step;  /* of one for a planned change; -1: none */
     int64_t hold_until_ns; /* it is written, and the change waited for; 0: not */

@@ -11,7 +11,7 @@ static bool takes_copies(const struct seat *seat)
     return !seat->dedicated && !seat->draining;
 }
 
-/* The first seat of the host that takes copies, or the number of seats where it has none. */
+/* Returns the host's first seat that accepts copies, or the number of seats if none does. */
 static uint32_t first_taker(const struct seats *seats, const char *host)
 {
     uint32_t i = 0;
@@ -93,7 +93,8 @@ void flight_begin(struct onward *ow, const struct copy_id *id, uint64_t most_byt
     if (!takes_part || flight->step >= 0)
         return;
     flight->step = id->step;
-    if (flight->has_partner) /* else that of the others comes to nothing */
+    /* without a partner, the other workers' transfers give no complete set */
+    if (flight->has_partner)
         partner_send(flight->partner, &flight->to, id, flight->sent_step, turn);
 }
 

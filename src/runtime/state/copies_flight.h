@@ -13,29 +13,31 @@ struct onward;
 struct flight {
     struct partner *partner; /* NULL: not listening */
     bool has_partner;        /* there is another host */
-    bool lacks_partner;      /* there is one, and this worker can send nothing: no set arrives */
+    /* Another host exists, but this worker cannot send, so no complete set arrives. */
+    bool lacks_partner;
     struct partner_address to;
-    uint32_t turn;     /* of the other workers that send there, too */
-    int64_t step;      /* on its way to the partners; -1: none */
-    int64_t sent_step; /* all partners have it; -1: none */
-    bool has_failed;   /* here */
-    uint32_t failures; /* of sets in a row that did not all arrive */
+    uint32_t turn;     /* number of other workers that send to the same partner */
+    int64_t step;      /* the step being sent to the partners; -1: none */
+    int64_t sent_step; /* the step that all partners have; -1: none */
+    bool has_failed;   /* this worker's transfer failed */
+    uint32_t failures; /* consecutive sets that did not arrive in full */
 };
 
-/* Begins to take copies of other hosts, once; the address is for the seat. */
+/* Starts receiving copies from other hosts, unless already started. The address goes into this
+ * member's seat. */
 void flight_listen(struct onward *ow, struct partner_address *address);
 
-/* What takes them, and sends this worker's; NULL: nothing does. */
+/* Returns the endpoint that receives and sends copies, or NULL if there is none. */
 struct partner *flight_partner(const struct onward *ow);
 
 /* An epoch opened: chooses the partner. */
 void flight_opened(struct onward *ow);
-/* A copy of this step was written: it is sent, unless the one before is still on its way.
- * most_bytes: of the largest part of all workers. */
+/* Sends a newly written copy, unless the previous one is still in transit. most_bytes is the size
+ * of the largest part of any worker. */
 void flight_begin(struct onward *ow, const struct copy_id *id, uint64_t most_bytes);
 /* Whether this worker's copy is still on its way. A failure goes to the event log. */
 bool flight_is_under_way(struct onward *ow);
-/* What is on its way to the partner, of that size; zeros: nothing. */
+/* Describes the running transfer of `bytes` to the partner. Returns zeros if there is none. */
 struct run_flight flight_status(const struct onward *ow, uint64_t bytes);
 
 #endif

@@ -1,5 +1,5 @@
-/* held.h - what earlier incarnations left on this host: the copy of replicated state, and what of
- * all copies this member could not get at in the change under way. */
+/* held.h - the copy of replicated state that earlier incarnations left on this host. This module
+ * also tracks copies of any kind that this member could not read in the current change. */
 #ifndef RUNTIME_HELD_H
 #define RUNTIME_HELD_H
 
@@ -12,42 +12,45 @@ struct local_copy; /* store's local.h */
 struct held {
     struct local_copy *copy; /* NULL: there is none */
     bool is_sought;
-    bool is_ruled_out;       /* it only serves to compare others with it */
-    struct held_id disputed; /* members hold other bits than each other of this one; step 0: none */
+    bool is_ruled_out;       /* the copy is used only for comparison */
+    struct held_id disputed; /* a copy whose bits differ between members; step 0: none */
 };
 
-/* Looks for it, once. */
+/* Searches this host for a copy. Only the first call searches. */
 void held_find(struct onward *ow);
-/* Which one it is; step -1: none, or none that may be used. */
+/* Identifies the held copy. The step is -1 if there is no usable copy. */
 struct held_id held_offer(const struct onward *ow);
 bool held_is(const struct onward *ow, const struct held_id *id);
-/* Brings it to where bits come in. A failure leaves the state after complete_step alone. */
+/* Loads the held copy into slots_incoming(). A failure leaves the state after complete_step
+ * intact. */
 int held_load(struct onward *ow, unsigned *verdict);
-/* Whether it has the bits that came in. */
+/* Compares the held copy with the incoming state. */
 unsigned held_compare(struct onward *ow);
 void held_forget(struct onward *ow);
 
-/* Members hold other bits of that one than each other. is_of_host: it is on this host. */
+/* Rules out a copy whose bits differ between members. is_of_host tells whether the copy is on this
+ * host. */
 void held_rule_out(struct onward *ow, const struct held_id *id, bool is_of_host);
 bool held_is_disputed(const struct onward *ow, const struct held_id *id);
-/* Says that the one on this host has other bits than the one that came in. */
+/* Warns that this host's copy differs from the incoming state. */
 void held_tell_difference(struct onward *ow);
 
 /* held.c alone knows the fields. */
 struct unread {
     struct copy_id *list; /* copies of shards; count of them */
     uint32_t count;
-    char text[WARNING_BYTES]; /* why the first of all; "": there is none */
-    int code;                 /* its error */
+    char text[WARNING_BYTES]; /* reason for the first failure; "": none */
+    int code;                 /* error code of that failure */
 };
 
-/* Why something on this host cannot be got at which may hold the newest state (ERR_IO), or is of
- * another program (ERR_INPUT): the task does not begin at the initial values for that. */
+/* Records that a possibly newest state on this host is unreadable (ERR_IO) or belongs to another
+ * program (ERR_INPUT). The task then does not fall back to the initial values. */
 void unread_note(struct onward *ow, int code, const char *text);
-/* The same of a copy of a shard: until an epoch opens no member of its host is asked for it. */
+/* Records an unreadable shard copy, as unread_note does. No member of this host is asked for that
+ * copy until an epoch opens. */
 int unread_note_copy(struct onward *ow, const struct copy_id *id, const char *text);
 bool unread_has_copy(const struct onward *ow, const struct copy_id *id);
-/* Why; "": everything could be read. code may be NULL. */
+/* Returns the reason for the first failure, or "" if everything was read. code may be NULL. */
 const char *unread_text(const struct onward *ow, int *code);
 void unread_forget(struct onward *ow);
 

@@ -56,7 +56,7 @@ int refusals_note(struct onward *ow, enum refused_call call, const char *name, i
 
 void refusals_note_end(struct onward *ow, const char *text)
 {
-    refusals_release(ow); /* what came before is of no interest any more */
+    refusals_release(ow); /* earlier refusals no longer matter */
     add(ow, REFUSED_ARRAY, "", ONWARD_ERR_ORDER, text);
 }
 

@@ -12,15 +12,14 @@ struct onward;
 
 enum refused_call { REFUSED_ARRAY, REFUSED_DESCRIPTION };
 
-/* The result of a call that protects or describes the array of this name, with ow->error where it
- * failed. A later call of the kind that succeeds for the same name makes up for it. Returns code.
- */
+/* Records the result of a call that protects or describes the named array, with ow->error on
+ * failure. A later success of the same call for that name clears the failure. Returns code. */
 int refusals_note(struct onward *ow, enum refused_call call, const char *name, int code);
 /* The program ends this member before the task has started: nobody is to wait for it. */
 void refusals_note_end(struct onward *ow, const char *text);
-/* For the controller, which then ends the task. */
+/* Adds a refusal to the report, so that the controller ends the task. */
 void refusals_report(const struct onward *ow, struct change_report *report);
-/* The same between two steps. False: there is none. */
+/* Ends the task between two steps if a refusal is recorded. Returns false if there is none. */
 bool refusals_end_task(struct onward *ow);
 void refusals_release(struct onward *ow);
 

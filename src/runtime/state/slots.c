@@ -9,8 +9,8 @@
 #include "shards.h"
 #include "state.h"
 
-/* The program keeps to its own contract, or the array has no state of a single step to go back to.
- */
+/* The program itself keeps an ONWARD_ATOMIC array consistent. A sharded array has no single-step
+ * state to go back to. */
 static bool has_no_slots(const struct onward *ow, uint32_t array)
 {
     return ow->state->protected[array].flags & (ONWARD_ATOMIC | ONWARD_SHARDED);
@@ -24,7 +24,6 @@ bool slots_have_all(const struct onward *ow)
     return true;
 }
 
-/* bytes: room for ONWARD_MAX_ARRAYS; a sharded array has size 0 there. */
 struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes)
 {
     for (uint32_t i = 0; i < ow->array_count; i++)
@@ -38,7 +37,8 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes)
                              .bytes = bytes};
 }
 
-/* What is the program's memory was given its initial values there, the rest in `initial`. */
+/* An array that the program owns has its initial values in place. Other arrays have them in
+ * `initial`. */
 static void take_initial_values(struct onward *ow)
 {
     for (uint32_t i = 0; i < ow->array_count; i++) {
@@ -134,7 +134,8 @@ void *slots_incoming(struct onward *ow, uint32_t array)
                                                : ow->arrays[array].data;
 }
 
-/* The next loss of this host's processes would find no copy. */
+/* Rewrites a state file that was removed. Otherwise no copy would survive the next loss of this
+ * host's processes. */
 static void renew(struct onward *ow)
 {
     uint64_t bytes[ONWARD_MAX_ARRAYS];
@@ -198,10 +199,11 @@ void slots_leave(struct onward *ow)
         return;
     for (uint32_t i = 0; i < ow->array_count; i++)
         data[i] = ow->arrays[i].data;
-    local_remove(ow->state->slots.left); /* of an attempt before: there may be room for one */
+    /* Remove the file of an earlier attempt, since there may be room for only one. */
+    local_remove(ow->state->slots.left);
     if (local_leave(&id, data, ow->role.epoch, ow->complete_step, &ow->state->slots.left, &error) ==
         ONWARD_OK)
-        remove_older(ow); /* only now, since there may be no room for this one */
+        remove_older(ow); /* older files go only now, since the new one might not have fitted */
     else
         worker_note_warning(ow, error.text);
 }
@@ -241,10 +243,10 @@ bool slots_lost_initial(const struct onward *ow)
 }
 
 /* The member that sends the bits may be lost in the middle, and this member's own state may then be
- * the newest that is left. So the bits go beside the program's memory where there is room. Where
- * there is none, an ONWARD_ATOMIC array is neither the state after complete_step nor as it was at
- * the start until all have agreed. A member that already has the opened step is sent the bits that
- * it has. */
+ * the newest that is left. So the bits go beside the program's memory where there is room. Without
+ * room, an ONWARD_ATOMIC array holds neither the state after complete_step nor its initial values
+ * until all members have agreed. A member that already has the opened step is sent the bits that it
+ * has. */
 void slots_expose(struct onward *ow, int64_t step, bool is_of_memory, bool is_initial)
 {
     struct slots *slots = &ow->state->slots;

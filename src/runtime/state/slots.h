@@ -1,7 +1,8 @@
-/* slots.h - the two slots of each array that is not ONWARD_ATOMIC: the state after the newest
- * complete step, and where the next one grows. They are in a file of the local level (store's
- * local.h) where every array has slots, so that the state outlives the processes; else, or where
- * such a file cannot be made, in memory. */
+/* slots.h - the two slots of each array that is not ONWARD_ATOMIC. One holds the state after the
+ * newest complete step; the next state is built in the other.
+ *
+ * If every array has slots, they are in a file of the local level (store's local.h), so the state
+ * outlives the processes. Otherwise, or if that file cannot be made, the slots are in memory. */
 #ifndef RUNTIME_SLOTS_H
 #define RUNTIME_SLOTS_H
 
@@ -11,30 +12,29 @@
 /* slots.c alone knows the fields. */
 struct slots {
     struct local *local; /* NULL before the first change */
-    bool outlives;       /* they are in a file, and hold the whole state */
+    bool outlives;       /* the slots are in a file and hold the whole state */
     struct local *left;  /* the state for a start that follows; NULL: none, see slots_leave */
     bool has_step;       /* the program's memory is the state after complete_step */
-    bool lost_initial;   /* it is not, and not as it was at the start either */
+    bool lost_initial;   /* the program's memory holds neither that state nor the initial values */
 };
 
-/* They have been made. */
+/* Returns whether slots_create has made the slots. */
 bool slots_are_there(const struct onward *ow);
 /* Whether the program's memory is the state after complete_step. */
 bool slots_have_step(const struct onward *ow);
-/* Whether its initial values are gone, and nothing else is there in their place. */
+/* Returns whether the program's initial values are gone and no valid state has replaced them. */
 bool slots_lost_initial(const struct onward *ow);
-/* Call it before the bits of the opened step come in. is_of_memory: they are those that a member
- * has. is_initial: they are the initial values. */
+/* Call this before the state of the opened step arrives. is_of_memory means that the state comes
+ * from a member's memory. is_initial means that it is the initial values. */
 void slots_expose(struct onward *ow, int64_t step, bool is_of_memory, bool is_initial);
 /* This process computes wrong bits: no later start is to take its state. */
 void slots_disown(struct onward *ow);
-/* Which state of this task on this host; bytes: room for ONWARD_MAX_ARRAYS, of which a sharded
- * array has 0. */
+/* Returns the ID of this task's state on this host. bytes needs room for ONWARD_MAX_ARRAYS sizes; a
+ * sharded array gets 0. */
 struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes);
 
-/* No array is ONWARD_ATOMIC or sharded: whatever fails, the state after complete_step is still in
- * the slots.
- */
+/* Returns true if no array is ONWARD_ATOMIC or sharded. The slots then keep the state after
+ * complete_step through any failure. */
 bool slots_have_all(const struct onward *ow);
 
 /* Makes the slots, with the initial values, unless they are there. Local. */
@@ -43,24 +43,26 @@ void slots_release(struct onward *ow);
 
 /* Call it before a change of the lineup brings newer bits. It makes room for the ONWARD_ATOMIC
  * arrays beside the program's own memory. A change that is cut in the middle then leaves the state
- * after complete_step whole. False: the host has no such room, or parts of the state are sharded;
- * the bits then go straight to the program's memory. */
+ * after complete_step whole. Returns false if the host lacks that room or part of the state is
+ * sharded. The bits then go straight to the program's memory. */
 bool slots_keep_state(struct onward *ow);
-/* Where the bits of an array go that a change of the lineup brings. */
+/* Returns the buffer that receives an array during a change of the lineup. */
 void *slots_incoming(struct onward *ow, uint32_t array);
-/* Memory, with what came in or was written, is the state after complete_step. */
+/* Makes the received or written data the state after complete_step. */
 void slots_commit(struct onward *ow);
-/* Back to the state after complete_step, in all arrays but those that are ONWARD_ATOMIC. */
+/* Restores the state after complete_step in all arrays that are not ONWARD_ATOMIC. */
 void slots_discard(struct onward *ow);
 
-/* Whether the slots do not outlive the processes, so that the state has to be left. */
+/* Returns whether the slots die with the processes, so that slots_leave is needed to keep the
+ * state. */
 bool slots_may_leave(const struct onward *ow);
-/* A start follows, and the slots do not outlive the processes: leaves the state after complete_step
- * in a file; one member of a host does. Where that cannot be, the checkpoint is read. */
+/* Writes the state after complete_step to a file for the next start, if the slots die with the
+ * processes. One member per host does this. If the write fails, the next start reads the
+ * checkpoint. */
 void slots_leave(struct onward *ow);
 
-/* This member has a copy of the state of this epoch, in its slots or (is_saved) in a checkpoint:
- * older files on its host are not needed. */
+/* Removes older state files from this host. This member must have the epoch's state in its slots
+ * or, if is_saved, in a checkpoint. */
 void slots_remove_older(const struct onward *ow, bool is_saved);
 /* A checkpoint of this start is committed: what was left for the start is not needed any more. */
 void slots_saved(const struct onward *ow);

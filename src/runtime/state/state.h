@@ -13,16 +13,18 @@ struct refusal;    /* refusals.h */
 struct protected_array {
     uint64_t bytes;
     unsigned flags;
-    bool is_ours;   /* of onward_alloc; its data is the current slot, see slots.h */
-    void *initial;  /* its values before there are slots; NULL: none. In a task with sharded state
-                       those of every replicated array, for good */
-    void *arriving; /* room for what a change brings, see slots_keep_state; NULL: none */
-    onward_layout *layout;              /* of a sharded array; see shards.h */
-    void *context;                      /* its */
+    bool is_ours; /* onward_alloc made the array; its data is the current slot (slots.h) */
+    /* The array's values before slots exist, or NULL. A task with sharded state keeps them for
+     * good, for every replicated array. */
+    void *initial;
+    void *arriving;        /* room for what a change brings, see slots_keep_state; NULL: none */
+    onward_layout *layout; /* of a sharded array; see shards.h */
+    void *context;         /* passed to layout */
     struct array_part *held, *incoming; /* what this worker holds, and what a change lays out */
 };
 
-/* For the files of this room; each part belongs to the file that its header is of. */
+/* Only files in this folder use this struct. Each nested struct is private to the module that
+ * declares it. */
 struct state {
     struct protected_array protected[ONWARD_MAX_ARRAYS];
     struct refusal *refusals; /* NULL: every array could be protected */
@@ -31,13 +33,13 @@ struct state {
     struct unread unread;
     struct copies copies;
 };
-/* 0: it is sharded. */
+/* Returns 0 for a sharded array. */
 uint64_t state_array_bytes(const struct onward *ow, uint32_t index);
 uint64_t state_signature(const struct onward *ow);
-/* Of all protected arrays: those that each worker has whole, and those that all have together. */
+/* Adds up the sizes of the replicated arrays, and of the sharded arrays across all workers. */
 void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *sharded_bytes);
-/* Memory that this member may take for a copy of the state: all workers of a host make theirs at
- * about the same time. */
+/* Returns how much memory this member may use to copy the state. All workers of a host make their
+ * copies at about the same time. */
 uint64_t state_room(const struct onward *ow);
 
 #endif

@@ -9,8 +9,8 @@
 #include "shards.h"
 #include "verify_parts.h"
 
-/* What the workers gather when they meet, the largest value of each: first these, then the
- * checksums of a struct verdict_trial. */
+/* At a meeting, the workers take the maximum of each of these values. The checksums of a struct
+ * verdict_trial follow them. */
 enum {
     LACKS_ROOM,
     BY_LINEUP,
@@ -31,7 +31,7 @@ enum {
 static const int64_t talk_pause_ns = 500000000;
 enum { FIRST_TALK_STEPS = 4, MEETING_NS = 30000 };
 
-/* Of each sum so much is read for the log that it takes a 5000th of a step, at 10 bytes a ns. */
+/* The log reads only as much of each sum as takes 1/5000 of a step, at 10 bytes per nanosecond. */
 enum { LOG_DIVISOR = 500, LEAST_LOG_BYTES = 2048 };
 
 int verify_create(struct onward *ow)
@@ -101,7 +101,8 @@ static int64_t smaller(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
-/* When to meet next, from what all agreed on. The last state is compared in any case. */
+/* Plans the next meeting from the agreed costs. The final state is compared whatever the
+ * interval. */
 static void plan(struct onward *ow)
 {
     struct verify *verify = ow->verify;
@@ -164,7 +165,7 @@ static void end_agreed(struct onward *ow, int64_t sum_ns)
     verify->next_step = verify->trial.end_step;
 }
 
-/* The head of what is gathered. */
+/* Fills in the first HEAD_COUNT values that the workers gather. */
 static void fill_head(struct onward *ow, int64_t *values)
 {
     const struct verify *verify = ow->verify;
@@ -204,7 +205,8 @@ void verify_want_comparison(struct onward *ow)
         ow->verify->wants_comparison = true;
 }
 
-/* Few values, and no checksum: only whether the plan still fits the time that steps take. */
+/* Holds a short meeting without checksums, to check that the plan still fits the duration of a
+ * step. */
 static enum verify_way talk(struct onward *ow)
 {
     struct verify *verify = ow->verify;
@@ -215,7 +217,7 @@ static enum verify_way talk(struct onward *ow)
         return VERIFY_WAIT;
     }
     take_head(verify, values);
-    if (verify->log.limit_bytes == 0) /* it can begin once its share of a step is known */
+    if (verify->log.limit_bytes == 0) /* the log can begin once the duration of a step is known */
         verify_log_begin(&verify->log, ow->complete_step, log_limit(verify));
     plan(ow);
     if (verify->is_alarmed)
@@ -223,7 +225,7 @@ static enum verify_way talk(struct onward *ow)
     return VERIFY_GO;
 }
 
-/* Everything that this worker knows about the pass that has ended. NULL: memory is short. */
+/* Returns this worker's values for the finished pass, or NULL if out of memory. */
 static int64_t *fill_in(struct onward *ow, size_t *count)
 {
     struct verify *verify = ow->verify;
@@ -246,7 +248,7 @@ static int64_t *fill_in(struct onward *ow, size_t *count)
     return values;
 }
 
-/* The verdict follows from what all have, so it is the same on each of them. */
+/* All workers have gathered the same values, so all reach the same verdict. */
 static enum verify_way judge(struct onward *ow, int64_t sum_ns)
 {
     struct verify *verify = ow->verify;
@@ -298,14 +300,14 @@ static enum verify_way compare(struct onward *ow)
         verify->lacks_room = true;
         return VERIFY_GO;
     }
-    if (verify->is_by_processor) { /* as a worker knows that was there before */
+    if (verify->is_by_processor) { /* learned from a worker of an earlier epoch */
         verify_go_on(ow);
         return VERIFY_GO;
     }
     return judge(ow, sum_ns);
 }
 
-/* A worker that was found wrong ends itself. Where its end does not come, the others go on. */
+/* A worker that was found wrong kills itself. If it does not die in time, the others go on. */
 static bool waits_for_end(struct verify *verify)
 {
     if (verify->wrong.member != 0 && clock_ns() > verify->wrong.wait_until_ns)

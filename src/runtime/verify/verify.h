@@ -28,12 +28,12 @@ struct verify;
 int verify_create(struct onward *ow);
 void verify_release(struct onward *ow);
 
-/* Takes the room for the copy of the verified state, which else the first comparison does. */
+/* Allocates the copy of the verified state early. Otherwise the first comparison allocates it. */
 void verify_prepare(struct onward *ow);
 
 /* An epoch opened, and this member has its role. */
 void verify_opened(struct onward *ow);
-/* What the controller is to know in the change that comes before. */
+/* Adds the findings of verification to this member's report in an epoch change. */
 void verify_report(const struct onward *ow, struct change_report *report);
 
 enum verify_way {
@@ -42,7 +42,7 @@ enum verify_way {
     VERIFY_WAIT    /* a member was lost or is about to end, or the task ends */
 };
 
-/* Between two steps. Collective over the team where a comparison is due. */
+/* Call this between two steps. It is collective over the team when a comparison is due. */
 enum verify_way verify_between_steps(struct onward *ow);
 
 /* The checksum of the state after the newest complete step; 0: nothing is verified. Local. */

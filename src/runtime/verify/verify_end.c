@@ -1,5 +1,5 @@
-/* verify_end.c - what comes of a trial that found something: a worker that ends itself, a program
- * whose task ends, or a line in the event log and the same steps once more. */
+/* verify_end.c - acts on a trial that found a difference. A worker kills itself, or the task ends,
+ * or the finding is logged and the steps are repeated. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,15 +9,15 @@
 #include "state.h"
 #include "verify_parts.h"
 
-/* A worker that was found wrong is gone by then: it has nothing to do but to kill itself. */
+/* This is ample time for a worker that was found wrong, which only has to kill itself. */
 static const int64_t end_limit_ns = 10000000000;
 
-/* Processors err rarely. Where one worker after the other is found wrong, the program has a race,
- * or something is wrong with all hosts: to remove more workers would not help. */
+/* Processors err rarely. If worker after worker is found wrong, the program has a race or all hosts
+ * are faulty. Removing more workers would not help. */
 enum { MAX_WRONG = 3 };
 static const int64_t wrong_pause_ns = 3600000000000;
 
-/* A text is cut to WARNING_BYTES where it is told, so what matters comes first. */
+/* A text is cut to WARNING_BYTES when it is sent, so the important part comes first. */
 enum { ITEM_BYTES = 96, TEXT_BYTES = 512 };
 
 static bool takes_part(const struct onward *ow, uint32_t pass)
@@ -27,8 +27,9 @@ static bool takes_part(const struct onward *ow, uint32_t pass)
     return verdict_rank(core, &lineup, (uint32_t)ow->verify->home.rank) >= 0;
 }
 
-/* The first array that is not the same everywhere: after the first pass, or in a doubled step after
- * all of them. Collective. ow->array_count: there is none, or a member was lost. */
+/* Returns the first array that differs between workers after the first pass, or across all passes
+ * of a doubled step. Returns ow->array_count if none differs or a member was lost. The call is
+ * collective. */
 static uint32_t find_array(struct onward *ow)
 {
     const struct verify_trial *trial = &ow->verify->trial;
@@ -50,8 +51,8 @@ static uint32_t find_array(struct onward *ow)
     return array;
 }
 
-/* "the contribution of subtask 5", "array weights". Wrong bits that have spread to all states are
- * known by the sum through which they came. */
+/* Names the item that differs, such as "the contribution of subtask 5" or "array weights". Wrong
+ * bits that reached all states are attributed to the sum that spread them. */
 static void name_item(struct onward *ow, const struct verdict *verdict, char *item)
 {
     if (verdict->subtask != VERDICT_NONE) {
@@ -71,7 +72,7 @@ static const struct seat *seat_of(const struct onward *ow, uint32_t worker)
     return seat ? seat : &ow->seats.list[0];
 }
 
-/* "step 300", or "steps 290 to 299" where it is not known more exactly. */
+/* Writes "step 300", or "steps 290 to 299" if the exact step is unknown. */
 static void name_steps(const struct onward *ow, int64_t step, char *text, size_t text_bytes)
 {
     int64_t first = ow->verify->copy.step, last = ow->verify->trial.end_step - 1;
@@ -94,9 +95,8 @@ static void end_myself(struct onward *ow)
     kill(getpid(), SIGKILL);
 }
 
-/* All others have gone back before the wrong worker ends: without ULFM its end is that of all, and
- * the next start takes the state from the copies on the hosts. A loss in between changes nothing.
- */
+/* All other workers roll back before the faulty worker dies. Without ULFM its death ends all
+ * workers, and the next start uses the copies on the hosts. A loss in between changes nothing. */
 static enum verify_way accuse(struct onward *ow, uint32_t worker, const char *text)
 {
     struct verify *verify = ow->verify;
@@ -254,7 +254,8 @@ enum verify_way verify_settle_change(struct onward *ow)
     return go_on(ow, text);
 }
 
-/* A message of its own could be lost with the communicator that the end of the worker revokes. */
+/* The finding travels in the change report. A separate message could be lost when the faulty
+ * worker's death revokes the communicator. */
 void verify_report(const struct onward *ow, struct change_report *report)
 {
     const struct verify *verify = ow->verify;

@@ -24,7 +24,8 @@ int64_t verify_processor(const char *path)
     char line[8192];
     uint64_t kind = 0;
     FILE *file = fopen(path, "re");
-    while (file && fgets(line, sizeof line, file) && line[0] != '\n') /* of the first processor */
+    /* Read only the first processor's lines. */
+    while (file && fgets(line, sizeof line, file) && line[0] != '\n')
         if (tells_kind(line))
             kind = XXH3_64bits_withSeed(line, strlen(line), kind);
     if (file)

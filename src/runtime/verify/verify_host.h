@@ -4,7 +4,8 @@
 
 #include <stdint.h>
 
-/* The same number for each processor of that kind. path: /proc/cpuinfo; 0: it tells nothing. */
+/* Returns a number that identifies the kind of processor, or 0 if the file does not tell. path is
+ * normally /proc/cpuinfo. */
 int64_t verify_processor(const char *path);
 
 #endif

@@ -1,9 +1,9 @@
-/* verify_log.c - who first contributed something wrong to a sum.
+/* verify_log.c - finds the worker that first contributed wrong bits to a sum.
  *
- * A wrong bit in the state of one worker is in its next contribution, and with the total in the
- * states of all. Only the contributions of that very sum tell who it was. So each worker notes a
- * checksum of what it adds to each sum. When the steps are done again, another worker has each
- * rank, and the first difference at a rank names the one that had it the first time. */
+ * A wrong bit in one worker's state enters its next contribution, and the total spreads it to all
+ * states. Only the contributions to that sum identify the worker. So each worker notes a checksum
+ * of what it adds to each sum. When the steps are done again, another worker has each rank. The
+ * first difference at a rank points to the worker that had the rank in the first pass. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,7 +46,7 @@ void verify_log_repeat(struct verify_log *log)
     log->count[1] = 0;
 }
 
-/* Of a large sum blocks at equal distances, so that no more than the limit is read. */
+/* Hashes evenly spaced blocks of a large sum, to keep the bytes read near the limit. */
 static uint64_t add_blocks(uint64_t seed, const unsigned char *bytes, size_t size, uint64_t limit)
 {
     if (size <= limit)
@@ -73,8 +73,8 @@ void verify_log_add(struct verify_log *log, const struct sum *sum, int64_t step)
     log->count[log->pass]++;
 }
 
-/* Whether each rank had contributed the same both times when sum `at` had ended. *wrong: the only
- * rank that had not, or VERDICT_NONE. */
+/* Sets *is_equal if each rank contributed the same in both passes, up to and including sum `at`.
+ * *wrong is the rank if exactly one differed, else VERDICT_NONE. */
 static int compare_at(struct onward *ow, uint32_t at, int64_t *values, bool *is_equal,
                       uint32_t *wrong)
 {
@@ -94,7 +94,7 @@ static int compare_at(struct onward *ow, uint32_t at, int64_t *values, bool *is_
     return code;
 }
 
-/* The first sum with a difference, between those below `end`, by halves. */
+/* Bisects the sums below `end` for the first one that differs. */
 static uint32_t search(struct onward *ow, uint32_t end, int64_t *values, int64_t *step)
 {
     uint32_t first = 0, last = end, suspect = VERDICT_NONE, wrong;

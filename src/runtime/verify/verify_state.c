@@ -57,7 +57,7 @@ void verify_keep(struct onward *ow, int64_t sum)
     copy->epoch = ow->role.epoch;
 }
 
-/* As the bits of a change of the lineup come in. */
+/* The copy is restored by the same path as state that arrives in a change of the lineup. */
 void verify_go_back(struct onward *ow)
 {
     const struct verify_copy *copy = &ow->verify->copy;

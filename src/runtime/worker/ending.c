@@ -57,7 +57,7 @@ static int code_of(const struct run_status *status)
                                                    : ONWARD_ERR_GAVE_UP;
 }
 
-/* The controller writes how the task ended before it ends. */
+/* The controller writes the task's outcome to the status before it exits. */
 bool ending_was_missed(struct onward *ow)
 {
     char base[4096];
@@ -81,7 +81,8 @@ bool ending_is_near(const struct onward *ow)
     return ow->ended || (final_work_has_begun(ow) && ow->options.wants_finish);
 }
 
-/* As ending_leave_early behind the final work, where the program's memory may be gone already. */
+/* Waits for the task's end after the final work, as ending_leave_early does. The program's memory
+ * may already be freed. */
 static void await_end(struct onward *ow)
 {
     mark_place(ow, BEAT_INSIDE);
@@ -145,7 +146,7 @@ void final_work_end(struct onward *ow)
         transport_loss_seen(ow->transport) || !sums_are_whole(ow))
         return;
     struct message done = {.kind = MESSAGE_FINAL_DONE, .step = ow->complete_step};
-    worker_add_metrics(ow, &done); /* that work may have told some */
+    worker_add_metrics(ow, &done); /* the final work may have reported metrics */
     ending->final_is_told = worker_send(ow, &done);
     mark_subtask(ow, TRACE_NO_SUBTASK);
 }
@@ -158,7 +159,8 @@ bool final_work_begin(struct onward *ow)
     ending->final_has_begun = true;
     sums_start(ow);
     mark_step(ow, ow->complete_step);
-    mark_subtask(ow, ow->role.first); /* who ends again and again in it has a place, too */
+    /* The mark also locates workers that die repeatedly in the final work. */
+    mark_subtask(ow, ow->role.first);
     fault_at_phase(ow, INJECT_PHASE_FINISH);
     if (!ow->options.wants_finish)
         final_work_end(ow);

@@ -1,10 +1,9 @@
 /* leave.c - a member that exits before its task is over.
  *
- * Of a process that ends by a signal PRRTE 3.0.8 tells the others, of one that exits it tells
- * nobody: they would wait for it for ever. So an exit in the middle of the task ends in SIGKILL,
- * and is a loss as any other. Before the first step an exit ends the task, with its status as the
- * cause. Behind its last work a program may exit with status 0: then the handle is closed for it.
- */
+ * PRRTE 3.0.8 reports a process that dies by a signal, but not one that exits. The other members
+ * would wait for ever. So an exit in the middle of the task ends in SIGKILL, and is a loss as any
+ * other. Before the first step an exit ends the task, with its status as the cause. After its last
+ * work a program may exit with status 0: then the handle is closed for it. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,16 +19,16 @@
 
 enum { LEAVE_LIMIT_S = 5 };
 
-static pid_t member; /* 0: none that others wait for */
+static pid_t member; /* the process that other members wait for; 0: none */
 static struct onward *handle;
-static pthread_t thread; /* that opened the task: no other one may call MPI */
+static pthread_t thread; /* only this thread, which opened the task, may call MPI */
 static bool is_registered;
 
 static void at_exit(int status, void *context)
 {
     char call[32];
     (void)context;
-    if (member != getpid()) /* a child of the member has what was registered, too */
+    if (member != getpid()) /* a forked child inherits the exit handler */
         return;
     bool is_over = status == 0 && handle && ending_is_near(handle);
     bool is_before = handle && handle->role.epoch == 0 && !epoch_is_changing(handle);
@@ -60,14 +59,14 @@ void leave_forget_handle(void)
     handle = NULL;
 }
 
-/* A start that follows at once takes the state from where it is: the slots of the newest step. Its
- * launcher clears the hosts that it leaves. */
+/* An immediate restart reads the newest step from the slots, so they stay. The launcher cleans up
+ * the hosts that it stops using. */
 static void remove_copies(struct onward *ow)
 {
     bool restarts;
     if (!ending_has_state(ow, &restarts))
         return;
-    partner_end(flight_partner(ow)); /* or what waits to be taken in comes behind the removal */
+    partner_end(flight_partner(ow)); /* otherwise a pending copy could arrive after the removal */
     copies_remove_all(ow);
     if (!restarts)
         slots_remove_all(ow);
@@ -80,8 +79,8 @@ static int end_code(const struct onward *ow)
                                          : ONWARD_ERR_ORDER;
 }
 
-/* What a member runs beside MPI, as ranks of a gang, may take a while to end before it comes here.
- */
+/* A member may first have to wait for its processes outside MPI, such as the ranks of a gang, to
+ * end. */
 static double leave_limit_s(void)
 {
     const char *grace = getenv("ONWARD_GRACE_S");
@@ -93,7 +92,7 @@ int leave_task(struct onward *ow, const char *call)
     if (ow->worker->has_left)
         return end_code(ow);
     ending_leave_early(ow, call);
-    /* What MPI does here is bounded by nothing of its own, and the work is done. */
+    /* These MPI calls have no timeout. The work is done, so the watchdog may end the process. */
     watchdog_arm(ow->watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
     if (ow->ended) {
         if (ow->role.epoch > 0)

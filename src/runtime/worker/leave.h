@@ -6,8 +6,8 @@ struct onward;
 
 /* From here on an exit of this process is a loss to the others. */
 void leave_guard(struct onward *ow);
-/* All of the end that calls MPI, but MPI_Finalize; once. call: by which the program leaves. Returns
- * what the task came to. */
+/* Does all MPI work of leaving except MPI_Finalize, once. `call` names the function through which
+ * the program leaves. Returns the task's outcome. */
 int leave_task(struct onward *ow, const char *call);
 /* From now on the program may call MPI_Finalize before onward_close. */
 void leave_watch_finalize(struct onward *ow);

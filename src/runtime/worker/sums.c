@@ -1,12 +1,12 @@
 /* sums.c - see sums.h.
  *
- * A worker has the total of a sum only when every subtask was added, so a step with a sum is
- * complete for all once it is for one. In a step without a sum the library sees no communication:
- * the workers would drift apart, and the subtasks of a worker that dies in its step would never be
- * done. So such a step ends for all workers together, with one empty message to each of a few
- * others. Not where an array is ONWARD_ATOMIC or sharded: the first has no older state to go back
- * to, and its contract asks for communication in each step; the second goes back to a copy that
- * all workers wrote. */
+ * A worker has the total of a sum only when every subtask was added. A step with a sum is therefore
+ * complete for all workers once it is for one. In a step without a sum the library sees no
+ * communication. The workers would drift apart, and the subtasks of a worker that dies in its step
+ * would never be done. So such a step ends for all workers together, with one empty message to each
+ * of a few others. Tasks with an ONWARD_ATOMIC or sharded array skip this barrier. An atomic array
+ * has no older state to go back to, and its contract requires communication in each step. A sharded
+ * array goes back to a copy that all workers wrote. */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE 1 /* sched_getaffinity */
 #endif
@@ -26,7 +26,7 @@
 
 static const int64_t tell_pause_ns = 1000000000;
 
-/* Keeps the text for the end of the step, where the program may have passed over the error. */
+/* Keeps the error text until the end of the step, in case the program ignores the error. */
 static int refuse(struct onward *ow, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -55,7 +55,7 @@ static void tell_wait(void *context)
     struct onward *ow = context;
     struct message message = {.kind = MESSAGE_WAITS, .wait = ow->worker->sums.wait};
     worker_send(ow, &message);
-    if (ow->control) /* the others' are taken in the meantime */
+    if (ow->control) /* a controller must receive the other workers' messages while it waits */
         worker_poll(ow);
     else if (transport_is_called_off(ow->transport))
         transport_interrupt(ow->transport);
@@ -135,7 +135,8 @@ bool sums_meet(struct onward *ow)
     return false;
 }
 
-/* Contributions come in order: the one after this was added, or the first, is worked on now. */
+/* Contributions come in order. The program is therefore working on its first subtask, or on the one
+ * after the last added. */
 static void enter_subtask(struct onward *ow, uint32_t subtask)
 {
     bool is_own = ow->in_step && subtask - ow->role.first < ow->role.count;
@@ -199,7 +200,8 @@ int onward_sum_add(struct onward *ow, uint32_t subtask, const void *contribution
     return ONWARD_OK;
 }
 
-/* The others wait for what is missing. The sum stays open: it may still be added. */
+/* The other workers wait for the missing subtask. The sum stays open, so the program can still add
+ * it. */
 static int refuse_end(struct onward *ow)
 {
     if (!sum_is_open(ow->worker->sums.sum))

@@ -10,7 +10,7 @@ enum { REFUSED_BYTES = 192 };
 
 struct sum; /* sum_exchange.h */
 
-/* Of the step, or of the final work, that is being done; sums.c alone knows the fields. */
+/* The sums of the current step or final work. Only sums.c uses the fields. */
 struct sums {
     struct sum *sum;
     uint32_t ended;              /* sums that gave their total */
@@ -22,21 +22,21 @@ struct sums {
 
 bool sums_create(struct onward *ow); /* false: memory is short */
 void sums_release(struct onward *ow);
-/* A change of the lineup: the open sum has no end. */
+/* Abandons the open sum because the lineup changes. */
 void sums_cancel(struct onward *ow);
 
 /* An epoch opened. */
 void sums_opened(struct onward *ow);
 /* A step or the final work begins. */
 void sums_start(struct onward *ow);
-/* Behind the program's part of the step or the final work: false where a sum was begun and did not
- * come to its end though nobody was lost. The task then ends on all members with what went wrong.
- */
+/* Call this after the program's part of a step or the final work. Returns false if a sum was left
+ * unfinished although no member was lost. The task then ends on all members with the reason. */
 bool sums_are_whole(struct onward *ow);
-/* Behind a step that no loss ended early: whether all workers have done it. After a sum they have;
- * else this worker waits for the others, where the state lets the step be done again. */
+/* Returns whether all workers have finished a step that no loss cut short. A completed sum proves
+ * that. Without a sum, this worker waits for the others, provided that the state allows repeating
+ * the step. */
 bool sums_meet(struct onward *ow);
-/* Behind the last step: tells the controller once a second that this worker waits there. */
+/* Tells the controller once a second that this worker waits after the last step. */
 void sums_tell_end(struct onward *ow);
 
 #endif

@@ -11,7 +11,6 @@
 
 enum { POLL_NS = 1000000, REPORT_NS = 100000000, REPORT_NS_PER_WORKER = 1000000 };
 
-/* A message to the controller; to itself where this member is the controller. */
 bool worker_send_bytes(struct onward *ow, const void *bytes, size_t size)
 {
     if (!ow->control)
@@ -113,7 +112,8 @@ void worker_begin_epoch(struct onward *ow)
     send_warning(ow);
 }
 
-/* Orders decide what comes, so the first report of this step does not wait until it is due. */
+/* A waiting worker depends on the controller's next order, so its first report of this step goes
+ * out at once. */
 void worker_report_waiting(struct onward *ow)
 {
     if (ow->worker->telling.awaited_step == ow->complete_step)
@@ -177,8 +177,8 @@ static void take_messages(struct onward *ow)
     }
 }
 
-/* Looks for messages and for a change (as the controller also after the time), at most a thousand
- * times a second: onward_next has to cost about a microsecond. */
+/* Polls at most a thousand times a second, because onward_next must cost about a microsecond. A
+ * controller also does its periodic work here. */
 void worker_poll(struct onward *ow)
 {
     int64_t now = clock_ns();
@@ -237,7 +237,8 @@ void worker_forget_epoch(struct onward *ow)
     ow->worker->telling.awaited_step = -1;
 }
 
-/* At most one poll too early; spares a clock call. Not polled yet: the first step of an epoch. */
+/* Using the poll time saves a clock call and is off by at most one poll interval. An epoch's first
+ * step has no poll time yet. */
 void worker_note_step(struct onward *ow)
 {
     int64_t polled_ns = ow->worker->telling.poll_ns;

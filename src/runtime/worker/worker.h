@@ -13,11 +13,12 @@ struct telling {
     char warning[WARNING_BYTES]; /* for the event log; "": none */
     struct run_metric metrics[RUNDIR_METRICS];
     uint32_t metric_count;
-    int64_t poll_ns, report_ns; /* when next */
-    int64_t awaited_step;       /* that was reported as this worker began to wait; -1: none */
+    int64_t poll_ns, report_ns; /* when the next poll and the next report are due */
+    int64_t awaited_step;       /* the step reported when this worker began to wait; -1: none */
 };
 
-/* Its parts belong to the files that these headers are of: others call their functions. */
+/* Each nested struct is private to the module that declares it. Other files call that module's
+ * functions. */
 struct worker {
     struct telling telling;
     struct sums sums;
@@ -34,11 +35,11 @@ void worker_note_step(struct onward *ow);
 void worker_forget_epoch(struct onward *ow);
 /* An epoch opened: tells the controller of this worker, and of the arrays that it has. */
 void worker_begin_epoch(struct onward *ow);
-/* Every step is complete, and this worker waits: it reports without a pause. */
+/* Reports at once that this worker has completed every step and is waiting. */
 void worker_report_waiting(struct onward *ow);
 void worker_add_metrics(const struct onward *ow, struct message *message);
 
-/* The warning that was not told yet; "": there is none. A change tells it. */
+/* Returns the unsent warning, or "". A change carries it to the controller. */
 const char *worker_warning(const struct onward *ow);
 void worker_forget_warning(struct onward *ow);
 

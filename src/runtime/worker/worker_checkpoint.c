@@ -110,7 +110,7 @@ void worker_checkpoint_give_up(struct onward *ow)
 void worker_checkpoint_order(struct onward *ow, const struct message *order)
 {
     struct worker_checkpoint *checkpoint = &ow->worker->checkpoint;
-    worker_checkpoint_give_up(ow); /* the core never waits for more than one */
+    worker_checkpoint_give_up(ow); /* the core waits for only one checkpoint at a time */
     checkpoint->step = order->step;
     checkpoint->attempt = order->attempt;
     checkpoint->waits = order->code != BEHIND_STEPS;

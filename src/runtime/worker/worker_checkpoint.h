@@ -9,20 +9,20 @@ struct saving; /* saving.h */
 
 /* worker_checkpoint.c alone knows the fields. */
 struct worker_checkpoint {
-    int64_t step; /* ordered; -1: none */
+    int64_t step; /* the ordered step; -1: none */
     int64_t attempt;
-    bool waits;            /* the task stops with it: no step is begun behind it */
-    bool leaves;           /* and starts again: the state is to be on the hosts */
-    int64_t hold_until_ns; /* it is written, and the end of the task is waited for; 0: not */
+    bool waits;            /* the task stops at this checkpoint, so no further step begins */
+    bool leaves;           /* the task then restarts, so the state must stay on the hosts */
+    int64_t hold_until_ns; /* limit of the wait for the task's end after writing; 0: no wait */
 
-    struct saving *saving;  /* of a shard, behind the steps; NULL: none */
-    struct message message; /* what is told when it has ended */
+    struct saving *saving;  /* the shard being saved in the background; NULL: none */
+    struct message message; /* sent to the controller when the saving ends */
     int64_t saving_begin_ns;
-    uint64_t saving_bytes; /* of its copy */
+    uint64_t saving_bytes; /* size of the copy being saved */
 };
 
-/* Waits for the thread that saves a shard. At the end of all alone, where the watchdog bounds it.
- */
+/* Waits for the thread that saves a shard. Call this only at shutdown, when the watchdog bounds the
+ * wait. */
 void worker_checkpoint_release(struct onward *ow);
 
 /* ORDER_CHECKPOINT came from the controller. */
@@ -31,7 +31,8 @@ void worker_checkpoint_order(struct onward *ow, const struct message *order);
 void worker_checkpoint_forget(struct onward *ow);
 /* Gives up the shard that is being saved, when an epoch opens or another checkpoint is ordered. */
 void worker_checkpoint_give_up(struct onward *ow);
-/* An epoch opened whose checkpoint is about to be ordered: no step begins before, for a while. */
+/* Holds back steps for a limited time, because the new epoch's checkpoint is about to be
+ * ordered. */
 void worker_checkpoint_hold(struct onward *ow);
 
 /* Between two steps: takes the checkpoint that was ordered, and tells of the one that has been
@@ -39,7 +40,7 @@ void worker_checkpoint_hold(struct onward *ow);
 void worker_checkpoint(struct onward *ow);
 /* Whether the next step has to wait for the checkpoint. */
 bool worker_holds(const struct onward *ow);
-/* What is being saved; zeros: nothing. */
+/* Describes the shard being saved. Returns zeros if there is none. */
 struct run_flight worker_shared_flight(const struct onward *ow);
 
 #endif
