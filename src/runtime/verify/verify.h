@@ -3,18 +3,18 @@
  * Steps give the same bits whoever does them, so the workers can check each other between two
  * steps, without the controller:
  *
- *   compare  Every so many steps they gather a checksum of the state of each. Where all are equal,
+ *   compare  Every so many steps the workers gather their states' checksums. If all are equal,
  *            each worker keeps a copy of that state: it is the verified one.
- *   repeat   Where they are not, all go back to the verified state and do the steps again, in
+ *   repeat   If checksums differ, all go back to the verified state and do the steps again, in
  *            another order of ranks.
  *   double   Every so many steps one step is done twice, the second time with fewer workers or in
  *            another order, so that others compute each subtask. Each contribution to a sum has to
  *            have the same checksum as before, and so has the state.
- *   judge    core/verdict.h says who is wrong. That worker ends itself, which is a loss like any
+ *   judge    core/verdict.h names the culprit. That worker ends itself, which is a loss like any
  *            other, and the others go on from the verified state.
  *
- * To the program a step that is done again looks as after a loss. A change of the lineup ends what
- * is under way; the new epoch begins with a comparison. All workers come to each decision at the
+ * A repeated step looks to the program like one after a loss. A change of the lineup ends the
+ * running trial; the new epoch begins with a comparison. All workers come to each decision at the
  * same step, since it follows from values that they have gathered. */
 #ifndef RUNTIME_VERIFY_H
 #define RUNTIME_VERIFY_H
