@@ -1,9 +1,7 @@
-/* beat.h - the datagrams that the launcher listens for, each of a fixed layout: the heartbeat,
- * which a member sends a few times a second, and the notice, by which onward-rank says that the
- * process of a rank has started or how it ended. Also the text by which the launcher says where
- * they go.
- *
- * Pure bytes and text; the sockets are those of beat_sender.c and src/launch/detect/listen.c. */
+/* beat.h - the fixed-layout datagrams that the launcher listens for, and the text that gives their
+ * destination. A member sends a heartbeat a few times a second. onward-rank sends a notice when a
+ * rank's process starts or ends. This module only handles bytes and text; the sockets are in
+ * beat_sender.c and src/launch/detect/listen.c. */
 #ifndef BASE_BEAT_H
 #define BASE_BEAT_H
 
@@ -52,7 +50,7 @@ struct notice {
     int32_t rank; /* in MPI_COMM_WORLD of the job that mpirun started; -1: spawned later */
     int32_t pid;
     bool ended;
-    int32_t exit_status; /* once it ended, with the next one; 0 to 255 */
+    int32_t exit_status; /* 0 to 255; exit_status and signal are valid once ended is set */
     int32_t signal;      /* that ended it; 0: none */
     char host[BEAT_HOST_BYTES];
 };
@@ -71,11 +69,12 @@ void beat_encode(const struct beat *beat, unsigned char bytes[BEAT_BYTES]);
 /* True when the bytes are a beat; else *beat is unchanged. One beat has one encoding. */
 bool beat_decode(const void *bytes, size_t size, struct beat *beat);
 
-/* The same for a notice. */
+/* These encode and decode a notice, as the functions above do a heartbeat. */
 void notice_encode(const struct notice *notice, unsigned char bytes[NOTICE_BYTES]);
 bool notice_decode(const void *bytes, size_t size, struct notice *notice);
 
-/* "ended with exit status 3", "was ended by signal 11 (Segmentation fault)" */
+/* Writes a text such as "ended with exit status 3" or "was ended by signal 11 (Segmentation
+ * fault)". */
 void notice_describe_end(int32_t exit_status, int32_t signal, char *text, size_t text_bytes);
 
 /* "ADDRESS[,ADDRESS...]:PORT:TOKEN", the token in 16 hexadecimal digits. */

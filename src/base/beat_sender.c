@@ -32,7 +32,8 @@ static bool read_target(struct beat_sender *sender, const char *text)
     return true;
 }
 
-/* To a launcher on this host from loopback: else the socket would be open on every interface. */
+/* A sender to a launcher on this host binds to loopback. Otherwise its socket would be open on
+ * every interface. */
 static bool is_on_loopback(const struct beat_sender *sender)
 {
     for (int i = 0; i < sender->address_count; i++) {

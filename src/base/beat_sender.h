@@ -18,13 +18,13 @@ struct beat_sender {
     union beat_address addresses[BEAT_MAX_ADDRESSES];
     int address_count;
     int fd, fd6;    /* a socket of each family; -1: none */
-    uint64_t token; /* that each datagram has to bear */
+    uint64_t token; /* every datagram must carry this token */
 };
 
-/* target: the value of ONWARD_BEAT. Whatever the result, beat_sender_close() it. */
+/* target is the value of ONWARD_BEAT. Call beat_sender_close() even if opening fails. */
 int beat_sender_open(struct beat_sender *sender, const char *target, struct error *error);
 
-/* To every address of the launcher, without waiting. What does not go out is not sent again. */
+/* Sends to every address of the launcher without blocking. A failed send is not retried. */
 void beat_sender_send(const struct beat_sender *sender, const void *bytes, size_t size);
 
 void beat_sender_close(struct beat_sender *sender);

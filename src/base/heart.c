@@ -15,7 +15,7 @@
 #include "beat_sender.h"
 #include "clock.h"
 
-/* A datagram may be lost between hosts, and a notice is not followed by others. */
+/* A notice is sent several times, because a datagram may be lost and no later one replaces it. */
 enum { NOTICE_COPIES = 3 };
 
 static const double default_detect_s = 5, beats_per_detection = 8;
@@ -28,7 +28,7 @@ struct heart {
     double interval_s;
     uint32_t stay_ms; /* of the main thread in the program, so far */
     uint32_t told;    /* by this thread, for a controller that spawns */
-    uint64_t moved;   /* by this thread, for a main thread that is busy */
+    uint64_t moved;   /* moves counted on behalf of a busy main thread */
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -55,7 +55,8 @@ static uint32_t count_tellings(struct heart *heart)
     return atomic_load_explicit(&marks->tellings, memory_order_relaxed) + heart->told;
 }
 
-/* The program said how long it needs: until then it seems to move. */
+/* While the program has declared itself busy, extra moves are counted so that it does not look
+ * hung. */
 static uint64_t count_moves(struct heart *heart)
 {
     const struct heart_marks *marks = heart->marks;
@@ -167,7 +168,8 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
     heart->beat.token = heart->sender.token;
     if (code == ONWARD_OK)
         code = read_environment(heart, error);
-    if (code == ONWARD_OK) /* a process that ends before the thread runs was there all the same */
+    /* Announce the process now, because it may end before the thread first runs. */
+    if (code == ONWARD_OK)
         send_beat(heart, false);
     if (code == ONWARD_OK)
         code = start_thread(heart, error);

@@ -23,8 +23,7 @@ struct heart_marks {
     _Atomic int32_t disk_errno;
     _Atomic uint8_t place; /* enum beat_place */
     _Atomic bool spawns;   /* the controller is held up by a spawn, which is bounded elsewhere */
-    _Atomic int64_t
-        busy_until_ns; /* until then a main thread that stays where it is does not hang */
+    _Atomic int64_t busy_until_ns; /* until then, a main thread without progress is not hung */
 };
 
 struct heart;
@@ -34,8 +33,8 @@ struct heart;
 int heart_start(const struct heart_marks *marks, const char *host, int64_t incarnation,
                 struct heart **heart, struct error *error);
 
-/* Says that this process ends with that exit status, before it ends itself by a signal. NULL is
- * allowed. */
+/* Reports the intended exit status before this process kills itself with a signal. heart may be
+ * NULL. */
 void heart_tell_exit(const struct heart *heart, int exit_status);
 
 /* Says that this process leaves, and ends the thread. NULL is allowed. */

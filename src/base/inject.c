@@ -96,7 +96,7 @@ static bool parse_kind(const char *text, struct inject_fault *fault)
     return false;
 }
 
-/* A process that is no worker computes nothing. */
+/* Only workers compute, so only a worker can have a bit flipped. */
 static bool may_flip(const struct inject_fault *fault)
 {
     return fault->target == INJECT_WORKER &&

@@ -6,9 +6,9 @@
  *     TRIGGER = "step=" STEP | "phase=" PHASE
  *
  * RANK is the worker's place in the lineup at that moment. A spare is any member that has no role
- * yet, a newcomer a spawned process that is no member yet; both have phases alone. A flip is one of
- * a single wrong bit, as of a processor that errs: in the state of a worker before STEP, or, with
- * phase=sum, in its first contribution to the next step that is done twice to verify it. */
+ * yet, a newcomer a spawned process that is no member yet; both have phases alone. A flip inverts
+ * one bit, as a faulty processor would. It hits a worker's state before STEP. With phase=sum, it
+ * hits the worker's first contribution to the next step that is done twice for verification. */
 #ifndef BASE_INJECT_H
 #define BASE_INJECT_H
 
@@ -39,10 +39,10 @@ enum inject_phase {
     INJECT_PHASE_AGREE,  /* it is there, and all are about to agree */
     INJECT_PHASE_COMMIT, /* all have agreed */
     INJECT_PHASE_SPAWN,  /* the controller is inside of a spawn */
-    /* of the verification of steps */
+    /* These phases belong to the verification of steps. */
     INJECT_PHASE_COMPARE, /* the workers are about to compare their states */
-    INJECT_PHASE_REPEAT,  /* they are about to do steps again */
-    INJECT_PHASE_VERDICT, /* they know who computed wrong bits */
+    INJECT_PHASE_REPEAT,  /* the workers are about to repeat steps */
+    INJECT_PHASE_VERDICT, /* the workers know which of them computed wrong bits */
     INJECT_PHASE_LAST = INJECT_PHASE_VERDICT
 };
 

@@ -10,8 +10,8 @@
 /* The files of the two versions of control groups. The kernel can drop the pages of files that it
  * has read, so they do not count as taken. */
 struct version {
-    const char *line; /* how the line of /proc/self/cgroup that names the group begins, behind the
-                         number of the hierarchy */
+    /* The group's line in /proc/self/cgroup has this text after the hierarchy number. */
+    const char *line;
     const char *mount, *limit, *usage, *inactive, *active;
 };
 static const struct version versions[] = {
@@ -20,8 +20,8 @@ static const struct version versions[] = {
     {"::", "/sys/fs/cgroup", "memory.max", "memory.current", "inactive_file", "active_file"},
 };
 
-/* The number behind `name` at the beginning of a line; "" is the first number of the file. False:
- * there is none, as in a group without a limit, whose file says "max". */
+/* Reads the number after `name` at the start of a line; "" reads the file's first number. Returns
+ * false if there is none, as for an unlimited group, whose file says "max". */
 static bool read_number(const char *path, const char *name, uint64_t *number)
 {
     char line[256];
@@ -56,7 +56,7 @@ static uint64_t room_of_group(const struct version *version, const char *group)
     return limit > taken ? limit - taken : 0;
 }
 
-/* The limit of every group above holds as well. */
+/* The limits of all ancestor groups apply too. */
 static uint64_t room_of_groups(const char *root, const struct version *version, const char *own)
 {
     char group[PATH_MAX];

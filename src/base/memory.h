@@ -4,9 +4,10 @@
 
 #include <stdint.h>
 
-/* Bytes that this process can take before the kernel swaps, or ends a process of its control group:
- * batch systems give each job such a group, with a limit far below the memory of the host.
- * UINT64_MAX: the kernel does not say. root: "" for this host; tests have a tree of their own. */
+/* Returns the bytes that this process can allocate before the kernel swaps or kills a process of
+ * its control group. Batch systems give each job such a group, with a limit far below the host's
+ * memory. Returns UINT64_MAX if the kernel does not say. root is "" for this host; tests pass their
+ * own tree. */
 uint64_t memory_available_bytes(const char *root);
 
 #endif

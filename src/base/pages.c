@@ -11,6 +11,6 @@ void *pages_allocate(size_t bytes)
     size_t unit = bytes < HUGE_PAGE_BYTES ? LINE_BYTES : HUGE_PAGE_BYTES;
     void *memory = aligned_alloc(unit, (bytes + unit - 1) / unit * unit);
     if (memory && unit == HUGE_PAGE_BYTES)
-        madvise(memory, bytes, MADV_HUGEPAGE); /* a kernel without them gives small ones */
+        madvise(memory, bytes, MADV_HUGEPAGE); /* a kernel without huge pages uses small ones */
     return memory;
 }

@@ -4,10 +4,8 @@
 
 #include <stddef.h>
 
-/* Room for `bytes`, at a multiple of 64 bytes, for free(). NULL: there is none. Where the room is
- * large, the kernel is asked for huge pages: the first use of 100 MB then takes 12 ms instead
- * of 70.
- */
+/* Allocates memory aligned to 64 bytes, or returns NULL. Release it with free(). Large allocations
+ * ask for huge pages: the first use of 100 MB then takes 12 ms instead of 70. */
 void *pages_allocate(size_t bytes);
 
 #endif

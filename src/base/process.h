@@ -14,7 +14,7 @@ struct process {
 /* False: there is none of that number, or it is dead. */
 bool process_read(pid_t pid, struct process *process);
 
-/* Whether it runs that program, a name of 1 to 15 bytes without its path. */
+/* Returns whether the process runs `program`, a name of 1 to 15 bytes without a path. */
 bool process_is_called(pid_t pid, const char *program);
 
 /* A file of /proc/PID, at most room - 1 bytes and a zero; its size, 0 when it cannot be read. */

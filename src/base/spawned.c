@@ -1,5 +1,5 @@
-/* spawned.c - the file has lines of NAME=VALUE. A value with a line break is left out: it is hardly
- * a setting, but a function of the shell. */
+/* spawned.c - the environment file has lines of NAME=VALUE. A value with a line break is left out,
+ * since it is usually a shell function. */
 #include "spawned.h"
 
 #include <errno.h>
@@ -38,7 +38,7 @@ void spawned_remove(const char *path)
 
 int spawned_write(const char *path, struct error *error)
 {
-    spawned_remove(path); /* a reader of the one before keeps it */
+    spawned_remove(path); /* a process that is reading the old file keeps it */
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
     if (!file)
@@ -71,7 +71,8 @@ bool spawned_take_environment(const char *prefix)
     ssize_t length;
     while (file && (length = getline(&line, &room, file)) > 0)
         if (!strncmp(line, prefix, strlen(prefix)))
-            set_variable(line, (size_t)length); /* whoever misses one that cannot be read says so */
+            /* An unreadable variable is skipped; the code that needs it reports it as missing. */
+            set_variable(line, (size_t)length);
     free(line);
     if (file)
         fclose(file);
@@ -87,7 +88,7 @@ void spawned_tell_process(void)
     name_process_file(path, name);
     int fd = open(name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
-        return; /* the spawner waits for as long as a spawn may take */
+        return; /* without the PID, the spawner waits for the full time limit */
     dprintf(fd, "%ld\n", (long)getpid());
     close(fd);
 }

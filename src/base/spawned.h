@@ -1,9 +1,9 @@
-/* spawned.h - what a process that MPI_Comm_spawn starts takes over from the one that spawned it.
+/* spawned.h - passes the spawner's environment to a process that MPI_Comm_spawn starts.
  *
- * MPI hands down a few hundred bytes, and gives the rest of the environment that mpirun's daemon
- * has. A script that set variables before it became the program, as for a virtual environment of
- * Python, would be missing. So the spawner writes its environment into a file, and ONWARD_SPAWNED
- * names that to the new process. */
+ * MPI passes on only a few hundred bytes; the rest of the environment comes from mpirun's daemon.
+ * Variables set by a wrapper script, as for a Python virtual environment, would be missing. The
+ * spawner therefore writes its environment to a file, which ONWARD_SPAWNED names for the new
+ * process. */
 #ifndef BASE_SPAWNED_H
 #define BASE_SPAWNED_H
 
@@ -14,8 +14,8 @@
 
 #define SPAWNED_VARIABLE "ONWARD_SPAWNED"
 
-/* The parent of each program that onward starts below mpirun, and the first argument by which it
- * starts one that was spawned. The file of the program follows, and then its argv. */
+/* RANK_PROGRAM is the parent of every program that onward starts under mpirun. For a spawned
+ * program, its arguments are RANK_SPAWNED, the program's file, and the program's argv. */
 #define RANK_PROGRAM "onward-rank"
 #define RANK_SPAWNED "--spawned"
 
@@ -23,17 +23,19 @@
  * the file. Forgets the process of an earlier spawn. */
 int spawned_write(const char *path, struct error *error);
 
-/* What the two write, once the process has started or failed to. */
+/* Removes the environment file and the PID file. Call this once the process has started or failed
+ * to start. */
 void spawned_remove(const char *path);
 
-/* In a spawned process: sets the variables of the file whose names begin with prefix. True: it was
- * spawned. All of them ("") are for before the program begins, which may set some itself. */
+/* Sets the file's variables whose names begin with prefix, and returns whether this process was
+ * spawned. Use the prefix "" only before the program begins, since the program may set variables
+ * itself. */
 bool spawned_take_environment(const char *prefix);
 
-/* In a spawned process: says which one it is, beside the file. */
+/* Writes a spawned process's PID beside the environment file. */
 void spawned_tell_process(void);
 
-/* What that said; 0: nothing yet. */
+/* Returns the PID that spawned_tell_process wrote, or 0 if there is none yet. */
 pid_t spawned_process(const char *path);
 
 #endif
