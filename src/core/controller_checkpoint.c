@@ -295,7 +295,7 @@ static void order_due(struct controller *state, struct controller_actions *actio
     int64_t step = plain->holds ? plain->checkpoint.front_step : next_step(plain);
     if (step >= plain->policy.step_count)
         return;       /* the one at step_count is near */
-    plain->holds = 0; /* where a worker is past it already, a later one is next */
+    plain->holds = 0; /* if a worker is already past the step, a later step is ordered next */
     if (gives_way(&plain->checkpoint.flight, step))
         checkpoint_leave(state, actions);
     if (!plain->checkpoint.flight.active)

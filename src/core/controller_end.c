@@ -74,8 +74,7 @@ void end_ask_stop(struct controller_plain *plain)
 void end_epoch_opened(struct controller_plain *plain)
 {
     if (plain->holds && plain->resume_step < plain->end.stop_step)
-        plain->end.stop_step =
-            plain->resume_step; /* steps that were lost are not done again first */
+        plain->end.stop_step = plain->resume_step; /* lost steps are not repeated before the stop */
 }
 
 int64_t end_stop_us(const struct controller_plain *plain)

@@ -188,7 +188,8 @@ int end_final_work(struct controller *state, const struct controller_event *even
 bool end_all_at_end(const struct controller *state);
 /* A checkpoint, and then the end, resumable. */
 void end_ask_stop(struct controller_plain *plain);
-/* An epoch opened: a task that is to stop does so with the state that it opened with. */
+/* Call this when an epoch opens. A stopping task stops with the state that the epoch opened
+ * with. */
 void end_epoch_opened(struct controller_plain *plain);
 /* When the time of the job makes the task stop; 0: never. */
 int64_t end_stop_us(const struct controller_plain *plain);

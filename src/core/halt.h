@@ -2,7 +2,7 @@
  *
  *     soon,fail=3    now,success=1    soon,done=10%    never
  *
- * soon: what runs ends first; now: it is ended. A percentage is one of all commands. */
+ * "soon" lets running commands finish; "now" ends them. A percentage refers to all commands. */
 #ifndef CORE_HALT_H
 #define CORE_HALT_H
 
@@ -18,10 +18,10 @@ struct halt {
     double count;
 };
 
-/* False: the text says no such thing. */
+/* Returns false if text is not a valid halt condition. */
 bool halt_read(const char *text, struct halt *halt);
 
-/* done: commands that succeeded; total: all that there are. */
+/* `done` counts the commands that succeeded, and `total` counts all commands. */
 bool halt_is_due(const struct halt *halt, uint32_t done, uint32_t failed, uint32_t total);
 
 #endif

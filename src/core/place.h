@@ -31,7 +31,8 @@ bool place_merge(const char *hosts, const char *changes, const char *names, bool
 
 /* Whether two names mean one host: equal up to the first dot; addresses are compared whole. */
 bool place_same_host(const char *a, const char *b);
-/* Writes a text into key, of PLACE_NAME_BYTES, that is equal for all such names. Returns key. */
+/* Writes a key that is equal for all names of the same host, and returns it. key needs
+ * PLACE_NAME_BYTES. */
 const char *place_key(const char *host, char *key);
 
 /* Takes the first NAME:SLOTS off a list of them, as place_next_name() does. */

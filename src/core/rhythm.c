@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* By default each of the two may take one part in so many of the time: together 0.08 %, which
- * leaves something of the promised 0.1 % for what cannot be measured. */
+/* By default, comparisons and doubled steps may each take 1/DIVISOR of the time, together 0.08 %.
+ * The rest of the promised 0.1 % covers costs that cannot be measured. */
 enum { COMPARISON_DIVISOR = 4000, DOUBLED_DIVISOR = 1800 };
-/* At least so long between two doubled steps, once the epoch is eight times as old. A program sees
- * another communicator for each of them, and may keep something for it that it never frees. */
+/* Doubled steps are at least max_pause_ns apart once the epoch is eight times that old. The program
+ * sees another communicator in each doubled step, and may keep data for it that it never frees. */
 static const int64_t max_pause_ns = 600000000000, pauses_of_age = 8;
 static const int64_t max_interval = 1000000000;
 
@@ -30,7 +30,7 @@ bool rhythm_parse(const char *text, int64_t *every)
     return true;
 }
 
-/* The first step behind `step` that is so much later. */
+/* Returns the first step that comes more than pause_ns after `step`. */
 static int64_t step_after(int64_t step, int64_t pause_ns, int64_t step_ns)
 {
     int64_t steps = pause_ns / (step_ns > 0 ? step_ns : 1);
@@ -54,7 +54,7 @@ int64_t rhythm_next_doubled(int64_t every, int64_t step, const struct rhythm_cos
     if (every != RHYTHM_AUTO)
         return next_multiple(every, step);
     int64_t cost_ns = costs->double_ns;
-    if (cost_ns == 0) /* the step itself, on fewer workers, and two comparisons */
+    if (cost_ns == 0) /* estimate: the step on fewer workers, plus two comparisons */
         cost_ns = 2 * costs->step_ns + 2 * costs->compare_ns;
     int64_t pause_ns = cost_ns * DOUBLED_DIVISOR, age_ns = costs->open_ns / pauses_of_age;
     int64_t least_ns = age_ns < max_pause_ns ? age_ns : max_pause_ns;

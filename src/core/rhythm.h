@@ -10,19 +10,20 @@
 
 enum { RHYTHM_OFF = -1, RHYTHM_AUTO = 0 };
 
-/* Reads "off", "auto", or a number of steps from 1 on. False: text is none of them. */
+/* Parses "off", "auto" or a positive number of steps. Returns false for any other text. */
 bool rhythm_parse(const char *text, int64_t *every);
 
-/* What was measured, the largest value of any worker. */
+/* The workers agree on these measured times: the smallest step_ns of any worker, and the largest of
+ * each other value. */
 struct rhythm_costs {
-    int64_t step_ns;    /* of a usual step, at least 1 */
-    int64_t compare_ns; /* of a comparison, with the copy of the verified state */
-    int64_t double_ns;  /* for so long a doubled step held up the next one; 0: none was done yet */
+    int64_t step_ns;    /* duration of a normal step, at least 1 */
+    int64_t compare_ns; /* duration of a comparison, including copying the verified state */
+    int64_t double_ns;  /* delay that a doubled step caused; 0: none was done yet */
     int64_t open_ns;    /* since the epoch opened */
 };
 
-/* The next step at which to compare, and the next one to double, both behind `step`. every:
- * RHYTHM_AUTO, or a number of steps. */
+/* These return the next step after `step` to compare at, and the next one to double. `every` is
+ * RHYTHM_AUTO or a number of steps. */
 int64_t rhythm_next_comparison(int64_t every, int64_t step, const struct rhythm_costs *costs);
 int64_t rhythm_next_doubled(int64_t every, int64_t step, const struct rhythm_costs *costs);
 

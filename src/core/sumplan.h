@@ -24,7 +24,7 @@ struct sumplan_slice {
     size_t begin, end;
 };
 
-/* Both are for a group of two workers or more. */
+/* Both functions need a group of at least two workers. */
 uint32_t sumplan_subgroup_count(const struct sumplan *plan, struct lineup_range group);
 struct lineup_range sumplan_subgroup(const struct sumplan *plan, struct lineup_range group,
                                      uint32_t index);

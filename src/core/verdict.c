@@ -5,8 +5,8 @@
 
 #include "lineup.h"
 
-/* A difference in a doubled step is judged after so many passes: each of the two lineups was then
- * used with two orders of the workers. */
+/* A difference in a doubled step is judged after four passes. By then each of the two lineups has
+ * run with two orders of the workers. */
 enum { DOUBLED_PASSES = 4 };
 
 static bool leaves_one_out(const struct verdict_trial *trial)
@@ -42,10 +42,11 @@ uint32_t verdict_worker(const struct verdict_trial *trial, const struct verdict_
                         uint32_t rank)
 {
     uint32_t size = verdict_size(trial, lineup), worker = (rank + size - lineup->turn) % size;
-    return worker == lineup->left_out ? size : worker; /* without worker 0 they are 1 to size */
+    return worker == lineup->left_out ? size : worker; /* without worker 0, workers are 1 to size */
 }
 
-/* Whether all opinions but those of `worker` are the same, and there are such. */
+/* Returns whether the workers other than `worker` gave at least one opinion, and all their opinions
+ * agree. */
 static bool others_agree(const struct verdict_opinion *opinions, uint32_t count, uint32_t worker)
 {
     const struct verdict_opinion *first = NULL;
@@ -60,7 +61,7 @@ static bool others_agree(const struct verdict_opinion *opinions, uint32_t count,
     return first != NULL;
 }
 
-/* A worker that is alone is asked several times: what it says mostly is right. */
+/* A lone worker computes the value several times, and the majority result counts as right. */
 static struct verdict judge_alone(const struct verdict_opinion *opinions, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -73,8 +74,8 @@ static struct verdict judge_alone(const struct verdict_opinion *opinions, uint32
     return (struct verdict){.kind = VERDICT_PROGRAM};
 }
 
-/* Two workers at most can be the one that is wrong: the one that gave the first opinion, and the
- * one that gave the first different opinion. */
+/* Only two workers can be the faulty one. One gave the first opinion, and the other gave the first
+ * different opinion. */
 static struct verdict judge_opinions(const struct verdict_trial *trial, uint32_t count)
 {
     const struct verdict_opinion *opinions = trial->opinions;
@@ -126,7 +127,7 @@ static struct verdict judge_subtask(const struct verdict_trial *trial, uint32_t 
     return verdict;
 }
 
-/* What two subtasks say together. A single fault does not hit two workers at once. */
+/* Combines the verdicts on two subtasks. A single fault does not hit two workers at once. */
 static struct verdict join(struct verdict a, struct verdict b)
 {
     if (a.kind == VERDICT_AGREED)
@@ -140,8 +141,8 @@ static struct verdict join(struct verdict a, struct verdict b)
     return a.kind == VERDICT_UNCLEAR ? b : a;
 }
 
-/* What follows a wrong contribution is wrong everywhere: the first sum with a difference counts,
- * and states do where no contribution differs. */
+/* A wrong contribution corrupts everything after it, so the first sum that differs decides. The
+ * states decide only if no contribution differs. */
 static struct verdict judge_step(const struct verdict_trial *trial)
 {
     for (uint32_t sum = 0; sum < trial->sum_count; sum++) {
@@ -156,7 +157,8 @@ static struct verdict judge_step(const struct verdict_trial *trial)
     return verdict;
 }
 
-/* Each pass gave what the last one of as many workers gave. */
+/* Returns whether each pass gave the same values as the previous pass with the same number of
+ * workers. */
 static bool is_by_lineup(const struct verdict_trial *trial)
 {
     if (!leaves_one_out(trial))
@@ -188,16 +190,16 @@ static struct verdict judge_doubled(const struct verdict_trial *trial)
     return verdict;
 }
 
-/* The worker that holds another state than all others after a pass, where there are at least two
- * others; else VERDICT_NONE. */
+/* Returns the one worker whose state differs from all others after a pass, or VERDICT_NONE. At
+ * least two other workers must agree. */
 static uint32_t odd_one(const struct verdict_trial *trial, uint32_t pass)
 {
     struct verdict verdict = judge_states(trial, pass, pass + 1);
     return verdict.kind == VERDICT_WORKER ? verdict.worker : VERDICT_NONE;
 }
 
-/* The second pass ended with one state everywhere, which is the right one. A bit that did not
- * spread made one worker alone differ from that. */
+/* All workers ended the second pass with the same state, so that state is right. If the wrong bit
+ * did not spread, only one worker's first-pass state differs from it. */
 static struct verdict judge_once_wrong(const struct verdict_trial *trial)
 {
     uint64_t right = trial->sums[1][0];

@@ -4,13 +4,13 @@
  * so that each subtask is computed by several workers, and by each of them at several ranks. After
  * a pass the workers gather checksums. There are two kinds of trials:
  *
- *   Of the state: the steps since the newest verified state. Pass 0 is what the workers did anyway;
- *   a second pass comes only where they hold different states afterwards. A wrong bit in one state
- *   soon spreads to all of them through the sums. So the workers also look for the first sum to
- *   which a single one of them contributed something else than in the second pass: the suspect.
+ *   A state trial repeats the steps since the newest verified state. Pass 0 is the normal work. A
+ * second pass follows only if the states then differ. The sums soon spread a wrong bit to all
+ * states. The workers therefore also find the first sum in which just one worker's contribution
+ * differs from the second pass. That worker is the suspect.
  *
- *   Of a doubled step: one step, with a checksum of each contribution. All values have to be the
- *   same in at least two passes. */
+ * A doubled-step trial repeats one step, with a checksum of each contribution. All values must
+ * agree in at least two passes. */
 #ifndef CORE_VERDICT_H
 #define CORE_VERDICT_H
 
@@ -19,7 +19,7 @@
 
 enum { VERDICT_MAX_PASSES = 6 };
 
-/* No worker, or no subtask: the item is the state. */
+/* VERDICT_NONE means no worker. As a subtask, it means that the verdict is about the state. */
 #define VERDICT_NONE UINT32_MAX
 
 /* Workers are numbered by their ranks in the epoch. One of them may be left out of a pass; the
@@ -33,17 +33,17 @@ enum verdict_kind {
     VERDICT_AGREED = 1, /* every value is the same: the state is verified */
     VERDICT_AGAIN,      /* another pass has to confirm or to decide */
     VERDICT_WORKER,     /* `worker` computed `subtask`, or its own state, wrongly */
-    VERDICT_SOMEBODY, /* once a value was wrong, and it is not known whose: done again, all agree */
-    VERDICT_UNCLEAR,  /* two workers contradict each other, and each of them repeats itself */
-    VERDICT_PROGRAM   /* the values follow the rank, the number of workers, the time, or something
-                         that is not restored between the passes */
+    VERDICT_SOMEBODY,   /* an unknown worker was wrong once; all agreed on repetition */
+    VERDICT_UNCLEAR,    /* two workers contradict each other, and each of them repeats itself */
+    VERDICT_PROGRAM     /* the values follow the rank, the number of workers, the time, or something
+                           that is not restored between the passes */
 };
 
 struct verdict {
     uint8_t kind;     /* enum verdict_kind */
-    bool is_lasting;  /* the newest pass left different states, too: they were done again in vain */
+    bool is_lasting;  /* the states still differed after the newest pass */
     bool by_lineup;   /* PROGRAM: the same lineup gives the same values each time */
-    uint32_t worker;  /* WORKER: who is wrong; UNCLEAR: one of the two */
+    uint32_t worker;  /* WORKER: the faulty worker; UNCLEAR: one of the two */
     uint32_t subtask; /* VERDICT_NONE: the state */
 };
 
@@ -55,12 +55,12 @@ struct verdict_opinion {
 struct verdict_trial {
     uint32_t size, min_workers, subtask_count;
     bool is_doubled;
-    uint32_t sum_count; /* of a doubled step: so many sums have checksums of their contributions */
-    uint32_t round;     /* the number of this trial: who is left out changes with it */
-    uint32_t suspect;   /* of the state, once there are two passes; or VERDICT_NONE */
+    uint32_t sum_count; /* sums of a doubled step whose contributions have checksums */
+    uint32_t round;     /* number of this trial; it selects the worker to leave out */
+    uint32_t suspect;   /* set in a state trial after two passes; or VERDICT_NONE */
     uint32_t pass_count;
-    /* Of each pass: the checksum of each worker's state, and then, in a doubled step, for one sum
-     * after the other, of the contribution of each subtask; 0: there is none. */
+    /* Each pass has a list that starts with the checksum of each worker's state. In a doubled step,
+     * the checksums of the subtasks' contributions follow, sum by sum. A missing checksum is 0. */
     const uint64_t *sums[VERDICT_MAX_PASSES];
     struct verdict_opinion *opinions; /* room for size * VERDICT_MAX_PASSES */
 };
@@ -68,13 +68,13 @@ struct verdict_trial {
 /* The lineup of a pass; that of pass 0 is the usual one. */
 struct verdict_lineup verdict_plan(const struct verdict_trial *trial, uint32_t pass);
 uint32_t verdict_size(const struct verdict_trial *trial, const struct verdict_lineup *lineup);
-/* The rank of a worker in a lineup; -1: it is left out. And the worker at a rank. */
+/* These map a worker to its rank in a lineup, and back. A worker that is left out has rank -1. */
 int32_t verdict_rank(const struct verdict_trial *trial, const struct verdict_lineup *lineup,
                      uint32_t worker);
 uint32_t verdict_worker(const struct verdict_trial *trial, const struct verdict_lineup *lineup,
                         uint32_t rank);
 
-/* What the passes so far say. After VERDICT_MAX_PASSES it is never VERDICT_AGAIN. */
+/* Judges the passes done so far. After VERDICT_MAX_PASSES the result is never VERDICT_AGAIN. */
 struct verdict verdict_judge(const struct verdict_trial *trial);
 
 #endif
