@@ -11,7 +11,7 @@ struct outbox {
     int newest; /* the slot of the last message */
 };
 
-/* Makes room for so many messages under way. Returns ONWARD_OK or ONWARD_ERR_MEMORY. */
+/* Makes room for `count` pending messages. Returns ONWARD_OK or ONWARD_ERR_MEMORY. */
 int outbox_reserve(struct outbox *outbox, int count);
 /* Returns ONWARD_ERR_LIMIT when all room is taken by messages that are still under way. */
 int outbox_send(struct outbox *outbox, MPI_Comm comm, int rank, int tag, const void *bytes,

@@ -14,7 +14,7 @@
 
 struct sum;
 
-/* is_crowded: there are more workers here than cores. Then one that waits sleeps. */
+/* is_crowded means that this host has more workers than cores. A waiting worker then sleeps. */
 void sum_expect_crowd(struct sum *sum, bool is_crowded);
 struct sum *sum_create(struct sum_watcher watcher);
 void sum_destroy(struct sum *sum);
@@ -27,18 +27,18 @@ int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_co
 void *sum_buffer(struct sum *sum);
 /* Adds the next contribution, which must be that of `subtask`. */
 int sum_add(struct sum *sum, uint32_t subtask, const void *contribution);
-/* The partial sums that sum_end is about to send, in order; NULL behind the last one. *bytes: the
- * size of each. */
+/* Returns a partial sum that sum_end is about to send, or NULL if index is past the last. *bytes is
+ * the size of each partial sum. */
 const void *sum_partial(const struct sum *sum, uint32_t index, size_t *bytes);
-/* The size of a contribution to the sum that was begun; 0: none was. */
+/* Returns the size of one contribution to the open sum, or 0 if no sum was begun. */
 size_t sum_bytes(const struct sum *sum);
-/* Whether a sum was begun, and neither ended nor forgotten; and the subtask whose contribution is
- * next, first + count when all are added. */
+/* A sum is open from its beginning until it is ended or forgotten. sum_next returns the next
+ * subtask to add, or first + count when all are added. */
 bool sum_is_open(const struct sum *sum);
 uint32_t sum_next(const struct sum *sum);
-/* Collective over comm, whose ranks own the subtasks by lineup_split. Writes the total. place: the
- * same on all ranks, and another one than for other sums: ranks that end different sums wait for
- * each other, instead of taking each other's numbers. */
+/* Collective over comm, whose ranks own the subtasks by lineup_split. Writes the total. `place`
+ * must be equal on all ranks and unique to this sum. Ranks that end different sums then wait for
+ * each other instead of mixing their numbers. */
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total);
 /* Waits until all ranks of comm have come to this place. Collective. */
 int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place);

@@ -15,7 +15,7 @@ static const int64_t told_after_ns = 1000000000;
 struct sum_messages {
     struct sum_watcher watcher;
     bool is_crowded;
-    int most_tag; /* of this MPI; 0 until MPI was asked */
+    int most_tag; /* the largest tag of this MPI; 0 until MPI was asked */
     MPI_Comm comm;
     int tag;
     int code; /* the first error since sum_messages_begin */

@@ -93,8 +93,8 @@ size_t sum_rounds_scratch_bytes(const struct sumplan *plan, uint32_t rank)
     return bytes;
 }
 
-/* Posts one message for each worker of the group whose slice overlaps this one, which lies at
- * bytes. */
+/* Posts one message for each worker of the group whose slice overlaps `slice`. bytes points to the
+ * data of `slice`. */
 static void post_pieces(const struct rounds *rounds, enum sum_direction direction,
                         struct lineup_range group, struct sumplan_slice slice, char *bytes,
                         bool skips_self)

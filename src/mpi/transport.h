@@ -44,12 +44,13 @@ int transport_rank(const struct transport *transport); /* in control */
 int transport_size(const struct transport *transport);
 MPI_Comm transport_team(const struct transport *transport); /* MPI_COMM_NULL: not in the lineup */
 
-/* Communicators over workers of the team in another order, for steps that are done twice to verify
- * them. They end with the epoch. Collective over the team; rank: this worker's, or -1 where it is
- * left out. *order is the communicator's number, from 1 to TRANSPORT_MAX_ORDERS, beyond which the
- * call returns ONWARD_ERR_LIMIT. */
+/* Creates a communicator with the team's workers in another order, for steps that are repeated for
+ * verification. The communicator lasts until the epoch ends. The call is collective over the team.
+ * rank is this worker's new rank, or -1 to leave it out. *order receives a number from 1 to
+ * TRANSPORT_MAX_ORDERS; beyond that the call returns ONWARD_ERR_LIMIT. */
 int transport_add_order(struct transport *transport, int rank, int *order);
-/* From now on transport_team returns this communicator; 0: the team again. Local. */
+/* Makes transport_team return the communicator numbered `order`, or the team itself for 0. The call
+ * is local. */
 void transport_use_order(struct transport *transport, int order);
 
 /* Whether an MPI call on control or team reported a loss since the last adopt. Does not progress.
@@ -64,10 +65,11 @@ void transport_interrupt(struct transport *transport);
 
 /* The largest of each value over the team, on all of it. Collective over the team. */
 int transport_max(struct transport *transport, int64_t *values, int count);
-/* Bytes from one rank of the team to all others. Collective over the team. */
+/* Broadcasts bytes from one rank of the team. The call is collective over the team. */
 int transport_hand_out(struct transport *transport, int rank, void *bytes, size_t size);
 
-/* The same from rank 0 of those who do this step, which may be fewer or in another order. */
+/* Broadcasts from rank 0 of the workers that do this step. They may be fewer than the team, or in
+ * another order. */
 int transport_share(struct transport *transport, void *bytes, size_t size);
 
 /* Collective over control: every member exchanges a message with every other. */
@@ -80,14 +82,15 @@ int transport_send(struct transport *transport, int rank, const void *bytes, siz
  */
 bool transport_receive(struct transport *transport, void *bytes, size_t *size, int *source);
 
-/* A rank of MPI_COMM_WORLD that has sent a message there to this process, which has not received
- * it: in a collective call, say. -1: none, or this MPI does not tell. */
+/* Returns a rank whose message on MPI_COMM_WORLD this process has not received, for example from a
+ * collective call. Returns -1 if there is none or this MPI does not tell. */
 int transport_find_waiting_in_world(void);
-/* Whether such a message is one of MPI_Send, which the program may receive after the task. */
+/* Returns whether an unreceived message on MPI_COMM_WORLD comes from MPI_Send. The program may
+ * receive such a message after the task. */
 bool transport_has_send_in_world(void);
 
-/* Rank 0 calls off what the workers wait for in calls on the team, which a revoke of control does
- * not reach. Whether it did, to be asked inside of such a wait. */
+/* Rank 0 calls off the workers' waits on the team, which revoking the control communicator does not
+ * interrupt. A waiting worker polls transport_is_called_off. */
 void transport_call_off(struct transport *transport);
 bool transport_is_called_off(const struct transport *transport);
 
@@ -140,8 +143,8 @@ int transport_offer(struct transport *transport, bool *offers);
  * agreed that this pass fails. */
 int transport_join(struct transport *transport, int *rank, int *size);
 
-/* call is called when the program calls MPI_Finalize, which waits until it returns; NULL: no more.
- */
+/* Registers a callback that runs when the program calls MPI_Finalize, which waits for it. NULL
+ * removes the callback. */
 void transport_watch_finalize(void (*call)(void *context), void *context);
 /* The program ends MPI now: the transport makes no further call. */
 void transport_retire(struct transport *transport);

@@ -1,5 +1,5 @@
-/* transport_end.c - ends that come from outside of an epoch change: the program calls MPI_Finalize,
- * or the controller ends a wait that cannot end. */
+/* transport_end.c - endings outside an epoch change. The program calls MPI_Finalize, or the
+ * controller breaks a deadlock. */
 #include <stddef.h>
 
 #include "transport_internal.h"

@@ -19,7 +19,7 @@ struct transport {
     MPI_Comm control, team;
     MPI_Comm candidate, candidate_team;
     MPI_Comm movers; /* of the candidate: those who move the state, where not just the team does */
-    MPI_Comm orders[TRANSPORT_MAX_ORDERS]; /* of the team; see transport_add_order */
+    MPI_Comm orders[TRANSPORT_MAX_ORDERS]; /* reordered teams; see transport_add_order */
     int order_count, order;                /* order: the one in use, from 1; 0: the team */
     MPI_Comm own;    /* of this process alone (controller), or of its group (newcomer) */
     MPI_Comm bridge; /* controller and newcomers, while there are any */
@@ -31,7 +31,7 @@ struct transport {
     bool ever_changed;    /* MPI_Finalize may hang from now on */
     bool is_retired;      /* MPI is not to be called any more */
     int rank, size;       /* in control */
-    struct outbox outbox; /* of messages on control */
+    struct outbox outbox; /* pending messages on control */
 };
 
 /* Unless it is MPI_COMM_NULL, or revoked already. */

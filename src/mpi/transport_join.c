@@ -10,8 +10,8 @@
  *
  * At each question the controller hears the newcomers, all members agree, and the controller tells
  * the newcomers the verdict: they take no part in the agreement, which runs over the communicator
- * that was there before them. The exchange connects each newcomer with every member while all agree
- * that all live: a connection that is set up later, to a process that is gone by then, can hang.
+ * that was there before them. The exchange connects each newcomer with every member while all are
+ * known to be alive. A later connection to a process that has died can hang.
  *
  * Somebody may be lost at any point, and others leave because of it. So whoever fails revokes all
  * that anybody may be waiting on for it: members the candidate, newcomers their own communicator;
@@ -69,7 +69,7 @@ static bool create(struct transport *transport, MPI_Comm local, int remote_leade
     return true;
 }
 
-/* One byte to and from each rank from first on, so that these connections are there before they are
+/* Exchanges one byte with each rank from `first` on, so that the connections exist before they are
  * needed. Requests that are open when the join is called off are left alone, with their bytes. */
 static bool connect_from(struct transport *transport, MPI_Comm comm, int first)
 {
@@ -101,7 +101,7 @@ static bool connect_from(struct transport *transport, MPI_Comm comm, int first)
 
 void transport_connect_all(struct transport *transport)
 {
-    connect_from(transport, transport->control, 0); /* the first change meets a loss again */
+    connect_from(transport, transport->control, 0); /* the first change detects any loss */
 }
 
 static bool merge(struct transport *transport, bool high, struct join *join)
@@ -111,7 +111,7 @@ static bool merge(struct transport *transport, bool high, struct join *join)
         return false;
     MPI_Comm_set_errhandler(merged, transport->handler);
     join->merged = merged;
-    int old_count = 0; /* the newcomers have the ranks behind these */
+    int old_count = 0; /* the newcomers' ranks start here */
     if (!high)
         MPI_Comm_size(transport->candidate, &old_count);
     return connect_from(transport, merged, old_count);

@@ -1,5 +1,5 @@
-/* transport_state.c - what else the state of a task asks of MPI: lists of unequal length, parts
- * from one member to another, agreements between steps, and the workers in another order. */
+/* transport_state.c - further MPI operations for a task's state. They cover lists of unequal
+ * length, transfers between two members, agreements between steps, and reordered workers. */
 #include <assert.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -30,8 +30,8 @@ int transport_hand_out(struct transport *transport, int rank, void *bytes, size_
     return code_of(code);
 }
 
-/* The communicator is entered when it is whole: the error handler, which may be called inside of
- * the split, revokes what it finds there. */
+/* The communicator is stored only once it is complete. The error handler may run inside the split,
+ * and revokes every stored communicator. */
 int transport_add_order(struct transport *transport, int rank, int *order)
 {
     MPI_Comm comm = MPI_COMM_NULL;

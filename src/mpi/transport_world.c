@@ -1,10 +1,11 @@
-/* transport_world.c - messages that wait for this process on MPI_COMM_WORLD, by MPI's own count of
- * them. A probe would not see those of collective calls. */
+/* transport_world.c - finds unreceived messages on MPI_COMM_WORLD through MPI's own counters. A
+ * probe would miss the messages of collective calls. */
 #include <stdlib.h>
 
 #include "transport_internal.h"
 
-/* Of Open MPI, one number for each rank. Where it has another name nobody is found waiting. */
+/* This Open MPI variable holds one count per rank. If an MPI names it differently, no rank is found
+ * waiting. */
 static const char variable[] = "pml_ob1_unexpected_msgq_length";
 
 static int find_waiting(MPI_T_pvar_session session, int index)
