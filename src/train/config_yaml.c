@@ -237,7 +237,7 @@ static const char *shape_of(const char *word)
     return "something else";
 }
 
-/* The first line that a tab indents, which YAML does not allow; 0: there is none. */
+/* Returns the first line indented with a tab, which YAML forbids, or 0 if there is none. */
 static unsigned find_tab(const char *text, size_t size)
 {
     unsigned line = 1;

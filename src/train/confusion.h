@@ -1,4 +1,5 @@
-/* confusion.h - how many test samples of each class were taken for which: [actual, found]. */
+/* confusion.h - the confusion matrix, which counts test samples by [actual class, predicted
+ * class]. */
 #ifndef TRAIN_CONFUSION_H
 #define TRAIN_CONFUSION_H
 
@@ -10,14 +11,14 @@
 #include "onward.h"
 #include "result.h"
 
-/* Zeros for so many classes, to be freed. With more than 1000 there is no matrix: *matrix is NULL.
- * False: out of memory. */
+/* Allocates a zeroed matrix, which the caller frees. With more than 1000 classes, *matrix is NULL.
+ * Returns false if out of memory. */
 bool confusion_create(uint32_t classes, double **matrix);
 
-/* Warns where always finding the class that most samples have would be as good. */
+/* Warns if always predicting the most frequent class would score as well as the model. */
 void confusion_judge(struct onward *ow, const double *matrix, uint32_t classes);
 
-/* The dataset "confusion" of a result; nothing without a matrix. */
+/* Writes the dataset "confusion" to a result, unless matrix is NULL. */
 int confusion_put(struct result *result, const double *matrix, uint32_t classes,
                   struct error *error);
 

@@ -22,7 +22,7 @@ static bool beside_config(const struct config *config, char *path)
     return wrote > 0 && wrote < PATH_MAX;
 }
 
-/* "FILE:LINE: KEY", or "FILE: KEY" for a key that does not stand in the config. */
+/* Formats "FILE:LINE: KEY", or "FILE: KEY" if the key is absent from the config. */
 static const char *place(const struct config *config, const char *key, char *text, size_t bytes)
 {
     unsigned line = config_yaml_line(config->text, strlen(config->text), key);
@@ -68,7 +68,8 @@ static int open_split(const struct config *config, const struct dataset *dataset
                      is_test ? " (a test split is required beside the training split)" : "");
 }
 
-/* Without an attribute a file tells the classes of each split alone. */
+/* Without an attribute for the number of classes, each split counts only its own, so the larger
+ * count applies. */
 static uint32_t count_classes(const struct dataset *dataset)
 {
     uint32_t train = reader_classes(dataset->train), test = reader_classes(dataset->test);

@@ -10,7 +10,7 @@
 struct dataset {
     char path[PATH_MAX]; /* as found */
     struct reader *train, *test;
-    uint32_t features, classes; /* classes 0: values to predict */
+    uint32_t features, classes; /* classes is 0 for regression */
     bool lacks_scale;           /* features differ so much in scale that `mlp` learns little */
     uint64_t train_rows, test_rows;
 };

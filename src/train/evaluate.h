@@ -10,23 +10,24 @@
 struct evaluation {
     double accuracy;   /* part of the rows whose class was found, 0 to 1 */
     double loss;       /* mean cross-entropy, in nats */
-    double *confusion; /* the caller's: rows of each class [actual, found]; NULL: not wanted */
+    double *confusion; /* the caller's matrix of row counts [actual, found]; NULL: not wanted */
 };
 
 /* The rows to score, and the means to score them. */
 struct evaluator {
     struct onward *ow;
     struct reader *reader;
-    uint64_t rows;                    /* the first of the reader or, if there is an order, */
-    const struct random_order *order; /* those at its first places */
+    uint64_t rows;                    /* how many rows to score, from the start */
+    const struct random_order *order; /* order of the rows; NULL: the reader's order */
     uint32_t classes, subtask_count;
     uint32_t chunk; /* rows that go through the network at once */
     struct network *network;
 };
 
-/* Collective over the team. The rows are cut over the subtasks as a batch is, and each part is
- * taken `chunk` rows at a time, so the result has the same bits for any number of workers.
- * ONWARD_ERR_LOST: a member was lost, leave the step. Another error is this worker's own. */
+/* Collective over the team. The rows are cut over the subtasks as a batch is. Each part is taken
+ * `chunk` rows at a time, so the result has the same bits for any number of workers. On
+ * ONWARD_ERR_LOST a member was lost, and the caller must leave the step. Any other error is local
+ * to this worker. */
 int evaluate(const struct evaluator *evaluator, const struct onward_role *role,
              const float *parameters, struct evaluation *evaluation, struct error *error);
 

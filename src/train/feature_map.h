@@ -32,7 +32,8 @@ void features_destroy(struct features *features); /* NULL is allowed */
 /* Numbers of a sample, the constant with them. */
 uint32_t features_terms(const struct features *features);
 
-/* How many random Fourier features there are; 0: the features are raw. W is [width, inputs]. */
+/* Returns the number of random Fourier features, or 0 for raw features. *directions is the matrix
+ * W, of shape [width, inputs]. */
 uint32_t features_waves(const struct features *features, const double **directions,
                         const double **phases);
 

@@ -1,4 +1,4 @@
-/* finite.h - whether numbers are still numbers. */
+/* finite.h - checks numbers for NaN and infinity. */
 #ifndef TRAIN_FINITE_H
 #define TRAIN_FINITE_H
 

@@ -1,4 +1,4 @@
-/* input_result.h - what a result says about the data: both trainers put it there. */
+/* input_result.h - the description of the input data that both trainers write to a result. */
 #ifndef TRAIN_INPUT_RESULT_H
 #define TRAIN_INPUT_RESULT_H
 

@@ -24,7 +24,7 @@
 struct arguments {
     const char *config;
     bool check;
-    const char *run_directory; /* of the task that goes on; NULL: a new one */
+    const char *run_directory; /* the resumed task's directory; NULL: a new task */
 };
 
 enum { KEY_CHECK = 256, KEY_GOES_ON };
@@ -107,7 +107,7 @@ static int check_same(const struct config *config, const struct dataset *dataset
     return code == ONWARD_OK ? same_data_check(run_directory, config, &sums, error) : code;
 }
 
-/* The run directory of the task that this member is of; empty: it has no name yet. */
+/* Finds the run directory of this member's task. run is empty if the task has no name yet. */
 static int find_run(char *run, size_t run_bytes, struct error *error)
 {
     char base[PATH_MAX];
@@ -119,7 +119,8 @@ static int find_run(char *run, size_t run_bytes, struct error *error)
     return code == ONWARD_OK ? file_join(run, run_bytes, base, task, error) : code;
 }
 
-/* A launcher has had all of this checked, once, before it starts the members. */
+/* Members under a launcher skip these checks, because the launcher ran them once before starting
+ * the members. */
 static int check_data(const struct arguments *arguments, const struct config *config,
                       const struct dataset *dataset, struct error *error)
 {
@@ -184,7 +185,7 @@ static void print_end(const struct onward *ow, int code)
         printf("not complete: %s\n", onward_error_message(code));
 }
 
-/* Without the sums the task goes on all the same. */
+/* The task can continue without the checksums, so a failure is only a warning. */
 static void keep_sums(struct onward *ow, const struct dataset *dataset)
 {
     struct error error;

@@ -75,7 +75,7 @@ static int sum_gradient(struct mlp *mlp, const struct onward_role *role, struct 
     return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);
 }
 
-/* On the test split, or on the held-out rows. */
+/* Scores the parameters on the test split or on the held-out rows. */
 static int score_parameters(struct mlp *mlp, const struct onward_role *role, bool on_test,
                             const float *parameters, struct evaluation *score, struct error *error)
 {

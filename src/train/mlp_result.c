@@ -6,8 +6,8 @@
  *     confusion [actual, found]    test samples of each class, after the last step
  *     class_names, inputs/...                        see input_result.h
  *     attributes: step, accuracy, loss (test split, after the last step), best_accuracy, best_step
- * With train.held_out the history and best_accuracy are of the held-out samples, and
- * best_test_accuracy is that of best/ on the test split.
+ * With train.held_out the history and best_accuracy refer to the held-out samples, and
+ * best_test_accuracy scores best/ on the test split.
  */
 #include <math.h>
 #include <stdio.h>

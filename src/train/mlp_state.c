@@ -8,7 +8,8 @@
 /* Rows of an evaluation that go through the network at once, unless a subtask has more. */
 enum { MIN_CHUNK = 256 };
 
-/* Draws the held-out rows; no epoch of the data has this number. */
+/* This epoch number selects the random order of the held-out rows. No real epoch of the data has
+ * it. */
 static const uint64_t held_out_epoch = UINT64_MAX;
 
 static int allocate(struct mlp *mlp)

@@ -18,9 +18,9 @@ enum history_column { HISTORY_ACCURACY, HISTORY_LOSS, HISTORY_TRAINING_LOSS, HIS
 
 enum best_column { BEST_ACCURACY, BEST_STEP, BEST_COLUMNS };
 
-/* Whether training ends early: the lowest loss and the highest accuracy of the evaluations so far,
- * the step of the newest that improved one of them (-1: none yet), and after how many steps the
- * training ended (0: it goes on). */
+/* These columns decide early stopping. LOSS and ACCURACY are the best values evaluated so far. STEP
+ * is the step of the last improvement to either, or -1. END is the number of steps after which
+ * training ended, or 0 while it continues. */
 enum patience_column {
     PATIENCE_LOSS,
     PATIENCE_ACCURACY,
@@ -57,15 +57,15 @@ struct mlp {
     int array[ARRAY_COUNT];                   /* -1: there is none */
     uint64_t history_length; /* by the steps of the config, so it is the same in each run of it */
 
-    /* Of this order of the training rows the first config->held_rows places are scored by the
-     * evaluations, and the others are learned from. */
+    /* In this order of the training rows, the first config->held_rows are held out for evaluation.
+     * The model learns from the rest. */
     struct random_order held_order;
 
     /* work space */
     struct network *network;
     uint32_t chunk;    /* rows the network has room for: fixed by the config */
     uint64_t *indices; /* samples of one subtask */
-    double *confusion; /* of the end, [classes, classes]; NULL: there are too many classes */
+    double *confusion; /* final matrix [classes, classes]; NULL: too many classes */
     float *total;      /* the summed gradient, and behind it the summed loss */
 };
 
@@ -76,11 +76,12 @@ void mlp_destroy(struct mlp *mlp);
 /* The state moves with each step: after each onward_next, before anything is read. */
 void mlp_read_state(struct mlp *mlp);
 
-/* After the last step. */
+/* These scores are computed after the last step. */
 struct mlp_scores {
-    struct evaluation test; /* of the parameters, on the test split */
-    struct evaluation held; /* the same on the held-out rows, or that of test if there are none */
-    double best_test_accuracy; /* of the best parameters, if both are kept and rows held out */
+    struct evaluation test; /* the final parameters' score on the test split */
+    struct evaluation held; /* score on the held-out rows; equals test if there are none */
+    /* The best parameters' accuracy. It is set only if they are kept and rows are held out. */
+    double best_test_accuracy;
 };
 
 /* Writes result.h5 into the run directory, after `steps` complete steps. */

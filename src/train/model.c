@@ -18,7 +18,7 @@ bool model_has_classes(const struct model *model)
     return model->config.trainer == TRAINER_MLP || model->config.target == TARGET_CLASS;
 }
 
-/* A copy of a run directory may lack what is empty there. */
+/* Only task.yaml is checked, because a copied run directory may lack its empty entries. */
 static bool is_run(const char *path)
 {
     char record[PATH_MAX];
@@ -26,7 +26,7 @@ static bool is_run(const char *path)
            access(record, F_OK) == 0;
 }
 
-/* The result of a run directory, or its newest checkpoint. */
+/* Reads a run directory's result, or its newest checkpoint if there is no result. */
 static int read_run(struct model *model, const char *run, struct error *error)
 {
     char result[PATH_MAX];
@@ -37,7 +37,7 @@ static int read_run(struct model *model, const char *run, struct error *error)
                                      : model_read_checkpoint(model, run, -1, error);
 }
 
-/* RUN/ckpt/step-N.h5: its run directory, and N. */
+/* Returns whether path has the form RUN/ckpt/step-N.h5, and extracts RUN and N. */
 static bool is_checkpoint(const char *path, char *run, int64_t *step)
 {
     char whole[PATH_MAX];
@@ -129,7 +129,8 @@ void model_close(struct model *model)
     free(model);
 }
 
-/* The regression on 0 and 1 gives what is near a probability, but may lie beyond both. */
+/* Regression on targets of 0 and 1 approximates probabilities, but its outputs may fall outside [0,
+ * 1]. */
 static void make_probabilities(double *outputs, uint32_t classes)
 {
     double sum = 0;

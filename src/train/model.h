@@ -1,9 +1,9 @@
-/* model.h - a trained model, for rows that it has not seen.
+/* model.h - a trained model that predicts new rows.
  *
- * It is a result.h5, a run directory or task (its result, or else its newest checkpoint), or a
- * checkpoint of `mlp` in its run directory. A checkpoint says nothing of its inputs, so the config
- * and the data file of its task have to be there. Of a training that kept the best parameters it is
- * those. */
+ * The source is a result.h5, a run directory, a task, or an `mlp` checkpoint in its run directory.
+ * A run directory or task supplies its result, or else its newest checkpoint. A checkpoint does not
+ * describe its inputs, so the task's config and data file must exist. If training kept the best
+ * parameters, the model uses them. */
 #ifndef TRAIN_MODEL_H
 #define TRAIN_MODEL_H
 
@@ -24,8 +24,8 @@ struct model {
     uint32_t features, outputs;
     char *feature_names, *class_names;   /* texts of READER_NAME_BYTES each; NULL: not known */
     char target_name[READER_NAME_BYTES]; /* "": not known */
-    double scale;                        /* by which its data file multiplied what was stored */
-    double *offsets, *units;             /* it takes (value - offset) / unit; NULL: values */
+    double scale;                        /* factor applied to the stored training values */
+    double *offsets, *units;             /* input is (value - offset) / unit; NULL: unchanged */
 
     /* mlp */
     struct network_shape shape;
@@ -35,22 +35,22 @@ struct model {
     /* ridge */
     double *weights; /* [outputs, terms] */
     struct features *map;
-    double *terms; /* of a chunk */
+    double *terms; /* the terms of one chunk of rows */
 };
 
 int model_open(const char *name, struct model **model, struct error *error);
 void model_close(struct model *model); /* NULL is allowed */
 
-/* Whether it tells classes apart, else it predicts one value. */
+/* Returns true for a classifier, and false for a model that predicts one value. */
 bool model_has_classes(const struct model *model);
 
-/* x: at most MODEL_CHUNK rows, as the model takes them. outputs [rows, model->outputs]: the
- * probability of each class, or the value. Those of `ridge` are its outputs between 0 and 1,
- * brought to a sum of 1. */
+/* x holds at most MODEL_CHUNK rows, scaled as the model expects. outputs [rows, model->outputs]
+ * receives each class's probability, or the value. For `ridge`, probabilities are its outputs
+ * clipped to [0, 1] and normalized to a sum of 1. */
 void model_predict(struct model *model, const float *x, uint32_t rows, double *outputs);
 
-/* The two sources of model_open: a result file, or a checkpoint, the newest for step -1
- * (model_read.c). */
+/* model_open reads either a result file or a checkpoint (model_read.c). Step -1 selects the newest
+ * checkpoint. */
 int model_read_result(struct model *model, const char *path, struct error *error);
 int model_read_checkpoint(struct model *model, const char *run, int64_t step, struct error *error);
 

@@ -1,5 +1,5 @@
-/* model_read.c - a model out of a result.h5, or out of a checkpoint and what its task began with.
- */
+/* model_read.c - reads a model from a result.h5, or from a checkpoint with its task's config and
+ * data. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -32,7 +32,7 @@ static int read_config(struct model *model, const struct stored_result *result, 
     return code;
 }
 
-/* Weights or bias of a layer into their place. */
+/* Reads a layer's weights or bias into `to`. */
 static int read_part(struct model *model, const struct stored_result *result, const char *name,
                      int ndims, const uint64_t *expected, float *to, struct error *error)
 {
@@ -72,7 +72,7 @@ static int read_layers(struct model *model, const struct stored_result *result, 
     return code;
 }
 
-/* Features and classes are known. */
+/* model->features and model->outputs must already be set. */
 static int shape_network(struct model *model, struct error *error)
 {
     int code = network_shape_init(&model->shape, model->features, model->config.hidden,
@@ -113,8 +113,8 @@ static int read_network(struct model *model, const struct stored_result *result,
                : code;
 }
 
-/* Raw features tell how many there are by the weights; the number that random ones were made of is
- * what the result says of its inputs. */
+/* With raw features, the weights give the number of inputs. With random Fourier features, only the
+ * result's attribute "features" gives it. */
 static int count_inputs(struct model *model, const struct stored_result *result, uint64_t terms,
                         struct error *error)
 {
@@ -168,7 +168,7 @@ static int read_inputs(struct model *model, const struct stored_result *result, 
 {
     uint64_t count = 0, unit_count = 0;
     if (stored_result_number(result, "input_scale", &model->scale, NULL) != ONWARD_OK)
-        model->scale = 1; /* of an onward that did not tell */
+        model->scale = 1; /* older versions of onward did not store the scale */
     model->feature_names =
         stored_result_names(result, "inputs/names", READER_NAME_BYTES, model->features);
     model->class_names =
@@ -205,7 +205,7 @@ int model_read_result(struct model *model, const char *path, struct error *error
     return code;
 }
 
-/* The data file of the config, as the task found it from its own directory. */
+/* Resolves a relative path to the data file against the task's own directory, as the task did. */
 static void settle_data_file(struct config *config, const char *directory)
 {
     char path[PATH_MAX];

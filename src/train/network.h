@@ -55,7 +55,7 @@ struct network_score {
 void network_evaluate(struct network *network, const float *parameters, uint32_t rows,
                       struct network_score *score);
 
-/* probabilities [rows, classes] of the rows. */
+/* Computes the class probabilities [rows, classes] of the rows. */
 void network_predict(struct network *network, const float *parameters, uint32_t rows,
                      double *probabilities);
 

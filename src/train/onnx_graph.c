@@ -18,7 +18,7 @@ enum { FORMAT_VERSION = 7, OPERATORS_VERSION = 13, ML_OPERATORS_VERSION = 2 };
 
 struct onnx_graph {
     struct obstack memory;
-    void *names; /* those that are taken */
+    void *names; /* the value names in use */
     Onnx__ModelProto model;
     Onnx__GraphProto graph;
 };
@@ -52,7 +52,8 @@ static int compare_names(const void *one, const void *other)
     return strcmp(one, other);
 }
 
-/* The name, or NAME_2, NAME_3 ... where it is taken: each value of a graph has one of its own. */
+/* Reserves the name, or NAME_2, NAME_3 and so on if it is taken. Every value in a graph needs a
+ * unique name. */
 static char *take_name(struct onnx_graph *graph, const char *name)
 {
     char *taken = copy_text(graph, name);
@@ -96,7 +97,7 @@ struct onnx_graph *onnx_open(const char *name)
 
 static void keep(void *name)
 {
-    (void)name; /* it is in the obstack */
+    (void)name; /* the obstack owns the name */
 }
 
 void onnx_close(struct onnx_graph *graph)
@@ -108,7 +109,7 @@ void onnx_close(struct onnx_graph *graph)
     free(graph);
 }
 
-/* An extent of 0 is the number of rows, which is open. */
+/* An extent of 0 stands for the variable number of rows. */
 static Onnx__ValueInfoProto *describe(struct onnx_graph *graph, char *name, enum onnx_type type,
                                       const uint32_t *extents, int ndims)
 {

@@ -13,8 +13,9 @@ static const char *feature_name(const struct model *model, uint32_t feature)
     return model->feature_names + (size_t)feature * READER_NAME_BYTES;
 }
 
-/* How many features from this one on are texts of one column: they are called COLUMN=TEXT. 1: it is
- * a number. A column of numbers may have such a name as well, but rarely two beside each other. */
+/* Counts the features from `first` on that encode one text column; they are named COLUMN=TEXT. A
+ * count of 1 means a numeric column. A numeric column may have such a name too, but two adjacent
+ * ones rarely do. */
 static uint32_t texts_of_column(const struct model *model, uint32_t first)
 {
     const char *name = model->feature_names ? feature_name(model, first) : "";
@@ -34,8 +35,8 @@ static bool has_texts(const struct model *model)
     return false;
 }
 
-/* A column of the table as features [rows, count]. A text that the model does not know is none of
- * them. */
+/* Adds a table column as features [rows, count]. A text that the model does not know gives all
+ * zeros. */
 static const char *add_column(struct onnx_graph *graph, const struct model *model, uint32_t first,
                               uint32_t count)
 {
@@ -83,7 +84,7 @@ static const char *cast(struct onnx_graph *graph, const char *value, enum onnx_t
     return result;
 }
 
-/* (x - offset) / unit, in double as the reader computes it. */
+/* Computes (x - offset) / unit in double precision, as the reader does. */
 static const char *scale(struct onnx_graph *graph, const struct model *model, const char *x)
 {
     const uint64_t dims[] = {model->features};
@@ -130,7 +131,8 @@ static const char *add_network(struct onnx_graph *graph, const struct model *mod
     return x;
 }
 
-/* sqrt(2/D) cos(W x + b), or x itself. onnxruntime has no cosine of float64, but a sine. */
+/* Computes sqrt(2/D) cos(W x + b), or returns x for raw features. A shifted sine is used because
+ * onnxruntime has no float64 cosine. */
 static const char *add_waves(struct onnx_graph *graph, const struct model *model, const char *x)
 {
     const double *directions, *phases;
@@ -146,8 +148,8 @@ static const char *add_waves(struct onnx_graph *graph, const struct model *model
                      onnx_number(graph, ONNX_DOUBLE, sqrt(2.0 / width)));
 }
 
-/* Outputs of classes between 0 and 1, with a sum of 1. The lower limit is 0 in float32, and makes
- * all classes equal where none is above it. */
+/* Clips the class outputs to [0, 1] and normalizes them to a sum of 1. The lower limit rounds to 0
+ * in float32, and makes all classes equal if no output exceeds it. */
 static const char *make_probabilities(struct onnx_graph *graph, const char *x)
 {
     x = ONNX_NODE(graph, "Clip", x, onnx_number(graph, ONNX_DOUBLE, 1e-300),
@@ -168,7 +170,7 @@ static const char *add_regression(struct onnx_graph *graph, const struct model *
     return model_has_classes(model) ? make_probabilities(graph, x) : x;
 }
 
-/* Names of the classes, and NA behind them. */
+/* Adds a constant with the class names, followed by NA. */
 static const char *add_class_names(struct onnx_graph *graph, const struct model *model)
 {
     const char **names = calloc((size_t)model->outputs + 1, sizeof *names), *added;

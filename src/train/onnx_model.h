@@ -1,8 +1,8 @@
 /* onnx_model.h - a trained model as an .onnx file, for onnxruntime and others.
  *
- * Inputs: x [rows, features], in the order of the model's columns; where some of them are texts
- * each column of the user's table is an input [rows, 1] with its name. Scales are in the graph.
- * Results: label [rows] and probabilities [rows, classes], or value [rows, 1]. A row in which a
+ * The input is x [rows, features], in the order of the model's columns. If some columns hold text,
+ * each column of the user's table is an input [rows, 1] with its name. Scales are in the graph. The
+ * outputs are label [rows] and probabilities [rows, classes], or value [rows, 1]. A row in which a
  * value is missing has NaN, and the label -1 or NA. */
 #ifndef TRAIN_ONNX_MODEL_H
 #define TRAIN_ONNX_MODEL_H

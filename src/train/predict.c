@@ -1,4 +1,4 @@
-/* predict.c - a model over rows, and what it says of them as text. */
+/* predict.c - runs a model over rows and writes the predictions as text. */
 #include "predict.h"
 
 #include <inttypes.h>
@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A text behind a prefix, in quotes if a separator, a quote or a line break is in it. */
+/* Writes prefix and text as one CSV field, quoted if text contains a separator, a quote or a line
+ * break. */
 static void write_text(FILE *file, const char *prefix, const char *text)
 {
     bool is_plain = !text[strcspn(text, ",\"\r\n")];

@@ -1,7 +1,7 @@
 /* predict.h - predictions for rows, as CSV.
  *
- * The first column has the name of what was learned, and the predicted class or value. Behind a
- * class stands the probability of each: p_NAME. A row in which a value is missing has NA. */
+ * The first column is named after the target and holds the predicted class or value. For classes, a
+ * column p_NAME follows with each class's probability. A row in which a value is missing has NA. */
 #ifndef TRAIN_PREDICT_H
 #define TRAIN_PREDICT_H
 
@@ -13,21 +13,23 @@
 /* The input of a prediction: a table, IDX images or an HDF5 data file. */
 struct predict_data {
     const char *path;
-    const char *split;             /* of a data file; NULL: test, else the one that is there */
-    const char *rows;              /* data file that a table or images are brought to first */
+    const char *split;             /* the data file's split; NULL: test, else the one that exists */
+    const char *rows;              /* the data file that a table or images are converted to */
     struct import_options options; /* how a table is read */
 };
 
-/* Whether the rows have to be brought to a data file. */
+/* Returns whether the input must first be converted to a data file. */
 bool predict_needs_rows(const struct predict_data *data);
 int predict_make_rows(const struct predict_data *data, const struct model *model,
                       struct error *error);
-/* Opens the rows as the model takes them; `rows` is there if it is needed. */
+/* Opens the rows, scaled as the model expects. If the input needs conversion, data->rows must
+ * already exist. */
 int predict_open_rows(const struct predict_data *data, const struct model *model,
                       struct reader **reader, struct error *error);
 
 void predict_write_head(const struct model *model, FILE *file);
-/* Adds to *missing how many rows have no prediction. Errors of the file are the caller's to see. */
+/* Adds to *missing how many rows have no prediction. The caller must check the file for write
+ * errors. */
 int predict_write_rows(struct model *model, struct reader *reader, uint64_t first, uint64_t count,
                        FILE *file, uint64_t *missing, struct error *error);
 

@@ -1,5 +1,4 @@
-/* predict_data.c - the rows of a prediction: what people have, brought to a data file for reader.h.
- */
+/* predict_data.c - converts the user's input for a prediction into a data file for reader.h. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +6,7 @@
 
 #include "predict.h"
 
-/* The first bytes of a file, unpacked; fewer where it is shorter. */
+/* Reads the first four bytes of a file after decompression. A shorter file leaves zeros. */
 static void read_start(const char *path, unsigned char start[4])
 {
     gzFile file = gzopen(path, "rb");
@@ -40,7 +39,7 @@ int predict_make_rows(const struct predict_data *data, const struct model *model
                   : import_csv(&split, 1, data->rows, &options, error);
 }
 
-/* Columns of a data file cannot be put in another order. */
+/* A data file's columns cannot be reordered, so their names must match the model's in order. */
 static int check_names(const struct reader *reader, const struct model *model, const char *path,
                        struct error *error)
 {

@@ -1,7 +1,7 @@
 /* predict_main.c - onward-predict MODEL DATA: the program behind `onward predict`.
  *
- * Alone it writes the predictions. With --members it is one member of a task, for which a call with
- * --prepare has made the rows before. */
+ * By default the program writes the predictions itself. With --members it is one member of a task,
+ * and an earlier call with --prepare must have made the rows. */
 #include <argp.h>
 #include <cblas.h>
 #include <errno.h>
@@ -126,14 +126,15 @@ static void tell(void *context, bool is_warning, const char *line)
     fprintf(stderr, "onward-predict: %s%s\n", is_warning ? "warning: " : "", line);
 }
 
-/* One thread, as in training: another number could give other bits. */
+/* OpenBLAS defaults to one thread here, as in training, because another count could give different
+ * bits. */
 static void limit_threads(void)
 {
     if (!getenv("OPENBLAS_NUM_THREADS") && !getenv("OMP_NUM_THREADS"))
         openblas_set_num_threads(1);
 }
 
-/* A name that is free for the rows, for as long as they are read. */
+/* Creates a temporary file that holds the converted rows while they are read. */
 static int make_temporary_rows(char *path, struct error *error)
 {
     const char *directory = getenv("TMPDIR");
@@ -158,7 +159,7 @@ static int open_alone(struct arguments *arguments, const struct model *model,
     code = predict_make_rows(&arguments->data, model, error);
     if (code == ONWARD_OK)
         code = predict_open_rows(&arguments->data, model, reader, error);
-    unlink(rows); /* it stays while it is open */
+    unlink(rows); /* the open file stays readable */
     arguments->data.rows = NULL;
     return code;
 }
@@ -175,7 +176,7 @@ static int write_onnx(const struct model *model, FILE *file, struct error *error
 #endif
 }
 
-/* The predictions for the rows; without rows the model itself. */
+/* Writes the predictions for the rows, or the model as ONNX if reader is NULL. */
 static int write_all(struct model *model, struct reader *reader, FILE *file, const char *name,
                      struct error *error)
 {
@@ -238,7 +239,7 @@ static int take_part(const struct arguments *arguments, struct model *model, str
     return code;
 }
 
-/* Makes the rows, if the data are no data file, and opens them once. */
+/* Converts the input unless it is already a data file, and opens the rows once to check them. */
 static int prepare(const struct arguments *arguments, const struct model *model,
                    struct error *error)
 {

@@ -1,8 +1,8 @@
 /* predict_members.c - predictions by all workers of a task.
  *
- * The rows are cut into parts of one size. A step is a part for each subtask, which writes it to a
- * file of its own, so a part that is done again after a loss is the same file again. The first
- * worker joins them at the end. */
+ * The rows are cut into parts of one size. In each step, every subtask writes one part to a file of
+ * its own. A part that is repeated after a loss therefore gives the same file. The first worker
+ * joins the parts at the end. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>

@@ -49,8 +49,8 @@ struct ridge {
      * samples those that the own parts need */
     float *x;
     int32_t *y;
-    double *values;    /* in place of classes */
-    double *confusion; /* of the best lambda; NULL: no classes, or too many */
+    double *values;    /* regression targets, used instead of classes */
+    double *confusion; /* matrix for the best lambda; NULL: no classes, or too many */
     double *z, *packed, *row_part, *column_part;
 };
 

@@ -25,7 +25,7 @@ int same_data_check(const char *run_directory, const struct config *config,
     if (code != ONWARD_OK)
         return code;
     FILE *file = fopen(path, "re");
-    if (!file) /* a new task, or one of an earlier onward */
+    if (!file) /* the task is new, or an older onward started it */
         return ONWARD_OK;
     int read = fscanf(file, "%32s train %32s test", kept.train, kept.test);
     fclose(file);

@@ -13,7 +13,7 @@ struct data_sums {
 
 int same_data_sum(const struct dataset *dataset, struct data_sums *sums, struct error *error);
 
-/* ONWARD_ERR_INPUT where the task whose run directory this is began with other data. */
+/* Returns ONWARD_ERR_INPUT if the task in run_directory began with different data. */
 int same_data_check(const char *run_directory, const struct config *config,
                     const struct data_sums *sums, struct error *error);
 

@@ -16,9 +16,9 @@ static inline int step_error(const struct onward *ow, int code, struct error *er
     return code == ONWARD_ERR_LOST ? code : error_set(error, code, "%s", onward_text(ow));
 }
 
-/* Ends the task where no other worker would come further: GAVE_UP where the step cannot be done,
- * and STOPPED, to be resumed, where the disk has no room for the result. False: it is another
- * failure. */
+/* Ends the task on errors that any other worker would meet too. An impossible step gives GAVE_UP. A
+ * disk without room for the result gives STOPPED, so the task can be resumed. Returns false for any
+ * other error. */
 static inline bool ends_task(struct onward *ow, int code, const struct error *error)
 {
     char text[256];

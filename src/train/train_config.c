@@ -155,7 +155,7 @@ static bool to_whole(const char *text, int64_t *whole)
     return !strstr(digits, ".000"); /* 10.000 may mean ten thousand */
 }
 
-/* True, TRUE and the like are what YAML says, too. */
+/* YAML also allows spellings such as True and TRUE. */
 static const char *plain_word(const char *text)
 {
     static const char *const words[][3] = {
@@ -398,7 +398,7 @@ static int check_together(const struct source *source, const struct config_yaml 
     return ONWARD_OK;
 }
 
-/* A key with the value null is one that does not stand there. */
+/* A key with the value null counts as absent. */
 static void forget_nulls(struct config_yaml *yaml)
 {
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {

@@ -24,8 +24,8 @@ enum {
 
 /* In the order of their words in train_config.c. */
 enum config_trainer { TRAINER_MLP, TRAINER_RIDGE };
-/* Whether features are brought to one scale: where the data file says how, for mlp; always; never.
- */
+/* This setting says whether features are brought to one scale. AUTO does so only for mlp, and only
+ * if the data file says how. */
 enum config_one_scale { ONE_SCALE_AUTO, ONE_SCALE_TRUE, ONE_SCALE_FALSE };
 enum config_features { FEATURES_RAW, FEATURES_FOURIER };
 enum config_target { TARGET_CLASS, TARGET_VALUE };
@@ -44,11 +44,12 @@ struct config {
     int64_t batch, subtasks; /* samples and subtasks of a step */
     int64_t epochs, steps;   /* one of them is 0 */
     int64_t evaluate_every;  /* steps; 0: at the end alone */
-    int64_t patience;        /* evaluations that are no better before the training ends; 0: none */
+    int64_t patience;        /* evaluations without improvement before training ends; 0: no limit */
     bool keep_best;
-    double held_out;    /* part of the training rows that is not learned from, but scored: for
-                           evaluations of mlp, and to choose the lambda of ridge */
-    uint64_t held_rows; /* filled in by config_set_steps; of ridge the last rows of the split */
+    /* This fraction of the training rows is scored instead of learned from. mlp uses it for
+     * evaluations, and ridge to choose lambda. */
+    double held_out;
+    uint64_t held_rows;         /* set by config_set_steps; ridge holds out the split's last rows */
     struct optimizer optimizer; /* step_count is filled in by config_set_steps */
 
     /* ridge */
