@@ -14,7 +14,8 @@ static char handles_errors[] = "TORCH_NCCL_ASYNC_ERROR_HANDLING=1";
 struct gang_command {
     char *const *arguments;
     char **environment;
-    char **threads; /* the last place in it, for OMP_NUM_THREADS; NULL: the user has set that */
+    /* The environment's last entry, for OMP_NUM_THREADS; NULL if the user has set that variable. */
+    char **threads;
     const char *task;
     char run[RUN_BYTES];
     char variables[VARIABLES][VARIABLE_BYTES];
@@ -87,7 +88,7 @@ struct gang_command *gang_command_create(const struct gang_settings *settings, c
         return NULL;
     command->arguments = settings->command;
     command->task = task;
-    set_variables(command, &nobody); /* by their names inherited ones are found and left out */
+    set_variables(command, &nobody); /* the names are needed to filter out inherited variables */
     for (; count < VARIABLES; count++)
         own[count] = command->variables[count];
     if (!getenv("TORCH_NCCL_ASYNC_ERROR_HANDLING"))

@@ -184,8 +184,8 @@ void gang_idle(struct gang_worker *worker)
     say(worker);
 }
 
-/* The task ends here. What the ranks still print while they save is shown, as long as they may take
- * for it. */
+/* When the task ends, the ranks get a grace period to save. Their output is still shown during that
+ * time. */
 static void finish(struct gang_worker *worker)
 {
     int64_t limit_ns = (int64_t)((worker->settings->grace_s + KILL_S) * 1e9);
