@@ -2,9 +2,9 @@
  *
  * A trial does the same steps again and again, from the same state. Each pass has another lineup,
  * so that each subtask is computed by several workers, and by each of them at several ranks. After
- * a pass the workers gather checksums. There are two kinds of trials:
+ * a pass the workers gather checksums. There are two kinds of trials.
  *
- *   A state trial repeats the steps since the newest verified state. Pass 0 is the normal work. A
+ * A state trial repeats the steps since the newest verified state. Pass 0 is the normal work. A
  * second pass follows only if the states then differ. The sums soon spread a wrong bit to all
  * states. The workers therefore also find the first sum in which just one worker's contribution
  * differs from the second pass. That worker is the suspect.
