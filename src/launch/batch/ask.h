@@ -1,4 +1,4 @@
-/* ask.h - questions to a batch system, by its own commands. */
+/* ask.h - queries a batch system through its own commands. */
 #ifndef LAUNCH_ASK_H
 #define LAUNCH_ASK_H
 
@@ -8,7 +8,8 @@
 
 enum { ASK_NOT_EXECUTED = 127 };
 
-/* Runs command for its answer, limit_s at most. False: none; error_line of *result says why. */
+/* Runs command for at most limit_s. Returns false if it gives no answer, with the reason in
+ * result->error_line. */
 bool batch_ask(char *const *command, double limit_s, struct quick_result *result);
 
 #endif

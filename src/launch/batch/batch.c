@@ -30,7 +30,7 @@ const char *batch_job(void)
     return system && system->find_job(&job) ? job.id : NULL;
 }
 
-/* On its only node the job is there for certain. */
+/* If this process runs on the job's only node, the job must still exist. */
 static int check_job(const struct batch_system *system, const struct hosts *hosts,
                      struct error *error)
 {
@@ -95,7 +95,7 @@ bool batch_find_task(const char *base, const char *text, char task[RUNDIR_TASK_B
 bool batch_run_helper(int argc, char **argv, int *exit_code)
 {
     const struct batch_system *system = batch_now();
-    if (!system) /* whose words say that they need a job */
+    if (!system) /* The first system's subcommands will explain that they need a job. */
         system = systems[0];
     return system->run_helper && system->run_helper(argc, argv, exit_code);
 }

@@ -1,7 +1,7 @@
 /* batch.h - the batch system in whose job onward runs, as the supervisor and the verbs know it.
  *
- * Support for another one is a folder beside slurm/, with a struct of what it has to offer, and its
- * entry in the table of batch.c. */
+ * To support another system, add a folder beside slurm/ that defines a struct batch_system. Then
+ * list that struct in the table of batch.c. */
 #ifndef LAUNCH_BATCH_H
 #define LAUNCH_BATCH_H
 
@@ -14,20 +14,21 @@
 /* One message of the batch system about the job: a signal, or that a host is being drained or not.
  */
 struct batch_news {
-    int signal; /* 0: a host */
+    int signal; /* 0 if the news is about a host */
     char host[HOSTS_NAME_BYTES];
     bool drains;
 };
 
-/* Listens to what the system does to the job, as far as the job script is not told. */
+/* A listener reports actions of the batch system that the job script is not told about. */
 struct batch_listener {
     void (*start)(const struct places *places, bool gives_back);
-    bool (*take)(struct batch_news *news); /* false: none; never blocks */
+    bool (*take)(struct batch_news *news); /* Returns false if there is no news. Never blocks. */
     bool (*may_signal)(void);              /* can a signal still come? */
     void (*stop)(void);
 };
 
-/* Hosts that another job of the same user lends to this one can be reached, or no more. */
+/* These calls add and remove access to hosts that another job of the same user lends to this
+ * job. */
 struct batch_lending {
     int (*add)(const struct hosts *hosts, const char *job, struct error *error);
     int (*drop)(const char *job, struct error *error);
@@ -35,43 +36,44 @@ struct batch_lending {
 
 /* How `onward submit' writes a job script, and hands it over. */
 struct batch_script {
-    const char *program;       /* whose options the user gives: sbatch */
-    const char *const *submit; /* the command, NULL-terminated; the script's path goes behind it */
-    const char *before_id;     /* what stands before the job's ID in its answer */
+    const char *program;       /* the program whose options the user gives, such as sbatch */
+    const char *const *submit; /* The script's path is appended to this NULL-terminated command. */
+    const char *before_id;     /* the text before the job ID in the output of `submit` */
     const char *directive;     /* "#SBATCH" */
     const char *name_option;   /* "--job-name=" */
-    const char *settings;      /* lines for a task that outlives its hosts */
-    const char *lending;       /* the same for a job that lends its hosts; NULL: none can */
-    const char *exclude;       /* the option for hosts that it must not get */
-    const char *begin;         /* lines of the shell before the command */
-    bool names_task;           /* the next job with this script has another ID */
+    const char *settings;      /* script lines that let a task outlive its hosts */
+    const char *lending; /* script lines for a job that lends its hosts; NULL if unsupported */
+    const char *exclude; /* the option that keeps hosts out of the job */
+    const char *begin;   /* lines of the shell before the command */
+    bool names_task;     /* The script must name the task, because its next job has another ID. */
 };
 
-/* NULL stands for what a system does not have. */
+/* A field is NULL if the system lacks that feature. */
 struct batch_system {
-    const char *name;      /* for people */
-    const char *file_name; /* of the run directory: which job the task runs in */
+    const char *name;      /* the name shown to the user */
+    const char *file_name; /* This file in the run directory records the task's job. */
 
-    /* The job that this process is in, as its environment says; false: it is in none. */
+    /* Reads the current job from the environment. Returns false outside a job. */
     bool (*find_job)(struct batch_job *job);
-    /* When the time of the job is over, in seconds since 1970; 0: not known. */
+    /* Returns when the job's time ends, in seconds since 1970, or 0 if unknown. */
     double (*end_time_s)(void);
-    /* The hosts of the job with their slots, as its environment has them; the caller's to clear. */
+    /* Reads the job's hosts and slots from the environment. The caller clears hosts. */
     int (*hosts)(bool by_cpus, struct hosts *hosts, struct error *error);
-    /* ONWARD_ERR_INPUT where the system says that the job is over. */
+    /* Returns ONWARD_ERR_INPUT if the system says that the job is over. */
     int (*check_job)(struct error *error);
-    /* The command that reaches a host of the job as ssh would; NULL: `onward-host reach'. */
+    /* This command reaches a host of the job as ssh would. NULL selects `onward-host reach'. */
     const char *agent;
 
-    /* The hosts that the job has left, as the system says now; the caller's to clear. */
+    /* Asks the system which hosts the job still has. The caller clears hosts. */
     int (*remaining_hosts)(struct hosts *hosts, struct error *error);
     /* Takes a host out of the job, which goes on without it. */
     int (*give_host)(const struct places *places, const char *host, struct error *error);
-    /* Puts the job back into the queue, and says so or why not. */
+    /* Requeues the job, and prints the result or the reason for a failure. */
     void (*requeue)(void);
-    /* A job that is deleted gets a signal like any other: it must not come back after one. */
+    /* Deleting a job sends it an ordinary signal, so a signalled job must not be requeued. */
     bool deletes_by_signal;
-    /* The system's own words of onward-host, which run on hosts of the job. False: argv is none. */
+    /* Runs one of this system's onward-host subcommands on a host of the job. Returns false if argv
+     * names none. */
     bool (*run_helper)(int argc, char **argv, int *exit_code);
 
     const struct batch_listener *listener;
@@ -79,28 +81,28 @@ struct batch_system {
     const struct batch_script *script;
 };
 
-/* The system in whose job this process is; NULL: it is in none. */
+/* Returns the batch system of the current job, or NULL outside a job. */
 const struct batch_system *batch_now(void);
-/* The ID of the job; NULL: it is in none. Valid until the next call. */
+/* Returns the job ID, or NULL outside a job. The text is valid until the next call. */
 const char *batch_job(void);
 
-/* Where a task of this job runs, once it is known that the job is still there: NAME:SLOTS,... and,
- * where agent is not NULL, the command that reaches a host; helper is the path of onward-host. Both
- * are the caller's to free(). */
+/* Checks that the job still exists, then sets *hosts to NAME:SLOTS,... for its task. Unless agent
+ * is NULL, *agent receives the command that reaches a host. The caller frees both. helper is the
+ * path of onward-host. */
 int batch_place(const char *helper, bool by_cpus, char **hosts, char **agent, struct error *error);
 /* Does that agent reach hosts through the batch system? */
 bool batch_reaches(const char *agent);
 
 /* Notes in the run directory which job the task runs in, if any. */
 void batch_record_task(const struct rundir *rundir);
-/* Is `text` the ID of a job that a task of `base` (NULL: the default) ran in? Then its task goes
- * into `task`. Works outside of jobs, too. */
+/* Finds the task in `base` that ran in the job whose ID is `text`, or returns false. A NULL base
+ * selects the default. This also works outside a job. */
 bool batch_find_task(const char *base, const char *text, char task[RUNDIR_TASK_BYTES]);
 
-/* What onward-host does for the system in whose job it runs. False: argv is no word of it. */
+/* Runs an onward-host subcommand of the current batch system. Returns false if argv names none. */
 bool batch_run_helper(int argc, char **argv, int *exit_code);
 
-/* The system that jobs are submitted to: the one whose program is there. */
+/* Returns the system to submit jobs to, chosen by which submit program is installed. */
 const struct batch_system *batch_for_submit(void);
 
 extern const struct batch_system slurm_batch, pbs_batch, lsf_batch;

@@ -45,7 +45,7 @@ bool job_file_hosts(const struct rundir *rundir, const char *file_name, char *te
     return fits;
 }
 
-/* Of 17[3].server the server may be left out. */
+/* The user may omit the server from an alias such as 17[3].server. */
 static bool is_alias(const char *alias, const char *text)
 {
     size_t size = strlen(text);
@@ -72,7 +72,7 @@ bool job_file_find(const char *base, const char *file_name, const char *text,
     char directory[PATH_MAX], path[PATH_MAX + 2 * RUNDIR_TASK_BYTES];
     const struct dirent *entry;
     double newest = -1;
-    if (!isdigit((unsigned char)*text) || /* as the ID of a job in every system begins */
+    if (!isdigit((unsigned char)*text) || /* Job IDs begin with a digit in every system. */
         rundir_base(base, directory, sizeof directory, NULL) != ONWARD_OK)
         return false;
     DIR *tasks = opendir(directory);

@@ -1,5 +1,4 @@
-/* job_file.h - which job of a batch system belongs to which task: a file in the run directory says
- * it. */
+/* job_file.h - the file in a run directory that links the task to its batch job. */
 #ifndef LAUNCH_JOB_FILE_H
 #define LAUNCH_JOB_FILE_H
 
@@ -7,26 +6,27 @@
 
 #include "rundir.h"
 
-/* A job as its file has it; texts are borrowed. */
+/* These fields are stored in the job file. The strings are borrowed. */
 struct batch_job {
-    const char *id;      /* 17; has only characters that the name of a task may have */
-    const char *alias;   /* another ID that people may give it, as 12_3 of an array; NULL: none */
-    const char *nodes;   /* as the system writes them; NULL: not known */
+    const char *id;    /* The ID, such as 17, has only characters that are valid in a task name. */
+    const char *alias; /* another ID of the job, such as 12_3 in an array, or NULL */
+    const char *nodes; /* the node list in the system's notation, or NULL if unknown */
     const char *cluster; /* NULL: not known */
 };
 
-/* Writes the job to that file of the run directory; what cannot be written is said, and costs
- * nothing but the way from the job to the task. */
+/* Writes the job to file_name in the run directory. A failure is only printed, because it merely
+ * prevents finding the task by job ID. */
 void job_file_write(const struct rundir *rundir, const char *file_name,
                     const struct batch_job *job);
 
-/* The hosts of the job that a task was last started in, as its system writes them, into text;
- * false: not known, or no room. */
+/* Copies the hosts of the task's latest job into text, in the batch system's notation. Returns
+ * false if they are unknown or do not fit. */
 bool job_file_hosts(const struct rundir *rundir, const char *file_name, char *text,
                     size_t text_bytes);
 
-/* Is `text` the ID or alias of a job whose task is in `base` (NULL: the default), and no task's own
- * name? Then its task goes into `task`. Of several the newest start counts. */
+/* Finds the task in `base` whose job has the ID or alias `text`. A NULL base selects the default.
+ * If several tasks match, the latest start wins. Returns false if none matches, or if `text` is
+ * itself a task name. */
 bool job_file_find(const char *base, const char *file_name, const char *text,
                    char task[RUNDIR_TASK_BYTES]);
 
