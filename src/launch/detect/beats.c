@@ -8,7 +8,7 @@
 #include "beats_state.h"
 #include "place.h"
 
-/* After so many detections nothing that holds others up is a reason any more. */
+/* After this many detection periods, a slow member no longer excuses an unnoticed loss. */
 enum { OVERDUE_DETECTIONS = 10 };
 
 /* Of one pause of the launcher that counts as silence: this part of detect_s. */
@@ -62,7 +62,8 @@ static uint32_t host_slot(const char *host)
     return hash(place_key(host, key), 0) % BEATS_SLOTS;
 }
 
-/* Walks over the entries of one host. Begin with entry NULL; NULL comes back behind the last. */
+/* Iterates over the entries of one host. Pass NULL to get the first. Returns NULL after the
+ * last. */
 static const struct entry *next_of_host(const struct beats *beats, const char *host,
                                         const struct entry *entry)
 {
@@ -106,7 +107,8 @@ void beats_take(struct beats *beats, const struct beat *beat, double now_s)
         beats->telling_epoch = beat->epoch;
     }
     if (is_new || beat->moves != entry->beat.moves)
-        entry->longest_ms = beat->longest_ms; /* else it may be of a stay that never ends */
+        /* Without a move, the value might measure a step that hangs. */
+        entry->longest_ms = beat->longest_ms;
     if (!is_new && beat->moves != entry->beat.moves)
         entry->moved_s = now_s;
     if (!is_new && now_s - entry->beat_s > beats->settings.detect_s / 2)

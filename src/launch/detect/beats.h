@@ -31,12 +31,13 @@ struct beats_finding {
     uint32_t index; /* for beats_forget and the like */
     uint32_t member;
     int32_t pid;
-    int32_t rank;   /* in the lineup; -1: none */
-    int64_t step;   /* that the member is in, or begins next */
+    int32_t rank;   /* the rank in the lineup, or -1 */
+    int64_t step;   /* the step that the member is in, or begins next */
     double limit_s; /* that was exceeded */
-    double kill_s;  /* beats_find_late: it is killed after so long; 0: never */
-    bool is_local;  /* on the launcher's host */
-    bool again;     /* it was killed before, and did not go */
+    /* beats_find_late sets the time after which the worker is killed; 0 means never. */
+    double kill_s;
+    bool is_local; /* on the launcher's host */
+    bool again;    /* it was killed before, and did not go */
     char host[BEAT_HOST_BYTES];
 };
 
@@ -46,7 +47,8 @@ void beats_destroy(struct beats *beats);
 /* A new incarnation: forgets all members, and takes no others' beats. */
 void beats_begin(struct beats *beats, int64_t incarnation);
 
-/* The task is to stop: a worker that hangs is found sooner, whatever hang_s says. */
+/* Shortens the limit for a hanging worker, regardless of hang_s. This is for a task that was asked
+ * to stop. */
 void beats_hurry(struct beats *beats, bool hurries);
 
 /* One beat, its token checked. Of another incarnation, older than the newest of its process, or of
@@ -69,15 +71,16 @@ void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t 
  */
 struct beats_finding beats_find(const struct beats *beats, double now_s);
 
-/* A worker that is in its step for much longer than steps took so far, while others wait for it
- * (BEATS_HANG), or the first of several that all are (BEATS_STUCK): worth a warning, once for each
- * step. BEATS_NOTHING: there is none, or it was told. */
+/* Finds a worker that deserves a warning because its step takes much longer than earlier steps.
+ * BEATS_HANG means that others wait for it. BEATS_STUCK means that all workers are late, and names
+ * the first. BEATS_NOTHING means that no worker is late, or that this step was already reported. */
 struct beats_finding beats_find_late(struct beats *beats, double now_s);
 
-/* Whether some worker is in its step, for no longer than a step may take. */
+/* Returns true if some worker is in its step and still within the time limit for a step. */
 bool beats_workers_work(const struct beats *beats, double now_s);
 
-/* Whether a member is gone, and the others will go on without it when such a worker comes back. */
+/* Returns true if a member is gone and recovery only awaits a worker whose step is within the time
+ * limit. */
 bool beats_await_step(const struct beats *beats, double now_s);
 
 /* The newest of what controllers told, in beats, of how the task stands. */
@@ -94,17 +97,17 @@ bool beats_are_lost(const struct beats *beats, const char *host);
 
 /* Has this process been in an epoch, or was it killed for its silence? */
 bool beats_is_accounted(const struct beats *beats, const char *host, int32_t pid);
-/* Was anything heard of this process? */
+/* Returns true if a heartbeat of this process has arrived. */
 bool beats_knows(const struct beats *beats, const char *host, int32_t pid);
-/* Of how many processes something was heard. */
+/* Returns how many processes have been heard. */
 uint32_t beats_count(const struct beats *beats);
 
-/* The newest epoch of all members; 0: the task is open, and has none yet; -1: nobody has opened it.
- */
+/* Returns the newest epoch of any member. The result is 0 before the first epoch, and -1 before any
+ * member has opened the task. */
 int64_t beats_epoch(const struct beats *beats);
 
-/* For how long all members but that process have been in the library, none of them moving: whatever
- * it would tell them has reached them. */
+/* Returns how long all members except pid have waited in the library without progress. Members that
+ * wait there have received any news of that process. */
 double beats_idle_s(const struct beats *beats, int32_t pid, double now_s);
 
 /* Has every member that is not lost said that it leaves? */
@@ -123,7 +126,7 @@ void beats_defer(struct beats *beats, uint32_t index, double now_s);
 void beats_killed(struct beats *beats, uint32_t index, double now_s);
 /* Its process was gone when it was to be killed: it has detect_s to be missed. */
 void beats_missing(struct beats *beats, uint32_t index, double now_s);
-/* The same for every member of a silent host. */
+/* Applies beats_missing to every member of a silent host. */
 void beats_host_missing(struct beats *beats, const char *host, double now_s);
 /* Have all others been speaking for detect_s? A loss is noticed late where one of them holds the
  * others up. */

@@ -1,5 +1,5 @@
-/* beats_state.h - what beats.c, which keeps the members, and hangs.c, which judges their steps,
- * know of them. */
+/* beats_state.h - the state shared by beats.c, which tracks the members, and hangs.c, which judges
+ * their steps. */
 #ifndef LAUNCH_BEATS_STATE_H
 #define LAUNCH_BEATS_STATE_H
 
@@ -8,16 +8,18 @@
 enum { BEATS_SLOTS = 32768 };
 
 struct entry {
-    struct beat beat;      /* the newest */
-    double beat_s;         /* when it came */
-    double moved_s;        /* when its main thread was first seen where it is */
-    double waits_s;        /* since when it was in the library at each beat; 0: it is not */
-    double missing_s;      /* when its process was first found gone; 0: it was not */
-    uint32_t longest_ms;   /* that its main thread stayed in the program, of the stays that ended */
+    struct beat beat; /* the member's newest heartbeat */
+    double beat_s;    /* when that heartbeat came */
+    double moved_s;   /* when the main thread was first seen at its current place */
+    /* Every beat since this time found the member in the library. The value is 0 outside the
+     * library. */
+    double waits_s;
+    double missing_s;      /* when the process was first found gone, or 0 */
+    uint32_t longest_ms;   /* the main thread's longest finished stay in the program */
     uint64_t told_moves;   /* beat.moves when a warning named it as late; 0: none did */
     uint32_t next_of_host; /* index + 1 of the next entry in its chain of hosts; 0: the end */
     bool gone, killed;
-    bool lost; /* gone, and the others know it */
+    bool lost; /* The member is gone, and the others know it. */
 };
 
 struct beats {
@@ -27,20 +29,21 @@ struct beats {
     bool hurries;     /* the task is to stop */
     bool has_stepped; /* a worker has completed a step of this incarnation */
     struct beats_telling telling;
-    int64_t telling_epoch; /* of the member that told */
-    double unsettled_s;    /* when one last spoke again after a silence, or was killed for it */
+    int64_t telling_epoch; /* the epoch of the member that sent `telling` */
+    double unsettled_s;    /* when a silent member last spoke again or was killed */
     uint32_t count;
     struct entry entries[BEATS_MAX_MEMBERS];
     uint32_t slots[BEATS_SLOTS]; /* index + 1; 0: empty */
-    uint32_t hosts[BEATS_SLOTS]; /* the same for the first entry of each hash of a host */
+    /* Each hash of a host maps to the index + 1 of its first entry, or to 0. */
+    uint32_t hosts[BEATS_SLOTS];
 };
 
-/* A finding of that entry; limit_s: what was exceeded. */
+/* Builds a finding for the entry at index. limit_s is the limit that was exceeded. */
 struct beats_finding beats_make_finding(const struct beats *beats, enum beats_kind kind,
                                         uint32_t index, double limit_s);
 
-/* The next worker that hangs, or all of them where nobody can say which one; BEATS_NOTHING: none.
- */
+/* Returns the next hanging worker, or BEATS_NOTHING. Returns BEATS_STUCK if all workers are late
+ * and none can be singled out. */
 struct beats_finding hangs_find(const struct beats *beats, double now_s);
 
 #endif

@@ -1,4 +1,4 @@
-/* detector.c - hears, judges, kills, and says in the event log what it killed. */
+/* detector.c - receives heartbeats, kills silent or hanging members, and logs each kill. */
 #include "detector.h"
 
 #include <signal.h>
@@ -14,7 +14,7 @@
 
 enum { MAX_BEATS_AT_ONCE = 65536, MEMBER_BYTES = 160, WARNING_BYTES = 256 };
 
-/* A member beats eight times in detect_s, or, where that is very short, at least twice. */
+/* A member sends eight heartbeats per detect_s, or at least two if detect_s is very short. */
 static const double unheard_detections = 2;
 static const double told_end_s = 0.2;
 
@@ -61,7 +61,7 @@ void detector_disown(struct detector *detector)
     listen_renew(&detector->listener);
 }
 
-/* Returns the time as of which all is heard. */
+/* Returns the time up to which all heartbeats have been read. */
 static double hear(struct detector *detector)
 {
     struct beat beat;
@@ -128,7 +128,7 @@ static void describe(const struct beats_finding *finding, double hang_s, char *t
                  member, finding->limit_s);
 }
 
-/* pid: of the process that was killed, whose loss the log will tell; 0: none was. */
+/* pid is the killed process, whose loss will appear in the log, or 0 if none was killed. */
 static void warn_of(const struct detector *detector, const struct run_status *status,
                     const char *text, int32_t pid)
 {
@@ -144,8 +144,8 @@ static void warn(const struct detector *detector, const struct run_status *statu
     warn_of(detector, status, text, 0);
 }
 
-/* Whether others wait for the process. It may have ended before it could say in a beat which member
- * it is, and one that was spawned may be none yet. */
+/* The roster shows whether others wait for the process; heartbeats cannot. A member may die before
+ * a heartbeat identifies it, and a spawned process may not be a member yet. */
 static bool find_in_roster(const struct detector *detector, const char *host, int32_t pid,
                            struct run_member *found)
 {
@@ -165,15 +165,15 @@ static bool is_member(const struct detector *detector, const struct beats_findin
     return finding->member != 0 || find_in_roster(detector, finding->host, finding->pid, &member);
 }
 
-/* NULL: it runs, or nobody told how it ended. */
+/* Returns NULL if the process still runs or its exit was not reported. */
 static const struct process_exit *find_end(const struct detector *detector,
                                            const struct beats_finding *finding)
 {
     return exits_find(&detector->exits, finding->host, finding->pid);
 }
 
-/* The process is gone, and the others wait for it. Of one that a signal ended MPI tells them, but
- * they hear it only when they come back from their step, and that may take minutes. */
+/* Returns true if the others wait in vain for a process that is gone. MPI does report a death by
+ * signal, but workers learn of it only after their step, which may take minutes. */
 static bool is_missed(const struct detector *detector, const struct beats_finding *finding)
 {
     double now_s = clock_now_s();
@@ -185,7 +185,7 @@ static bool is_missed(const struct detector *detector, const struct beats_findin
             beats_are_settled(detector->beats, now_s));
 }
 
-/* Why a finding cannot be dealt with; false: it can. */
+/* Returns true, and fills cause, if killing the process does not resolve the finding. */
 static bool is_beyond_help(const struct detector *detector, const struct beats_finding *finding,
                            enum kill_result result, const char *what, char *cause,
                            size_t cause_bytes)
@@ -237,7 +237,8 @@ static bool deal_with(struct detector *detector, const struct beats_finding *fin
     return true;
 }
 
-/* Of a host that is heard each member is, or it never got as far as to beat. */
+/* If heartbeats arrive from a host, they must arrive from all its members. An unheard member there
+ * never got as far as its first heartbeat. */
 static void expect_members(struct detector *detector, const struct run_members *members)
 {
     for (uint32_t i = 0; i < members->count; i++) {
@@ -248,8 +249,8 @@ static void expect_members(struct detector *detector, const struct run_members *
     }
 }
 
-/* Where heartbeats do not arrive, nobody is ever silent: that has to be said. Not at each look: the
- * members are in a file. */
+/* Warns of hosts whose heartbeats never arrive, because a silent member cannot be detected there.
+ * The check reads the members from a file, so it does not run in every turn. */
 static void look_for_unheard(struct detector *detector, const struct run_status *status)
 {
     char hosts[UNHEARD_BYTES], text[UNHEARD_BYTES + 128];
@@ -258,7 +259,7 @@ static void look_for_unheard(struct detector *detector, const struct run_status 
         return;
     detector->unheard_s = 0;
     int code = rundir_read_members(detector->settings.rundir, &members, NULL);
-    hear(detector); /* who became a member by now was heard by now */
+    hear(detector); /* Every member in the file has sent a heartbeat by now. */
     bool is_current = code == ONWARD_OK && members.incarnation == detector->incarnation;
     if (is_current &&
         unheard_hosts(&members, detector->beats, detector->unheard, hosts, sizeof hosts) > 0) {
@@ -273,7 +274,8 @@ static void look_for_unheard(struct detector *detector, const struct run_status 
     run_members_clear(&members);
 }
 
-/* A controller tells of the members that MPI told it of. Of this one nobody did. */
+/* The controller logs only the losses that MPI reports. The launcher logs this loss because MPI
+ * missed it. */
 static void tell_loss(const struct detector *detector, const struct run_status *status,
                       const struct run_member *member)
 {
@@ -302,8 +304,8 @@ void detector_tell_first_loss(struct detector *detector, const struct run_status
         tell_loss(detector, status, &member);
 }
 
-/* True with its cause when the others wait for a process that has ended. One that left in order, or
- * was spawned and never joined, is missed by nobody. */
+/* Returns true, and fills cause, if the members wait for a process that has ended. They never wait
+ * for a process that left cleanly, or that was spawned and never joined. */
 static bool is_waited_for(struct detector *detector, const struct run_status *status, char *cause,
                           size_t cause_bytes)
 {
@@ -326,7 +328,8 @@ static bool is_waited_for(struct detector *detector, const struct run_status *st
     return false;
 }
 
-/* The controller tells that one did not come, and cannot know why. */
+/* Reports how a spawned process died before joining. The controller knows only that it did not
+ * arrive. */
 static void tell_newcomers(struct detector *detector, const struct run_status *status)
 {
     char how[WARNING_BYTES], text[WARNING_BYTES + 32];
@@ -347,7 +350,7 @@ static void tell_newcomers(struct detector *detector, const struct run_status *s
     }
 }
 
-/* The task may take its time, but not without a word. */
+/* A slow step is allowed, but the user gets a warning. */
 static void tell_late(struct detector *detector, const struct run_status *status)
 {
     char text[WARNING_BYTES + 64], who[MEMBER_BYTES];
@@ -384,7 +387,8 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
     tell_newcomers(detector, status);
     tell_late(detector, status);
     for (int i = 0; i < BEATS_MAX_MEMBERS; i++) { /* each finding is dealt with once */
-        double now_s = hear(detector); /* again: to kill one on another host takes a while */
+        /* Listen again each time, because a kill on another host takes a while. */
+        double now_s = hear(detector);
         struct beats_finding finding = beats_find(detector->beats, now_s);
         if (finding.kind == BEATS_NOTHING)
             return false;
@@ -401,7 +405,7 @@ void detector_listen(struct detector *detector)
     hear(detector);
 }
 
-/* No end is told from a host that died. Its many losses share one wait. */
+/* A dead host sends no exit notices, so all its lost processes share one wait. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
                                               int64_t pid)
 {
@@ -423,7 +427,8 @@ bool detector_lost_host(const struct detector *detector, const char *host)
 
 bool detector_heard(const struct detector *detector, const char *host, double then_s)
 {
-    /* Four beats: a host that lost its power was silent for longer when mpirun went down. */
+    /* Half of detect_s is four heartbeats. A host that lost power was silent for longer than that
+     * when mpirun went down. */
     return beats_heard(detector->beats, host, then_s - detector->settings.detect_s / 2);
 }
 

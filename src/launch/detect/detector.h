@@ -29,7 +29,7 @@ struct detector {
     struct exits exits;
     bool is_stuck;               /* mpirun is taken down since no worker comes back from its step */
     struct process_exit culprit; /* the process whose end took mpirun down; ended_s 0: none */
-    double heard_s;              /* when it last listened; 0: not yet in this incarnation */
+    double heard_s;              /* when the detector last listened in this incarnation, or 0 */
     double unheard_s; /* when to see which hosts were never heard; 0: no epoch is to be seen */
     double untold_s;  /* when detector_await_end last waited in vain */
     int64_t incarnation;
@@ -55,10 +55,11 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
 void detector_tell_first_loss(struct detector *detector, const struct run_status *status,
                               int exit_status);
 
-/* Takes what has arrived, before something is asked of it. */
+/* Reads the pending heartbeats and notices. Call this before querying the detector. */
 void detector_listen(struct detector *detector);
 
-/* How a lost process ended, or NULL. Waits a moment, since MPI may tell of the loss first. */
+/* Returns how a lost process ended, or NULL. Waits briefly, because MPI may report the loss before
+ * the notice arrives. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
                                               int64_t pid);
 /* Whether all members of the host are lost, and no parent was left there to tell how they ended. */

@@ -10,8 +10,8 @@
 
 enum { FIRST_ROOM = 64 };
 
-/* Nobody has opened the task: all that are left wait in MPI's own start, which tells them nothing.
- * The time is for others that end for the same reason, and for mpirun, which may end by itself. */
+/* Before the task is open, the survivors wait in MPI's initialization, which reports no loss. This
+ * delay lets other processes fail for the same reason, and lets mpirun exit by itself. */
 static const double early_s = 2;
 
 void exits_begin(struct exits *exits, int64_t incarnation)
@@ -61,7 +61,7 @@ void exits_take(struct exits *exits, const struct notice *notice, double now_s)
         return;
     int32_t rank = notice->rank >= 0 ? notice->rank : process->notice.rank;
     process->notice = *notice;
-    process->notice.rank = rank; /* which a process that tells of its own exit leaves out */
+    process->notice.rank = rank; /* A process that reports its own exit omits the rank. */
     process->ended_s = notice->ended ? now_s : 0;
 }
 

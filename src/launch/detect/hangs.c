@@ -1,30 +1,32 @@
-/* hangs.c - who of the workers hangs in its step, or whether all of them do.
+/* hangs.c - finds out which worker hangs in its step, or whether all do.
  *
- * A worker that waits in the library for the others is in there at each of its beats. What it does
- * in between, as where a change of the lineup makes it leave a sum and call onward_next, does not
- * begin its wait anew. */
+ * A worker counts as waiting while each of its heartbeats finds it in the library. Moves between
+ * heartbeats do not restart the wait. For example, a change of the lineup makes a worker leave a
+ * sum and call onward_next. */
 #include <math.h>
 
 #include "beats_state.h"
 
-/* Without a limit of the user's: so many times the longest step seen, and at least so long. */
+/* Unless the user gives a limit, a step may take `steps` times the longest step seen, and at least
+ * least_s. */
 struct limit {
     double least_s;
     int steps;
 };
 static const struct limit kill_limit = {60, 20};
 static const struct limit warning_limit = {10, 5};
-/* While the task is to stop nobody waits a minute. The first step may be a long one. */
+/* A stopping task gets shorter limits. Its first step gets more time, because first steps can be
+ * slow. */
 static const struct limit hurried_limit = {4, 5}, hurried_first_limit = {15, 5};
 
 /* The workers of the newest lineup, taken together. */
 struct lineup_view {
-    bool settled;   /* all members are in one epoch, and speak, but for those that were killed */
-    bool killed;    /* one was, and is not gone yet */
-    uint32_t count; /* workers */
+    bool settled;   /* All members not killed are in one epoch and send heartbeats. */
+    bool killed;    /* A killed member is not gone yet. */
+    uint32_t count; /* the number of workers */
     uint32_t inside, final;
     uint32_t longest_ms;
-    double moved_s; /* when one of them last moved, or began to wait for the others */
+    double moved_s; /* when a worker last moved, or began to wait for the others */
 };
 
 static void view_worker(const struct entry *entry, struct lineup_view *view)
@@ -47,7 +49,7 @@ static struct lineup_view view_lineup(const struct beats *beats, double now_s)
         view.killed |= entry->killed && !entry->gone;
         if (entry->gone || entry->killed)
             continue;
-        if (entry->beat.epoch == 0) { /* it was spawned, and its join takes time as well */
+        if (entry->beat.epoch == 0) { /* A spawned process needs time to join, too. */
             view.moved_s = fmax(view.moved_s, entry->moved_s);
             continue;
         }
@@ -90,11 +92,12 @@ static struct beats_finding find_in_step(const struct beats *beats, enum beats_k
     return (struct beats_finding){.kind = BEATS_NOTHING};
 }
 
-/* Where all workers are in the program, they may wait there for one another by MPI calls of their
- * own: nobody can say who hangs, only that they are all late where a limit was given. Not while one
- * that was killed is still to go, which changes the lineup. A lone worker, and the final work,
- * which one worker does while the others wait, may take as long as they like unless a limit was
- * given, or the task is to stop. */
+/* If all workers are in the program, they may be waiting for one another in their own MPI calls. No
+ * single worker can be blamed then, so all are reported as stuck, provided that a limit was given.
+ * That report waits until killed members are gone, because their loss changes the lineup.
+ *
+ * A lone worker has no limit unless the user gave one or the task is stopping. The same holds for
+ * the final work, which one worker does while the others wait. */
 struct beats_finding hangs_find(const struct beats *beats, double now_s)
 {
     struct beats_finding nothing = {.kind = BEATS_NOTHING};
@@ -110,7 +113,8 @@ struct beats_finding hangs_find(const struct beats *beats, double now_s)
     return is_given && !view.killed ? find_in_step(beats, BEATS_STUCK, hang_s, is_given) : nothing;
 }
 
-/* Where all are in the program, and no step has ended yet, the first one may be as long as this. */
+/* The first step may be slow. While all workers are in it, the warning uses the longer
+ * kill_limit. */
 struct beats_finding beats_find_late(struct beats *beats, double now_s)
 {
     struct beats_finding nothing = {.kind = BEATS_NOTHING};
