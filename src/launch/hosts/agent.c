@@ -61,7 +61,8 @@ static void become(char *agent, char *const *command, char *quoted, const struct
     signal(SIGPIPE, SIG_DFL);
     setpgid(0, 0);
     unsetenv("ONWARD_INCARNATION");
-    setenv("ONWARD_HELPER", "1", 1); /* no program of the task's runs below it (slurm_reach.c) */
+    /* A helper runs none of the task's programs (slurm_reach.c). */
+    setenv("ONWARD_HELPER", "1", 1);
     int nothing = open("/dev/null", O_RDONLY);
     if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
         dup2(output, STDERR_FILENO) < 0)

@@ -30,7 +30,7 @@ uint32_t allot_probe(struct allotment *allotment, int64_t incarnation, bool pati
  * themselves into ONWARD_HOST_NAMES, and those that are drained into ONWARD_DRAINED_HOSTS. */
 int allot_command(struct allotment *allotment, int64_t incarnation, struct error *error);
 
-/* The mpirun that runs has lost this place, and goes on without it. */
+/* Records that the running mpirun has lost this host and continues without it. */
 void allot_drop(struct allotment *allotment, struct place *place);
 
 /* Does the command name that host? */

@@ -1,4 +1,4 @@
-/* clean.c - see clean.h. Members do this as they leave, but not those that were killed then. */
+/* clean.c - see clean.h. Members remove their copies as they leave, but killed members cannot. */
 #include "clean.h"
 
 #include "copy.h"

@@ -4,7 +4,8 @@
 
 #include "rundir.h"
 
-/* When no member is left that could want them. directory: that of the node-local files. */
+/* Call this only when no member can need the copies any more. directory holds the node-local
+ * files. */
 void clean_copies(const struct rundir *rundir, const char *task, const char *directory);
 
 #endif

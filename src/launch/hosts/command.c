@@ -1,17 +1,20 @@
 /* command.c - the command line of mpirun, on one host or over several.
  *
  * Fault tolerance has to be asked for. Only the point-to-point layer ob1 has it. Of the collective
- * components hcoll, cuda and portals4 have none, and han can deadlock after a loss. Ranks that wait
- * yield their core, also where each has one of its own: what shares it unseen (another task, a
- * container's limit, threads) would cost a tick of the scheduler at each message, 0.2 s at a start;
- * where nobody does, a small message takes 0.45 us instead of 0.31. A program without libonward
- * yields on too few cores alone. MPI_Finalize after a loss may hang unless it is asynchronous.
- * Without state_base_recoverable PRRTE kills those who were spawned together when one of them dies.
+ * components hcoll, cuda and portals4 have none, and han can deadlock after a loss.
  *
- * Over hosts mpirun reaches each by the agent, from here (a tree of daemons would hang on one dead
- * host), and notices a silent one by the keepalive of its TCP connections. Its daemons are started
- * with the variables by which leftovers.h finds them, and with those that choose how OpenBLAS
- * computes: a host with other ones would get other bits. */
+ * Waiting ranks yield their core, even if each has its own. Otherwise hidden competition (another
+ * task, a container's limit, threads) would cost a scheduler tick per message, or 0.2 s per start.
+ * Without competition, yielding slows a small message from 0.31 to 0.45 us. A program without
+ * libonward yields only if cores are too few.
+ *
+ * MPI_Finalize after a loss may hang unless it is asynchronous. Without state_base_recoverable
+ * PRRTE kills all processes that were spawned together when one of them dies.
+ *
+ * mpirun reaches each host directly through the agent, because a tree of daemons would hang on one
+ * dead host. TCP keepalive reveals a silent host. The daemons get the variables by which
+ * leftovers.h finds them. They also get the OpenBLAS variables, because a host with other settings
+ * would compute different bits. */
 #include "command.h"
 
 #include <stdarg.h>
@@ -35,7 +38,8 @@ static const char *const fault_tolerant[] = {"--with-ft", "ulfm",
                                              "1"};
 
 /* Open MPI looks a peer's address up at the first message to it, and hangs if the peer has died on
- * another host. With this it looks all up in MPI_Init, which opens no connection. */
+ * another host. With this parameter Open MPI looks up all addresses in MPI_Init, which opens no
+ * connection. */
 static const char *const all_addresses[] = {"--mca", "mpi_add_procs_cutoff", "1000000"};
 
 /* The arguments, and the text of those that are made here. */
@@ -244,7 +248,8 @@ static void add_open_mpi(struct list *list, const struct command_settings *setti
         add(list, "--allow-run-as-root");
 }
 
-/* MPICH takes a program alone as its agent, and finds the program's arguments in a variable. */
+/* MPICH accepts only a program name as its agent, and reads the agent's arguments from a
+ * variable. */
 static void add_hydra_environment(struct list *list, const struct command_hosts *over)
 {
     const char *arguments = over ? strchr(over->agent, ' ') : NULL;
@@ -254,7 +259,8 @@ static void add_hydra_environment(struct list *list, const struct command_hosts 
     add_text(list, "HYDRA_LAUNCHER_EXTRA_ARGS=%s", arguments + 1);
 }
 
-/* The environment reaches all hosts by itself. As ssh, the agent would be given the option -x. */
+/* Hydra passes the environment to all hosts by itself. The agent is declared as rsh, because Hydra
+ * would add the option -x for ssh. */
 static void add_hydra(struct list *list, const struct command_settings *settings)
 {
     const struct command_hosts *over = settings->over;

@@ -25,16 +25,18 @@ struct command_hosts {
 
 struct command_settings {
     const char *mpirun;
-    const struct dialect *dialect; /* what it understands; NULL: as Open MPI 5 */
+    const struct dialect *dialect; /* NULL stands for Open MPI 5. */
     uint32_t rank_count;           /* workers, spares and the controller */
     uint32_t core_count; /* a program without libonward yields where there are more ranks */
     bool is_root;
-    bool is_plain;      /* the program does not use libonward: no controller, no fault tolerance */
-    bool restarts;      /* a loss is followed by a start: no fault tolerance, and any network */
+    bool is_plain; /* the program does not use libonward: no controller, no fault tolerance */
+    bool restarts; /* Each loss restarts mpirun, so fault tolerance is off and any network works. */
     bool in_allocation; /* of a batch system, which says nothing about where to run */
     const char *const *mpirun_arguments; /* handed through; may be NULL when there are none */
     uint32_t mpirun_argument_count;
-    const char *parent; /* onward-rank, where the program uses libonward; NULL: program has it */
+    /* This is the path of onward-rank for a program that uses libonward. It is NULL if `program`
+     * already includes onward-rank. */
+    const char *parent;
     const char *const *program; /* the program and its arguments */
     uint32_t program_count;
     const char *session; /* directory for mpirun's session files; NULL: its own choice */
@@ -50,7 +52,8 @@ int command_build(const struct command_settings *settings, char ***command, stru
  * later), or "" where it cannot be found out. Asks the prte_info beside mpirun, or in PATH. */
 void command_keepalive_prefix(const char *mpirun, char *prefix, size_t prefix_bytes);
 
-/* Whether the other processes go on after the loss of one, and perhaps after that of a host. */
+/* The first tells whether the other processes survive the loss of a process. The second tells
+ * whether they may survive the loss of a host. */
 bool command_recovers_in_place(const struct command_settings *settings);
 bool command_may_outlive_hosts(const struct command_settings *settings);
 

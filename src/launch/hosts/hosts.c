@@ -17,8 +17,8 @@ enum { MAX_DIGITS = 9, SHOWN_BYTES = 80, FILE_BYTES = 1 << 20, WHERE_BYTES = 512
 
 struct parse {
     const char *where; /* --hosts, or FILE:LINE */
-    bool is_file;      /* in which a host may stand once for each of its slots, as PBS writes it */
-    bool is_repeated;  /* one does */
+    bool is_file;      /* A file may list a host once per slot, as PBS does. */
+    bool is_repeated;  /* Some host is listed more than once. */
     struct hosts hosts;
     struct error *error;
 };
@@ -40,7 +40,7 @@ static int refuse(const struct parse *parse, struct span found, const char *expe
                      expected);
 }
 
-/* The host stands in the list already. */
+/* Handles a host that is already in the list. */
 static int add_slot(struct parse *parse, struct host *host, struct span found, uint32_t slots)
 {
     if (!parse->is_file || slots > 0)
@@ -271,8 +271,8 @@ static struct span take_word(struct span *line)
     return word;
 }
 
-/* Moves the start of `line` behind `key` and an equals sign, round which there may be blanks, if it
- * begins with these. */
+/* If `line` begins with `key` and an equals sign, skips both and returns true. Blanks may surround
+ * the sign. */
 static bool take_key(struct span *line, const char *key)
 {
     struct span rest = *line;
@@ -289,8 +289,8 @@ static bool take_key(struct span *line, const char *key)
     return true;
 }
 
-/* slots=N, and behind it max_slots=N, which mpirun uses where more ranks than slots are asked for.
- */
+/* Parses slots=N and an optional max_slots=N. The latter is only checked: it is mpirun's limit for
+ * running more ranks than slots. */
 static int take_slots(const struct parse *parse, struct span line, uint32_t *slots)
 {
     uint32_t most;
@@ -318,7 +318,7 @@ static int take_line(struct parse *parse, struct span line)
     return code == ONWARD_OK ? take_entry(parse, entry, slots) : code;
 }
 
-/* Where some hosts stand once for each slot, the others have one. */
+/* If the file lists some hosts once per slot, a host that is listed once has one slot. */
 static void count_lines_as_slots(struct parse *parse)
 {
     for (uint32_t i = 0; parse->is_repeated && i < parse->hosts.count; i++)
@@ -331,7 +331,8 @@ int hosts_parse_file(const char *text, size_t size, const char *path, struct hos
 {
     char where[WHERE_BYTES];
     struct parse parse = {.where = where, .error = error, .is_file = true};
-    static const char mark[] = "\xef\xbb\xbf"; /* of UTF-8, at the start of a file */
+    /* A file may begin with the UTF-8 byte order mark. */
+    static const char mark[] = "\xef\xbb\xbf";
     if (size >= 3 && memcmp(text, mark, 3) == 0) {
         text += 3;
         size -= 3;

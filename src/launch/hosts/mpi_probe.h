@@ -9,7 +9,8 @@
  * not be started or said nothing; the error then says why. */
 void mpi_probe_run(char *const *command, double limit_s, struct quick_result *result,
                    struct error *error);
-/* The same on this machine alone, with the mpirun of settings. mode NULL is the trial of a loss. */
+/* Runs the probe on this machine only, with the mpirun of settings. A NULL mode tests the loss of a
+ * process. */
 void mpi_probe_here(const struct command_settings *settings, const char *mode, uint32_t ranks,
                     struct quick_result *result, struct error *error);
 /* Whether the probe's output has "NAME yes DETAIL". Otherwise the detail says why not. */

@@ -28,7 +28,7 @@ static void add_devices(const char *root, const char *class, char *devices, size
 void network_find(const char *root, char *devices, size_t devices_bytes)
 {
     devices[0] = '\0';
-    add_devices(root, "infiniband", devices, devices_bytes); /* Omni-Path, too */
+    add_devices(root, "infiniband", devices, devices_bytes); /* This class includes Omni-Path. */
     add_devices(root, "cxi", devices, devices_bytes);        /* Slingshot */
 }
 

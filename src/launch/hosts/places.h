@@ -27,7 +27,7 @@ struct place {
     bool usable;                /* at the last probe */
     bool is_unknown;            /* it did not answer, and the agent does not know its name */
     bool is_blind;              /* it answered, and does not see the run directory */
-    bool sees_lock;             /* of the run directory, which this process holds */
+    bool sees_lock;             /* The host sees this process's lock on the run directory. */
     bool is_expected;           /* to answer the next one */
     bool retired;               /* it was taken out of the list: never usable, but swept */
     bool unlisted;              /* the same, but it is used where too few fit without it */

@@ -5,18 +5,17 @@
  *     onward-rank --spawned FILE ARGV...              as MPI_Comm_spawn starts it; see spawned.h
  *
  * It is two processes. The outer one is what mpirun knows: it hands signals on, and ends as the
- * program ended. The inner one is the program's parent, in a session of its own, so that what kills
- * the outer one and its process group leaves it time to clean up, and to report how the program
- * ended (rank_report.h).
+ * program ended. The inner one is the program's parent and has its own session. So it survives a
+ * kill of the outer process group, cleans up, and reports how the program ended (rank_report.h).
  *
  * A program that does not use libonward knows nothing of onward. All that it starts stays below the
  * inner process (PR_SET_CHILD_SUBREAPER) and is killed when the program has ended, or the outer
  * process, or mpirun's daemon. ONWARD_RESTART_CMD, where it is not empty, is run by the shell in
- * its place. SIGUSR2, which mpirun hands on to all ranks, is how the launcher asks it to stop: it
- * gets SIGTERM, for which mpirun itself would leave it no time.
+ * its place. The launcher requests a stop with SIGUSR2, which mpirun forwards to all ranks. The
+ * program receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
  *
- * With --elastic, for one that uses libonward, signals arrive as they were sent, and what the
- * program leaves behind is its own affair. */
+ * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
+ * the program leaves behind are not killed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -44,11 +43,11 @@ enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
 static const double kill_limit_s = 10;
 
 struct program {
-    const char *file; /* NULL: the one that the first argument names */
+    const char *file; /* If this is NULL, the first argument names the file. */
     char **arguments;
     const char *restart_command; /* NULL: none */
-    bool is_elastic;             /* it uses libonward */
-    double stopped_limit_s;      /* how long such a program may be stopped; 0: for ever */
+    bool is_elastic;             /* The program uses libonward. */
+    double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
     struct rank_report report;
 };
 
@@ -60,7 +59,7 @@ static int open_signals(void)
     return signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* As the program did; a second core file would be of no use. */
+/* Exits with the program's status or signal, but without a second core file. */
 static void end_as(int status)
 {
     const struct rlimit none = {0, 0};
@@ -97,7 +96,7 @@ static void become(const struct program *program, pid_t parent)
     _exit(NOT_EXECUTED);
 }
 
-/* Signals for the program; false: the outer process is gone. */
+/* Forwards signals to the program. Returns false if the outer process is gone. */
 static bool hand_on(int orders, pid_t pid)
 {
     unsigned char numbers[64];
@@ -108,7 +107,7 @@ static bool hand_on(int orders, pid_t pid)
     return got < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-/* The outer process is gone, and with it the reason to run. */
+/* The program must not outlive the outer process. */
 static void kill_program(const struct program *program, struct child *child)
 {
     if (program->is_elastic)
@@ -117,10 +116,12 @@ static void kill_program(const struct program *program, struct child *child)
         child_kill_all(child, kill_limit_s);
 }
 
-/* A program that was stopped before it had opened the task sends no heartbeat that could stay away,
- * and the launcher may be on another host. One that has opened it is for the launcher to judge: the
- * limit leaves it the time. looks: how many in a row found the program stopped. They are counted,
- * not timed, since a batch system may suspend this process with the program. */
+/* Kills a program that stays stopped. Before the task is open there are no heartbeats to miss, and
+ * the launcher may be on another host. Once the task is open, the limit is long enough for the
+ * launcher to act first.
+ *
+ * *looks counts the consecutive checks that found the program stopped. A clock would mislead,
+ * because a batch system may suspend this process together with the program. */
 static void end_stopped(const struct program *program, const struct child *child, int *looks)
 {
     struct process process;
@@ -184,7 +185,8 @@ static void keep(struct program *program, int orders)
 /* ---- the outer process ------------------------------------------------------------------------
  */
 
-/* What came goes to the program; true: the inner process ended, with that status. */
+/* Forwards pending signals to the program. Returns true, and sets *status, once the inner process
+ * has ended. */
 static bool take_signals(const struct program *program, int signals, int orders, pid_t inner,
                          int *status)
 {
@@ -193,12 +195,12 @@ static bool take_signals(const struct program *program, int signals, int orders,
         bool asks_to_stop = info.ssi_signo == SIGUSR2 && !program->is_elastic;
         unsigned char number = asks_to_stop ? SIGTERM : (unsigned char)info.ssi_signo;
         if (info.ssi_signo != SIGCHLD && write(orders, &number, 1) < 0 && errno != EAGAIN)
-            break; /* it is about to end */
+            break; /* The inner process is about to end. */
     }
     return waitpid(inner, status, WNOHANG) == inner;
 }
 
-/* Ends with the program, and takes it along when mpirun's daemon is gone. */
+/* Exits when the program ends. Also exits when mpirun's daemon is gone, which kills the program. */
 static void watch(struct program *program, pid_t inner, int orders, pid_t daemon)
 {
     int status, signals = open_signals(), parent = portable_pidfd_open(daemon);
@@ -207,7 +209,7 @@ static void watch(struct program *program, pid_t inner, int orders, pid_t daemon
         _exit(NOT_STARTED);
     while (!take_signals(program, signals, orders, inner, &status)) {
         if (getppid() != daemon)
-            _exit(NOT_STARTED); /* closes the pipe: the inner process kills all */
+            _exit(NOT_STARTED); /* The pipe closes, so the inner process kills the program. */
         poll(fds, parent >= 0 ? 2 : 1, LOOK_MS);
     }
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
@@ -215,7 +217,7 @@ static void watch(struct program *program, pid_t inner, int orders, pid_t daemon
     end_as(status);
 }
 
-/* False: there is no program. */
+/* Returns false if the arguments name no program. */
 static bool read_arguments(int argc, char **argv, struct program *program)
 {
     const char *restart_command = getenv("ONWARD_RESTART_CMD");
@@ -265,5 +267,5 @@ int main(int argc, char **argv)
         return NOT_STARTED;
     }
     watch(&program, inner, orders[1], daemon);
-    return NOT_STARTED; /* never */
+    return NOT_STARTED; /* watch() never returns. */
 }

@@ -16,7 +16,8 @@
 #include "say.h"
 #include "spawned.h"
 
-/* A datagram may be lost between hosts, and this one is not followed by others. */
+/* Each notice is sent several times: a datagram may be lost between hosts, and no later one would
+ * make up for it. */
 enum { NOTICE_COPIES = 3 };
 
 static const char *variable(const char *name)
@@ -105,11 +106,11 @@ static void send_notice(const struct rank_report *report)
         beat_sender_send(&report->sender, bytes, sizeof bytes);
 }
 
-/* In one write, so that lines of several ranks do not mix. */
+/* A single write keeps the lines of several ranks from mixing. */
 static bool write_line(const struct rank_report *report, const char *line, int size)
 {
     if (write(report->file, line, (size_t)size) == size || report->sender.address_count > 0)
-        return true; /* where there is no room for it, the notice tells */
+        return true; /* If the disk is full, the notice still informs the launcher. */
     fprintf(stderr, "onward-rank: %s: %s\n", report->path, strerror(errno));
     return false;
 }
@@ -134,7 +135,8 @@ static bool write_end(struct rank_report *report)
                        .signal = notice->signal,
                        .ended_us = now.tv_sec * 1000000LL + now.tv_nsec / 1000};
     bool written = write_line(report, line, ranks_ended_line((uint32_t)notice->rank, &how, line));
-    bool closed = close(report->file) == 0; /* a file server may refuse it only now */
+    /* A file server may report a failed write only on close. */
+    bool closed = close(report->file) == 0;
     report->file = -1;
     return written && (closed || report->sender.address_count > 0);
 }

@@ -1,11 +1,10 @@
 /* rank_report.h - how onward-rank tells the launcher that the process of its rank has started and
  * how it ended.
  *
- * It sends notices (beat.h) to where the heartbeats go: they need no file server, and arrive while
- * the other ranks still wait for the one that died. For a program that does not use libonward it
- * also appends lines to a file in the run directory (ranks.h), the record of such a task. Where
- * that has no room the notices alone tell.
- */
+ * onward-rank sends notices (beat.h) to the heartbeat socket. Notices need no file server, and
+ * arrive while the other ranks still wait for the dead one. For a program without libonward,
+ * onward-rank also appends lines to the task's record in the run directory (ranks.h). If the
+ * directory is full, the launcher relies on the notices. */
 #ifndef LAUNCH_RANK_REPORT_H
 #define LAUNCH_RANK_REPORT_H
 
@@ -17,18 +16,19 @@
 #define RANK_ELASTIC "--elastic"
 
 struct rank_report {
-    struct notice *notice; /* what both ways have in common; shared with processes forked later */
-    struct beat_sender sender; /* of notices; without addresses where no launcher listens */
+    /* The datagrams and the file both use this data. Processes forked later share it. */
+    struct notice *notice;
+    struct beat_sender sender; /* The sender has no addresses if no launcher listens. */
     int file;                  /* -1: there is none */
-    char path[PATH_MAX];       /* of the file */
+    char path[PATH_MAX];       /* the path of `file` */
 };
 
 /* Reads the environment that onward and mpirun made. */
 int rank_report_open(struct rank_report *report, bool writes_file, struct error *error);
 
-/* False when the file cannot be written, after saying so. */
+/* Prints an error and returns false if the file cannot be written and no launcher listens. */
 bool rank_report_begun(struct rank_report *report, pid_t pid);
-/* status: of waitpid. The report is closed then. */
+/* Reports the status from waitpid, then closes the report. */
 bool rank_report_ended(struct rank_report *report, int status);
 
 #endif

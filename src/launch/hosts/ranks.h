@@ -43,7 +43,8 @@ int ranks_directory(const char *run, int64_t incarnation, char *path, size_t pat
  * these, is passed over. */
 int ranks_read(struct ranks *ranks, const char *directory, struct error *error);
 
-/* What is known of a rank from elsewhere, where no line of it could be written; others stay. */
+/* Adds facts from another source about a rank whose lines could not be written. Facts already read
+ * from lines are kept. */
 void ranks_add(struct ranks *ranks, uint32_t rank, const struct rank *how);
 
 /* The lines, with their newline, into text (RANKS_LINE_BYTES); returns their length. */

@@ -1,5 +1,6 @@
-/* session.c - makes and removes the directory. Its launcher holds a lock on it, which goes with the
- * process however that ends; so what a killed launcher left is known by its lock being free. */
+/* session.c - creates and removes mpirun's session directory. The launcher holds a lock on the
+ * directory until it exits or dies. An unlocked directory was therefore left by a killed
+ * launcher. */
 #include "session.h"
 
 #include <dirent.h>
@@ -22,7 +23,7 @@
 
 enum { MAX_ATTEMPTS = 20 };
 
-static int lock_fd = -1; /* of the one session that this process has */
+static int lock_fd = -1; /* A process has only one session, so one lock is enough. */
 
 static int try_lock(const char *path)
 {
@@ -61,8 +62,8 @@ static const char *base_directory(void)
     return base && *base ? base : "/tmp";
 }
 
-/* "prted.HOST.PID.USER", which a daemon of mpirun makes on another host and leaves when it is
- * killed. A process that got its number since then keeps it there for a while longer. */
+/* A killed mpirun daemon leaves the directory "prted.HOST.PID.USER" on its host. If another process
+ * has reused the PID, the directory stays until that process ends. */
 static bool is_left_by_daemon(const char *name)
 {
     char own[HOST_NAME_MAX + 1] = "";
@@ -105,14 +106,14 @@ void session_remove_strays(void)
 void session_remove(char path[SESSION_PATH_BYTES])
 {
     if (path[0] != '\0') {
-        file_remove_tree(path); /* what cannot be removed stays; nobody else uses its name */
+        file_remove_tree(path); /* A failure is harmless, because nobody else uses this name. */
         drop_lock();
     }
     path[0] = '\0';
 }
 
-/* Until it is locked another launcher takes it for one that is left over, and removes it. Where
- * there are no locks nobody does. False: it is gone, or about to go. */
+/* Returns false if the directory is gone or about to go: until it is locked, another launcher may
+ * remove it as a stray. On a file system without locks, no launcher removes it. */
 static bool lock(const char *path)
 {
     struct stat ours, there;

@@ -9,12 +9,12 @@
 
 enum { SESSION_PATH_BYTES = 256 };
 
-/* Removes the directory in path (if it is not "") and makes a new one below $TMPDIR or /tmp, whose
- * path goes there. */
+/* Removes the directory in path, unless path is empty. Then creates a new directory below $TMPDIR
+ * or /tmp and stores its name in path. */
 int session_renew(char path[SESSION_PATH_BYTES], struct error *error);
 
-/* Removes those of this user's launchers that were killed, and what killed daemons of mpirun left.
- */
+/* Removes the session directories left by this user's killed launchers and killed mpirun
+ * daemons. */
 void session_remove_strays(void);
 
 /* Removes it with all that is in it; "" is allowed, and what path is then. */
