@@ -1,8 +1,8 @@
 /* lsf.c - IBM Spectrum LSF as a batch system.
  *
- * Its environment names the hosts, bjobs the end of the time, and blaunch reaches a host as ssh
- * does. LSF sends its signals to every process of the job, so that the launcher hears them itself.
- * A user may put the own job back into the queue. */
+ * The job's environment names the hosts, bjobs gives the time limit, and blaunch reaches a host as
+ * ssh does. LSF sends its signals to every process of the job, so that the launcher hears them
+ * itself. Users may requeue their own jobs. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +28,8 @@ static bool is_element(const char *index)
     return index && strcmp(index, "0") != 0;
 }
 
-/* What LSF's commands call the job: 17, or 17[3] of an array. NULL: there is none. */
+/* Returns the job's name for LSF's commands: 17, or 17[3] in an array. Returns NULL outside a
+ * job. */
 static const char *name_job(void)
 {
     static char name[ID_BYTES];
@@ -51,8 +52,8 @@ static bool find_job(struct batch_job *job)
     return true;
 }
 
-/* "2:30 L": hours and minutes that are left until a limit, at which LSF ends the job; with another
- * letter the time is an estimate. Minutes may be rounded up. 0: there is no limit. */
+/* Parses "2:30 L", the hours and minutes until LSF ends the job. Any letter but L marks an
+ * estimate. One minute is subtracted because LSF may round up. Returns 0 if there is no limit. */
 static double read_left_s(const char *text)
 {
     int hours, minutes, seconds = 0;
@@ -72,8 +73,8 @@ static double end_time_s(void)
     return left_s > 0 ? (double)time(NULL) + left_s : 0;
 }
 
-/* LSB_MCPU_HOSTS is "n0 4 n1 4", with the slots of each host, which LSF gives for tasks and CPUs
- * alike. */
+/* LSB_MCPU_HOSTS lists each host with its slots, as in "n0 4 n1 4". LSF does not distinguish tasks
+ * from CPUs here. */
 static int list_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
 {
     static const char name[] = "LSB_MCPU_HOSTS";
