@@ -1,5 +1,5 @@
 /* launch_arguments.c - the options that run, train and resume share. Each value is checked as it is
- * read, so that nothing starts on a bad one; what needs two options is checked at the end. */
+ * read, so that nothing starts on a bad one. Combinations of options are checked at the end. */
 #include "launch_arguments.h"
 
 #include <math.h>
@@ -49,7 +49,8 @@ enum {
     KEY_BY_CPUS
 };
 
-/* Heartbeats come every 0.2 s at most (base/heart.c): one that is late is no loss yet. */
+/* Heartbeats are at least 0.2 s apart (base/heart.c), and one late heartbeat must not count as a
+ * loss. */
 static const double min_detect_s = 0.5;
 static const double default_detect_s = 5, max_detect_s = 86400, max_wait_s = 30 * 86400;
 

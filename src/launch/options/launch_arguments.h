@@ -1,5 +1,4 @@
-/* launch_arguments.h - how the options that run, train and resume share are read from the command
- * line. */
+/* launch_arguments.h - parses the command-line options that run, train and resume share. */
 #ifndef LAUNCH_LAUNCH_ARGUMENTS_H
 #define LAUNCH_LAUNCH_ARGUMENTS_H
 
@@ -10,13 +9,13 @@
 void launch_options_init(struct launch_options *options);
 void launch_options_clear(struct launch_options *options);
 
-/* A child parser for them; its input is a struct launch_options. */
+/* This argp child parser reads the shared options into a struct launch_options. */
 extern const struct argp launch_argp;
 
-/* The command of --agent, or a refusal. */
+/* Returns the command of --agent, or exits with a usage error if it is invalid. */
 const char *launch_check_agent(const char *text);
 
-/* Is it auto, a number of steps, or a number of seconds with an s behind? */
+/* Returns true if text is "auto", a number of steps, or a number of seconds followed by "s". */
 bool launch_is_checkpoint(const char *text);
 
 #endif

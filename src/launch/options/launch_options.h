@@ -1,4 +1,4 @@
-/* launch_options.h - what a verb that launches a task was asked for. */
+/* launch_options.h - the options of the verbs that launch a task. */
 #ifndef LAUNCH_LAUNCH_OPTIONS_H
 #define LAUNCH_LAUNCH_OPTIONS_H
 
@@ -11,47 +11,47 @@ struct display;
 
 enum { LAUNCH_MAX_WORKERS = 4096, LAUNCH_MAX_MPIRUN_ARGUMENTS = 256 };
 
-/* In all of them: 0, NULL or -1 where nothing was given. */
+/* In all these structs, a field is 0, NULL or -1 if its option was not given. */
 
 struct launch_checkpoints {
-    const char *interval; /* auto, a number of steps, or of seconds with an s behind */
+    const char *interval; /* "auto", a number of steps, or seconds followed by "s" */
     uint32_t keep;
     int64_t keep_every;    /* -1: not given */
     const char *keep_best; /* NAME:min or NAME:max */
 };
 
 struct launch_hosts {
-    char *list;         /* what --hosts or --hostfile came to: NAME[:SLOTS],... */
-    char *file;         /* its absolute path; NULL: none was given */
-    const char *option; /* which of the two was given; NULL: none */
+    char *list;         /* the hosts from --hosts or --hostfile, as NAME[:SLOTS],... */
+    char *file;         /* the absolute path of the host file, or NULL */
+    const char *option; /* whichever of --hosts and --hostfile was given, or NULL */
     const char *agent;
     double wait_s; /* -1: not given */
 };
 
 struct launch_mpirun {
-    const char *path; /* NULL: $ONWARD_MPIRUN, or the one that was there at build time */
+    const char *path; /* NULL selects $ONWARD_MPIRUN, or the mpirun found at build time. */
     const char *arguments[LAUNCH_MAX_MPIRUN_ARGUMENTS + 1];
     uint32_t argument_count;
 };
 
-/* In a job of a batch system. */
+/* These options apply inside a batch job. */
 struct launch_job {
     double end_time_s; /* seconds since 1970; 0: not given */
-    bool requeue;      /* it goes back into the queue when it was stopped */
+    bool requeue;      /* The job is requeued after the task was stopped. */
     bool give_back;    /* hosts that are drained go back to the system */
-    bool by_cpus;      /* slots by the CPUs that it has, not by its tasks */
+    bool by_cpus;      /* Slots are counted by the job's CPUs, not by its tasks. */
 };
 
-/* What the verb itself does; NULL: nothing. */
+/* A verb adds its own actions through these hooks. Each may be NULL. */
 struct launch_hooks {
     /* Puts what the task needs into its run directory before it starts. */
     int (*prepare)(void *context, const char *run, struct error *error);
     void *prepare_context;
-    /* Called all the time while the task runs. */
+    /* The launcher calls this in every turn of its loop while the task runs. */
     void (*look)(void *context, struct display *display);
     void *look_context;
-    /* Called when the task has ended, before the line that says so, with the exit status; returns
-     * the one to take. */
+    /* The launcher calls this after the task has ended, before it prints the last line. The result
+     * replaces exit_code. */
     int (*conclude)(void *context, int exit_code);
     void *conclude_context;
 };
@@ -73,7 +73,7 @@ struct launch_options {
     const char *recovery; /* in-place or restart; NULL: not given */
     const char *verify;   /* auto, off or a number of steps; NULL: not given */
     const char *inject;
-    const char *notify; /* a command that is told of the task */
+    const char *notify; /* the command that is run on events of the task */
     bool quiet, json;
     bool only_failed; /* resume: commands of a farm that failed run again */
 };
