@@ -1,9 +1,9 @@
 /* pbs.c - PBS Professional and OpenPBS as a batch system.
  *
- * The file of PBS_NODEFILE names the hosts, qstat the end of the time. PBS sends its signals to
- * every process of the job on its first host, so that the launcher hears them itself. Only
- * operators of PBS may put a job back into the queue. So the job's script is submitted once more,
- * and names the task, which goes on. */
+ * The file of PBS_NODEFILE names the hosts, and qstat gives the time limit. PBS sends its signals
+ * to every process of the job on its first host, so that the launcher hears them itself. Only
+ * operators of PBS may put a job back into the queue. So onward submits the job script again; the
+ * script names the task, so the new job continues it. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@ static const char *variable(const char *name)
     return text && *text ? text : NULL;
 }
 
-/* PBS_JOBID is 17.server, or 17[3].server of an array: 17 and 17_3. */
+/* A PBS_JOBID of 17.server gives the ID 17. The array element 17[3].server gives 17_3. */
 static bool find_job(struct batch_job *job)
 {
     static char id[ID_BYTES];
@@ -38,7 +38,7 @@ static bool find_job(struct batch_job *job)
     return true;
 }
 
-/* "n0/0*4+n1/0*4": the CPUs of a host, in all of its parts; a part without a number has one. */
+/* Sums a host's CPUs over a list such as "n0/0*4+n1/0*4". A part without a count has one CPU. */
 static uint32_t count_cpus(const char *parts, const char *host)
 {
     uint32_t cpus = 0;
@@ -52,7 +52,8 @@ static uint32_t count_cpus(const char *parts, const char *host)
     return cpus;
 }
 
-/* Only the server knows them. qstat breaks long lines. */
+/* Only the PBS server knows the CPU counts. The sed script rejoins the long lines that qstat
+ * wraps. */
 static void take_cpus(struct hosts *hosts)
 {
     static struct quick_result result;
@@ -70,7 +71,7 @@ static void take_cpus(struct hosts *hosts)
     }
 }
 
-/* A host stands in the file once for each task that was asked for there. */
+/* PBS_NODEFILE lists a host once for each task that was requested there. */
 static int list_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
 {
     *hosts = (struct hosts){.list = NULL};
@@ -82,14 +83,15 @@ static int list_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
     return code;
 }
 
-/* What stands behind `name = ' in the answer of qstat; NULL: it is not there. */
+/* Returns the text after `name = ' in qstat's output, or NULL if it is missing. */
 static const char *find_value(const char *answer, const char *name)
 {
     const char *found = strstr(answer, name);
     return found && !strncmp(found + strlen(name), " = ", 3) ? found + strlen(name) + 3 : NULL;
 }
 
-/* When the job began: "Wed Dec 23 03:17:37 2026"; now where the server does not know it yet. */
+/* Parses the job's start time, such as "Wed Dec 23 03:17:37 2026". Returns the current time if the
+ * server does not know the start yet. */
 static double read_start_s(const char *text)
 {
     struct tm parts = {.tm_isdst = -1};
@@ -99,7 +101,7 @@ static double read_start_s(const char *text)
     return (double)mktime(&parts);
 }
 
-/* The whole answer has all variables of the job, and may be long. */
+/* The output of qstat is filtered, because it includes all the job's variables and may be long. */
 static double end_time_s(void)
 {
     static struct quick_result result;

@@ -1,4 +1,4 @@
-/* pbs.h - a job of PBS Professional or OpenPBS, as far as more than one file has to do with it. */
+/* pbs.h - declarations shared by the files that support PBS Professional and OpenPBS. */
 #ifndef LAUNCH_PBS_H
 #define LAUNCH_PBS_H
 
@@ -6,7 +6,7 @@
  * PBS, and prints its output. */
 int pbs_reach(int argc, char **argv);
 
-/* `onward-host answer HOST PORT TOKEN COMMAND...': its other end, on that host. Returns only when
+/* `onward-host answer HOST PORT TOKEN COMMAND...' is the remote end of pbs_reach. Returns only if
  * the command cannot be started. */
 int pbs_answer(int argc, char **argv);
 

@@ -2,8 +2,8 @@
  *
  * pbs_tmrsh starts the task there, so that PBS knows it and ends it with the job, and no ssh is
  * needed. But PBS puts the task's output into that of the job, and starts it with the variables
- * that the job was submitted with. So the task is onward-host once more, which calls back, takes
- * the variables of the job's script, and sends its output. */
+ * that the job was submitted with. So the PBS task runs onward-host, which connects back, receives
+ * the job script's variables, and sends the command's output. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -27,9 +27,9 @@ extern char **environ;
 
 enum { TOKEN_BYTES = 33, MAX_WORDS = 1024, NOT_EXECUTED = 127, TURN_MS = 100 };
 
-static const int call_limit_s = 15; /* for a connection, and for the token */
+static const int call_limit_s = 15; /* Limits the waits for a connection and for the token. */
 
-/* Tells the task from others that call this port. */
+/* The token distinguishes the PBS task from other clients that connect to the port. */
 static bool make_token(char token[TOKEN_BYTES])
 {
     unsigned char bytes[(TOKEN_BYTES - 1) / 2];
@@ -40,7 +40,7 @@ static bool make_token(char token[TOKEN_BYTES])
     return true;
 }
 
-/* A socket that listens on any port, which goes into port; -1: none. */
+/* Listens on a free port and writes its number to `port`. Returns the socket, or -1 on failure. */
 static int listen_somewhere(char *port, size_t port_bytes)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
@@ -57,7 +57,7 @@ static int listen_somewhere(char *port, size_t port_bytes)
     return fd;
 }
 
-/* In the child: pbs_tmrsh HOST onward-host answer SELF PORT TOKEN COMMAND... */
+/* The child process executes: pbs_tmrsh HOST onward-host answer SELF PORT TOKEN COMMAND... */
 static void become_caller(int argc, char **argv, const char *port, const char *token, pid_t parent)
 {
     char program[PATH_MAX], self[256];
@@ -74,7 +74,8 @@ static void become_caller(int argc, char **argv, const char *port, const char *t
     _exit(NOT_EXECUTED);
 }
 
-/* Each with its NUL. Those of PBS itself differ from task to task. */
+/* Each variable is sent with its NUL. PBS_* variables are skipped, because they differ between PBS
+ * tasks. */
 static bool send_variables(int fd)
 {
     bool sent = true;
@@ -86,7 +87,8 @@ static bool send_variables(int fd)
     return sent && shutdown(fd, SHUT_WR) == 0;
 }
 
-/* One that calls and does not know the token is hung up on. -1: nobody called. */
+/* Returns the connection to the PBS task, or -1 if there is none. A client without the token is
+ * disconnected. */
 static int accept_task(int listener, const char *token)
 {
     char line[TOKEN_BYTES];
@@ -103,7 +105,7 @@ static int accept_task(int listener, const char *token)
     return -1;
 }
 
-/* Copies what there is; false: no more will come. */
+/* Copies pending output. Returns false once no more will come. */
 static bool copy_output(int fd)
 {
     char bytes[4096];
@@ -114,7 +116,8 @@ static bool copy_output(int fd)
     return got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
-/* Until the task has ended and all of its output is here. Its call may be found a turn later. */
+/* Relays output until the PBS task has ended and all output has arrived. The task's connection may
+ * show up one turn after its exit. */
 static int relay(int listener, const char *token, pid_t caller)
 {
     int status = 0, fd = -1;
@@ -191,7 +194,7 @@ static void take_variables(int fd)
         fclose(stream);
 }
 
-/* As ssh: the words are one line for a shell. */
+/* Joins the words into one shell command, as ssh does. */
 static char *join_words(int count, char **words)
 {
     char *text = NULL;
