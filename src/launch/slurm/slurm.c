@@ -1,8 +1,8 @@
 /* slurm.c - the allocation of Slurm.
  *
- * Which hosts there are is in the environment that Slurm gives a job. Each is reached by a job step
- * of its own: when a host is lost the steps on the others do not notice, and the next incarnation
- * starts new ones without waiting until Slurm has noticed. */
+ * The job's environment lists the hosts. Each host is reached by its own job step, so losing one
+ * host does not affect the other steps. The next incarnation starts new steps without waiting for
+ * Slurm to notice the loss. */
 #include "slurm.h"
 
 #include <sched.h>
@@ -41,7 +41,7 @@ bool slurm_is_inside(void)
     return slurm_job() != NULL;
 }
 
-/* 0: this is no time. */
+/* Returns 0 if text is not a valid time. */
 static double read_time_s(const char *text)
 {
     char *end;
@@ -49,7 +49,7 @@ static double read_time_s(const char *text)
     return *end == '\0' && time_s > 0 && time_s < 1e11 ? time_s : 0;
 }
 
-/* Slurm before 23.02 sets no such variable, and is asked once. */
+/* Slurm before 23.02 does not set SLURM_JOB_END_TIME, so its controller is asked once instead. */
 double slurm_end_time_s(void)
 {
     static double asked_s = -1;
@@ -63,7 +63,7 @@ double slurm_end_time_s(void)
     return asked_s;
 }
 
-/* A number from 1 up at *text, which moves behind it; 0: there is none. */
+/* Reads a positive number and advances *text past it. Returns 0 if there is no valid number. */
 static uint32_t take_count(const char **text)
 {
     uint32_t count = 0;
@@ -72,7 +72,7 @@ static uint32_t take_count(const char **text)
     return count <= MAX_COUNT ? count : 0;
 }
 
-/* N or N(xM); M is 1 where it is not given. */
+/* Parses N or N(xM) into *count and *times. M defaults to 1. */
 static bool take_item(const char **text, uint32_t *count, uint32_t *times)
 {
     *times = 1;
@@ -90,7 +90,7 @@ static bool take_item(const char **text, uint32_t *count, uint32_t *times)
     return **text == '\0';
 }
 
-/* Into `slots`, which has room for `count`. False: the text does not parse, or there are more. */
+/* Returns false if text is malformed or has more than `count` entries, the capacity of `slots`. */
 static bool read_counts(const char *text, uint32_t *slots, uint32_t count, uint32_t *known)
 {
     uint32_t slots_each, times;
@@ -120,7 +120,7 @@ int slurm_take_counts(const char *text, const char *where, struct hosts *hosts, 
                      where, text, hosts->count);
 }
 
-/* Of the CPUs that this process may use, siblings in one core count as one. */
+/* Counts the cores that this process may use. Hardware threads of one core count once. */
 static uint32_t count_cores(void)
 {
     cpu_set_t usable, cores;
@@ -144,8 +144,8 @@ static uint32_t count_cores(void)
     return (uint32_t)CPU_COUNT(&cores);
 }
 
-/* Without a number of tasks Slurm counts one for each CPU, which are the hardware threads at most
- * sites. A worker wants a core: those of this host tell how many CPUs make one. */
+/* Without a task count Slurm assumes one task per CPU, which at most sites is a hardware thread. A
+ * worker needs a whole core, so all slots are divided by this host's CPUs per core. */
 static void count_by_cores(struct hosts *hosts)
 {
     const char *text = variable("SLURM_CPUS_ON_NODE");

@@ -14,12 +14,12 @@ bool slurm_is_inside(void);
 /* The ID of the job, or NULL. */
 const char *slurm_job(void);
 
-/* What Slurm is to be asked about or told of this job by, or NULL: ARRAYJOB_ELEMENT for an element
- * of an array, since the ID of its last element is also that of the whole array. */
+/* Returns the name of this job for Slurm's commands, or NULL. An array element is named
+ * ARRAYJOB_ELEMENT, because the last element's ID also denotes the whole array. */
 const char *slurm_job_name(void);
 
-/* When the time of the job is over, in seconds since 1970; 0: this is no job, or that is not known.
- */
+/* Returns when the job's time ends, in seconds since 1970. Returns 0 outside a job or if the time
+ * is unknown. */
 double slurm_end_time_s(void);
 
 /* The hosts of the job and as many slots on each as tasks were asked for, from SLURM_JOB_NODELIST

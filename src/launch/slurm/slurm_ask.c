@@ -1,7 +1,7 @@
 /* slurm_ask.c - see slurm_ask.h.
  *
- * A busy controller lets its clients time out, and a backup takes over only after
- * SlurmctldTimeout, 120 s by default. So no answer says nothing about the job. */
+ * A busy controller lets its clients time out, and a backup takes over only after SlurmctldTimeout,
+ * 120 s by default. A missing answer therefore says nothing about the job. */
 #include "slurm_ask.h"
 
 #include <signal.h>
@@ -17,7 +17,8 @@
 extern char **environ;
 
 static const double query_limit_s = 15;
-/* One scontrol may have to wait for the backup controller; then another one is started. */
+/* An scontrol call may have to wait for the backup controller. After requeue_limit_s the call is
+ * retried. */
 static const double requeue_limit_s = 180, requeue_again_s = 86400, longest_pause_s = 30;
 
 static bool is_setting(const char *variable)
@@ -26,7 +27,8 @@ static bool is_setting(const char *variable)
            !strncmp(variable, "SLURM_TIME_FORMAT=", 18);
 }
 
-/* The environment without the user's settings; free() it. NULL: out of memory. */
+/* Returns the environment without the user's settings for Slurm's commands, or NULL if memory runs
+ * out. The caller frees the array. */
 static char **plain_environment(void)
 {
     size_t count = 0, kept = 0;
@@ -58,8 +60,8 @@ bool slurm_ask(char *const *command, double limit_s, struct quick_result *result
     return answered;
 }
 
-/* One field of squeue about our job; "": Slurm says nothing. NULL: no answer, and error_line of the
- * result says why. */
+/* ask_field returns one squeue field of this job, or "" if squeue prints nothing. It returns NULL
+ * if the query fails, with the reason in result.error_line. */
 static struct quick_result result;
 static const char *ask_field(const char *format)
 {
@@ -100,7 +102,7 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error)
     return error_set(error, ONWARD_ERR_IO, "squeue: %s", result.error_line);
 }
 
-/* Slurm has understood and will not do it, however often it is asked. */
+/* These errors are permanent, so a retry is useless. */
 static bool is_refusal(const char *line)
 {
     static const char *const refusals[] = {"presently disabled", "ermission denied",
@@ -111,13 +113,13 @@ static bool is_refusal(const char *line)
     return false;
 }
 
-/* True when there is nothing more to do. */
+/* Returns true if no further attempt is needed or useful. */
 static bool try_requeue(bool is_first)
 {
     char *const command[] = {(char *)"scontrol", (char *)"requeue", (char *)slurm_job_name(), NULL};
     const char *state = slurm_ask_state();
     if (state &&
-        strcmp(state, "RUNNING") != 0) { /* one that is being cancelled must not come back */
+        strcmp(state, "RUNNING") != 0) { /* A job that is being cancelled must not be requeued. */
         say(is_first ? "job %s is %s: it does not go back into the queue" : "job %s is %s",
             slurm_job_name(), state);
         return true;

@@ -1,4 +1,4 @@
-/* slurm_ask.h - questions to the controller of Slurm, by its own commands. */
+/* slurm_ask.h - queries Slurm's controller through Slurm's own commands. */
 #ifndef LAUNCH_SLURM_ASK_H
 #define LAUNCH_SLURM_ASK_H
 
@@ -7,25 +7,25 @@
 #include "hosts.h"
 #include "quick.h"
 
-/* Runs squeue, sinfo or scontrol for its answer, limit_s at most. The user's settings for these
- * commands (SQUEUE_*, SINFO_*) do not count: some of them leave out jobs and nodes. Points of time
- * are in seconds since 1970. False: no answer; *result says why in error_line. */
+/* Runs squeue, sinfo or scontrol for at most limit_s. The user's SQUEUE_* and SINFO_* variables are
+ * ignored, because some hide jobs and nodes. Times are printed in seconds since 1970. Returns false
+ * if there is no answer, with the reason in result->error_line. */
 bool slurm_ask(char *const *command, double limit_s, struct quick_result *result);
 
-/* The state of our job in Slurm's words, such as RUNNING; "over": Slurm does not know the job any
- * more. NULL: not known. Valid until the next call. */
+/* Returns the job's Slurm state, such as RUNNING, or "over" if Slurm has forgotten the job. Returns
+ * NULL if the state is unknown. The text is valid until the next call. */
 const char *slurm_ask_state(void);
 
-/* When the time of our job is over, in seconds since 1970, as text; "": not known. Valid until the
- * next call. */
+/* Returns when the job's time ends, in seconds since 1970, or "" if unknown. The text is valid
+ * until the next call. */
 const char *slurm_ask_end_time(void);
 
-/* The nodes that our job has now, as Slurm takes lost ones out of it; the caller's to clear.
- * ONWARD_ERR_IO with what Slurm said. */
+/* Asks which nodes the job still has, since Slurm removes lost ones. The caller clears hosts. A
+ * failure returns ONWARD_ERR_IO with Slurm's message. */
 int slurm_ask_hosts(struct hosts *hosts, struct error *error);
 
-/* Puts the job, which must be running, back into the queue, and says so or why not. A controller
- * that does not answer is asked again for as long as the job is there, a day at most. */
+/* Requeues the job, which must be running, and prints the result. If Slurm's controller does not
+ * answer, the request is repeated while the job exists, for at most a day. */
 void slurm_requeue(void);
 
 #endif

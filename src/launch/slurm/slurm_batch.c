@@ -20,7 +20,7 @@ static bool find_job(struct batch_job *job)
     return true;
 }
 
-static struct slurm_news news; /* a launcher is in one job */
+static struct slurm_news news; /* One is enough, because a launcher runs in one job. */
 
 static void start_news(const struct places *places, bool gives_back)
 {
@@ -65,8 +65,8 @@ static const struct batch_listener listener = {
 
 static const struct batch_lending lending = {.add = slurm_joined_add, .drop = slurm_joined_drop};
 
-/* The time limit is looked at by onward itself, which knows what a checkpoint costs; the signal is
- * for a preemption, and for who sets another limit meanwhile. */
+/* onward watches the time limit itself, because it knows how long a checkpoint takes. The signal
+ * covers preemption, and a limit that is changed while the job runs. */
 #define NO_KILL "#SBATCH --no-kill              # a lost node does not end the job\n"
 #define SIGNAL "#SBATCH --signal=B:TERM@10     # the last call; onward knows the time limit\n"
 

@@ -47,7 +47,7 @@ int slurm_give_back(const char *host)
         say("onward-host give-back: expected to run in a job of Slurm (SLURM_JOB_ID)");
         return EXIT_USAGE;
     }
-    int code = slurm_ask_hosts(&hosts, &error); /* Slurm may have taken lost ones out */
+    int code = slurm_ask_hosts(&hosts, &error); /* Slurm may have removed lost nodes. */
     if (code == ONWARD_OK && (!drop_host(&hosts, host) || hosts.count == 0))
         code = error_set(&error, ONWARD_ERR_INPUT, "host %.80s: expected one of several of job %s",
                          host, slurm_job_name());

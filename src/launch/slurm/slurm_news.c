@@ -1,10 +1,11 @@
-/* slurm_news.c - listens to Slurm by children that say a line when there is something to say.
+/* slurm_news.c - listens to Slurm through child processes that print one line per event.
  *
- * `onward-host hear' is a job step: what Slurm sends to the steps of the job reaches it as it
- * reaches mpirun's daemons, which die of it; so the launcher learns that it was no accident.
- * `onward-host watch' asks the controller of Slurm; a query that hangs holds up that child and not
- * the launcher. Slurm's manual asks programs not to query it in loops: so that is done once a
- * minute, more seldom when the answer comes late, and only where something follows from it. */
+ * `onward-host hear' is a job step, so it receives the same signals from Slurm that kill mpirun's
+ * daemons. The launcher thus learns that their death was no accident.
+ *
+ * `onward-host watch' queries Slurm's controller, so a hanging query does not block the launcher.
+ * Slurm's manual discourages polling. Queries therefore run once a minute, less often after slow
+ * answers, and only if the answer matters. */
 #include "slurm_news.h"
 
 #include <errno.h>
@@ -23,7 +24,7 @@
 
 enum { NOT_EXECUTED = 127 };
 
-#ifndef SLURM_NEWS_INTERVAL_S /* a test has less time */
+#ifndef SLURM_NEWS_INTERVAL_S /* Tests define a shorter interval. */
 #define SLURM_NEWS_INTERVAL_S 60
 #endif
 static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600, slow_factor = 20,
@@ -95,7 +96,7 @@ void slurm_news_start(struct slurm_news *news, const struct places *places, bool
     bool by_step = batch_reaches(places->agent);
     if (by_step)
         start_step(&news->sources[0], places, first, "hear");
-    if (gives_back && second) /* the last node has nobody to go on without it */
+    if (gives_back && second) /* A job cannot give back its only node. */
         start(&news->sources[1], places->program, "", "watch");
     if (by_step && second && places_is_local(first))
         start_step(&news->sources[2], places, second, "deputize");
@@ -239,7 +240,8 @@ int slurm_watch(void)
                              (char *)"drain", (char *)"-n",   list,
                              (char *)"-o",    (char *)"%N",   NULL};
     int code = drains ? 0 : 1;
-    for (double pause_s = interval_s; code == 0;) { /* Slurm gives no job a node that drains */
+    /* Sleep first, because Slurm never gives a new job a draining node. */
+    for (double pause_s = interval_s; code == 0;) {
         sleep_s(pause_s);
         if (ask(command, &result, &pause_s))
             compare(result.output, &hosts, drains);

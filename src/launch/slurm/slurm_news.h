@@ -20,11 +20,11 @@ struct slurm_news {
     } sources[SLURM_NEWS_SOURCES];
 };
 
-/* Starts to listen, by children of this process, which may be killed with all others; none where
- * this is no job of Slurm. `places` with the agent and the usable hosts. Nodes that are to be
- * drained are news only to a task that gives them back: Slurm lets running jobs end there.
- * ONWARD_INCARNATION is to be set: a job step may outlive its srun, and the next start finds it by
- * that variable. */
+/* Starts child processes that listen to Slurm; they may be killed along with all other children.
+ * Does nothing outside a Slurm job. `places` supplies the agent and the usable hosts. Draining
+ * nodes are reported only if gives_back is set, because Slurm lets running jobs finish there. The
+ * caller must set ONWARD_INCARNATION: a job step may outlive its srun, and the next start finds it
+ * by that variable. */
 void slurm_news_start(struct slurm_news *news, const struct places *places, bool gives_back);
 
 /* The next item; false: nothing new. Never blocks. */

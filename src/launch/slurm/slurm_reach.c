@@ -1,9 +1,9 @@
 /* slurm_reach.c - onward-host reach: a job step on one host, as ssh would run a command there.
  *
- * Below mpirun's daemon the task's own programs run: its step has all GPUs of the job on that host,
- * and the variables that the job's script has. By itself a step of one task would have the share of
- * one task, or none. What the launcher runs beside them (ONWARD_HELPER) needs neither, and a step
- * without GPUs waits for no other one. */
+ * The task's programs run below mpirun's daemon. The daemon's step therefore gets all the job's
+ * GPUs on that host, and the job script's variables. By default the step would get one Slurm task's
+ * share of GPUs, or none. The launcher's helpers (ONWARD_HELPER) need neither GPUs nor variables,
+ * and a step without GPUs never waits for another step. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,8 +26,9 @@ static bool begins_with_any(const char *text, const char *const *beginnings)
     return false;
 }
 
-/* Is it a variable of the job that srun does not hand on? Which host and process it is differs from
- * step to step, and Slurm sets that anew. A key is not to stand in a command line. */
+/* Returns true for a job variable that srun does not pass on. Variables that describe the host or
+ * process are excluded, because Slurm sets them for each step. Keys are excluded because they must
+ * not appear in a command line. */
 static bool is_of_job(const char *pair, bool is_joined)
 {
     static const char *const others[] = {
@@ -42,8 +43,8 @@ static bool is_of_job(const char *pair, bool is_joined)
            !(is_joined && begins_with_any(pair, of_one_job));
 }
 
-/* What the shell on the other side is to run: the words with blanks between them, as ssh does.
- * NULL: out of memory. */
+/* Builds the command for the remote shell, joining the words with blanks as ssh does. Returns NULL
+ * if memory runs out. */
 static char *write_command(int count, char **words, bool has_variables, bool is_joined)
 {
     char *text = NULL;
@@ -79,20 +80,21 @@ static void forget_options(void)
         if (begins_with_any(*each, options) && !begins_with_any(*each, kept) &&
             length < sizeof name) {
             snprintf(name, sizeof name, "%.*s", (int)length, *each);
-            unsetenv(name); /* which moves the next one here */
+            unsetenv(name); /* The next variable moves into *each. */
         } else {
             each++;
         }
     }
 }
 
-/* The GPUs that the step has, into text; NULL: as Slurm thinks fit, in a job without GPUs. */
+/* Returns srun's option for the step's GPUs, possibly stored in text. NULL leaves the choice to
+ * Slurm, as in a job without GPUs. */
 static char *choose_gpus(bool is_helper, bool is_joined, char *text, size_t text_bytes)
 {
     const char *count = getenv("SLURM_GPUS_ON_NODE");
     if (is_helper)
         return (char *)"--gres=none";
-    if (!count || !*count || is_joined) /* another job may have another number of them */
+    if (!count || !*count || is_joined) /* A joined job may have a different number of GPUs. */
         return NULL;
     snprintf(text, text_bytes, "--gpus-per-node=%.16s", count);
     return text;
