@@ -21,8 +21,8 @@ bool cause_is_too_few(const struct supervisor *s, enum outcome outcome)
     return outcome == OUTCOME_ENDED && s->watch.status.exit_code == EXIT_TOO_FEW;
 }
 
-/* Whose end it was; NULL: nobody's, or it is not known. Where a host was lost its processes ended
- * with it. */
+/* Returns the process whose exit ended the incarnation, or NULL if none is known. After the loss of
+ * a host no process is blamed, because its processes died with it. */
 static const struct process_exit *find_culprit(const struct supervisor *s, enum outcome outcome)
 {
     bool lost_host = mpirun_lost(&s->mpirun, NULL);
@@ -88,8 +88,8 @@ bool cause_is_bad_input(const struct supervisor *s, enum outcome outcome)
            (culprit && culprit->notice.exit_status == EXIT_USAGE);
 }
 
-/* A signal may come from outside. An exit status is the program's own doing: the same one of the
- * same rank at the same step comes again with each start. */
+/* If the same rank exits twice with the same status at the same step, every restart would fail
+ * alike. Deaths by signal do not count, because a signal may come from outside the program. */
 static bool is_repeated(struct supervisor *s, const struct process_exit *culprit)
 {
     struct blame before = s->blame;
@@ -105,7 +105,8 @@ static bool is_repeated(struct supervisor *s, const struct process_exit *culprit
            before.step == s->blame.step;
 }
 
-/* All processes failed by themselves in the first start, and not for what a host lacks. */
+/* A restart is useless if the processes failed by themselves in the first start, unless a host may
+ * be the cause. */
 static bool is_hopeless(const struct supervisor *s, enum outcome outcome,
                         const struct process_exit *culprit)
 {

@@ -10,43 +10,44 @@ struct supervisor;
 
 /* How an incarnation ended. */
 enum outcome {
-    OUTCOME_COMPLETE,  /* the completion record is there */
-    OUTCOME_ENDED,     /* the controller says that the task ended otherwise */
-    OUTCOME_GONE,      /* mpirun went away without either */
-    OUTCOME_SILENT,    /* the controller says nothing any more, or never did */
-    OUTCOME_MOVE,      /* hosts come or go, and the task did not stop for it in time */
-    OUTCOME_CUT_OFF,   /* a host or a member is silent, and cannot be got rid of otherwise */
-    OUTCOME_UNSTARTED, /* the system had no process, memory or descriptor for mpirun */
-    OUTCOME_POISON,    /* one subtask of one step ended worker after worker */
-    OUTCOME_SIGNAL     /* a signal, and it could not be stopped in time */
+    OUTCOME_COMPLETE,  /* The completion record exists. */
+    OUTCOME_ENDED,     /* The controller reports that the task ended without completing. */
+    OUTCOME_GONE,      /* mpirun exited, and the task recorded no end. */
+    OUTCOME_SILENT,    /* The controller fell silent, or never reported. */
+    OUTCOME_MOVE,      /* The task did not stop in time for a change of hosts. */
+    OUTCOME_CUT_OFF,   /* Only a restart can remove a silent host or member. */
+    OUTCOME_UNSTARTED, /* The system had no process, memory or descriptor for mpirun. */
+    OUTCOME_POISON,    /* One subtask of one step killed one worker after another. */
+    OUTCOME_SIGNAL     /* The task did not stop in time after a signal. */
 };
 
 /* The end of a process that took an incarnation down. */
 struct blame {
     bool is_known;
     int32_t rank, exit_status, signal; /* as in struct notice */
-    int64_t step;                      /* that the task had reached */
+    int64_t step;                      /* The task had reached this step. */
 };
 
-/* The newest step that is known to be complete, from whoever told last: the status is written twice
- * a second, heartbeats and losses tell more. */
+/* Returns the newest step that is known to be complete. The status is written only twice a second,
+ * so heartbeats and loss events may know a later step. */
 int64_t cause_newest_step(const struct supervisor *s);
 
-/* The task has lost more workers than it can go on without; the hosts may have room for others. */
+/* Returns true if the task lost too many workers to continue. The hosts may still have room for
+ * replacements. */
 bool cause_is_too_few(const struct supervisor *s, enum outcome outcome);
 
 /* Why the incarnation ended, in a few words. */
 void cause_describe(const struct supervisor *s, enum outcome outcome, char *text,
                     size_t text_bytes);
 
-/* Leaves why empty when the task may be started again, else says why not. To be called once after
- * each incarnation: it remembers whose end that was. */
+/* Writes to `why` the reason not to restart the task, or leaves it empty if a restart is allowed.
+ * Call this once per incarnation, because it records which process caused the end. */
 void cause_refuses(struct supervisor *s, enum outcome outcome, char *why, size_t why_bytes);
 
-/* The program refused its input before it opened the task. */
+/* Returns true if the program refused its input before it opened the task. */
 bool cause_is_bad_input(const struct supervisor *s, enum outcome outcome);
 
-/* The losses at the step at which the task stands, or "". */
+/* Describes the workers lost at the task's current step. The text is empty if there are none. */
 void cause_describe_losses(const struct supervisor *s, int64_t step, char *text, size_t text_bytes);
 
 #endif

@@ -1,5 +1,5 @@
-/* early.h - the next incarnation is started on the hosts that are believed to live, while they are
- * asked. */
+/* early.h - starts the next incarnation on the hosts that are believed to be alive, while the hosts
+ * are still being probed. */
 #ifndef LAUNCH_EARLY_H
 #define LAUNCH_EARLY_H
 
@@ -7,9 +7,10 @@
 
 struct supervisor;
 
-/* False: none was. */
+/* Returns false if no incarnation was started. */
 bool early_begin(struct supervisor *s);
-/* With the answers there: true when the start may go on, else it is ended. */
+/* Call this once the hosts have answered. Returns true if the early start may continue; otherwise
+ * it ends that start. */
 bool early_settle(struct supervisor *s, bool wanted);
 
 #endif

@@ -70,7 +70,8 @@ static void correct_step(const struct rundir *rundir, const struct task_record *
     status->step_count = record->subtask_count;
 }
 
-/* The last line, where it does not mix with what the program writes. */
+/* Only the trainer's last line goes to standard output. With other programs the line would mix with
+ * their own output. */
 static int print_line(const struct task_record *record, const char *text, int exit_code)
 {
     bool is_trainer = !strcmp(record->program, "train");

@@ -6,14 +6,14 @@
 #include "rundir.h"
 #include "supervise.h"
 
-/* Says it, after the verb had its say (launch_options.conclude). Returns the exit status, which is
- * in result, too. Where the program writes to standard output itself, as record tells, the line
- * goes to standard error. */
+/* Calls launch_options.conclude, then prints how the task ended. Returns the exit status and also
+ * stores it in result. The line goes to standard error if the recorded program uses standard output
+ * itself. */
 int ending_report(const struct launch_options *options, struct supervise_result *result,
                   const struct rundir *rundir, const struct task_record *record);
 
-/* The same to the command of --notify; and where nothing could be started, which is said, too, and
- * whose exit status is returned. */
+/* ending_notify reports the end of the task to the --notify command. ending_refuse is for a task
+ * that could not start: it prints the error, notifies, and returns the exit status. */
 void ending_notify(struct notify *notify, const struct supervise_result *result, int exit_code);
 int ending_refuse(const struct error *error, struct notify *notify);
 

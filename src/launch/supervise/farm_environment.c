@@ -22,8 +22,9 @@ void farm_environment_export(bool has_commands)
 {
     char *text = NULL;
     size_t size;
-    unsetenv(variable); /* of a task that this one may run in */
-    /* Below an mpirun of somebody's these variables tell who the process is, not what is wanted. */
+    unsetenv(variable); /* An enclosing task may have set the variable. */
+    /* Under another mpirun, the MPI variables identify the process and are not the user's
+     * settings. */
     FILE *stream = getenv("PMIX_NAMESPACE") ? NULL : open_memstream(&text, &size);
     if (!stream)
         return;

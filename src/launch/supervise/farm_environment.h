@@ -4,13 +4,13 @@
 
 #include <stdbool.h>
 
-/* Puts the variables for MPI that the user has set (OMPI_MCA_... and the like) into the variable
- * ONWARD_MPI_VARIABLES, a line each: mpirun sets some of them for the members, and the commands get
- * the user's (farm/keeper_environment.c).
+/* Saves the user's MPI variables (OMPI_MCA_... and the like) in ONWARD_MPI_VARIABLES, one per line.
+ * mpirun overrides some for the members, but the commands must get the user's values
+ * (farm/keeper_environment.c).
  *
- * The members of a task with commands send little over MPI. So they are spared what takes a third
- * of their start: the memory hooks of UCX, the plugins of hwloc, which look for devices, and the
- * memory that PMIx shares between the ranks of a host. */
+ * The members of a task with commands send little over MPI, so three features that take a third of
+ * their start time are disabled. These are UCX's memory hooks, hwloc's plugins for finding devices,
+ * and the memory that PMIx shares between the ranks of a host. */
 void farm_environment_export(bool has_commands);
 
 #endif

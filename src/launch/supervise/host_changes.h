@@ -10,12 +10,13 @@
 
 struct supervisor;
 
-/* Looks at the file. */
+/* Checks the host file for changes. */
 void host_changes_look(struct supervisor *s);
-/* The task accepted a request of that verb, or has a new lineup. */
+/* Call the first when the task has accepted a request, and the second when it has a new lineup. */
 void host_changes_accepted(struct supervisor *s, const char *verb, const json_t *event);
 void host_changes_epoch(struct supervisor *s);
-/* The hosts of a request that names such as come; the caller's to clear. False: it does not. */
+/* Parses the hosts that a request adds; the caller clears them. Returns false if text names
+ * none. */
 bool host_changes_parse(const char *text, struct hosts *hosts);
 
 #endif

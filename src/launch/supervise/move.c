@@ -200,7 +200,7 @@ bool move_withdraw(struct supervisor *s)
     return s->move.request[0] && rundir_withdraw_request(s->settings->rundir, s->move.request);
 }
 
-/* One of the task's own job. */
+/* The host must belong to the task's own batch job. */
 static void give_back(struct supervisor *s, const char *host)
 {
     char text[MOVE_CAUSE_BYTES + 256];

@@ -1,9 +1,12 @@
-/* move.h - a planned start. mpirun cannot let go of a host while it runs, and a spawn onto one that
- * it does not have cannot be relied on (runtime/controller/spawn.c); so where hosts come or go, the
- * task stops with a checkpoint, in order, and mpirun is started again on the hosts that are wanted
- * then. The state comes from the copies that stayed on the hosts, where it is replicated and
- * outlives the processes; else from that checkpoint. It costs no completed step. The same makes up
- * for workers that cannot be spawned, and brings in hosts that were lost and are back. */
+/* move.h - planned restarts of mpirun, which change the hosts and lose no completed step.
+ *
+ * A running mpirun cannot release a host, and a spawn onto a new host is unreliable
+ * (runtime/controller/spawn.c). So the task stops cleanly with a checkpoint, and mpirun restarts on
+ * the hosts that are wanted then. The state comes from the copies on the hosts if it is replicated
+ * and outlives the processes, otherwise from the checkpoint.
+ *
+ * A planned restart also replaces workers that cannot be spawned, and brings back lost hosts that
+ * answer again. */
 #ifndef LAUNCH_MOVE_H
 #define LAUNCH_MOVE_H
 

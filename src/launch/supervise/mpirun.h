@@ -1,4 +1,4 @@
-/* mpirun.h - one mpirun after the other: the process, what it wrote, and its log. */
+/* mpirun.h - manages the process, the output and the log of each successive mpirun. */
 #ifndef LAUNCH_MPIRUN_H
 #define LAUNCH_MPIRUN_H
 
@@ -11,31 +11,31 @@ struct mpirun {
     struct child child;
     struct output output, error_output;
     int log_fd;
-    char log[4096];      /* its path */
-    double begun_s;      /* when it was started */
-    bool is_early;       /* it is that of the next incarnation, see early.c */
-    bool has_started;    /* one did: something of the task may be anywhere */
-    int64_t start_count; /* how often one was started again, each with a number */
+    char log[4096];      /* the path of the log */
+    double begun_s;      /* when mpirun was started */
+    bool is_early;       /* This mpirun belongs to the next incarnation (early.c). */
+    bool has_started;    /* Some mpirun has run, so any host may hold remains of the task. */
+    int64_t start_count; /* Counts the restarts, to give each a number. */
 };
 
 void mpirun_init(struct mpirun *mpirun);
 
-/* The next start gets a number, which its members find in their environment. Before allot_command,
- * which hands the environment on. */
+/* Numbers the next start and exports the number for its members. Call this before allot_command,
+ * which passes the environment on. */
 void mpirun_name_start(struct mpirun *mpirun, struct rundir *rundir);
 int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, struct display *display,
                  char *const *command, int64_t incarnation, struct error *error);
 
-/* Collects processes that ended, and hands on what was written. Never blocks. */
+/* Reaps processes that ended and forwards mpirun's output. Never blocks. */
 void mpirun_look(struct mpirun *mpirun);
-/* All of its processes are gone: shows the last of its output. */
+/* Shows the rest of mpirun's output. Call this once all its processes are gone. */
 void mpirun_close(struct mpirun *mpirun);
 
-/* It ended by itself, with that status. */
+/* Returns true if mpirun exited by itself with this status. */
 bool mpirun_exited_with(const struct mpirun *mpirun, int exit_status);
-/* It said that it lost this host; NULL: any host. */
+/* Returns true if mpirun reported the loss of this host, or of any host if place is NULL. */
 bool mpirun_lost(const struct mpirun *mpirun, const struct place *place);
-/* The last line that it wrote, or "". */
+/* Returns the last line that mpirun wrote, or "". */
 const char *mpirun_last_line(const struct mpirun *mpirun);
 
 #endif

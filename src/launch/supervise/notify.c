@@ -18,7 +18,7 @@
 #include "portable.h"
 #include "say.h"
 
-/* One packet of the socket between the two. */
+/* The launcher sends each notification to the runner process as one such packet. */
 struct message {
     char event[16], text[512], hosts[2048];
     int64_t step;
@@ -27,16 +27,16 @@ struct message {
 
 struct notify {
     pid_t pid;
-    int socket; /* takes notices, and gives a text once a command failed */
+    int socket; /* Notifications go out here, and a text comes back if a command fails. */
 };
 
-/* In the process that runs the commands. */
+/* The runner is the process that runs the commands. */
 struct runner {
     const char *command;
     char log[PATH_MAX];
     int socket;
     bool has_failed, is_over;
-    struct message lost; /* hosts that were lost, gathered; event "": none */
+    struct message lost; /* Gathers lost hosts. Its event is "" while there are none. */
     double due_s, told_s;
 };
 
@@ -47,7 +47,8 @@ static void set_number(const char *name, int64_t value)
     setenv(name, text, 1);
 }
 
-/* Never returns. Without the incarnation it is not taken for a process of the task. */
+/* Never returns. ONWARD_INCARNATION is unset so that the command is not mistaken for a process of
+ * the task. */
 static void become_command(const struct runner *runner, const struct message *message)
 {
     int log = open(runner->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
@@ -109,7 +110,7 @@ static void run_command(struct runner *runner, const struct message *message)
     }
     if (pid > 0)
         tell_failure(runner, status, ended == 0);
-    while (waitpid(-1, NULL, WNOHANG) > 0) /* what it left behind */
+    while (waitpid(-1, NULL, WNOHANG) > 0) /* Reap the orphans of the command. */
         ;
 }
 
@@ -150,7 +151,7 @@ static void take(struct runner *runner, const struct message *message)
     runner->is_over = message->exit_code >= 0;
 }
 
-/* Until the launcher closes its end, or is gone. */
+/* Handles notifications until the launcher closes the socket or dies. */
 static void serve(struct runner *runner)
 {
     struct message message = {.event = "interrupted",
@@ -176,7 +177,8 @@ static void serve(struct runner *runner)
         run_command(runner, &message);
 }
 
-/* It holds nothing that is the launcher's, such as the lock of the task. */
+/* The runner closes inherited descriptors so that it holds none of the launcher's, such as the
+ * task's lock. */
 static void become_runner(const char *command, const char *base, const char *task, int socket)
 {
     struct runner runner = {.command = command, .socket = STDERR_FILENO + 1};
@@ -186,7 +188,8 @@ static void become_runner(const char *command, const char *base, const char *tas
     fcntl(runner.socket, F_SETFD, FD_CLOEXEC);
     snprintf(runner.log, sizeof runner.log, "%.2000s/%.100s/logs/notify.log", base, task);
     setsid();
-    prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); /* else the launcher ends what a command left */
+    /* Adopt the orphans of commands, which the launcher would otherwise kill. */
+    prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
     signal(SIGINT, SIG_IGN);
     signal(SIGTERM, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
@@ -223,7 +226,7 @@ int notify_open(const char *command, const char *base, const char *task, struct 
     return error_set_errno(error, ONWARD_ERR_IO, problem, "--notify: cannot start a process");
 }
 
-/* The socket has room for several; what comes while it is full is not told. */
+/* The socket buffers several notifications. While it is full, new ones are dropped. */
 void notify_tell(struct notify *notify, const struct notification *notice)
 {
     struct message message = {.step = notice->step, .exit_code = notice->exit_code};

@@ -1,8 +1,8 @@
 /* notify.h - --notify CMD: runs a command of the user when something happened to the task.
  *
- * A process of its own runs the commands one after the other, each for NOTIFY_LIMIT_S at most, so
- * that the launcher never waits for one before the end of the task. Lost hosts are gathered: those
- * of NOTIFY_GATHER_S make one call, and the next such call comes NOTIFY_APART_S later. */
+ * A separate process runs the commands in turn, each for at most NOTIFY_LIMIT_S. The launcher
+ * therefore never waits for a command before the task ends. Hosts lost within NOTIFY_GATHER_S share
+ * one call, and such calls are at least NOTIFY_APART_S apart. */
 #ifndef LAUNCH_NOTIFY_H
 #define LAUNCH_NOTIFY_H
 
@@ -20,24 +20,26 @@
 
 struct notify;
 
-/* What the command finds in its environment. Texts that are too long are cut. */
+/* The command receives these fields in its environment. Texts that are too long are cut. */
 struct notification {
     const char
-        *event; /* complete stopped failed waiting host-lost; interrupted: the launcher died */
-    const char *text;  /* in words */
-    const char *hosts; /* lost ones: NAME,...; NULL: none */
+        /* The event is complete, stopped, failed, waiting, host-lost, or interrupted (the launcher
+         * died). */
+        *event;
+    const char *text;  /* the event, described for a person */
+    const char *hosts; /* the lost hosts as NAME,..., or NULL */
     int64_t step;
-    int exit_code; /* of the launcher; -1: the task goes on */
+    int exit_code; /* the launcher's exit status, or -1 while the task continues */
 };
 
 /* base/task is the run directory. */
 int notify_open(const char *command, const char *base, const char *task, struct notify **notify,
                 struct error *error);
-/* notify may be NULL in all of these: nobody wants to know. */
+/* The functions below accept a NULL notify, which means that --notify was not given. */
 void notify_tell(struct notify *notify, const struct notification *notice);
-/* True, once, when a command failed, with how it did. */
+/* Returns true once after a command has failed, and describes the failure in text. */
 bool notify_has_failed(struct notify *notify, char *text, size_t text_bytes);
-/* Waits for what is still to be told, for NOTIFY_LIMIT_S and a little at most. */
+/* Waits for pending notifications, at most slightly longer than NOTIFY_LIMIT_S. */
 void notify_close(struct notify *notify);
 
 #endif

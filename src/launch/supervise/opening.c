@@ -10,7 +10,8 @@
 #include "say.h"
 #include "supervise_internal.h"
 
-/* What is worth a warning: longer than this, and than so many times the longest start so far. */
+/* A start draws a warning once it exceeds both slow_s and slow_factor times the longest start so
+ * far. */
 static const double slow_s = 60, slow_factor = 5;
 static const double look_every_s = 1;
 
@@ -43,7 +44,8 @@ void opening_describe_late(const struct supervisor *s, char *text, size_t text_b
                  late > 1 ? "have" : "has");
 }
 
-/* A debugger's is in another state. The ranks are watched by their parents (hosts/rank_main.c). */
+/* An mpirun held by a debugger is not in state 'T', so it is spared. Stopped ranks are found by
+ * their parents (hosts/rank_main.c). */
 static void look_for_stopped(struct supervisor *s, double now_s)
 {
     struct opening_watch *watch = &s->opening;

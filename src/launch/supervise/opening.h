@@ -1,8 +1,7 @@
 /* opening.h - the time from the start of mpirun until the program has opened its task at each rank.
  *
  * A start may take long: many ranks, a loaded file system, a Python program that imports for a
- * minute. So its limit counts from the last thing that happened: a process that started, or one
- * that opened. */
+ * minute. So the time limit starts again whenever a process starts or opens the task. */
 #ifndef LAUNCH_OPENING_H
 #define LAUNCH_OPENING_H
 
@@ -13,22 +12,23 @@
 struct supervisor;
 
 struct opening_watch {
-    double moved_s;   /* when something last happened */
-    uint32_t arrived; /* processes that had started, and that had opened the task, by then */
-    bool is_told;     /* that it takes long */
+    double moved_s;   /* when a process last started or opened the task */
+    uint32_t arrived; /* the number of starts plus openings at moved_s */
+    bool is_told;     /* The warning about a slow start was given. */
     double look_s;    /* when to look whether mpirun is stopped */
-    double stopped_s; /* when that was found; 0: it is not */
+    double stopped_s; /* when mpirun was found stopped, or 0 if it is not */
 };
 
-/* A new incarnation starts. */
+/* Resets the watch for a new incarnation. */
 void opening_begin(struct opening_watch *watch, double now_s);
 
-/* To be called in every turn. Warns once, by name, of the ranks that the others wait for. Kills an
- * mpirun that has been stopped for --detect: nothing else would ever find it. */
+/* Call this in every turn of the loop. It warns once, naming the ranks that the others wait for. It
+ * also kills an mpirun that has been stopped for --detect seconds, which no other check would
+ * notice. */
 void opening_look(struct supervisor *s);
 
-/* ": rank 2 (process 77 on host n1) has not opened the task", or "" where none is known to be late.
- */
+/* Writes a text like ": rank 2 (process 77 on host n1) has not opened the task". The text is empty
+ * if no rank is known to be late. */
 void opening_describe_late(const struct supervisor *s, char *text, size_t text_bytes);
 
 #endif

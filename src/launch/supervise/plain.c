@@ -95,7 +95,7 @@ int plain_prepare(struct supervisor *s, int64_t incarnation, struct error *error
     if (code == ONWARD_OK)
         code = file_make_directories(plain->directory, error);
     if (code != ONWARD_OK && rundir_may_recover(error))
-        code = ONWARD_OK; /* the ranks tell in notices */
+        code = ONWARD_OK; /* The ranks still report through notices. */
     return code == ONWARD_OK ? choose(plain, incarnation, error) : code;
 }
 
@@ -166,7 +166,7 @@ static void tell(struct supervisor *s, const char *event, json_t *extra)
     json_decref(extra);
 }
 
-/* {HOST: RANKS} */
+/* Returns an object that maps each host to its number of ranks. */
 static json_t *ranks_of_hosts(const struct ranks *ranks)
 {
     json_t *hosts = json_object();
@@ -290,7 +290,7 @@ static void watch_time(struct supervisor *s)
     }
 }
 
-/* What no rank could write into the run directory it told in a notice. */
+/* The notices supply the starts and exits that ranks could not write to the run directory. */
 static void add_notices(struct supervisor *s)
 {
     const struct exits *exits = &s->detector.exits;

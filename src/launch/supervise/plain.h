@@ -55,8 +55,8 @@ bool plain_turn(struct supervisor *s, bool is_gone);
  * record that the task is complete. */
 bool plain_waits(const struct supervisor *s);
 
-/* All ranks ended well, and the run directory has no room for that: why, in words. False: not so.
- */
+/* Returns true if all ranks succeeded but the run directory has no room to record that. The reason
+ * then goes into text. */
 bool plain_lacks_room(const struct supervisor *s, char *text, size_t text_bytes);
 
 /* After an incarnation: seconds that led to new restart files so far. */

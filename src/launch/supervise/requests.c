@@ -10,7 +10,8 @@
 #include "say.h"
 #include "supervise_internal.h"
 
-/* What cannot be read or moved away is met again at each look, and told once. */
+/* A request that cannot be read or moved away fails on every call, so its error is reported only
+ * once. */
 bool requests_take(struct supervisor *s, struct run_request *request)
 {
     struct error error = {.text = ""};
@@ -39,7 +40,7 @@ void requests_answer(struct supervisor *s, const struct run_request *request, co
 void requests_put(struct supervisor *s, struct run_request *request)
 {
     struct error error;
-    if (s->waiting.is_on) /* the next start is made as the hosts are by then */
+    if (s->waiting.is_on) /* The next start uses the hosts as they are by then. */
         return;
     if (rundir_put_request(s->settings->rundir, request, &error) != ONWARD_OK)
         supervise_warn(s, error.text);
@@ -64,7 +65,8 @@ void requests_ask_again(struct supervisor *s)
         requests_put_host(s, "checkpoint", "");
 }
 
-/* The steps of a service are no measure of what it has done; it answers at once. */
+/* A service never owes a checkpoint: it answers at once, and its steps do not measure its
+ * progress. */
 static void note_checkpoint(struct supervisor *s, const json_t *event)
 {
     bool is_endless = s->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;
@@ -72,7 +74,8 @@ static void note_checkpoint(struct supervisor *s, const json_t *event)
     s->requests.owed_step = json_integer_value(json_object_get(event, "step"));
 }
 
-/* At a signal the launcher asks, no operator. */
+/* A stop request that follows a signal comes from the launcher, and must not count as an
+ * operator's. */
 static void note_stop(struct supervisor *s)
 {
     if (stopping_is_asked(s))

@@ -1,5 +1,5 @@
-/* requests.h - what the task is asked for: by operators, whose requests the launcher takes where no
- * controller can; by the batch system; and by the launcher itself. */
+/* requests.h - requests to the task from operators, the batch system and the launcher itself. The
+ * launcher takes an operator's request when no controller can. */
 #ifndef LAUNCH_REQUESTS_H
 #define LAUNCH_REQUESTS_H
 
@@ -13,28 +13,29 @@
 struct supervisor;
 
 struct requests {
-    int code;             /* how the last look for one went */
-    bool owes_checkpoint; /* one that was accepted is not committed yet */
-    int64_t owed_step;    /* it is of this step, or a later one */
+    int code;             /* the result of the last attempt to take a request */
+    bool owes_checkpoint; /* An accepted checkpoint is not committed yet. */
+    int64_t owed_step;    /* The owed checkpoint must be of this step or a later one. */
 };
 
-/* The next one, where no controller takes it. False: there is none; a file that is none was moved
- * away, with a warning in the event log. */
+/* Takes the next request in place of the controller, or returns false if there is none. A file that
+ * is not a valid request is moved away, with a warning in the event log. */
 bool requests_take(struct supervisor *s, struct run_request *request);
-/* Answers it in the event log; reason: why it is refused, or NULL. */
+/* Answers the request in the event log. reason explains a refusal, and is NULL otherwise. */
 void requests_answer(struct supervisor *s, const struct run_request *request, const char *reason);
 
-/* Asks the controller. While the task waits for hosts there is none, and nothing is asked. */
+/* Sends a request to the controller. Does nothing while the task waits for hosts, because no
+ * controller runs then. */
 void requests_put(struct supervisor *s, struct run_request *request);
 void requests_put_host(struct supervisor *s, const char *verb, const char *host);
-/* Asks the new incarnation for what the one before had accepted, and took along. */
+/* Repeats the requests that the previous incarnation accepted but did not finish. */
 void requests_ask_again(struct supervisor *s);
 
-/* An event of the task: what it accepted, and what it has done by now. */
+/* Follows the task's events to learn which requests were accepted and which are finished. */
 void requests_event(struct supervisor *s, const json_t *event);
 
-/* What the batch system says: signals to the job, hosts that are to be drained. Listens while an
- * incarnation runs. */
+/* These functions receive the batch system's news while an incarnation runs: signals to the job,
+ * and hosts to drain. */
 void requests_listen(struct supervisor *s, bool begins);
 void requests_look_at_batch(struct supervisor *s);
 

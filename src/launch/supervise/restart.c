@@ -110,8 +110,8 @@ static void end_by_signal(struct supervisor *s)
     record_end(s);
 }
 
-/* A task that is to stop is started again once, to save what only the hosts have: not where that
- * would end in the same way. */
+/* A stopping task is restarted once, to save state that only the hosts hold. That restart is
+ * useless if the workers are stuck, because they would get stuck again. */
 static bool is_in_vain(const struct supervisor *s)
 {
     return stopping_is_asked(s) && (s->detector.is_stuck || s->stopping.starts > 0);
@@ -459,7 +459,8 @@ int restart_begin(struct supervisor *s, bool *starts, struct error *error)
     const struct places *places = &allotment->places;
     uint32_t members = probe_first(allotment, s->incarnation);
     for (uint32_t i = 0; i < places->count; i++)
-        if (places->list[i].is_blind && batch_now()) /* it would be so for the whole job */
+        /* The host would not see the run directory for the rest of the job. */
+        if (places->list[i].is_blind && batch_now())
             return error_set(error, ONWARD_ERR_INPUT, "%s", places->list[i].reason);
     char reasons[REASONS_BYTES];
     places_reasons(places, reasons, sizeof reasons);
@@ -474,7 +475,8 @@ int restart_begin(struct supervisor *s, bool *starts, struct error *error)
             say("%s", places->list[i].reason);
     *starts = has_enough(s, s->incarnation, goes_on ? "" : reasons, members);
     if (*starts &&
-        (s->stopping.signal || s->waiting.is_stopped)) { /* nobody is there to be asked */
+        /* No controller runs yet that could take a stop request. */
+        (s->stopping.signal || s->waiting.is_stopped)) {
         end_waiting(s);
         *starts = false;
     }

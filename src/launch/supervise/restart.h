@@ -1,4 +1,4 @@
-/* restart.h - what comes after an incarnation: the end of the task, or the next one. */
+/* restart.h - decides after each incarnation whether the task ends or restarts. */
 #ifndef LAUNCH_RESTART_H
 #define LAUNCH_RESTART_H
 
@@ -11,24 +11,26 @@
 struct supervisor;
 
 struct restart {
-    bool is_planned;                    /* no failure led to the start that is on its way */
-    bool lost_nothing;                  /* neither that, nor did a host that it was to use fail */
-    int64_t best_step, best_checkpoint; /* of the incarnations before */
+    bool is_planned;   /* The coming start was not caused by a failure. */
+    bool lost_nothing; /* The start is planned, and none of its hosts has failed. */
+    int64_t best_step, best_checkpoint; /* the furthest that earlier incarnations got */
 };
 
-/* Before the first start: asks the hosts, says which cannot be used, makes the command. Fewer
- * workers than the minimum are ONWARD_ERR_INPUT for a new task without --wait, and where a host's
- * name is none; else they are waited for, and it ends without a start if they do not come. */
+/* Prepares the first start: probes the hosts, reports the unusable ones and builds the command. Too
+ * few workers give ONWARD_ERR_INPUT if the task is new and lacks --wait, or if a host name is
+ * unknown. Otherwise the launcher waits for hosts, and ends the task unstarted if none come. */
 int restart_begin(struct supervisor *s, bool *starts, struct error *error);
 
-/* This side cannot go on: the run directory says so, unless it is another's by now. */
+/* Records in the run directory that the launcher cannot continue, unless another launcher has taken
+ * over. */
 void restart_fail(struct supervisor *s, const struct error *error);
 
-/* After an incarnation: either the task ended, with the result filled in, or all is ready for the
- * next one and *again. */
+/* Call this after each incarnation. It either ends the task and fills in the result, or prepares
+ * the next incarnation and sets *again. */
 int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, struct error *error);
 
-/* One subtask of the step at which the task stands ended so many workers that no other is tried. */
+/* Returns true if one subtask of the current step killed so many workers that no further worker
+ * should try it. */
 bool restart_is_poisoned(const struct supervisor *s);
 
 /* The newest step that any incarnation has reached. */

@@ -16,7 +16,9 @@
 
 static const double ask_every_s = 10, grace_s = 5;
 static const double batch_every_s =
-    60; /* each question is a job step, which its controller starts */
+    /* Probes are rarer in a batch job, because the batch controller must start a job step for
+     * each. */
+    60;
 
 void returns_start(struct returns *returns)
 {
@@ -37,8 +39,8 @@ static uint32_t count_lost(const struct places *places)
     return count;
 }
 
-/* Slurm, for one, takes a node that is down out of the job for good: a step there would be refused
- * each time. Leaves those out; one that an operator named is told of. */
+/* Drops hosts that have left the job, and reports any that an operator asked for. Slurm, for
+ * example, removes a failed node permanently and would refuse every job step there. */
 static void drop_taken(struct places *lost, int answers)
 {
     struct hosts hosts;
@@ -49,7 +51,7 @@ static void drop_taken(struct places *lost, int answers)
         return;
     for (uint32_t i = 0; i < lost->count; i++) {
         const struct place *place = &lost->list[i];
-        bool is_there = place->job[0]; /* of another job */
+        bool is_there = place->job[0]; /* A host lent by another job is kept. */
         for (uint32_t j = 0; j < hosts.count; j++)
             is_there = is_there || places_is(place, hosts.list[j].name);
         if (is_there)

@@ -1,8 +1,8 @@
-/* returns.h - hosts that were lost and answer again, and such as an operator names.
+/* returns.h - brings in lost hosts that answer again, and hosts that an operator names.
  *
- * While members are missing, the hosts that could not be used at the last start are asked every ten
- * seconds, under Slurm every minute, by a process of their own, since a dead host takes its time
- * not to answer. One that can be used is a reason for a planned start (move.h). */
+ * While members are missing, hosts that were unusable at the last start are probed every ten
+ * seconds, or every minute under Slurm. A separate process probes them, because a dead host is slow
+ * to time out. A usable host triggers a planned start (move.h). */
 #ifndef LAUNCH_RETURNS_H
 #define LAUNCH_RETURNS_H
 

@@ -32,12 +32,14 @@ int room_wait(struct supervisor *s, int (*attempt)(struct supervisor *s, struct 
 /* For so long a new start waits for room. */
 double room_limit_s(const struct supervisor *s);
 
-/* For so long the record of how the task ended does: a resume makes up for it. */
+/* Returns how long the record of the task's end waits for room. If the record is never written, a
+ * resume makes up for it. */
 double room_end_limit_s(const struct supervisor *s);
 
-/* mpirun has ended, and the run directory has no room for how the task did: what the members told
- * instead. Returns the exit status, with a text; -1: they did not end in order. The controller of a
- * farm ends it when no room comes for what its commands write: there mpirun's status tells. */
+/* Derives the task's end from the members' reports, when mpirun has exited and the run directory
+ * had no room for the record. Returns the exit status and fills text, or returns -1 if the members
+ * did not end cleanly. A farm's controller ends the farm if no room appears for its commands'
+ * output; mpirun's status shows that case. */
 int room_find_end(const struct supervisor *s, char *text, size_t text_bytes);
 
 #endif

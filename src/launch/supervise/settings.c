@@ -66,7 +66,7 @@ void settings_export_spawns(bool can_spawn)
     export_number("ONWARD_NO_SPAWN", 1, !can_spawn);
 }
 
-/* For the members, which wait for one another at the end. */
+/* The members need the grace period because they wait for one another at the end. */
 static void export_grace(double grace_s)
 {
     char text[32];
@@ -77,15 +77,14 @@ static void export_grace(double grace_s)
         unsetenv("ONWARD_GRACE_S");
 }
 
-/* How long commands of a farm or ranks of a gang may take to end after SIGTERM; 0: of other tasks.
- */
 static double grace_s(const struct task_record *record)
 {
     const char *grace = task_record_option(record, "--grace");
     bool is_farm = !strcmp(record->program, "farm"), is_gang = !strcmp(record->program, "gang");
     if (!is_farm && !is_gang)
         return 0;
-    return grace ? strtod(grace, NULL) : is_gang ? 10 : 5; /* as onward-gang and onward-farm */
+    /* These defaults must match those of onward-gang and onward-farm. */
+    return grace ? strtod(grace, NULL) : is_gang ? 10 : 5;
 }
 
 double settings_export_grace(const struct task_record *record)

@@ -10,8 +10,8 @@
 void settings_export(const struct launch_options *options, const char *base,
                      const struct task_record *record);
 
-/* How long commands of a farm or ranks of a gang may take to end after SIGTERM, which the members
- * are told, too; 0: of other tasks. */
+/* Returns how long a farm's commands or a gang's ranks may take to exit after SIGTERM, or 0 for
+ * other tasks. Also exports that time to the members. */
 double settings_export_grace(const struct task_record *record);
 
 /* Tells the members whether this MPI can spawn. */

@@ -66,7 +66,7 @@ void start_make_task(const char *program, char *task, size_t task_bytes)
     localtime_r(&now, &parts);
     strftime(moment, sizeof moment, "%Y%m%d-%H%M%S", &parts);
     const char *job = batch_job();
-    if (job) /* a job that is started again goes on with its task */
+    if (job) /* A requeued job gets the same name, so it continues its task. */
         snprintf(task, task_bytes, "%s-%s", name, job);
     else
         snprintf(task, task_bytes, "%s-%s-%ld", name, moment, (long)getpid());
@@ -212,7 +212,7 @@ static bool has_more_to_do(const struct supervise_result *result, int exit_code)
     return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
 }
 
-/* The first line of a task. */
+/* Builds the first line that the launcher prints about a task. */
 static void describe(const struct task_record *record, const struct rundir *rundir,
                      const struct command_settings *command, char *line, size_t line_bytes)
 {
@@ -289,7 +289,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     struct error error;
     int64_t incarnation;
     int exit_code;
-    session_remove_strays(); /* of this task, too, which may have ended without its launcher */
+    session_remove_strays(); /* Even this task may have left strays, if it outlived its launcher. */
     local_remove_strays(record->local_dir);
     if (ending_is_there(options, rundir, record, &exit_code))
         return exit_code;
@@ -332,8 +332,8 @@ static int open_task(const struct launch_options *options, struct task_record *r
     return code;
 }
 
-/* A complete task needs no owner: its launcher may still be saying what it came to, or this user
- * may only read the run directory. */
+/* A complete task is reported without claiming it. Its launcher may still be printing the result,
+ * or this user may have only read access to the run directory. */
 static bool is_complete(const struct launch_options *options, const struct task_record *record,
                         const char *base, bool again, int *exit_code)
 {
@@ -423,8 +423,7 @@ static int start_own(const struct launch_options *options, struct task_record *r
     return exit_code;
 }
 
-/* Inside of a job the hosts are those of the job, unless others were named, and the end of
- * its time is the task's. */
+/* In a batch job, the task's hosts and end time default to those of the job. */
 static int take_allocation(struct launch_options *options, struct task_record *record,
                            struct start_paths *paths, struct error *error)
 {

@@ -20,7 +20,8 @@ void start_make_task(const char *program, char *task, size_t task_bytes);
 /* Cores that this process may use. */
 uint32_t start_core_count(void);
 
-/* The hosts that the record names; helper: the path of onward-host. The strings are borrowed. */
+/* Opens the hosts that the record names. helper is the path of onward-host. The strings are
+ * borrowed. */
 int start_open_places(struct places *places, const struct task_record *record, const char *base,
                       const char *helper, struct error *error);
 

@@ -12,12 +12,12 @@
 #include "say.h"
 #include "supervise_internal.h"
 
-/* A task that has begun to stop ends its step and writes its state, which may take long; its
- * controller gives up what comes to nothing, and is watched. */
+/* A stopping task finishes its step and writes its state, which may take long. A long limit is
+ * safe: the controller abandons work that makes no progress, and is itself watched. */
 static const double taken_stop_s = 3600;
-/* Behind the end of the job's time Slurm leaves 30 s (KillWait): the second half of them is to end
- * what is left and to put the job back into the queue. One that is there still longer was given
- * more time. */
+/* Slurm allows 30 s after the job's time limit (KillWait). The second half is reserved for killing
+ * leftovers and requeueing the job. A job that still runs after more_time_s must have had its limit
+ * extended. */
 static const double job_grace_s = 15, more_time_s = 60;
 /* A person does not press Ctrl-C twice within this time. */
 static const double same_interrupt_s = 0.3;
@@ -104,7 +104,7 @@ bool stopping_hurries(const struct supervisor *s)
     return stopping_is_asked(s) && (s->stopping.is_taken || asked_s > early_s);
 }
 
-/* No step was begun in any start. */
+/* There is nothing to save if no incarnation has begun a step. */
 static bool has_nothing_to_save(const struct supervisor *s)
 {
     return s->mpirun.has_started && s->result->restarts == 0 && !s->plain.settings &&
@@ -130,9 +130,8 @@ double stopping_limit_s(const struct supervisor *s, bool is_taken)
     return is_taken ? taken_stop_s : s->settings->stop_s;
 }
 
-/* A program that opens its task right now takes the request. After a restart, steps may be in the
- * hosts' memory alone: they are worth the time to save them.
- */
+/* The delay lets a program that is just opening its task take the request. A stop after a restart
+ * is never early, because completed steps may exist only in the hosts' memory. */
 bool stopping_is_early(const struct supervisor *s)
 {
     return stopping_is_asked(s) && clock_now_s() - s->stopping.asked_s > early_s &&

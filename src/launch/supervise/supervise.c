@@ -1,9 +1,9 @@
 /* supervise.c - the parent of mpirun.
  *
  * mpirun's exit status says nothing: it is 0 after a node was lost and 137 after a loss that was
- * survived. What counts is the run directory: complete.json, or a status with an exit code. When
- * mpirun is gone without either, everything it left is killed and it is started again under the
- * next incarnation, which fences whatever may still be alive elsewhere.
+ * survived. The launcher relies on the run directory: complete.json, or a status with an exit code.
+ * If mpirun exits without either, the launcher kills its leftovers and restarts it. The new
+ * incarnation fences any process that is still alive elsewhere.
  *
  * One loop waits for signals, output and time; every wait in it has a bound. */
 #include "supervise.h"
@@ -38,7 +38,7 @@ enum { TURN_MS = 50 };
 static const double told_s = 3, untold_s = 0.3, epoch_limit_s = 5;
 /* Once the members of a planned start have left in order, mpirun has nothing more to do. */
 static const double move_settle_s = 0.5;
-/* Prometheus looks every 15 s or more seldom. */
+/* Prometheus scrapes at intervals of 15 s or more. */
 static const double metrics_s = 10, no_metrics_s = 1;
 static const double kill_s = 5;
 
@@ -51,7 +51,7 @@ void supervise_defaults(struct supervise_settings *settings)
     settings->settle_s = 10;
 }
 
-/* The log of a later reader lacks what the launcher knows. */
+/* Only the launcher knows how a lost process ended, so it logs that for later readers. */
 static void log_end(struct supervisor *s, const json_t *lost, const char *how)
 {
     json_t *extra = json_pack("{s:O, s:O, s:s}", "host", json_object_get(lost, "host"), "pid",
@@ -61,8 +61,8 @@ static void log_end(struct supervisor *s, const json_t *lost, const char *how)
     json_decref(extra);
 }
 
-/* How a lost process ended is known to the launcher alone: it goes with the event to all that tell
- * of the loss. The caller releases what is returned. */
+/* Returns a copy of the event, which the caller releases. A "lost" event gains how the process
+ * ended, which only the launcher knows, so that every report of the loss can show it. */
 static json_t *add_end(struct supervisor *s, const json_t *event)
 {
     char how[32];
@@ -88,7 +88,8 @@ static void show_event(void *context, const json_t *logged)
     char text[PROGRESS_LINE_BYTES];
     const char *name = json_string_value(json_object_get(event, "event"));
     const char *what = name ? name : "";
-    timing_see_event(s, event); /* the line of an epoch says what a relaunch took */
+    /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
+    timing_see_event(s, event);
     s->events.in_seconds = s->watch.seen && s->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;
     losses_note(&s->losses, event);
     requests_event(s, event);
@@ -126,7 +127,6 @@ static void look_at_notify(struct supervisor *s)
         supervise_warn(s, text);
 }
 
-/* Waits for a signal, output, or a short time. */
 void supervise_turn(struct supervisor *s)
 {
     struct pollfd fds[] = {{s->stopping.signal_fd, POLLIN, 0},
@@ -157,7 +157,7 @@ static void look(struct supervisor *s)
         return;
     timing_see_status(s);
     if (!s->timing.has_epoch && clock_now_s() - s->timing.seen_s < epoch_limit_s)
-        return; /* who begins is said first */
+        return; /* The first lineup must be shown before any progress. */
     progress_status(&s->watch.status, text, sizeof text);
     display_status(s->settings->display, text);
 }
@@ -169,7 +169,8 @@ static enum outcome watch_task(struct supervisor *s)
         if (s->settings->look)
             s->settings->look(s->settings->look_context, s->settings->display);
         timing_excuse_pause(s);
-        bool gone = s->mpirun.child.ended; /* before the look: then the look sees all it wrote */
+        /* Read this before look(), so that look() sees everything that an ended mpirun wrote. */
+        bool gone = s->mpirun.child.ended;
         bool is_over = plain_turn(s, gone);
         look(s);
         lost_hosts_look(s);
@@ -215,7 +216,7 @@ static void await_news(struct supervisor *s)
         supervise_turn(s);
 }
 
-/* The task has ended, and its program has not. */
+/* Warns of processes that still run after the task has ended. */
 static void tell_running(struct supervisor *s, double limit_s)
 {
     char who[160], text[256];
@@ -227,7 +228,8 @@ static void tell_running(struct supervisor *s, double limit_s)
     display_warning(s->settings->display, text);
 }
 
-/* Where each loss ends mpirun, no controller is left to log it. */
+/* Without fault tolerance a loss ends mpirun and the controller, so the launcher must log the
+ * loss. */
 static void tell_fatal_loss(struct supervisor *s)
 {
     const struct command_settings *command = &s->settings->allotment->command;
@@ -258,14 +260,15 @@ static void settle(struct supervisor *s, enum outcome outcome)
         tell_running(s, limit_s);
     if (outcome == OUTCOME_GONE)
         await_news(s);
-    detector_listen(&s->detector); /* before those that are killed now tell of their ends, too */
+    /* Listen before the kill, because the killed processes will report their exits too. */
+    detector_listen(&s->detector);
     if (outcome == OUTCOME_GONE)
         tell_fatal_loss(s);
     supervise_kill(s);
     watch_look(&s->watch, show_event, s);
     if (moves)
         s->watch.status = last;
-    if (moves && !move_is_made(s)) /* somebody else wants it to stop by now */
+    if (moves && !move_is_made(s)) /* A real stop was requested meanwhile. */
         move_tell(s, false);
 }
 
@@ -289,7 +292,8 @@ int supervise_start(struct supervisor *s, int64_t incarnation, struct error *err
                         s->settings->allotment->argv, incarnation, error);
 }
 
-/* What the loss cost is for the next incarnation to say, whose ranks find it in the environment. */
+/* Exports the step reached and its time, so that the next incarnation can report what the loss
+ * cost. */
 static void hand_on_last_step(const struct supervisor *s)
 {
     const struct watch *watch = &s->watch;
@@ -324,7 +328,7 @@ static enum outcome run_incarnation(struct supervisor *s, struct error *error, i
     }
     requests_listen(s, false);
     watch_end(&s->watch);
-    if (s->watch.complete) /* it may have come while mpirun was settling */
+    if (s->watch.complete) /* The task may have completed while mpirun was settling. */
         return OUTCOME_COMPLETE;
     return outcome;
 }
@@ -332,7 +336,7 @@ static enum outcome run_incarnation(struct supervisor *s, struct error *error, i
 static int supervise_all(struct supervisor *s, struct error *error)
 {
     unsetenv("ONWARD_START");
-    unsetenv("ONWARD_STEPPED_AT"); /* of a task that this one may run in */
+    unsetenv("ONWARD_STEPPED_AT"); /* An enclosing task may have set these variables. */
     unsetenv("ONWARD_REACHED_STEP");
     bool again;
     int code = restart_begin(s, &again, error);
@@ -346,8 +350,8 @@ static int supervise_all(struct supervisor *s, struct error *error)
     return code;
 }
 
-/* It stopped for a start that does not come, since somebody wants it to stop for good by now: the
- * copies that wait for it are of no more use. */
+/* Returns true if the task saved its last step for a planned start that a real stop then cancelled.
+ * The copies kept for that start are no longer needed. */
 static bool has_saved_all(const struct supervisor *s)
 {
     const struct run_status *status = &s->watch.status;
@@ -355,16 +359,18 @@ static bool has_saved_all(const struct supervisor *s)
            status->checkpoint_step >= status->step;
 }
 
-/* However the task ended, no process of it stays anywhere, and of one that is complete no copy of
- * its state either. Where another launcher took over, what runs since then is not touched. */
+/* Kills the task's remaining processes on all hosts, however it ended. The copies of a complete
+ * task's state are removed too. If another launcher took over, its incarnations are left alone. */
 static void sweep(struct supervisor *s)
 {
     char names[256];
-    bool is_ours = rundir_check_fence(s->settings->rundir, NULL) == ONWARD_OK; /* else who knows */
+    /* If the check fails, another launcher may own the task. */
+    bool is_ours = rundir_check_fence(s->settings->rundir, NULL) == ONWARD_OK;
     bool cleans = is_ours && (s->watch.complete || has_saved_all(s));
     int64_t before = is_ours ? 0 : s->incarnation + 1;
     const struct places *places = &s->settings->allotment->places;
-    session_remove_strays(); /* an mpirun whose launcher was killed may have made its own again */
+    /* An mpirun whose launcher was killed may have recreated its session directory. */
+    session_remove_strays();
     if (places->count == 0) {
         segments_remove();
         if (cleans)

@@ -21,7 +21,7 @@ struct supervise_settings {
     double start_s;          /* the program has so long to open its task */
     double stop_s;           /* a task that was asked to stop has so long to begin with it */
     double settle_s;         /* mpirun has so long to end once the task ended */
-    double grace_s;          /* and so long more, for what members run to end */
+    double grace_s;          /* Extends settle_s so that the members' children can exit. */
     double end_time_s;       /* of the job, in seconds since 1970; 0: not known */
     const char *hostfile;    /* to be watched for hosts that come and go; NULL: none */
     const char *hosts_where; /* where the hosts were named: --hosts, or the file's name */
@@ -32,7 +32,7 @@ struct supervise_settings {
     const struct plain_settings
         *plain; /* of a program that does not use libonward; NULL: it does */
     struct display *display;
-    struct notify *notify; /* NULL: nobody is to be told */
+    struct notify *notify; /* NULL without --notify */
     /* Called in every turn of the loop; NULL: nothing is. */
     void (*look)(void *context, struct display *display);
     void *look_context;

@@ -1,5 +1,5 @@
-/* supervise_internal.h - the supervisor as its parts know it. Each part is a struct that one file
- * owns, and supervise.c turns them. */
+/* supervise_internal.h - the state that the parts of the supervisor share. Each part is a struct
+ * that one file owns, and the loop in supervise.c drives them. */
 #ifndef LAUNCH_SUPERVISE_INTERNAL_H
 #define LAUNCH_SUPERVISE_INTERNAL_H
 
@@ -35,10 +35,11 @@ struct supervisor {
     struct progress_events events;
     struct detector detector;
     struct room room;
-    char cut_off[192]; /* OUTCOME_CUT_OFF: what is silent; OUTCOME_UNSTARTED: why */
+    /* Names the silent host or member for OUTCOME_CUT_OFF, or the reason for OUTCOME_UNSTARTED. */
+    char cut_off[192];
     struct budget budget;
     struct opening_watch opening;
-    struct blame blame; /* for the end of the incarnation before */
+    struct blame blame; /* the exit that ended the previous incarnation */
     struct host_watch host_watch;
     struct waiting waiting;
     struct requests requests;
@@ -56,16 +57,17 @@ struct supervisor {
 
 /* Waits for a signal, output, or a short time. */
 void supervise_turn(struct supervisor *s);
-/* The same for so long, or until a signal ends it all. */
+/* Repeats supervise_turn for the given time, or until a signal ends the task. */
 void supervise_pause(struct supervisor *s, double seconds);
-/* A warning in the event log. */
+/* Writes a warning to the event log. */
 void supervise_warn(struct supervisor *s, const char *text);
-/* Of a host that an operator named; the operator may wait for the answer (NULL: of none). */
+/* Logs a warning about a host that an operator named, since the operator may be waiting for an
+ * answer. host is NULL if the warning concerns no host. */
 void supervise_warn_of_host(struct supervisor *s, const char *host, const char *text);
 
 /* Starts mpirun under that incarnation. */
 int supervise_start(struct supervisor *s, int64_t incarnation, struct error *error);
-/* Ends it, with everything below it. */
+/* Kills mpirun and all its descendants. */
 void supervise_kill(struct supervisor *s);
 
 #endif

@@ -27,7 +27,7 @@ double timing_ran_s(const struct timing *timing)
     return timing->seen_s > 0 ? timing->down_s - timing->seen_s : 0;
 }
 
-/* What a new start cost is told with its first epoch. */
+/* The duration of a restart is kept here, to be reported with the first epoch. */
 void timing_see_status(struct supervisor *s)
 {
     struct timing *timing = &s->timing;
@@ -43,7 +43,8 @@ void timing_see_event(struct supervisor *s, const json_t *event)
 {
     const char *what = json_string_value(json_object_get(event, "event"));
     double until_s = clock_now_s() + json_number_value(json_object_get(event, "limit_s"));
-    if (what && !strcmp(what, "epoch")) { /* it may be there a moment before the status */
+    /* The epoch event may arrive just before the first status. */
+    if (what && !strcmp(what, "epoch")) {
         s->timing.has_epoch = true;
         s->timing.restores_until_s = 0;
         timing_see_status(s);
@@ -54,9 +55,9 @@ void timing_see_event(struct supervisor *s, const json_t *event)
     }
 }
 
-/* When the launcher was held up itself (a suspended job), so was the rest of it. A part of each
- * pause counts all the same: else a slow run directory, which holds up every turn, would hide a
- * controller that is silent. */
+/* If the launcher was paused, as in a suspended job, the controller was paused too. Part of each
+ * pause still counts as silence. Otherwise a slow run directory, which delays every turn, would
+ * hide a silent controller. */
 void timing_excuse_pause(struct supervisor *s)
 {
     double now_s = clock_now_s(), pause_s = now_s - s->timing.turned_s;
@@ -78,8 +79,8 @@ bool timing_has_opened(const struct supervisor *s)
     return s->watch.seen || beats_telling(s->detector.beats).when_s > 0;
 }
 
-/* A controller that lives says how the task stands: in the run directory, and in its beats where
- * that cannot be written. */
+/* A live controller reports its status in the run directory, or in its heartbeats if the directory
+ * cannot be written. */
 bool timing_is_silent(const struct supervisor *s)
 {
     bool has_opened = timing_has_opened(s);

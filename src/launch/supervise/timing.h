@@ -1,4 +1,4 @@
-/* timing.h - the moments of an incarnation, and how long its controller may say nothing. */
+/* timing.h - the timestamps of an incarnation, and how long its controller may be silent. */
 #ifndef LAUNCH_TIMING_H
 #define LAUNCH_TIMING_H
 
@@ -7,37 +7,38 @@
 
 struct supervisor;
 
-/* Moments on the clock of clock_now_s; 0: not yet. */
+/* Timestamps come from clock_now_s, and are 0 until the event happens. */
 struct timing {
-    double turned_s;         /* when the launcher's loop last came round */
-    double opened_s;         /* how long the slowest start took until its first status */
-    double seen_s;           /* when this incarnation showed its first status */
-    double down_s;           /* when mpirun last went down */
-    double leaves_until_s;   /* the task ends, and members write their state to their hosts */
-    double restores_until_s; /* the state is taken in, and nothing need be heard meanwhile */
+    double turned_s; /* when the launcher's loop last came round */
+    double opened_s; /* how long the slowest start took until its first status */
+    double seen_s;   /* when this incarnation showed its first status */
+    double down_s;   /* when mpirun last went down */
+    /* Until then, the members of an ending task may be writing their state to their hosts. */
+    double leaves_until_s;
+    double restores_until_s; /* Until then, silence is allowed while the state is restored. */
     bool has_epoch;          /* the first lineup of this incarnation is known */
 };
 
-/* An incarnation begins, or has gone down. */
+/* Call these when an incarnation begins and when it has gone down. */
 void timing_begin(struct timing *timing);
 void timing_end(struct timing *timing);
-/* For so long it ran. */
+/* Returns how long the incarnation ran. */
 double timing_ran_s(const struct timing *timing);
 
-/* It shows a status, or an event. */
+/* Call these when the incarnation shows a status or an event. */
 void timing_see_status(struct supervisor *s);
 void timing_see_event(struct supervisor *s, const json_t *event);
 
-/* In each turn of the launcher's loop, before and after the task is looked at: what the controller
- * is not to be blamed for. */
+/* These functions discount silence that is not the controller's fault. In each turn of the loop,
+ * call the first before looking at the task and the second afterwards. */
 void timing_excuse_pause(struct supervisor *s);
 void timing_excuse_steps(struct supervisor *s);
 
-/* The program has opened its task, as its status or its heartbeats tell. */
+/* Returns true if the status or the heartbeats show that the program has opened its task. */
 bool timing_has_opened(const struct supervisor *s);
-/* The controller has said nothing for longer than it may. */
+/* Returns true if the controller has been silent for longer than its limit. */
 bool timing_is_silent(const struct supervisor *s);
-/* How long it may say nothing. */
+/* Returns how long the controller may be silent. */
 double timing_silent_limit_s(const struct supervisor *s);
 /* How long an incarnation may take until the program has opened its task. */
 double timing_start_limit_s(const struct supervisor *s);

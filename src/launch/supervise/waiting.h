@@ -1,4 +1,4 @@
-/* waiting.h - fewer workers than the minimum fit on the hosts that answer. */
+/* waiting.h - waits for hosts while those that answer cannot hold the minimum number of workers. */
 #ifndef LAUNCH_WAITING_H
 #define LAUNCH_WAITING_H
 
@@ -8,11 +8,11 @@
 struct supervisor;
 
 struct waiting {
-    bool is_on;      /* no controller is there to be asked */
+    bool is_on;      /* The task is waiting, so no controller takes requests. */
     bool is_stopped; /* an operator stopped the task meanwhile */
 };
 
-/* Waits for --wait at most, or until somebody wants the task to stop; returns how many members fit
+/* Waits for hosts until --wait expires or a stop is requested. Returns how many members fit
  * then. */
 uint32_t waiting_for_hosts(struct supervisor *s, int64_t incarnation, uint32_t members);
 
