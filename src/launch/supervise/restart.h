@@ -12,7 +12,7 @@ struct supervisor;
 
 struct restart {
     bool is_planned;   /* The coming start was not caused by a failure. */
-    bool lost_nothing; /* The start is planned, and none of its hosts has failed. */
+    bool lost_nothing; /* No host has failed: the start is planned, or mpirun never ran. */
     int64_t best_step, best_checkpoint; /* the furthest that earlier incarnations got */
 };
 
