@@ -49,7 +49,9 @@ void child_spare(pid_t pid)
 {
     size_t count = bystanders.count > 0 ? (size_t)bystanders.count : 0;
     struct process *grown = realloc(bystanders.list, (count + 1) * sizeof *grown);
-    if (!bystanders.known || !grown) /* it will be among them; or it may be killed */
+    /* If the bystanders are not listed yet, the child will be listed with them. If memory ran out,
+     * the child stays unprotected. */
+    if (!bystanders.known || !grown)
         return;
     grown[count] = (struct process){.pid = pid};
     bystanders.list = grown;

@@ -21,7 +21,7 @@ struct child {
  * it is never killed. */
 int child_adopt_orphans(struct error *error);
 
-/* Nor is this child, with all below it. */
+/* Exempts this child and its descendants from child_kill_all. */
 void child_spare(pid_t pid);
 
 /* Starts command with standard input from /dev/null. It gets SIGTERM when the launcher dies. What

@@ -20,8 +20,8 @@ bool find_installed(const char *configured, char *path, size_t path_bytes);
 /* A program as execvp would find it. ONWARD_ERR_INPUT says what was expected. */
 int find_program(const char *name, char *path, size_t path_bytes, struct error *error);
 
-/* A man page of section 1, such as onward-run.1: below this executable (a build tree), else where
- * the pages lie from here. */
+/* Finds a man page of section 1, such as onward-run.1. Looks below this executable first, for a
+ * build tree, and then in the installation. */
 bool find_page(const char *page, char *path, size_t path_bytes);
 
 /* The program of a command that reaches hosts, such as `ssh -q'. */

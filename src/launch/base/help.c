@@ -1,5 +1,5 @@
-/* help.c - the help of a verb: how it is called, the options that most people need, and the others
- * by what they are for. */
+/* help.c - a verb's help: its usage, the most needed options, and then the other options grouped by
+ * purpose. */
 #include "help.h"
 
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 
 #include <argp.h>
 
-/* name: "onward run". On a terminal that is too small for it the text goes through $PAGER, or less
- * where that is there. Returns the exit status. */
+/* Shows the help for `name`, such as "onward run", and returns the exit status. Text that does not
+ * fit the terminal goes through $PAGER, or through less if that is installed. */
 int help_show(const struct argp *argp, const char *name);
 
 #endif

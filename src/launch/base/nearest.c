@@ -35,7 +35,7 @@ static int distance_of(const char *a, const char *b)
 
 struct nearest nearest_start(const char *word)
 {
-    /* More than a third of the letters wrong is another word. */
+    /* A name with more than about a third of its letters different is not a likely match. */
     return (struct nearest){word, NULL, (int)strlen(word) / 3 + 2};
 }
 

@@ -4,7 +4,7 @@
 
 struct nearest {
     const char *word;
-    const char *found; /* the nearest so far; NULL: none is near */
+    const char *found; /* the nearest name so far, or NULL if none is near */
     int distance;
 };
 

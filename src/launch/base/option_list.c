@@ -14,7 +14,8 @@ static bool is_end(const struct argp_option *option)
     return !option->name && !option->key && !option->doc && !option->group;
 }
 
-/* The place of name among names, which blanks separate, from 1; 0: it is not there. */
+/* Returns the position of name in the blank-separated names, counted from 1, or 0 if it is
+ * absent. */
 static int place_of(const char *names, const char *name)
 {
     size_t length = strlen(name);
@@ -65,7 +66,7 @@ static int rank_of(const struct option_entry *entry)
     return entry->first ? entry->first : 1000 * (entry->option->group + 1);
 }
 
-/* Within a group the order of the tables stays, which qsort would not promise. */
+/* Insertion sort keeps the tables' order within a group, which qsort does not guarantee. */
 static void sort(struct option_list *list)
 {
     for (int i = 1; i < list->count; i++) {

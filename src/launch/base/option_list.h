@@ -9,7 +9,7 @@
 
 /* The purpose of an option, as the `group' of its argp entry. Help shows groups in this order. */
 enum option_group {
-    GROUP_OWN, /* of this verb alone */
+    GROUP_OWN, /* options that only this verb has */
     GROUP_VALUES,
     GROUP_HOSTS,
     GROUP_STEPS,
@@ -20,9 +20,10 @@ enum option_group {
     GROUP_COUNT
 };
 
-/* Entries for the table of a verb, which argp passes over. NAMES are long names between blanks:
- * those that help shows first, and those of shared tables that mean nothing for this verb. They are
- * still accepted, as earlier releases did. */
+/* These macros make entries of a verb's option table that argp ignores. NAMES lists long option
+ * names, separated by blanks. OPTIONS_FIRST names the options that help shows first.
+ * OPTIONS_WITHOUT names shared options that mean nothing for this verb; they are still accepted for
+ * compatibility with earlier releases. */
 #define OPTIONS_FIRST(NAMES)                                                                       \
     {                                                                                              \
         NAMES, 0, NULL, OPTION_DOC, "first", 0                                                     \
@@ -35,9 +36,9 @@ enum option_group {
 enum { OPTION_LIST_MAX = 128 };
 
 struct option_entry {
-    const struct argp_option *option; /* its aliases stand behind it in its table */
-    bool hidden;                      /* means nothing for this verb */
-    int first;                        /* its place among those shown first, from 1; 0: none */
+    const struct argp_option *option; /* Aliases follow the option in its table. */
+    bool hidden;                      /* The option means nothing for this verb. */
+    int first; /* the position in OPTIONS_FIRST, counted from 1, or 0 if absent */
 };
 
 struct option_list {
@@ -48,8 +49,8 @@ struct option_list {
 /* Lists the options of argp and its children, in the order of help. */
 void option_list_make(struct option_list *list, const struct argp *argp);
 
-/* Writes what is wrong with `word', which argp did not take, into text: "--hots: no such option;
- * the nearest is --hosts". False: nothing is wrong with it. */
+/* Explains in text why argp rejected `word', as in "--hots: no such option; the nearest is
+ * --hosts". Returns false if the word is valid. */
 bool option_list_explain(const struct option_list *list, const char *word, char *text,
                          size_t text_bytes);
 

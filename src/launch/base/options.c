@@ -1,5 +1,5 @@
-/* options.c - reading options: argp, with each failure in one line and exit status 2, and numbers
- * that are refused with their option, the bad text, and what was expected. */
+/* options.c - parses options with argp. Each error prints one line and exits with status 2. The
+ * message for a bad number names the option, the text and what was expected. */
 #include "options.h"
 
 #include <errno.h>
@@ -64,7 +64,7 @@ bool options_ask_help(int argc, char **argv)
 }
 
 struct outer {
-    const struct argp *argp; /* the verb's */
+    const struct argp *argp; /* the verb's own parser */
     const char *name;
     void *input;
     int stopped_at; /* the next word when argp found an error */
@@ -94,8 +94,8 @@ static const struct argp_option help_option[] = {{"help", '?', NULL, 0, "show th
                                                  {NULL, 'h', NULL, OPTION_ALIAS, NULL, 0},
                                                  {NULL, 0, NULL, 0, NULL, 0}};
 
-/* getopt stays at a word of several letters, and is behind any other word, when it finds an error
- * there. */
+/* After an error getopt still points at a cluster of short options, but has moved past any other
+ * word. So both words are checked. */
 static void refuse_word(const struct outer *outer, int argc, char **argv)
 {
     struct option_list list;

@@ -10,13 +10,13 @@
 
 #include "say.h"
 
-enum { NOT_FOUND = 127 }; /* the shell's exit status */
+enum { NOT_FOUND = 127 }; /* The shell exits with this status if a command is missing. */
 
-/* False: there is no such pager, and nothing was shown. */
+/* Returns false if the pager does not exist, in which case nothing was shown. */
 static bool show_by(const char *pager, const char *text)
 {
-    setenv("LESS", "FRX", 0); /* ends by itself where the text fits, and leaves it there */
-    signal(SIGPIPE, SIG_IGN); /* of a reader who has seen enough */
+    setenv("LESS", "FRX", 0); /* If the text fits, less exits and leaves it on the screen. */
+    signal(SIGPIPE, SIG_IGN); /* The user may quit the pager early. */
     FILE *out = popen(pager, "w");
     if (!out)
         return false;

@@ -1,5 +1,5 @@
-/* pager.h - a text that may be longer than the terminal: $PAGER or less shows it there from its
- * beginning. Elsewhere it goes to standard output as it is. */
+/* pager.h - shows a long text from its beginning through $PAGER or less. Without a terminal, the
+ * text goes to standard output unchanged. */
 #ifndef LAUNCH_PAGER_H
 #define LAUNCH_PAGER_H
 

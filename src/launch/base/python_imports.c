@@ -54,7 +54,7 @@ static void descend(struct search *search, char *stem, const char *module)
     }
 }
 
-/* member: what `from MODULE import` names, which may be a module as well; "": nothing. */
+/* member is the name after `from MODULE import`, or "". That name may itself be a module. */
 static void add_module(struct search *search, const char *module, const char *member)
 {
     static const char name[] = "onward";
@@ -68,7 +68,8 @@ static void add_module(struct search *search, const char *module, const char *me
     descend(search, stem, member);
 }
 
-/* "import onward", "from .tools import train", "import torch, onward as o". */
+/* Parses statements such as "import onward", "from .tools import train" and "import torch, onward
+ * as o". */
 static void read_statement(struct search *search, char *statement)
 {
     static const char separators[] = " \t\r\n,()";

@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-/* Reads the lines of imports in the file, and in the modules of the same project that they name.
- * is_module: Python runs the file by -m, and finds modules in the current directory instead of the
+/* Scans the imports of the file, and of the project's modules that they name. Set is_module if
+ * Python runs the file with -m; modules are then found in the current directory instead of the
  * file's. No code is run, and installed packages are not read. */
 bool python_imports_onward(const char *path, bool is_module);
 

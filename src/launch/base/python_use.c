@@ -68,9 +68,8 @@ const char *python_program(char *const *words, uint32_t count)
     return NULL;
 }
 
-/* The module onward of this installation, for a Python that does not look there by itself: that of
- * a virtual environment, or any where the installation was moved. What the user names comes first.
- */
+/* Adds this installation's onward module to PYTHONPATH, after the user's entries. Python would not
+ * find the module from a virtual environment, or after the installation was moved. */
 static void add_module(void)
 {
     char folder[PATH_MAX], module[PATH_MAX + 16], list[2 * PATH_MAX];
@@ -84,8 +83,8 @@ static void add_module(void)
         setenv("PYTHONPATH", list, 1);
 }
 
-/* mpirun reads this list, and gives the variables to the processes on all hosts. It refuses one
- * that is not set. */
+/* mpirun reads this list, and gives the variables to the processes on all hosts. mpirun refuses a
+ * variable that is not set. */
 static void hand_on_environment(void)
 {
     static const char *const names[] = {

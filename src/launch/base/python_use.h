@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The first script (FILE.py, or a file whose first line names python) or module (-m MODULE) among
- * the words of the command, if it imports onward; NULL: it does not, or there is none. Imports by
- * the project's own modules count. The result is one of the words. */
+/* Finds the first script (FILE.py, or a file whose first line names python) or module (-m MODULE)
+ * in the command. Returns that word if the program imports onward, directly or through the
+ * project's own modules. Otherwise returns NULL. */
 const char *python_program(char *const *words, uint32_t count);
 
 /* Sets the environment for such a command, before it is started; does nothing for others.

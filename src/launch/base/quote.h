@@ -1,4 +1,4 @@
-/* quote.h - a word as a shell reads it back, whatever signs are in it. */
+/* quote.h - quotes a word so that a shell reads it back unchanged, whatever characters it has. */
 #ifndef LAUNCH_QUOTE_H
 #define LAUNCH_QUOTE_H
 
