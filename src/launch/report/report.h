@@ -12,7 +12,8 @@
 int report_task(const struct rundir *rundir, const struct standing *standing, json_t **task,
                 struct error *error);
 
-/* Writes the whole page with data inside. False: data cannot be put into it, or file is full. */
+/* Writes the whole page with data embedded. Returns false if the data cannot be embedded or the
+ * write fails. */
 bool report_write_page(FILE *file, const json_t *data);
 
 #endif

@@ -1,5 +1,5 @@
-/* report_curve.h - the values of a metric over the steps, in bounded memory: neighbours share a
- * bucket, of which the least and the greatest value are kept. */
+/* report_curve.h - the values of a metric over the steps, in bounded memory. Neighbouring points
+ * share a bucket, which keeps only their lowest and highest value. */
 #ifndef LAUNCH_REPORT_CURVE_H
 #define LAUNCH_REPORT_CURVE_H
 
@@ -14,15 +14,16 @@ struct curve_point {
 
 struct report_curve {
     char name[CURVE_NAME_BYTES];
-    uint64_t bucket_points; /* in a full bucket */
-    uint64_t last_points;   /* in the last one */
+    uint64_t bucket_points; /* the number of points in a full bucket */
+    uint64_t last_points;   /* the number of points in the last bucket */
     uint32_t bucket_count;
     struct curve_bucket {
         struct curve_point low, high;
         int high_is_later;
     } buckets[CURVE_BUCKETS];
     struct curve_point first, last;
-    double broken_step; /* since which no value is finite; below 0: the last one is */
+    /* No value is finite from this step on. The step is negative if the last value is finite. */
+    double broken_step;
 };
 
 struct report_curves {
@@ -30,7 +31,8 @@ struct report_curves {
     uint32_t count;
 };
 
-/* More than CURVES names, or no memory for one: that metric is left out. */
+/* Adds a point to the named curve. A new metric is left out if there are already CURVES curves or
+ * memory runs out. */
 void report_curves_add(struct report_curves *curves, const char *name, double step, double value);
 void report_curves_clear(struct report_curves *curves);
 /* [{"name", "points": [[step, value], ...], "first", "last", "broken_step"}] */

@@ -1,5 +1,5 @@
-/* report_events.c - see report_events.h. The answer to a loss is the first lineup after it: what
- * was lost until then, one after the other or together, is one outage with one cost. */
+/* report_events.c - see report_events.h. An outage lasts from a loss until the next lineup. All
+ * losses in that time count as one outage with one cost. */
 #include "report_events.h"
 
 #include <limits.h>
@@ -26,7 +26,7 @@ static int64_t last_ms(const struct report_events *events)
     return json_integer_value(json_object_get(events->run, "end_ms"));
 }
 
-/* A start without a word of the end before it: that run died with its launcher. */
+/* If no end was logged before this start, the previous run died with its launcher. */
 static void take_start(struct report_events *events, int64_t time_ms)
 {
     if (events->is_restart)
@@ -50,7 +50,7 @@ static json_t *open_outage(struct report_events *events, const json_t *event, in
     return events->outage;
 }
 
-/* Why the launcher killed that process; NULL: it did not. */
+/* Returns why the launcher killed the process, or NULL if it did not. */
 static json_t *find_killed(const struct report_events *events, long long pid)
 {
     size_t i;
@@ -73,8 +73,8 @@ static void take_loss(struct report_events *events, const json_t *event, int64_t
     events->losses++;
 }
 
-/* How a process ended is told after its loss, at times with others in between. What it was killed
- * for says more than the signal. */
+/* The log records how a process ended after its loss, sometimes with other losses in between. The
+ * launcher's reason for a kill is preferred, because it says more than the signal. */
 static void take_how(struct report_events *events, const json_t *event)
 {
     size_t count = json_array_size(events->outages);
@@ -108,8 +108,8 @@ static void take_warning(struct report_events *events, const json_t *event, int6
                     json_pack("{s:I, s:o}", "time_ms", (json_int_t)time_ms, "text", text));
 }
 
-/* A start of all processes belongs to the run that it goes on with. It was planned where the task
- * had stopped for it. */
+/* A restart of all processes continues the previous run. The restart was planned if the task had
+ * stopped for it. */
 static void take_restart(struct report_events *events, const json_t *event, int64_t time_ms)
 {
     json_t *last = json_array_get(events->runs, json_array_size(events->runs) - 1);
@@ -121,7 +121,7 @@ static void take_restart(struct report_events *events, const json_t *event, int6
     if (events->is_planned_restart)
         return;
     json_t *outage = open_outage(events, event, time_ms);
-    events->outage_epoch = -1; /* whatever comes now is newer */
+    events->outage_epoch = -1; /* Any lineup after a restart is newer than the outage. */
     json_object_set_new(outage, "restart", report_text(event_text(event, "cause"), TEXT_BYTES));
     json_object_set(outage, "hosts", json_object_get(event, "hosts_lost"));
 }
@@ -157,7 +157,8 @@ static void take_lineup(struct report_events *events, const json_t *event, int64
         json_object_set(lineup, "hosts", json_object_get(event, "hosts"));
     report_list_add(&events->lineups, lineup);
     if (answers_outage(events, event)) {
-        /* Of a program that does not use libonward no pause is measured. */
+        /* No stall is measured for a program without libonward, so the time since the loss is
+         * used. */
         double since_s =
             (double)(time_ms - json_integer_value(json_object_get(events->outage, "time_ms"))) /
             1e3;
@@ -232,7 +233,7 @@ void report_events_read(struct report_events *events, const char *run)
     FILE *file = fopen(path, "re");
     while (file && getline(&line, &room, file) > 0) {
         json_t *event = json_loads(line, 0, NULL);
-        if (json_is_object(event)) /* else a line that was cut short */
+        if (json_is_object(event)) /* Skip truncated lines. */
             take(events, event);
         json_decref(event);
     }

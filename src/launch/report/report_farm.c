@@ -1,5 +1,5 @@
-/* report_farm.c - see report_farm.h. The journal is read once. Of the commands themselves only
- * those are kept that the page shows: the longest, and the first that failed. */
+/* report_farm.c - see report_farm.h. The journal is read once. Only the commands that the page
+ * shows are kept: the longest ones, and the first ones that failed. */
 #include "report_farm.h"
 
 #include <limits.h>
@@ -16,23 +16,23 @@ enum {
     SHOWN_LONGEST = 10,
     SHOWN_FAILED = 500,
     COMMAND_BYTES = 400,
-    BINS = 30, /* of durations: 1, 2, 5, 10, 20 ... ms */
+    BINS = 30, /* The bins of durations end at 1, 2, 5, 10, 20 ... ms. */
     EXITS = 256
 };
 
 struct farm_facts {
     struct journal_hosts hosts;
     struct journal_record longest[SHOWN_LONGEST], failed[SHOWN_FAILED];
-    uint32_t longest_count, failed_count; /* that are kept */
+    uint32_t longest_count, failed_count; /* the entries used in longest and failed */
     uint32_t done, failures, set_aside, repeated;
     uint32_t good_bins[BINS], bad_bins[BINS];
     uint32_t exits[EXITS], signals[EXITS], timeouts;
-    int64_t run_us; /* of all commands */
+    int64_t run_us; /* the total run time of all commands */
 };
 
 static const int64_t first_bin_us = 1000;
 
-/* The last bin takes all that is longer. */
+/* The last bin also takes all longer durations. */
 static int64_t bin_end_us(uint32_t bin)
 {
     static const int64_t steps[] = {1, 2, 5};
@@ -50,7 +50,7 @@ static uint32_t bin_of(int64_t run_us)
     return bin;
 }
 
-/* The longest first. */
+/* The list stays sorted, with the longest command first. */
 static void keep_longest(struct farm_facts *facts, const struct journal_record *record)
 {
     uint32_t at = facts->longest_count;
@@ -121,7 +121,8 @@ static json_t *rows_json(const struct farm_facts *facts, struct commands *comman
     return list;
 }
 
-/* [[from, to, done, failed], ...], in seconds, without the empty ones at both ends. */
+/* Returns [[from, to, done, failed], ...] with times in seconds. Empty bins at both ends are left
+ * out. */
 static json_t *durations_json(const struct farm_facts *facts)
 {
     json_t *list = json_array();

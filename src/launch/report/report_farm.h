@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-/* run: the run directory. null where it has no commands. */
+/* Returns the facts of the farm in the run directory `run`, or JSON null if it has no commands. */
 json_t *report_farm(const char *run);
 
 #endif

@@ -34,11 +34,11 @@ json_t *report_text(const char *text, size_t limit_bytes)
 {
     size_t length = strnlen(text, limit_bytes);
     while (text[length] && length > 0 && ((unsigned char)text[length] & 0xc0) == 0x80)
-        length--; /* not in the middle of a character */
+        length--; /* Do not cut in the middle of a character. */
     json_t *whole = json_stringn(text, length);
     if (whole)
         return whole;
-    /* Where some byte is no UTF-8 nobody knows what the others mean. */
+    /* The text is not UTF-8, so its encoding is unknown and only ASCII bytes are kept. */
     char *plain = strndup(text, length);
     for (char *c = plain; c && *c; c++)
         *c = (unsigned char)*c < 0x80 ? *c : '?';

@@ -1,5 +1,5 @@
-/* report_list.h - a list in a report that stays short: when it is full every second entry goes, and
- * from then on only every second new one is taken. */
+/* report_list.h - a list of bounded length for a report. A full list drops every second entry, and
+ * then accepts only every second new entry. */
 #ifndef LAUNCH_REPORT_LIST_H
 #define LAUNCH_REPORT_LIST_H
 
@@ -8,15 +8,15 @@
 
 struct report_list {
     json_t *array;
-    uint64_t count; /* of all entries that were added */
+    uint64_t count; /* how many entries were offered, including dropped ones */
     uint64_t stride;
 };
 
 struct report_list report_list_start(void);
-/* entry is stolen. */
+/* The list takes over the caller's reference to entry. */
 void report_list_add(struct report_list *list, json_t *entry);
 
-/* Text from outside, which may be no UTF-8, cut to limit_bytes. */
+/* Makes a JSON string of at most limit_bytes from external text, which may be invalid UTF-8. */
 json_t *report_text(const char *text, size_t limit_bytes);
 
 #endif

@@ -1,6 +1,6 @@
-/* report_metrics.c - see report_metrics.h. The Python module writes metrics.jsonl, a line a step;
- * the trainer mlp puts its scores into result.h5; of any task the controller writes history.jsonl.
- */
+/* report_metrics.c - see report_metrics.h. The Python module writes metrics.jsonl, one line per
+ * step. The trainer mlp puts its scores into result.h5. The controller writes history.jsonl for
+ * every task. */
 #include "report_metrics.h"
 
 #include <limits.h>
@@ -16,8 +16,8 @@
 #include "report_events.h"
 #include "result_read.h"
 
-/* Python writes NaN, Infinity and -Infinity, which are no JSON. Each becomes null, in place; in a
- * string they stay. */
+/* Python writes NaN, Infinity and -Infinity, which are not valid JSON. Outside strings, each is
+ * overwritten in place with a value that is not a number. */
 static void replace_infinite(char *line)
 {
     bool is_text = false;
@@ -34,7 +34,7 @@ static void replace_infinite(char *line)
             if (room >= 4)
                 memcpy(begin, "null", 4);
             else
-                memcpy(begin, "\"\" ", 3); /* no number either */
+                memcpy(begin, "\"\" ", 3); /* null does not fit in the three bytes of NaN. */
             c = begin + room - 1;
         }
     }
@@ -51,7 +51,7 @@ static void read_lines(const char *run, const char *name, void (*take)(void *con
     while (file && getline(&line, &room, file) > 0) {
         replace_infinite(line);
         json_t *row = json_loads(line, 0, NULL);
-        if (json_is_object(row)) /* else it was cut short */
+        if (json_is_object(row)) /* Skip truncated lines. */
             take(context, row);
         json_decref(row);
     }
@@ -79,13 +79,14 @@ static void take_step(void *context, json_t *row)
 
 /* history.jsonl has the metrics as the status had them. */
 struct history {
-    struct report_curves *curves; /* NULL: a better file has them */
+    struct report_curves *curves; /* NULL if a better file supplies the curves */
     struct report_list *clock;
     bool is_trainer;
-    bool has_scores; /* of a trainer: result.h5 has the scores on unseen samples */
+    bool has_scores; /* A trainer's result.h5 has the scores on unseen samples. */
 };
 
-/* The trainers say "loss" and "accuracy", which leave open of what. NULL: not for people. */
+/* Returns the display name of a metric, or NULL to hide it. The trainers' names "loss" and
+ * "accuracy" do not say which samples they measure. */
 static const char *plain_name(const struct history *history, const char *name)
 {
     if (!strcmp(name, "samples_per_step"))
@@ -113,7 +114,7 @@ static void take_moment(void *context, json_t *row)
     }
 }
 
-/* A column of the history in result.h5; NULL: there is none. */
+/* Returns a column of the history in result.h5, or NULL if it is missing. */
 static double *read_column(const struct stored_result *result, const char *name, uint64_t *rows)
 {
     void *data = NULL;
@@ -123,7 +124,8 @@ static double *read_column(const struct stored_result *result, const char *name,
     return data;
 }
 
-/* history.jsonl has more numbers of the training loss; older tasks have none. */
+/* history.jsonl has more points of the training loss, so result.h5 supplies that curve only for
+ * older tasks without the file. */
 static void read_scores(struct report_curves *curves, const char *run)
 {
     static const char *const columns[][2] = {{"history/loss", "loss on unseen samples"},
@@ -142,7 +144,7 @@ static void read_scores(struct report_curves *curves, const char *run)
     for (size_t i = 0; steps && i < column_count; i++) {
         double *values = read_column(result, columns[i][0], &count);
         for (uint64_t row = 0; values && row < rows && row < count; row++)
-            if (!isnan(values[row])) /* no training loss is known of the last state */
+            if (!isnan(values[row])) /* The last state has no training loss. */
                 report_curves_add(curves, columns[i][1], steps[row], values[row]);
         free(values);
     }

@@ -7,8 +7,8 @@
 #include "report_curve.h"
 #include "report_list.h"
 
-/* run: the run directory, of a task that onward-train runs or another one. clock gets [time_ms,
- * step], and what cannot be read is left out. */
+/* Reads the metrics from the run directory `run`, skipping anything unreadable. clock receives
+ * [time_ms, step] pairs. Set is_trainer if onward-train runs the task. */
 void report_metrics_read(struct report_curves *curves, struct report_list *clock, const char *run,
                          bool is_trainer);
 

@@ -22,7 +22,7 @@ static json_t *arguments_json(const struct task_record *record)
     return list;
 }
 
-/* The text of the trainer's config as it is now; null where there is none. */
+/* Returns the current text of the trainer's config, or JSON null if there is none. */
 static json_t *config_json(const char *path)
 {
     char *text = *path ? calloc(1, CONFIG_BYTES + 1) : NULL;

@@ -72,7 +72,7 @@ static int add_task(const struct report_input *input, const char *name, json_t *
     return code;
 }
 
-/* A slip of -o must not cost a config or a result, nor put a file in the place of a device. */
+/* A mistyped -o must not overwrite a config, a result or a device. */
 static bool may_replace(const char *path)
 {
     struct stat status;
@@ -86,7 +86,7 @@ static bool may_replace(const char *path)
     return first == '<' || status.st_size == 0;
 }
 
-/* A reader of the file sees the old page or the new one. */
+/* The file is replaced atomically, so a reader sees either the old page or the new one. */
 static int write_file(const char *path, const json_t *data, struct error *error)
 {
     char temporary[PATH_MAX + 64];
@@ -96,7 +96,7 @@ static int write_file(const char *path, const json_t *data, struct error *error)
                          "%s: exists and is no HTML file: name another, or - for standard output",
                          path);
     int code = file_temporary(path, temporary, sizeof temporary, &fd, error);
-    if (code != ONWARD_OK) /* the name is the user's */
+    if (code != ONWARD_OK) /* The user chose the path, so this is an input error. */
         return error->code = code == ONWARD_ERR_IO ? ONWARD_ERR_INPUT : code;
     int copy = dup(fd);
     FILE *file = copy >= 0 ? fdopen(copy, "w") : NULL;
