@@ -1,4 +1,4 @@
-/* ask.c - what a key asks of a task. */
+/* ask.c - see ask.h. */
 #include "ask.h"
 
 #include <ctype.h>
@@ -13,8 +13,8 @@
 struct ask_kind {
     int key;
     const char *verb;
-    const char *wanted; /* the question for the value; NULL: there is none */
-    const char *sure;   /* with the task and the value */
+    const char *wanted; /* the prompt for the value, or NULL if none is needed */
+    const char *sure;   /* the confirmation prompt, formatted with the task and the value */
 };
 
 static const struct ask_kind kinds[] = {
@@ -46,7 +46,7 @@ bool ask_begin(struct ask *ask, int key, const char *task)
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         if (kinds[i].key != key)
             continue;
-        if (ask->child.pid) /* its answer is still to come */
+        if (ask->child.pid) /* The previous request is not answered yet. */
             return true;
         ask->kind = &kinds[i];
         ask->value[0] = '\0';
@@ -77,7 +77,7 @@ static void run_verb(struct ask *ask, const char *base)
         snprintf(ask->line, sizeof ask->line, "%s: asked task %s, which has not answered yet",
                  ask->kind->verb, ask->task);
     } else {
-        ask->child.pid = 0; /* it is that of a process that is gone, or -1 */
+        ask->child.pid = 0; /* A failed start leaves a stale pid or -1. */
         snprintf(ask->line, sizeof ask->line, "%.500s", error.text);
     }
 }
@@ -107,7 +107,7 @@ void ask_key(struct ask *ask, int key, const char *base)
     }
 }
 
-/* The last line that is not empty. */
+/* Reads the verb's pending output and keeps the last non-empty line. */
 static void take_line(int fd, char *line, size_t line_bytes)
 {
     char text[512];

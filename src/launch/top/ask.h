@@ -1,5 +1,5 @@
-/* ask.h - what a key asks of a task: first the user is asked whether it is meant, then the verb of
- * that name runs (`onward stop' ...), and its last line is the answer. */
+/* ask.h - turns a key press into a request to a task. After the user confirms, the matching verb
+ * runs, such as `onward stop'. The verb's last line is shown as the answer. */
 #ifndef LAUNCH_TOP_ASK_H
 #define LAUNCH_TOP_ASK_H
 
@@ -12,19 +12,19 @@ struct ask {
     enum { ASK_NOTHING, ASK_VALUE, ASK_SURE } stage;
     const struct ask_kind *kind;
     char task[RUNDIR_TASK_BYTES];
-    char value[RUNDIR_HOST_BYTES]; /* of workers, or a host or member */
-    struct child child;            /* pid 0: none runs */
-    double asked_s;                /* when it was started */
+    char value[RUNDIR_HOST_BYTES]; /* a number of workers, a host or a member */
+    struct child child;            /* The pid is 0 while no verb runs. */
+    double asked_s;                /* when the verb was started */
     char line[512];                /* the question or the answer */
 };
 
-/* Whether key asks for something of task. */
+/* Returns true if key stands for a request, and opens its question unless a verb still runs. */
 bool ask_begin(struct ask *ask, int key, const char *task);
-/* The next key, while a question is open. */
+/* Handles a key while a question is open. */
 void ask_key(struct ask *ask, int key, const char *base);
-/* Takes in what the verb said since. */
+/* Reads any new output of the verb. */
 void ask_look(struct ask *ask);
-/* Does not wait for an answer, but sees to it that the task is asked. */
+/* Gives the verb time to deliver its request, but does not wait for the answer. */
 void ask_end(struct ask *ask);
 
 #endif

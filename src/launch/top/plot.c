@@ -37,7 +37,8 @@ void plot_curve(struct screen *screen, int row, int column, int rows, int column
     for (int x = 0; x < columns; x++) {
         uint32_t at = (uint32_t)((double)x * count / columns);
         double height = high > low ? (middle(&curve->buckets[at]) - low) / (high - low) : 0.5;
-        int level = 1 + (int)lround(height * (rows * LEVELS - 1)); /* the least is seen, too */
+        /* Adding 1 keeps the lowest value visible. */
+        int level = 1 + (int)lround(height * (rows * LEVELS - 1));
         for (int y = 0; y < rows; y++) {
             int here = level - (rows - 1 - y) * LEVELS;
             screen_put(screen, row + y, column + x, STYLE_CURVE,

@@ -5,10 +5,10 @@
 #include "report_curve.h"
 #include "screen.h"
 
-/* Fills rows x columns of the screen from a place on. */
+/* Draws the curve in an area of rows x columns whose top left is at row, column. */
 void plot_curve(struct screen *screen, int row, int column, int rows, int columns,
                 const struct report_curve *curve);
-/* How far something is, from 0 to 1, in one row. */
+/* Draws a one-row bar for a progress between 0 and 1. */
 void plot_progress(struct screen *screen, int row, int column, int columns, double progress);
 
 #endif

@@ -52,7 +52,7 @@ int screen_text(struct screen *screen, int row, int column, int limit, enum scre
     for (size_t left = strlen(text); left > 0;) {
         wchar_t character;
         size_t size = mbrtowc(&character, text, left, &state);
-        if (size > left) { /* no character of this locale */
+        if (size > left) { /* The bytes are not a valid character in this locale. */
             state = (mbstate_t){0};
             character = L'?';
             size = 1;
@@ -64,7 +64,8 @@ int screen_text(struct screen *screen, int row, int column, int limit, enum scre
             character = L'?';
             width = 1;
         }
-        if (width == 0) /* it would change its neighbours, or the direction of the text */
+        /* A zero-width character could alter its neighbours or the direction of the text. */
+        if (width == 0)
             continue;
         if (column + width > end)
             break;
@@ -111,7 +112,7 @@ static void write_row(const struct screen *screen, int row, bool styled, FILE *o
             fwrite(bytes, 1, size, out);
     }
     if (styled)
-        fputs("\033[m\033[K", out); /* the rest of the line is empty */
+        fputs("\033[m\033[K", out); /* Erase the rest of the line. */
 }
 
 void screen_draw(const struct screen *screen, FILE *out)

@@ -1,6 +1,6 @@
-/* screen.h - a picture of characters, put together in memory. All text passes screen_text, which
- * lets through only what takes room on a terminal: names and events of users can move no cursor and
- * send no escape sequence. */
+/* screen.h - a picture of characters, put together in memory. All text passes through screen_text,
+ * which admits only printable characters. Users' names and events therefore cannot move the cursor
+ * or send escape sequences. */
 #ifndef LAUNCH_SCREEN_H
 #define LAUNCH_SCREEN_H
 
@@ -19,23 +19,23 @@ enum screen_style {
 };
 
 struct cell {
-    wchar_t character; /* 0: the right half of a wide one */
+    wchar_t character; /* 0 marks the right half of a wide character. */
     enum screen_style style;
 };
 
 struct screen {
     int rows, columns;
     bool blocks;  /* the terminal can show the block characters of Unicode */
-    bool colours; /* it has colours, and the user wants them */
+    bool colours; /* the terminal has colours, and the user wants them */
     struct cell *cells;
 };
 
-/* Empty; ends the process where there is no memory. */
+/* Creates an empty picture. Exits the process if memory runs out. */
 void screen_start(struct screen *screen, int rows, int columns);
 void screen_clear(struct screen *screen);
 
-/* Writes from a place on, cut at the right edge and at `limit' columns (0: no other limit). Returns
- * the column behind it. What lies outside of the picture is dropped. */
+/* Writes text at row, column and returns the column after it. The text is clipped to the picture,
+ * and to `limit' columns unless limit is 0. */
 int screen_text(struct screen *screen, int row, int column, int limit, enum screen_style style,
                 const char *text);
 __attribute__((format(printf, 5, 6))) int screen_print(struct screen *screen, int row, int column,

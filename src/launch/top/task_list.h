@@ -1,4 +1,4 @@
-/* task_list.h - all tasks of a directory, those that run first. */
+/* task_list.h - lists all tasks of a directory, with the running tasks first. */
 #ifndef LAUNCH_TASK_LIST_H
 #define LAUNCH_TASK_LIST_H
 
@@ -13,14 +13,15 @@ struct task_list {
     int count, selected;
 };
 
-/* Reads them anew; the selected one stays selected. */
+/* Reads the tasks again. The selected task stays selected. */
 void task_list_read(struct task_list *list, const char *base);
 void task_list_clear(struct task_list *list);
-/* The rows from row up to, and without, end; is_live: shows which one is selected. */
+/* Draws the list in the rows from row to end - 1. If is_live is set, the selected task is
+ * marked. */
 void task_list_draw(const struct task_list *list, struct screen *screen, int row, int end,
                     bool is_live);
 
-/* How a state looks. */
+/* Returns the style in which a task's state is drawn. */
 enum screen_style task_state_style(const char *state);
 
 #endif

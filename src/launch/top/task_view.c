@@ -15,7 +15,7 @@
 /* TAIL_BYTES of the event log are read at first. One refresh reads at most READS more pieces. */
 enum { TAIL_BYTES = 60000, READS = 64 };
 
-/* Reading the metrics of a long task takes a while: they get a twentieth of the time. */
+/* Reading the metrics of a long task is slow, so it is limited to a twentieth of the time. */
 static const double curves_least_s = 2, curves_share = 20;
 
 static void take_event(void *context, const json_t *event)

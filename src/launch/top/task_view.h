@@ -1,4 +1,4 @@
-/* task_view.h - one task: how far it is, its metrics, who works where, and what happened last. */
+/* task_view.h - the view of one task: its progress, metrics, members by host, and latest events. */
 #ifndef LAUNCH_TASK_VIEW_H
 #define LAUNCH_TASK_VIEW_H
 
@@ -16,19 +16,19 @@ struct task_view {
     bool is_trainer;
     struct standing standing;
     struct run_members members;
-    struct watch watch; /* of the event log */
+    struct watch watch; /* Follows the event log. */
     struct progress_events telling;
-    char events[VIEW_EVENTS][PROGRESS_LINE_BYTES]; /* the newest, in a ring */
-    int event_count;                               /* of all that were told */
+    char events[VIEW_EVENTS][PROGRESS_LINE_BYTES]; /* a ring of the newest events */
+    int event_count;                               /* how many events were ever put into the ring */
     struct report_curves curves;
-    double curves_due_s; /* when they are read again */
+    double curves_due_s; /* when the curves are read again */
 };
 
 /* Opens the task that the options name, and reads its facts. */
 int task_view_open(struct task_view *view, const struct task_options *options, struct error *error);
 int task_view_read(struct task_view *view, struct error *error);
 void task_view_close(struct task_view *view);
-/* The rows from row up to, and without, end. */
+/* Draws the view in the rows from row to end - 1. */
 void task_view_draw(const struct task_view *view, struct screen *screen, int row, int end);
 
 #endif

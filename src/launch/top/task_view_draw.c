@@ -1,5 +1,5 @@
-/* task_view_draw.c - one task in the room that there is: on a small terminal the plots become
- * lower, and hosts and events fewer. */
+/* task_view_draw.c - draws one task in the available space. A small terminal gets lower plots, and
+ * fewer hosts and events. */
 #include <string.h>
 
 #include "plot.h"
@@ -90,7 +90,7 @@ static int draw_metrics(const struct task_view *view, struct screen *screen, int
     return row;
 }
 
-/* "controller, worker ranks 0 1 2, 1 spare" */
+/* Describes a host's members, as in "controller, worker ranks 0 1 2, 1 spare". */
 static void describe_host(const struct run_members *members, const char *host, struct words *words)
 {
     uint32_t spares = 0, drained = 0, workers = 0;
@@ -145,7 +145,8 @@ static int draw_hosts(const struct task_view *view, struct screen *screen, int r
     return row + shown;
 }
 
-/* Breaks an event at blanks. Returns the rows that it takes; row below 0: draws nothing. */
+/* Wraps an event at blanks and returns the number of rows it takes. A negative row only measures
+ * and draws nothing. */
 static int draw_event(struct screen *screen, const char *text, int row)
 {
     int rows = 0, width = screen->columns - 1 - EVENT_INDENT;

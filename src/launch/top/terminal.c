@@ -23,7 +23,7 @@ enum {
 static struct termios before;
 static int signals = -1, ended_by;
 
-/* The other screen, without a cursor; and back. */
+/* Switches to single keys and the alternate screen, and hides the cursor. */
 static void take_screen(void)
 {
     struct termios single = before;
@@ -56,7 +56,7 @@ bool terminal_enter(void)
     signals = signalfd(-1, &set, SFD_CLOEXEC);
     if (signals < 0 || sigprocmask(SIG_BLOCK, &set, NULL) != 0)
         return false;
-    setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES); /* each picture in one go */
+    setvbuf(stdout, NULL, _IOFBF, PICTURE_BYTES); /* Each picture goes out in one write. */
     take_screen();
     return true;
 }
@@ -75,7 +75,8 @@ void terminal_size(int *rows, int *columns)
     *columns = known && size.ws_col > 0 ? size.ws_col : DEFAULT_COLUMNS;
 }
 
-/* Goes on when the shell says so; without a shell, as under `ssh -t', it does not stop. */
+/* Suspends the process until the shell continues it. Without a shell, as under `ssh -t', the
+ * process does not stop. */
 static void stop_here(void)
 {
     sigset_t set;
@@ -103,7 +104,7 @@ static int take_signal(void)
     return KEY_ENDED;
 }
 
-/* The next byte of a key that sends several; 0: nothing follows. */
+/* Returns the next byte of a key's escape sequence, or 0 if none follows. */
 static char next_byte(void)
 {
     char byte = 0;
@@ -118,7 +119,7 @@ static int take_sequence(void)
         return KEY_ESCAPE;
     do
         byte = next_byte();
-    while (byte && (byte < '@' || byte > '~')); /* its parameters */
+    while (byte && (byte < '@' || byte > '~')); /* Skip the sequence's parameters. */
     return byte == 'A' ? KEY_UP : byte == 'B' ? KEY_DOWN : KEY_NONE;
 }
 

@@ -1,11 +1,11 @@
-/* terminal.h - the terminal while a live view has it: single keys, no echo, a screen of its own. It
- * is as before when the view ends, is stopped (Ctrl-Z) or gets a signal. */
+/* terminal.h - sets up the terminal for a live view: single keys, no echo, and the alternate
+ * screen. The terminal is restored when the view ends, is stopped (Ctrl-Z) or gets a signal. */
 #ifndef LAUNCH_TERMINAL_H
 #define LAUNCH_TERMINAL_H
 
 #include <stdbool.h>
 
-enum terminal_key { /* characters are themselves */
+enum terminal_key { /* An ordinary key is its character code. */
                     KEY_NONE = 0,
                     KEY_ESCAPE = 256,
                     KEY_UP,
@@ -13,10 +13,11 @@ enum terminal_key { /* characters are themselves */
                     KEY_ENTER,
                     KEY_ERASE,
                     KEY_RESIZED,
-                    KEY_ENDED /* by a signal, or the terminal is gone: terminal_leave, and end */
+                    /* A signal came or the terminal is gone. Call terminal_leave and exit. */
+                    KEY_ENDED
 };
 
-/* False: standard input and output are not both a terminal that a view can have. */
+/* Returns false unless standard input and output are both a terminal that can show the view. */
 bool terminal_enter(void);
 void terminal_leave(void);
 

@@ -17,7 +17,7 @@
 
 enum { PLAIN_ROWS = 40, FRAME_ROWS = 3 };
 
-/* A look at very many tasks takes a while: it gets a tenth of the time. */
+/* Reading very many tasks is slow, so it is limited to a tenth of the time. */
 static const double look_s = 1, look_share = 10, answer_s = 0.2;
 
 struct top {
@@ -25,7 +25,7 @@ struct top {
     char base[PATH_MAX];
     struct screen screen;
     struct task_list list;
-    struct task_view view; /* rundir NULL: the list is shown */
+    struct task_view view; /* The list is shown while view.rundir is NULL. */
     struct ask ask;
     double due_s; /* when the facts are read again */
 };
@@ -100,7 +100,8 @@ static void draw(struct top *top, bool is_live)
     draw_frame(top, is_live);
 }
 
-/* A task that was removed leaves the list, if that is where it was chosen. */
+/* If the viewed task was removed, top returns to the list, provided that the task was chosen
+ * there. */
 static int look(struct top *top, struct error *error)
 {
     double begin_s = clock_now_s();
@@ -135,7 +136,7 @@ static const char *task_meant(const struct top *top)
     return top->list.count > 0 ? top->list.tasks[top->list.selected].name : NULL;
 }
 
-/* False: the user has seen enough. */
+/* Returns false if the user quits. */
 static bool take_key(struct top *top, int key)
 {
     const char *task = task_meant(top);
