@@ -14,7 +14,7 @@
 #include "quick.h"
 #include "say.h"
 
-/* A model is read and written once. */
+/* An export must have time to read and write the whole model once. */
 static const double export_limit_s = 3600;
 
 static bool is_given(const struct ckpt_input *input, int64_t step)
@@ -156,8 +156,8 @@ static bool is_onnx(const char *path)
     return ending && strcasecmp(ending, ".onnx") == 0;
 }
 
-/* The model of a trainer, which onward-predict knows: that of the step, else the one that `onward
- * predict TASK' takes. */
+/* Exports a trainer's model through onward-predict, which knows the format. Without a given step,
+ * it exports the model that `onward predict TASK' would use. */
 static int export_model(const struct ckpt_input *input, const char *run, const char *place,
                         struct error *error)
 {

@@ -1,7 +1,7 @@
-/* complete.c - onward complete WORD...: what the last word can become, one a line, with a tab and a
- * few words on it behind; the shells ask (completion/). Nothing: names of files fit. The options
- * come from the tables that the verbs parse by, what else fits from the words of their usage, such
- * as TASK or HOST. */
+/* complete.c - onward complete WORD..., which the shell scripts in completion/ call. Each output
+ * line has one completion of the last word, a tab and a short description. Empty output means that
+ * file names fit. Options come from the verbs' parser tables; other completions come from usage
+ * words such as TASK or HOST. */
 #include <ctype.h>
 #include <dirent.h>
 #include <limits.h>
@@ -23,8 +23,8 @@ enum { FORM_BYTES = 64 };
 static char **line;
 static int line_count;
 
-/* Names come from files of others, too: only what no shell takes for more than a name is shown.
- * `kept' is what stands before it in the same word, as in --hosts=n1,n2. */
+/* Names may come from other users' files, so only names without special shell characters are
+ * offered. `kept' is the part of the word before the name, as in --hosts=n1,n2. */
 static void offer(const char *kept, const char *begun, const char *name, const char *about)
 {
     bool fits = !strncmp(name, begun, strlen(begun)) && name[0];
@@ -67,7 +67,8 @@ static bool is_task(const char *base, const char *name)
            file_join(path, sizeof path, base, name, NULL) == ONWARD_OK && rundir_is_at(path);
 }
 
-/* Tasks, or the hosts on which they have members: of all, or of the one that the line names. */
+/* Offers task names, or the hosts of the tasks' members. If the command line names a task, only its
+ * hosts are offered. */
 static void offer_from_tasks(bool hosts, const char *kept, const char *begun)
 {
     char base[PATH_MAX];
@@ -98,7 +99,7 @@ static void offer_known_hosts(const char *kept, const char *begun)
     endhostent();
 }
 
-/* form: what the usage says, such as [TASK], HOST|MEMBER or none|spare|spawn. */
+/* form is a word of the usage, such as [TASK], HOST|MEMBER or none|spare|spawn. */
 static void offer_form(const char *form, const char *word)
 {
     const char *comma = strrchr(word, ',');
@@ -133,7 +134,8 @@ static const struct argp_option *find_option(const struct option_list *list, con
     return NULL;
 }
 
-/* The word of a usage at `place', where the words before it are those of the line: "" if not. */
+/* Copies the usage word at `place' into form. The result is empty if the earlier words do not match
+ * the command line. */
 static void form_at(const char *usage, char *const *given, int place, char *form)
 {
     for (int i = 0;; i++) {
@@ -148,7 +150,7 @@ static void form_at(const char *usage, char *const *given, int place, char *form
     form[0] = '\0';
 }
 
-/* Words that are no options, nor their values. A usage may have several forms, one a line. */
+/* Completes a positional argument. A usage may have several forms, one per line. */
 static void offer_arguments(const struct option_list *list, const char *usages, const char *word)
 {
     char *given[64], last[FORM_BYTES] = "", form[FORM_BYTES];
@@ -181,7 +183,7 @@ static void offer_options(const struct option_list *list, const char *word)
     offer("--", word[1] ? word + 2 : "", "help", "show the options");
 }
 
-/* bash takes --dir=runs apart at the sign. */
+/* bash splits --dir=runs into three words at the equals sign. */
 static int complete_verb(const struct argp *argp, const char *name)
 {
     (void)name;

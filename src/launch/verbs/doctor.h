@@ -25,8 +25,8 @@ struct doctor {
     uint32_t count;
     struct check checks[DOCTOR_MAX_CHECKS];
     char mpirun[PATH_MAX], probe[PATH_MAX]; /* programs; "": not found */
-    const struct dialect *dialect;          /* of mpirun */
-    bool recovers;                          /* in place */
+    const struct dialect *dialect;          /* the kind of mpirun */
+    bool recovers;                          /* MPI can recover in place. */
     char base[PATH_MAX]; /* where run directories will be, or its nearest ancestor; "": bad */
 };
 

@@ -46,14 +46,14 @@ static int open_directory(struct trip *trip, struct error *error)
     return ONWARD_OK;
 }
 
-/* As the launcher takes that of a run directory. */
+/* Takes the same kind of lock as the launcher takes on a run directory. */
 static void take_lock(struct trip *trip)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     snprintf(trip->lock, sizeof trip->lock, "%s/lock", trip->directory);
     trip->lock_fd = open(trip->lock, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
     if (trip->lock_fd >= 0)
-        fcntl(trip->lock_fd, F_OFD_SETLK, &lock); /* the hosts say whether it works */
+        fcntl(trip->lock_fd, F_OFD_SETLK, &lock); /* The hosts report whether the lock works. */
 }
 
 static int open_trip(struct trip *trip, struct error *error)

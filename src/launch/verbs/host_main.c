@@ -124,7 +124,7 @@ static bool is_writable(const char *directory)
     return unlink(path) == 0;
 }
 
-/* Is the lock of the one who asks seen here? */
+/* Returns true if this host sees the lock that the asking process holds on the directory. */
 static bool sees_lock(const char *directory)
 {
     char path[PATH_MAX];

@@ -12,7 +12,7 @@ struct standing {
     bool has_status;
     struct run_status status;
     struct run_completion completion;
-    uint64_t disk_bytes, memory_bytes; /* by standing_measure */
+    uint64_t disk_bytes, memory_bytes; /* standing_measure fills these in. */
     char state[16]; /* complete; while it is owned what the status says (restarting between a
                        planned stop and the start after it), or starting; stopped or failed;
                        interrupted: it died without a word */

@@ -1,10 +1,11 @@
-/* task_options.c - a task may be named by the job that it runs in. */
+/* task_options.c - see task_options.h. The ID of a batch job is accepted in place of its task's
+ * name. */
 #include "task_options.h"
 
 #include "batch.h"
 #include "options.h"
 
-enum { KEY_WAIT = 1000 }; /* of no verb */
+enum { KEY_WAIT = 1000 }; /* No verb may use this key. */
 
 static const double max_wait_s = 86400;
 

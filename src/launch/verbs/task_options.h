@@ -11,11 +11,12 @@ struct task_options {
     bool json;
     const char *task; /* NULL: none was given */
 };
-/* A child parser for them; its input is a struct task_options. It takes the first argument as the
- * task; further arguments are the parent's to refuse. */
+/* A child parser for these options; its input is a struct task_options. It takes the first argument
+ * as the task; the parent parser must refuse further arguments. */
 extern const struct argp task_argp;
 
-/* The same for --wait, of verbs that wait for an answer; wait_s is the default before. */
+/* wait_argp is the child parser for --wait, for verbs that wait for an answer. Set wait_s to the
+ * default before parsing. */
 struct wait_options {
     double wait_s;
 };

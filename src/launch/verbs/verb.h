@@ -9,9 +9,10 @@ struct verb {
     int (*run)(int argc, char **argv);
 };
 
-/* The verb of that name in a table that a NULL name ends, or NULL after one line. */
+/* Looks up a verb in a table that ends with a NULL name. Prints an error and returns NULL if there
+ * is none. */
 const struct verb *verb_find(const struct verb *verbs, const char *name);
-/* The list of them, or the manual of the one that argv[1] names. */
+/* Lists the verbs, or shows the manual of the verb that argv[1] names. */
 int verb_help(const struct verb *verbs, int argc, char **argv);
 
 /* Prints the completions of the last word of a command line (complete.c). */
@@ -40,8 +41,8 @@ int verb_report(int argc, char **argv);
 int verb_drill(int argc, char **argv);
 int verb_doctor(int argc, char **argv);
 
-/* Has onward-train check config and data; run_directory: of the task that goes on with them, or
- * NULL. 0, or the exit status after one line. */
+/* Runs onward-train to check the config and its data. run_directory belongs to the task being
+ * resumed, or is NULL. Returns 0, or prints one error line and returns the exit status. */
 int train_check(const char *config, const char *run_directory);
 
 #endif

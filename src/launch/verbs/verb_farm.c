@@ -1,6 +1,6 @@
 /* verb_farm.c - onward farm: independent commands on all workers. The input is read whole before
- * anything is started or written, and becomes a file of the run directory, from which the task goes
- * on whatever becomes of the input. */
+ * anything is started or written. A copy goes into the run directory, so the task continues even if
+ * the original changes or disappears. */
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>

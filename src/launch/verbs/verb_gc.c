@@ -1,8 +1,8 @@
-/* verb_gc.c - onward gc: removes what no task needs any more, after it was listed.
+/* verb_gc.c - onward gc: lists and then removes what no task needs any more.
  *
- * That is: of complete tasks all checkpoints but the newest, unless the task was to keep others
- * (--keep-every, --keep-best); and in this host's memory the copies of tasks that are complete or
- * were removed, and what killed processes of MPI left. */
+ * A complete task loses all checkpoints but the newest, unless it uses --keep-every or --keep-best.
+ * This host's memory is cleared of the copies of complete or removed tasks, and of the leftovers of
+ * killed MPI processes. */
 #include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -32,7 +32,7 @@ struct gc {
     char base[PATH_MAX];
     bool removes;
     uint64_t bytes, items;
-    char *local_directories[MAX_DIRECTORIES]; /* of the tasks, each once */
+    char *local_directories[MAX_DIRECTORIES]; /* the tasks' directories, without duplicates */
     uint32_t local_count;
 };
 
@@ -89,7 +89,7 @@ static void tell(struct gc *gc, uint64_t bytes, const char *what)
         printf("%10s  %s\n", progress_bytes(bytes, size), what);
 }
 
-/* The newest one that is whole by its sizes stays, with all that are newer. */
+/* Keeps the newest checkpoint whose file sizes are correct, and all newer ones. */
 static int look_at_checkpoints(struct gc *gc, const char *run, const char *task,
                                struct error *error)
 {
@@ -116,7 +116,8 @@ static int look_at_checkpoints(struct gc *gc, const char *run, const char *task,
     return code;
 }
 
-/* While checkpoints go the task is owned, so that nobody starts it with more steps. */
+/* gc owns the task while it removes checkpoints, so that nobody can resume the task with more steps
+ * meanwhile. */
 static int look_at_task(struct gc *gc, const char *task, struct error *error)
 {
     struct rundir *rundir = NULL;
@@ -184,7 +185,7 @@ static int look(struct gc *gc, bool removes)
     return exit_code;
 }
 
-/* Nobody who can be asked is no yes. */
+/* Without a terminal the user cannot be asked, so the answer is no. */
 static bool is_wanted(const struct gc_input *input)
 {
     char answer[8] = "";

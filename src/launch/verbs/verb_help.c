@@ -38,8 +38,8 @@ const struct verb *verb_find(const struct verb *verbs, const char *name)
     return NULL;
 }
 
-/* man shows a page by its pager on a terminal, and as plain text elsewhere. Where there is no man,
- * the options are what there is to show. */
+/* man shows a page by its pager on a terminal, and as plain text elsewhere. If man or the page is
+ * missing, the verb's options are shown instead. */
 static int show_manual(const struct verb *verb)
 {
     char name[64], page[PATH_MAX], man[PATH_MAX], help[] = "--help";

@@ -1,4 +1,5 @@
-/* verb_import.c - onward import idx|csv: a data file for training from files as they are found. */
+/* verb_import.c - onward import idx|csv: converts existing IDX or CSV files into a data file for
+ * training. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,14 +28,16 @@ enum {
     KEY_SCALING
 };
 
-enum { MAX_COLUMNS = 256 }; /* named by options of one kind */
+enum { MAX_COLUMNS = 256 }; /* Options of one kind may name at most this many columns. */
 
 struct import_input {
     bool is_idx;
-    struct import_split train, test; /* idx */
-    struct import_split *files;      /* csv: all that were named; without a name before any split */
+    struct import_split train, test; /* for IDX only */
+    /* This lists all CSV files given. A file before the first split has no split name. */
+    struct import_split *files;
     uint32_t file_count;
-    uint32_t argument_count, last_argument; /* of the files: those that are no value of an option */
+    /* These count the positional arguments among `files`, and index the last one. */
+    uint32_t argument_count, last_argument;
     struct import_options options;
     const char *left_out[MAX_COLUMNS], *texts[MAX_COLUMNS];
     bool quiet, json;
@@ -43,8 +46,8 @@ struct import_input {
 
 static const char train_name[] = "train", test_name[] = "test";
 
-/* CSV: an argument is a further file of the split that was named last; which one is the output is
- * known at the end. */
+/* For CSV, each argument adds a file to the split named last. The output file can be identified
+ * only after all arguments are read. */
 static void add_table(struct import_input *input, const char *split, const char *file)
 {
     input->files[input->file_count++] = (struct import_split){.name = split, .features = file};
@@ -119,7 +122,7 @@ static void check_input(struct import_input *input)
         options_refuse("import: expected the file to write, such as data.h5, as last argument");
 }
 
-/* The number of a word, from 0, among words between bars. */
+/* Returns the index of text in a list such as "yes|no", counted from 0. */
 static int choose(const char *option, const char *text, const char *words)
 {
     size_t length = strlen(text);
@@ -278,7 +281,7 @@ static void print_samples(const char *before, const char *split, uint64_t done, 
 /* The context of the callbacks that print an import's progress and messages. */
 struct talk {
     bool quiet, json, live;
-    double next_s; /* of progress off a terminal */
+    double next_s; /* when the next progress line is due, if there is no terminal */
     json_t *lines, *warnings;
 };
 
@@ -287,7 +290,8 @@ static void show_progress(void *context, const char *split, uint64_t done, uint6
     struct talk *talk = context;
     if (talk->live) {
         print_samples("\r", split, done, total, "\033[K");
-    } else if (clock_now_s() >= talk->next_s) { /* off a terminal: a line every few seconds */
+        /* Without a terminal, print a line every few seconds. */
+    } else if (clock_now_s() >= talk->next_s) {
         talk->next_s = clock_now_s() + line_interval_s;
         print_samples("", split, done, total, "\n");
     }

@@ -1,5 +1,6 @@
-/* verb_predict.c - onward predict: a trained model on new rows. Alone it is one process of
- * onward-predict; with -n or hosts it is a task whose members are that program. */
+/* verb_predict.c - onward predict: applies a trained model to new rows. By default one
+ * onward-predict process does the work. With -n or hosts, the verb starts a task whose members run
+ * onward-predict. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -121,7 +122,7 @@ static char **make_command(const struct predict_input *input, const char *mode, 
     return command;
 }
 
-/* Becomes that process. */
+/* Replaces this process with onward-predict. */
 static int predict_alone(const struct predict_input *input)
 {
     uint32_t count;
@@ -134,7 +135,8 @@ static int predict_alone(const struct predict_input *input)
     return 1;
 }
 
-/* The rows of a table become a data file in the run directory, and whatever is amiss is told. */
+/* Converts the table's rows into a data file in the run directory, and reports any error in
+ * them. */
 static int prepare_rows(void *context, const char *run, struct error *error)
 {
     static struct quick_result result;

@@ -49,7 +49,7 @@ static const struct argp remove_argp = {
            "they go with the next start of any task there.",
 };
 
-/* On the other hosts are its copies, and maybe processes that nobody ended. Where a host does not
+/* Other hosts hold copies of the task's state, and perhaps leftover processes. If a host does not
  * answer, the next start of any task there removes them. */
 static void sweep_hosts(const struct task_record *record, const char *base)
 {
@@ -70,7 +70,7 @@ static void sweep_hosts(const struct task_record *record, const char *base)
     places_close(&places);
 }
 
-/* The task is owned while it goes, so that nobody starts it meanwhile. */
+/* rm owns the task during the removal, so that nobody can start it meanwhile. */
 static int remove_task(const char *base, const char *task)
 {
     struct rundir *rundir = NULL;

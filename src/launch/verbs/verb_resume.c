@@ -72,7 +72,7 @@ static int read_record(const struct launch_options *options, char *base, size_t 
     return code;
 }
 
-/* The data of a training, before anything is started; a complete task needs none. */
+/* Checks the training data before anything starts. A complete task needs no data. */
 static int check_training(const char *base, const struct task_record *record)
 {
     char run[PATH_MAX], complete[PATH_MAX];

@@ -1,10 +1,9 @@
 /* verb_submit.c - onward submit: writes a job script for the batch system and submits it.
  *
- * What stands before `--' is sbatch's, qsub's or bsub's, and goes into the script as it is; what
- * stands behind it is a launching verb with its arguments. The script has what a task needs that
- * outlives its nodes (struct batch_script), and --requeue, by which onward puts the job back into
- * the queue when it was stopped. With --join the script lends the job's nodes to a task that runs
- * in another job. */
+ * Options before `--' belong to sbatch, qsub or bsub, and go into the script unchanged. A launching
+ * verb and its arguments follow `--'. The script has the settings that let a task outlive its nodes
+ * (struct batch_script). It also passes --requeue, so that onward requeues a stopped job. With
+ * --join the script lends the job's nodes to a task that runs in another job. */
 #include <ctype.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -36,7 +35,7 @@ struct submit_input {
     struct task_options join;      /* the task to be joined, if any */
     char base[PATH_MAX];           /* where its run directory is */
     char used[RUNDIR_HOSTS_BYTES]; /* the hosts that it has already; "": not known */
-    char **options;                /* those of sbatch, qsub or bsub */
+    char **options;                /* the options for sbatch, qsub or bsub */
     int option_count;
     char **words; /* verb and arguments */
     int word_count;
@@ -235,7 +234,8 @@ static const char *own_name(char *path, size_t path_bytes)
     return by_name || length <= 0 ? "onward" : path;
 }
 
-/* The job's ID in what the program answered, which it cuts; "" where there is none. */
+/* Returns the job ID in the submit program's answer, or "" if there is none. The answer is
+ * truncated after the ID. */
 static const char *find_id(const struct batch_script *form, char *answer)
 {
     char *id = strstr(answer, form->before_id);
