@@ -9,7 +9,7 @@
 #include "progress.h"
 
 struct display {
-    bool quiet;    /* warnings and the program's output alone */
+    bool quiet;    /* Only warnings and the program's output are shown. */
     bool terminal; /* standard error is one */
     bool live;     /* a live line stands there now */
     double next_s; /* no status before this */
@@ -20,7 +20,7 @@ void display_init(struct display *display, bool quiet);
 
 /* The status line; shown when it is due and differs from the one before. */
 void display_status(struct display *display, const char *text);
-/* A line that stays; the second one also where the user wants no progress. */
+/* Both functions print a permanent line. display_warning prints it even in quiet mode. */
 void display_line(struct display *display, const char *text);
 void display_warning(struct display *display, const char *text);
 /* A line of the program's, to its own stream. */

@@ -36,7 +36,7 @@ static void note_subtask(struct loss_streak *losses, const json_t *number)
                  (long long)losses->rank, losses->host, *losses->ended ? ", " : "", losses->ended);
 }
 
-/* SIGKILL and SIGTERM come from outside. */
+/* SIGKILL and SIGTERM come from outside the program, so they are not crashes. */
 static bool is_crash(const char *ended)
 {
     return ended && *ended && strcmp(ended, "SIGKILL") != 0 && strcmp(ended, "SIGTERM") != 0;

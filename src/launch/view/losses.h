@@ -10,7 +10,7 @@ enum { LOSS_SUBTASKS = 8 };
 struct loss_streak {
     int count;
     int64_t step, rank; /* of the last; rank -1: no worker */
-    int crashes;        /* of these, by the program's own doing, as far as that is known */
+    int crashes;        /* how many of the losses the program is known to have caused */
     int64_t subtask;    /* that the last worker was in of whom it is known; -1: of none */
     /* How many were in each; those that are too many are not counted. */
     struct loss_subtask {
@@ -21,14 +21,15 @@ struct loss_streak {
     char poison[384]; /* the one that ended too many, in words; "": none did */
     uint32_t workers; /* in the lineup then */
     char host[RUNDIR_HOST_BYTES];
-    char ended[32]; /* how the last one did: "SIGSEGV"; "": not known */
+    char ended[32]; /* how the last lost process ended, such as "SIGSEGV"; "" if unknown */
 };
 
-/* Takes a line of the event log, of whatever kind; with "ended", where that is known. */
+/* Accepts any event of the log. A loss should carry the field "ended" if the kind of exit is
+ * known. */
 void losses_note(struct loss_streak *losses, const json_t *event);
 
-/* "3 losses there, the last of worker 1 (subtasks 4 to 7), host n1, SIGSEGV", or "" when there was
- * none at the step at which the task stands. */
+/* Writes a text like "3 losses there, the last of worker 1 (subtasks 4 to 7), host n1, SIGSEGV".
+ * The text is empty if the task's current step had no loss. */
 void losses_describe(const struct loss_streak *losses, const struct rundir *rundir, int64_t step,
                      char *text, size_t text_bytes);
 

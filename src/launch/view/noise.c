@@ -46,7 +46,8 @@ static bool is_noise(const char *line)
     for (size_t i = 0; i < sizeof line_beginnings / sizeof *line_beginnings; i++)
         if (!strncmp(line, line_beginnings[i], strlen(line_beginnings[i])))
             return true;
-    if (strstr(line, " sent help message help-")) /* Open MPI 6 has no [host:pid] before it */
+    /* Open MPI 6 prints this message without the [host:pid] prefix. */
+    if (strstr(line, " sent help message help-"))
         return true;
     const char *close = line[0] == '[' ? strchr(line, ']') : NULL;
     const char *colon = close ? strchr(line, ':') : NULL;
@@ -96,7 +97,8 @@ static void close_block(struct noise *noise,
 void noise_line(struct noise *noise, const char *line, size_t bytes,
                 void (*show)(void *context, const char *text, size_t bytes), void *context)
 {
-    if (bytes > 1 && line[0] == '\0') { /* of mpirun's message before; the rest is the program's */
+    /* A leading NUL belongs to mpirun's previous message; the rest is the program's output. */
+    if (bytes > 1 && line[0] == '\0') {
         line++;
         bytes--;
     }

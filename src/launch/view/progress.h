@@ -10,7 +10,7 @@ enum { PROGRESS_LINE_BYTES = 512, PROGRESS_SIZE_BYTES = 16 };
 /* "0.02 s", "41 s", "3 min 5 s", "2 h 4 min" */
 void progress_duration(double seconds, char *text, size_t text_bytes);
 
-/* "0 B", "34 kB", "1.2 GB"; returns text */
+/* Formats a size like "0 B", "34 kB" or "1.2 GB", and returns text. */
 const char *progress_bytes(uint64_t bytes, char text[PROGRESS_SIZE_BYTES]);
 
 /* "step 300/600  loss 0.4123  accuracy 0.871  3 workers  epoch 2  51234 samples/s  12 s left" */
@@ -20,7 +20,7 @@ void progress_status(const struct run_status *status, char *text, size_t text_by
 struct progress_events {
     char losses[PROGRESS_LINE_BYTES / 2]; /* "worker 2 (member 4, host n1)", ... */
     bool in_seconds;                      /* the steps of this task are seconds */
-    double restart_s; /* what a relaunch took, to be told with its first epoch; 0: none */
+    double restart_s; /* the duration of a relaunch, shown with its first epoch, or 0 */
 };
 
 /* True with a line in text when the event is worth one. */
@@ -33,7 +33,7 @@ struct progress_end {
     const char *state; /* complete, stopped, failed */
     const char *text;  /* why; not for complete */
     int64_t step, step_count;
-    const char *unit; /* what is counted there: step, or command */
+    const char *unit; /* what step and step_count count: "step" or "command" */
     double seconds;
     uint32_t losses;
     int restarts;

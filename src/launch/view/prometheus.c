@@ -1,5 +1,5 @@
-/* prometheus.c - see prometheus.h. Names and units are as Prometheus's conventions ask; samples
- * have no times, which the collector does not take. */
+/* prometheus.c - see prometheus.h. Names and units follow Prometheus's conventions. Samples have no
+ * timestamps, because the collector rejects them. */
 #include "prometheus.h"
 
 #include <limits.h>
@@ -13,7 +13,7 @@
 
 struct family {
     const char *name, *type, *help;
-    double value; /* NAN: not known, and left out */
+    double value; /* An unknown value is NAN and is left out. */
 };
 
 static void write_value(FILE *file, double value)
@@ -43,7 +43,7 @@ static void write_head(FILE *file, const struct family *family)
             family->help, family->name, family->type);
 }
 
-/* label: one besides the task; NULL: none. */
+/* label names a second label besides the task, or is NULL. */
 static void write_sample(FILE *file, const char *family, const char *task, const char *label,
                          const char *text, double value)
 {
@@ -102,7 +102,7 @@ static void write_numbers(FILE *file, const struct run_status *status)
     }
 }
 
-/* One sample for each state, of which one is 1. */
+/* Writes one sample per state: 1 for the current state and 0 for the others. */
 static void write_state(FILE *file, const struct run_status *status)
 {
     static const char *const states[] = {"running", "restarting", "waiting",

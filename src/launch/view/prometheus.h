@@ -5,9 +5,9 @@
 
 #include "rundir.h"
 
-/* Writes what status.json tells; state: what the launcher knows better, or NULL. False: that is not
- * there yet, or the file could not be written, and stays as it is; the status has its own warnings.
- */
+/* Writes the metrics from status.json. A non-NULL state overrides the recorded state. Returns
+ * false, leaving the old file, if there is no status yet or the write fails. No warning is given,
+ * because a status that cannot be written has its own. */
 bool prometheus_write(const struct rundir *rundir, const char *state);
 
 #endif
