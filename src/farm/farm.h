@@ -30,12 +30,13 @@ struct farm_settings {
     double grace_s;     /* between SIGTERM and SIGKILL */
     uint32_t retries;   /* of a subtask that failed */
     uint32_t max_fails; /* subtasks that fail before no more are given out; 0: however many */
-    struct halt halt;   /* the same for other causes */
-    double delay_s;     /* between the starts of two subtasks */
+    struct halt halt;   /* the --halt condition, which also stops new subtasks */
+    double delay_s;     /* the pause between the starts of two subtasks */
     struct keeper_limits limits;
     uint32_t max_losses; /* of workers that had the subtask alone, before it is set aside */
     bool keep_order;
-    char *shell; /* what runs every command; NULL: /bin/sh, where one takes a shell */
+    /* This shell runs every command. If NULL, /bin/sh runs the commands that need a shell. */
+    char *shell;
 };
 
 /* A subtask as it is given out; also the keeper's order. Subtasks are counted from 0 here, and from
@@ -44,7 +45,7 @@ struct farm_item {
     struct keeper_name name; /* id: the subtask */
     uint64_t offset;         /* of its command in the file of commands */
     uint32_t length;
-    uint32_t slot; /* of the worker, from 1: no two that run have the same */
+    uint32_t slot; /* the worker's slot, from 1; unique among running commands */
 };
 
 /* Worker to controller; behind it held_count subtasks (of a hello) and result_count results. */
@@ -53,10 +54,10 @@ struct farm_report {
     uint32_t sequence;
     uint32_t want; /* subtasks more */
     uint32_t held_count, result_count;
-    uint16_t problem; /* an errno: why outputs cannot be stored at the worker; 0: they can */
-    uint16_t slot;    /* of the worker, from 1; 0: it has none yet */
-    uint32_t behind;  /* from 1: the subtask whose command has ended, but for what it left in the
-                         background; 0: none */
+    uint16_t problem; /* the errno that keeps the worker from storing output, or 0 */
+    uint16_t slot;    /* the worker's slot, from 1; 0 until it gets one */
+    /* The subtask (from 1) whose command has exited but still has background processes, or 0. */
+    uint32_t behind;
 };
 
 /* Controller to worker; behind it count items. */
@@ -64,7 +65,7 @@ struct farm_answer {
     uint32_t sequence; /* of the report whose results are in the journal */
     uint32_t count;
     uint32_t failed; /* subtasks so far */
-    uint32_t ends;   /* 1: what runs is to end */
+    uint32_t ends;   /* 1 tells the worker to end its running command */
 };
 
 /* farm_command.c: what the keeper needs to know. setup gets the run directory. */

@@ -1,7 +1,7 @@
 /* farm_again.c - see farm_again.h.
  *
- * Where the outputs were joined in order, each goes back to a file of its own first, since they are
- * joined anew at the end. */
+ * Outputs that were joined in order are first split into one file per command, because the task
+ * joins them again at its end. */
 #include "farm_again.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@
 enum { KINDS = 2, PIECE_BYTES = 1 << 18 };
 
 struct outputs {
-    uint64_t *bytes[KINDS]; /* of each command */
+    uint64_t *bytes[KINDS]; /* each command's output sizes */
     bool *settled;
     uint32_t failed;
 };
@@ -63,7 +63,8 @@ static int copy_piece(int from, uint64_t at, uint64_t size, const char *path, st
     return code;
 }
 
-/* A file that is not there was never joined. */
+/* Splits a joined output into one file per command. If the file is missing, there is nothing to
+ * split. */
 static int take_apart(const char *run, const char *name, const char *ending, const uint64_t *bytes,
                       uint32_t count, struct error *error)
 {
@@ -96,7 +97,7 @@ static int remove_named(const char *run, const char *name, struct error *error)
 static int reopen(const char *run, const char *journal, const struct outputs *outputs,
                   uint32_t count, struct error *error)
 {
-    /* The completion goes first, the joined outputs once they are in their pieces. */
+    /* The completion record is removed first. Joined outputs are removed only after being split. */
     static const char *const ended[] = {"complete.json", "status.json", "summary.json", "stdout",
                                         "stderr"};
     uint32_t dropped, settled = 0;

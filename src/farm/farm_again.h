@@ -1,13 +1,13 @@
-/* farm_again.h - `onward resume --failed': commands of a farm that failed are to run again. */
+/* farm_again.h - makes the failed commands of a farm run again, for `onward resume --failed'. */
 #ifndef LAUNCH_FARM_AGAIN_H
 #define LAUNCH_FARM_AGAIN_H
 
 #include "error.h"
 #include "rundir.h"
 
-/* Makes them open again in the run directory, as a launch_options.prepare: for the owner of the
- * task, before anything of it is started. Where none failed nothing is changed. A kill at any
- * instant leaves a task that can be resumed, with --failed or without. */
+/* This `prepare` hook reopens the failed commands in the run directory. The task's owner calls it
+ * before starting any member. Nothing changes if no command failed. After a kill at any instant,
+ * the task can be resumed with or without --failed. */
 int farm_reopen_failed(void *task_record, const char *run, struct error *error);
 
 #endif

@@ -19,11 +19,12 @@ struct farm_commands {
     char output[KEEPER_PATH_BYTES], error_output[KEEPER_PATH_BYTES];
     char scratch[KEEPER_PATH_BYTES + 32];
     char subtask[NUMBER_BYTES], attempt[NUMBER_BYTES], slot[NUMBER_BYTES];
-    char sequence[NUMBER_BYTES], job_slot[NUMBER_BYTES]; /* as GNU parallel names them */
+    char sequence[NUMBER_BYTES], job_slot[NUMBER_BYTES]; /* PARALLEL_SEQ and PARALLEL_JOBSLOT */
     char **environment;
     char *words[MAX_WORDS + 1];
     char *shell[4];
-    bool has_own_shell; /* words may mean something to it that are plain to another */
+    /* The user chose a shell, which may give a meaning to words that are plain to /bin/sh. */
+    bool has_own_shell;
     char text[COMMANDS_MAX_BYTES + 1], copy[COMMANDS_MAX_BYTES + 1];
 };
 
@@ -35,7 +36,8 @@ struct farm_commands *farm_commands_create(char *shell)
         return NULL;
     char *const own[] = {commands->subtask, commands->attempt, commands->slot, commands->sequence,
                          commands->job_slot};
-    strcpy(commands->sequence, "PARALLEL_SEQ="); /* those of a surrounding GNU parallel go */
+    /* Setting the names now filters out the variables of an enclosing GNU parallel. */
+    strcpy(commands->sequence, "PARALLEL_SEQ=");
     strcpy(commands->job_slot, "PARALLEL_JOBSLOT=");
     commands->environment = keeper_environment(own, sizeof own / sizeof *own);
     commands->shell[0] = shell ? shell : standard;

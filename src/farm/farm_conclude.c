@@ -20,14 +20,14 @@ static long long count_in(const json_t *summary, const char *name)
     return (long long)json_integer_value(json_object_get(summary, name));
 }
 
-/* What conclude() is given. */
+/* The context of conclude(). */
 struct farm {
     const struct launch_options *options;
     const struct task_record *record;
     struct farm_stream stream;
 };
 
-/* Most often `source', or a function of bash. */
+/* Exit status 127 most often means that a command used `source' or a bash function. */
 static void tell_not_found(const struct farm *farm)
 {
     if (farm->stream.not_found > 0 && !task_record_option(farm->record, "--shell"))
@@ -71,17 +71,17 @@ static int conclude(void *context, int exit_code)
 
 int farm_start(struct launch_options *options, struct task_record *record, bool again)
 {
-    struct launch_options concluding = *options; /* the caller's is as it was */
+    struct launch_options concluding = *options; /* the caller's options stay unchanged */
     struct farm farm = {.options = options, .record = record};
     const int64_t start_us = (int64_t)(1e6 * clock_since_1970_s());
     char room[32], start[32];
     snprintf(room, sizeof room, "%.0f", record->wait_s);
-    if (record->wait_s >= 1) /* as long as for hosts */
+    if (record->wait_s >= 1) /* the farm waits as long for disk space as for hosts */
         setenv("ONWARD_ROOM_S", room, 1);
     else
         unsetenv("ONWARD_ROOM_S");
     snprintf(start, sizeof start, "%lld", (long long)start_us);
-    setenv("ONWARD_FARM_START", start, 1); /* failures are counted since then */
+    setenv("ONWARD_FARM_START", start, 1); /* failures are counted from this start */
     farm_stream_open(&farm.stream, options, record);
     farm.stream.start = start_us;
     if (options->only_failed) {

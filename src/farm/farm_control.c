@@ -153,7 +153,7 @@ int64_t farm_lead(struct farm_control *control)
         farm_add(control, &begins);
         code = journal_flush(control->journal, &control->error);
     }
-    /* All members wait meanwhile, which a new farm has no reason to let them do. */
+    /* All members wait during a sync, so a new farm with nothing settled skips it. */
     if (code == ONWARD_OK && settled_count(control) > 0)
         code = journal_sync(control->journal, &control->error);
     if (code != ONWARD_OK) {
@@ -279,7 +279,7 @@ static bool keep(struct farm_control *control)
     return code == ONWARD_OK;
 }
 
-/* Too many failures are a failure of the farm; with enough done it has stopped. */
+/* A halt caused by failures makes the farm fail. Any other halt only stops the farm. */
 static void halt(struct farm_control *control)
 {
     char text[FARM_TEXT_BYTES];
@@ -307,7 +307,7 @@ int64_t farm_serve(struct farm_control *control)
             answer(control, slot);
     bool halts = is_halting(control) && !control->gathers && !queue_is_settled(control->queue) &&
                  queue_count(control->queue, QUEUE_GIVEN) == 0;
-    /* What counts as done has to be known before the end. */
+    /* The library must know the final count of settled subtasks before the task ends. */
     if (halts && control->told == control->settled)
         halt(control);
     control->told = control->synced;

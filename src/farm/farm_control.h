@@ -1,4 +1,4 @@
-/* farm_control.h - what the files of the controller's side share. */
+/* farm_control.h - state and functions shared by the files of the farm's controller. */
 #ifndef FARM_FARM_CONTROL_H
 #define FARM_FARM_CONTROL_H
 
@@ -10,14 +10,14 @@
 enum { FARM_TEXT_BYTES = 256 };
 
 struct farm_member {
-    uint32_t member; /* 0: none */
+    uint32_t member; /* the member ID; 0 marks an unused entry */
     bool works, said_hello;
-    bool due;      /* an answer */
-    bool has_ends; /* was told that what runs is to end */
+    bool due;      /* the member is owed an answer */
+    bool has_ends; /* the member was told to end its running command */
     uint32_t sequence, want, host;
-    uint16_t slot;    /* from 1: no other member has it; 0: none yet */
-    uint16_t problem; /* an errno: why outputs cannot be stored there; 0: they can */
-    uint32_t behind;  /* as of struct farm_report, and told */
+    uint16_t slot;    /* counts from 1 and is unique among members; 0 until assigned */
+    uint16_t problem; /* the errno that keeps the member from storing output, or 0 */
+    uint32_t behind;  /* the last farm_report.behind that was announced */
 };
 
 /* The controller's side of the farm. */
@@ -28,22 +28,24 @@ struct farm_control {
     struct queue *queue;
     struct journal *journal;
     struct commands *commands;
-    struct farm_member members[FARM_MAX_MEMBERS]; /* by slot of the queue */
+    struct farm_member members[FARM_MAX_MEMBERS]; /* indexed by the queue's slot */
     uint32_t member_count;                        /* slots that were ever used */
     uint32_t worker_count;
-    uint32_t hellos_missing; /* until all have said what they have, after this one took over */
+    /* After a takeover, the controller waits for this many members to report their subtasks. */
+    uint32_t hellos_missing;
     bool gathers;
     struct journal_hosts hosts;
     int64_t incarnation;
-    int64_t start;   /* of the launcher, which may start several incarnations; 0: unknown */
-    bool reads_own;  /* the records that are read are of this start */
-    uint32_t failed; /* in all */
-    uint32_t failed_now, done_now; /* since this start */
+    /* Identifies this start of the launcher, which may span several incarnations; 0 if unknown. */
+    int64_t start;
+    bool reads_own;                /* the journal records being read belong to this start */
+    uint32_t failed;               /* failures over all starts */
+    uint32_t failed_now, done_now; /* counts for this start only */
     uint32_t settled, synced;
-    uint32_t told;      /* of synced, to the library */
-    int64_t sync_ms;    /* when next */
-    int64_t give_ms;    /* when the next subtask may start, with a delay between them */
-    int64_t no_room_ms; /* since when something cannot be stored; 0: it can */
+    uint32_t told;      /* the last value of `synced` reported to the library */
+    int64_t sync_ms;    /* the time of the next journal sync */
+    int64_t give_ms;    /* with --delay, the earliest start of the next subtask */
+    int64_t no_room_ms; /* the time at which storing began to fail; 0 while it works */
     int64_t room_limit_ms;
     struct error error;
 };
@@ -55,9 +57,9 @@ void farm_add(struct farm_control *control, const struct journal_record *record)
 void farm_stop_for(struct farm_control *control, const struct error *error);
 void farm_count_failure(struct farm_control *control);
 
-/* The slot of a member for what is given to it, found when it is first asked for. */
+/* Returns the slot number for a member's commands, and assigns it on first use. */
 uint16_t farm_slot(struct farm_control *control, struct farm_member *member);
-/* The first problem with outputs that a member has told of; 0: there is none. */
+/* Returns the errno of the first member that cannot store output, or 0. */
 int farm_output_problem(const struct farm_control *control);
 
 #endif

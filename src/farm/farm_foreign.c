@@ -11,7 +11,7 @@
 
 /* A row without `ours` and `advice` asks for what onward does anyway. */
 static const struct foreign {
-    const char *names; /* each between blanks */
+    const char *names; /* each name has a blank on both sides */
     const char *ours, *advice;
 } table[] = {
     {" --dryrun ", "--dry-run", NULL},

@@ -1,5 +1,5 @@
-/* farm_members.c - the members of a farm as its controller sees them: who is there, what each has,
- * and what their reports change in the queue and the journal. */
+/* farm_members.c - the controller's view of a farm's members and the subtasks they hold. Applies
+ * their reports to the queue and the journal. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +18,7 @@ static uint32_t number_host(struct farm_control *control, const char *name)
     return record.host;
 }
 
-/* Its slot, or FARM_MAX_MEMBERS. */
+/* Returns the member's slot in the queue, or FARM_MAX_MEMBERS if it has none. */
 static uint32_t slot_of(const struct farm_control *control, uint32_t member)
 {
     for (uint32_t slot = 0; slot < control->member_count; slot++)
@@ -87,7 +87,7 @@ void farm_members(struct farm_control *control, const struct onward_member *memb
     for (uint32_t i = 0; i < count; i++) {
         uint32_t slot = take_slot(control, &members[i]);
         if (slot == FARM_MAX_MEMBERS)
-            continue; /* more than the core can have */
+            continue; /* the core never has this many members */
         struct farm_member *member = &control->members[slot];
         *member = (struct farm_member){.member = members[i].member,
                                        .slot = member->member ? member->slot : 0,
@@ -117,7 +117,7 @@ static void record_result(struct farm_control *control, uint32_t slot,
     farm_add(control, &record);
 }
 
-/* One that was told before, or whose attempt is somebody else's by now, changes nothing. */
+/* A result is ignored if it was already reported, or if another worker now holds its attempt. */
 static void take_result(struct farm_control *control, uint32_t slot,
                         const struct keeper_result *result)
 {
@@ -150,7 +150,7 @@ static bool holds(const uint32_t *held, uint32_t count, uint32_t subtask)
     return false;
 }
 
-/* After a change: the worker has what it says, and nothing else. */
+/* After an epoch change, the worker's own list decides which subtasks it holds. */
 static void take_hello(struct farm_control *control, uint32_t slot, const uint32_t *held,
                        uint32_t count)
 {
@@ -254,7 +254,7 @@ void farm_count_failure(struct farm_control *control)
     control->failed_now += control->reads_own;
 }
 
-/* What cannot be written now could be later: the task can be resumed. */
+/* A failed write may succeed later, so the task stops in a state that can be resumed. */
 void farm_stop_for(struct farm_control *control, const struct error *error)
 {
     onward_give_up(control->ow, ONWARD_ERR_STOPPED, error->text);

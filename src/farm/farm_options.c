@@ -84,8 +84,9 @@ static uint32_t find_mark(char *const *words, uint32_t count)
     return mark;
 }
 
-/* A FILE of commands, behind which options may follow, and not the first word of a COMMAND: a file
- * that is no program, or a word that cannot be a command with values from standard input. */
+/* Returns whether words[0] is a FILE of commands rather than the start of a COMMAND. Options may
+ * follow a FILE. An existing file qualifies unless it is a program. Any other word qualifies if it
+ * cannot be a command that takes values from standard input. */
 static bool is_file(const struct farm_options *options, char *const *words, uint32_t count)
 {
     struct stat status;
@@ -112,7 +113,7 @@ static void take_template(struct farm_options *options, char *const *words, uint
     options->input.template = options->template.bytes;
 }
 
-/* Appends to the groups of values; the words are those of argv, which stay. */
+/* Appends words to the groups of values. The strings need no copy, because argv stays valid. */
 static void add_words(struct farm_options *options, char *const *words, uint32_t count)
 {
     struct farm_input *input = &options->input;
@@ -125,7 +126,8 @@ static void add_words(struct farm_options *options, char *const *words, uint32_t
     input->value_count += count;
 }
 
-/* Marks and what is behind them; options may follow a file. Returns how many words were taken. */
+/* Takes the group marks with their values or files; options may follow a file. Returns how many
+ * words were taken. */
 static uint32_t take_sources(struct farm_options *options, char *const *words, uint32_t count)
 {
     bool of_files = false, is_linked;
@@ -141,7 +143,7 @@ static uint32_t take_sources(struct farm_options *options, char *const *words, u
     return taken;
 }
 
-/* One file is read row by row, and may be of any length. */
+/* A single file is read row by row instead of being loaded, so it may have any length. */
 static void find_single_file(struct farm_input *input)
 {
     bool of_files, is_linked;
@@ -152,8 +154,8 @@ static void find_single_file(struct farm_input *input)
     input->value_count = 0;
 }
 
-/* A COMMAND's words, then groups of values, or none: then the values are those of --arg-file, or
- * the lines of standard input. Returns how many words were taken. */
+/* Takes a COMMAND and its groups of values. Without groups, the values come from --arg-file or the
+ * lines of standard input. Returns how many words were taken. */
 static uint32_t take_command(struct farm_options *options, char **words, uint32_t count)
 {
     uint32_t mark = find_mark(words, count);
@@ -170,7 +172,7 @@ static uint32_t take_command(struct farm_options *options, char **words, uint32_
     return count;
 }
 
-/* The first word that is no option. Options may follow a FILE, as GNU tools have it. */
+/* Handles the first word that is not an option. As in GNU tools, options may follow a FILE. */
 static void take_arguments(struct farm_options *options, struct argp_state *state)
 {
     char **words = state->argv + state->next - 1;
@@ -259,7 +261,7 @@ static void take_load(struct farm_options *options, char *text)
     add_argument(options, "--load", text);
 }
 
-/* When commands are started, and when no more are; false: another option. */
+/* Parses an option that controls when commands start. Returns false for any other option. */
 static bool parse_starts(int key, char *text, struct farm_options *options)
 {
     switch (key) {
@@ -351,7 +353,7 @@ static error_t parse_farm(int key, char *text, struct argp_state *state)
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &options->launch;
         return 0;
-    case KEY_HEADER: /* for GNU parallel it takes a pattern, of which everybody uses `:' */
+    case KEY_HEADER: /* GNU parallel's --header takes a pattern, nearly always `:' */
         options->input.header = true;
         state->next += state->next < state->argc && !strcmp(state->argv[state->next], ":");
         return 0;

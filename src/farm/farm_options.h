@@ -17,14 +17,14 @@ struct farm_options {
     uint32_t program_count;
     struct farm_input input;
     struct farm_text template;
-    char **words;                         /* what input.values is; to free() */
+    char **words;                         /* the storage of input.values; must be freed */
     bool has_arguments;                   /* a FILE or a COMMAND was read */
     char numbers[FARM_MAX_ARGUMENTS][24]; /* room for arguments whose unit was converted */
     bool is_rehearsal;                    /* --dry-run */
     struct commands_writer *commands, *tags;
 };
 
-/* Ends the process with status 2 where the arguments are wrong. */
+/* Ends the process with status 2 if the arguments are wrong. */
 void farm_options_parse(struct farm_options *options, int argc, char **argv);
 void farm_options_clear(struct farm_options *options);
 

@@ -8,7 +8,7 @@
 #include "rundir_request.h"
 #include "say.h"
 
-enum { MOST_BYTES = 1 << 24, NOT_FOUND = 127 /* for a shell */ };
+enum { MOST_BYTES = 1 << 24, NOT_FOUND = 127 /* a shell's exit status for an unknown command */ };
 
 static const double look_every_s = 0.1, reader_pause_s = 0.01;
 
@@ -30,7 +30,7 @@ void farm_stream_close(struct farm_stream *stream)
     stream->log = NULL;
 }
 
-/* Not before there is a run directory with the commands. */
+/* The printer is created late, because it needs the run directory with the commands. */
 static void begin(struct farm_stream *stream)
 {
     const struct farm_print_settings settings = {
@@ -123,7 +123,7 @@ bool farm_stream_finish(struct farm_stream *stream, bool is_complete)
 {
     enum farm_print_verdict verdict = PRINT_DONE;
     begin(stream);
-    /* One that was complete before shows its outputs again where they are one text. */
+    /* A task that was already complete prints its output again if --keep-order joined it. */
     bool prints = stream->print && !stream->reader_gone &&
                   (stream->has_looked || stream->in_order || farm_print_was_cut(stream->print));
     if (!follow(stream))

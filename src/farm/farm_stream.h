@@ -1,5 +1,4 @@
-/* farm_stream.h - follows the journal of a farm while it runs, for what its user sees: outputs and
- * rows of results. */
+/* farm_stream.h - follows the journal of a running farm, to show outputs and write result rows. */
 #ifndef LAUNCH_FARM_STREAM_H
 #define LAUNCH_FARM_STREAM_H
 
@@ -17,31 +16,31 @@ struct farm_stream {
     const struct task_record *record;
     char base[PATH_MAX], run[PATH_MAX];
     bool in_order;
-    bool has_looked; /* the task ran */
+    bool has_looked; /* the stream saw the task running */
     bool reader_gone;
-    uint64_t offset; /* in the journal */
-    int64_t start;   /* as the journal has it */
-    bool is_own;     /* what is read there is of this start: */
+    uint64_t offset; /* the read position in the journal */
+    int64_t start;   /* identifies this start of the launcher in the journal */
+    /* The records being read belong to this start. `done` and `failed` count only such records. */
+    bool is_own;
     uint32_t done, failed;
-    uint32_t not_found; /* ended with 127 */
+    uint32_t not_found; /* commands that exited with 127 */
     struct farm_print *print;
     struct farm_log *log;
-    double look_s; /* when next */
+    double look_s; /* the time of the next look at the journal */
 };
 
 void farm_stream_open(struct farm_stream *stream, const struct launch_options *options,
                       const struct task_record *record);
 void farm_stream_close(struct farm_stream *stream);
 
-/* Prints what has come, bounded in bytes: the rest comes with the next call. When the reader of the
- * outputs has gone the task is asked to stop. */
+/* Prints a bounded amount of new output; the next call prints more. Asks the task to stop if the
+ * reader of the output has gone. */
 void farm_stream_look(void *farm_stream, struct display *display);
 
-/* The task has ended: prints the rest. False: some of it could not be printed. */
+/* Prints the remaining output after the task has ended. Returns false if some was not printed. */
 bool farm_stream_finish(struct farm_stream *stream, bool is_complete);
 
-/* Whether the task ended since enough of its commands had, as --halt wants it; *exit_code: what
- * that comes to. */
+/* Returns whether the --halt condition ended the task, and if so sets *exit_code. */
 bool farm_stream_has_halted(const struct farm_stream *stream, int *exit_code);
 
 #endif

@@ -38,7 +38,7 @@ struct farm_worker {
     bool has_asked; /* for more, and the controller had none */
     uint32_t sequence, failed;
     uint16_t slot;
-    uint16_t problem, told_problem; /* as of struct farm_report */
+    uint16_t problem, told_problem; /* see struct farm_report */
     uint32_t behind, told_behind;
     double run_s;                 /* of a subtask, on average; 0: unknown */
     int64_t report_ns, result_ns; /* the next report; the last result */
@@ -224,7 +224,7 @@ static void report(struct farm_worker *worker, bool wants)
     uint32_t most = wants ? target(worker) : 0;
     uint32_t want = most > worker->count ? most - worker->count : 0;
     bool asks = want > 0 && !worker->has_asked;
-    /* The answer may wait for these. */
+    /* The controller's answer may depend on this news, so the news is sent without waiting. */
     bool has_news =
         worker->problem != worker->told_problem || worker->behind != worker->told_behind;
     if (worker->awaits && !has_news)

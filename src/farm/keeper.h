@@ -1,17 +1,18 @@
-/* keeper.h - a small process beside a worker that runs commands for it, one after the other, and
- * sees to it that nothing of them outlives their end, or the worker.
+/* keeper.h - the keeper is a small process that runs a worker's commands one at a time. No process
+ * of a command outlives the command or the worker.
  *
- * It is forked before MPI starts, so that it is small, and is the only parent of the commands. Each
- * runs in a process group of its own and dies with the keeper (PR_SET_PDEATHSIG). What a command
- * leaves running becomes the keeper's child (PR_SET_CHILD_SUBREAPER). A command that ended with 0
- * has ended when its background processes have, too; daemons, which begin a session of their own,
- * are killed then. Worker and keeper talk over a socket. When the worker dies the socket says so,
- * and the keeper kills all it runs and ends.
+ * The keeper is forked before MPI starts, so that it is small, and is the only parent of the
+ * commands. Each command runs in a process group of its own and dies with the keeper
+ * (PR_SET_PDEATHSIG). Any process that a command leaves running becomes the keeper's child
+ * (PR_SET_CHILD_SUBREAPER). A command that exits with 0 is finished only when its background
+ * processes have ended. Daemons, which start their own session, are killed at that point. Worker
+ * and keeper talk over a socket. When the worker dies the socket closes, and the keeper kills the
+ * command and exits.
  *
- * A command's standard input is /dev/null. Its outputs go to files: straight, where they are
- * appended, else through pipes that the keeper empties. A command whose output has no room on the
- * disk then waits until there is some, and no byte is missing. A command that is to end gets
- * SIGTERM, and after a time of grace SIGKILL, with its process groups. */
+ * A command's standard input is /dev/null. Appended output goes straight to its file; other output
+ * passes through pipes that the keeper empties. With pipes, a full disk makes the command wait, so
+ * no byte is lost. To end a command, the keeper sends SIGTERM to its process groups, and SIGKILL
+ * after a grace period. */
 #ifndef FARM_KEEPER_H
 #define FARM_KEEPER_H
 
@@ -41,16 +42,15 @@ struct keeper_launch {
     const char *output, *error_output; /* paths; a file is there only where something was written */
     bool appends;  /* to these files, from the first byte; else each replaces what was there, whole,
                       when the command has ended */
-    bool replaces; /* an output that is empty, too: an earlier run may have left one */
-    const char *scratch; /* how the paths begin under which outputs grow until then; NULL: beside
-                            their places */
+    bool replaces; /* empty output removes a file left by an earlier run */
+    /* The path prefix of unfinished output files. If NULL, they grow beside their final paths. */
+    const char *scratch;
 };
 
 enum keeper_news {
     KEEPER_RESULT,
-    KEEPER_ROOM,      /* outputs cannot be stored from now on, or can be again */
-    KEEPER_BACKGROUND /* the command has ended a while ago; what it left in the background runs on
-                       */
+    KEEPER_ROOM,      /* storing output has begun to fail, or works again */
+    KEEPER_BACKGROUND /* the command exited a while ago, but its background processes still run */
 };
 
 struct keeper_result {
@@ -61,16 +61,17 @@ struct keeper_result {
     uint8_t exit_status;           /* 126, 127: the command could not be executed */
     uint8_t signal;                /* 0: none */
     uint8_t timed_out;
-    uint8_t ended;   /* by keeper_drop or keeper_end_all, or with output that found no room */
-    uint8_t news;    /* enum keeper_news; but for KEEPER_RESULT this is no result */
+    /* keeper_drop or keeper_end_all ended the command, or its output found no room. */
+    uint8_t ended;
+    uint8_t news;    /* enum keeper_news; only KEEPER_RESULT carries a result */
     uint8_t problem; /* KEEPER_ROOM: the errno that keeps output from being stored, or 0 */
 };
 
 /* The conditions that this host must meet before a command starts; 0 means no condition. */
 struct keeper_limits {
-    uint64_t free_bytes; /* of memory, at least */
-    double load;         /* processes that want a core, fewer than this, */
-    bool load_is_share;  /* times the cores */
+    uint64_t free_bytes; /* at least this much memory must be free */
+    double load;         /* fewer processes than this must be runnable */
+    bool load_is_share;  /* `load` is multiplied by the number of cores */
 };
 
 struct keeper_settings {
@@ -86,9 +87,9 @@ struct keeper_settings {
                    struct error *error);
 };
 
-/* This process's environment without what is the worker's alone, and then own_count variables, each
- * as NAME=..., whose values may change later. They are the caller's, as the array is to free().
- * NULL: out of memory. */
+/* Returns this process's environment without the worker's private variables, followed by the
+ * own_count NAME=VALUE strings of `own`. The caller keeps those strings, may change their values
+ * later, and must free() the array. Returns NULL if memory runs out. */
 char **keeper_environment(char *const *own, size_t own_count);
 
 struct keeper;

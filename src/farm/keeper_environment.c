@@ -31,8 +31,8 @@ static bool is_replaced(const char *variable, char *const *own, size_t own_count
     return false;
 }
 
-/* The variables of the user for MPI, which the launcher hands down in one, a line each: mpirun has
- * put its own values into some of them. */
+/* Restores the user's MPI variables, because mpirun overwrites some of them. The launcher passes
+ * the originals in a single variable, one per line. */
 static size_t add_users(char *lines, char **environment)
 {
     size_t count = 0;
@@ -57,7 +57,7 @@ char **keeper_environment(char *const *own, size_t own_count)
     for (size_t i = 0; i < count; i++)
         if (is_handed_on(environ[i]) && !is_replaced(environ[i], own, own_count))
             environment[kept++] = environ[i];
-    /* The text stands behind the pointers, so that one free() is enough. */
+    /* The text is stored after the pointers, so that one free() is enough. */
     kept += add_users(strcpy((char *)(environment + most), users ? users : ""), environment + kept);
     for (size_t i = 0; i < own_count; i++)
         environment[kept++] = own[i];

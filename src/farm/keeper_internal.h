@@ -28,7 +28,7 @@ struct keeper_serving {
     uint32_t first_order, order_count;
     struct keeper_result results[KEEPER_MAX_ORDERS]; /* a ring too */
     uint32_t first_result, result_count;
-    int problem;   /* an errno: why output cannot be stored, as the worker was told; 0: it can */
+    int problem;   /* the errno of storing output, as last reported to the worker, or 0 */
     bool ends;     /* what runs is to end */
     bool stops;    /* and the keeper behind it */
     bool orphaned; /* the worker is gone: at once */
@@ -48,7 +48,7 @@ void keeper_add_result(struct keeper_serving *serving, const struct keeper_resul
 /* Sends as many results as the socket takes. */
 void keeper_tell_results(struct keeper_serving *serving);
 /* Waits for a signal, a message, output, room for results, or until deadline_us of the monotonic
- * clock (-1: however long). */
+ * clock (-1: no deadline). */
 void keeper_wait(struct keeper_serving *serving, int64_t deadline_us);
 int64_t keeper_clock_us(clockid_t clock);
 
@@ -58,7 +58,7 @@ bool keeper_may_start(const struct keeper_limits *limits);
 /* keeper_run.c: runs the command of an order to its end, and adds the result. */
 void keeper_run_order(struct keeper_serving *serving, const void *order);
 
-/* keeper_output.c: where one of the outputs of the command that runs goes. */
+/* keeper_output.c: the destination of the running command's standard output or standard error. */
 struct keeper_output;
 struct keeper_output *keeper_output_create(void); /* NULL: out of memory */
 void keeper_output_destroy(struct keeper_output *output);
@@ -66,14 +66,16 @@ void keeper_output_destroy(struct keeper_output *output);
 int keeper_output_open(struct keeper_output *output, const struct keeper_launch *launch,
                        const char *path);
 int keeper_output_for_command(const struct keeper_output *output); /* the descriptor to write to */
-/* Readable when there is something to store; -1: nothing to wait for. */
+/* Returns a descriptor that is readable when there is output to store, or -1 if there is nothing to
+ * wait for. */
 int keeper_output_fd(const struct keeper_output *output);
-/* Stores what the command has written so far. Returns 0, or the errno that keeps it from that: the
- * bytes stay here and in the pipe, and the command waits when that is full. */
+/* Stores the command's output so far, and returns 0 or an errno. After an error, the bytes stay in
+ * the buffer and the pipe. The command blocks once the pipe is full. */
 int keeper_output_store(struct keeper_output *output);
-/* The command has ended and all is stored: puts the bytes, if there are any, at path. *size: how
- * many. Returns 0, an errno, after which it can be tried again, or KEEPER_OUTPUT_LOST. */
-enum { KEEPER_OUTPUT_LOST = -1 }; /* bytes that were taken are gone */
+/* keeper_output_keep moves any output to `path`, and sets *size to its length. Call it after the
+ * command has ended and everything is stored. The result is 0, KEEPER_OUTPUT_LOST, or an errno that
+ * allows a retry. */
+enum { KEEPER_OUTPUT_LOST = -1 }; /* output already read from the pipe was lost */
 int keeper_output_keep(struct keeper_output *output, const char *path, bool replaces,
                        uint64_t *size);
 /* Forgets what the command wrote. */
@@ -82,10 +84,10 @@ void keeper_output_drop(struct keeper_output *output);
 /* keeper_spawn.c: in a process group of its own. Returns its process, or -1 with *problem. */
 pid_t keeper_spawn(const struct keeper_launch *launch, int input, int output, int error_output,
                    int *problem);
-/* Whether the command, which has ended itself, left processes in the background that still run.
- * Those that began a session of their own (setsid, daemons) do not count. */
+/* Returns whether the exited command still has background processes. Processes that started their
+ * own session (setsid, daemons) do not count. */
 bool keeper_has_background(void);
-/* Signals all process groups of the command, but for sessions of their own. */
+/* Signals all process groups of the command, except groups in another session. */
 void keeper_signal_groups(pid_t command, int signal);
 /* Kills all children of this process and theirs, and waits until none is left, at most limit_s. */
 bool keeper_kill_below(double limit_s);

@@ -1,11 +1,11 @@
-/* keeper_limits.c - the memory that is free on this host, and the processes that want a core. */
+/* keeper_limits.c - checks this host's free memory and load before a command starts. */
 #include <stdio.h>
 #include <unistd.h>
 
 #include "keeper_internal.h"
 #include "memory.h"
 
-/* Without the one that asks. */
+/* Counts the runnable processes, excluding the caller. */
 static double running_processes(void)
 {
     int running = 1;

@@ -1,10 +1,10 @@
 /* keeper_output.c - stores a command's output.
  *
  * A command writes into a pipe, and the keeper moves that into a file. So the keeper, and not the
- * command, meets a full disk: it holds the bytes until there is room, and a command that wants to
- * write more waits. Most commands of a large farm write nothing: their pipe serves the next one,
- * and there is no file. Output that is appended to a file (that of a gang, which runs for long)
- * goes there without the keeper. */
+ * command, meets a full disk. The keeper holds the bytes until there is room, and a command that
+ * wants to write more waits. Most commands of a large farm write nothing: their pipe serves the
+ * next one, and there is no file. Appended output, such as that of a long-running gang, goes
+ * straight to its file. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -18,13 +18,14 @@
 enum { PIECE_BYTES = 1 << 18 };
 
 struct keeper_output {
-    int fd;      /* of the file; -1: none yet */
-    int ends[2]; /* of the pipe: to read from, to write to; -1: none yet */
+    int fd;      /* the output file; -1 until opened */
+    int ends[2]; /* the pipe's read and write ends; -1 until created */
     bool appends;
-    const char *scratch, *place;  /* as of struct keeper_launch */
-    char path[KEEPER_PATH_BYTES]; /* of the file until it is put at its place */
+    const char *scratch, *place;  /* the scratch prefix and final path from struct keeper_launch */
+    char path[KEEPER_PATH_BYTES]; /* the file's temporary path */
     uint64_t size;                /* of the file */
-    size_t held, written;         /* bytes of `bytes`, and how many of them are in the file */
+    /* how many bytes are buffered, and how many of them are in the file */
+    size_t held, written;
     unsigned char bytes[PIECE_BYTES];
 };
 
@@ -58,7 +59,7 @@ void keeper_output_drop(struct keeper_output *output)
     close_file(output);
     if (has_file)
         unlink(output->path);
-    close_pipe(output); /* with what is in it */
+    close_pipe(output); /* this discards unread output */
     output->size = output->held = output->written = 0;
 }
 
@@ -122,7 +123,7 @@ int keeper_output_open(struct keeper_output *output, const struct keeper_launch 
         return 0;
     if (pipe2(output->ends, O_CLOEXEC) != 0)
         return errno;
-    fcntl(output->ends[1], F_SETPIPE_SZ, PIECE_BYTES); /* a smaller one only takes more turns */
+    fcntl(output->ends[1], F_SETPIPE_SZ, PIECE_BYTES); /* on failure, the smaller pipe works too */
     return fcntl(output->ends[0], F_SETFL, O_NONBLOCK) == 0 ? 0 : errno;
 }
 
@@ -164,7 +165,7 @@ int keeper_output_store(struct keeper_output *output)
         ssize_t got = read(output->ends[0], output->bytes, sizeof output->bytes);
         if (got < 0 && errno == EINTR)
             continue;
-        if (got <= 0) /* EAGAIN: that was all, since the keeper has the other end open, too */
+        if (got <= 0) /* EAGAIN: the pipe is empty; the keeper's own write end rules out EOF */
             return 0;
         output->held = (size_t)got;
         output->written = 0;
@@ -194,7 +195,7 @@ int keeper_output_keep(struct keeper_output *output, const char *path, bool repl
             unlink(path);
         return 0;
     }
-    /* A file server may say only here that it had no room. */
+    /* A file server may report a full disk only when the file is closed. */
     if (output->fd >= 0 && close(output->fd) != 0 && errno != EINTR) {
         output->fd = -1;
         return KEEPER_OUTPUT_LOST;

@@ -1,4 +1,4 @@
-/* keeper_run.c - runs the command of one order: from its start until what it wrote is stored. */
+/* keeper_run.c - runs the command of one order, from its start until its output is stored. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,23 +11,23 @@
 static const double kill_limit_s = 10;
 
 enum {
-    PAUSE_US = 10000, /* between the first looks at what runs in the background */
+    PAUSE_US = 10000, /* the initial pause between checks for background processes */
     MOST_PAUSE_US = 1000000,
-    ROOM_US = 200000,   /* between attempts to store what has no room */
-    TOLD_US = 10000000, /* after which it is told that something is left there */
-    AGAIN_US = 1000000  /* between attempts to kill what hangs in the kernel */
+    ROOM_US = 200000,   /* the pause between attempts to store output on a full disk */
+    TOLD_US = 10000000, /* background processes are reported after this time */
+    AGAIN_US = 1000000  /* the pause between attempts to kill a process stuck in the kernel */
 };
 
-/* A command on its way. */
+/* The state of a running command. */
 struct run {
     struct keeper_serving *serving;
     struct keeper_result *result;
     pid_t pid;
-    bool has_ended; /* itself; something may be left in the background */
+    bool has_ended; /* the command itself has exited; background processes may remain */
     bool was_killed, told_background;
     int64_t ended_us, pause_us;
-    int status;     /* as of waitpid */
-    int64_t now_us; /* of the monotonic clock, as all below; -1: never */
+    int status;     /* the status from waitpid */
+    int64_t now_us; /* this time and those below use the monotonic clock; -1 means never */
     int64_t end_us, kill_us;
 };
 
@@ -47,7 +47,8 @@ static void tell_problem(struct keeper_serving *serving, int problem)
     keeper_tell_results(serving);
 }
 
-/* Nobody sees otherwise what the command is waiting for: it may be a server that never ends. */
+/* Reports lingering background processes, or the user could not see why the command is unfinished.
+ * One of them may be a server that never ends. */
 static void tell_background(struct run *run)
 {
     if (!run->has_ended || run->told_background || run->now_us < run->ended_us + TOLD_US)
@@ -67,7 +68,8 @@ static bool store(struct keeper_serving *serving)
     return !problem && !second;
 }
 
-/* SIGTERM when it is late or unwanted, and SIGKILL when it was given its time after that. */
+/* Sends SIGTERM to a command that timed out or was cancelled, and SIGKILL after the grace
+ * period. */
 static void end_in_time(struct run *run)
 {
     const struct keeper_serving *serving = run->serving;
@@ -86,7 +88,7 @@ static void end_in_time(struct run *run)
     }
 }
 
-/* Background processes of a command that failed by itself are of no use to anybody. */
+/* If a command failed by itself, its background processes are not worth waiting for. */
 static bool is_over(struct run *run)
 {
     if (!run->has_ended)
@@ -104,13 +106,14 @@ static void await_end(struct run *run)
     for (bool stored = true;; stored = store(run->serving)) {
         int64_t before_us = run->now_us, look_us = -1;
         run->now_us = keeper_clock_us(CLOCK_MONOTONIC);
-        if (run->has_ended) { /* a look goes through all processes, and most ends are told */
+        /* back off: a check scans all processes, and most exits send SIGCHLD */
+        if (run->has_ended) {
             look_us = run->now_us + run->pause_us;
             run->pause_us = run->pause_us < MOST_PAUSE_US ? 2 * run->pause_us : MOST_PAUSE_US;
         }
         if (!stored) {
             look_us = run->now_us + ROOM_US;
-            /* A command that has to wait for room is not late. */
+            /* Time spent waiting for disk space does not count towards the timeout. */
             run->end_us += run->end_us >= 0 ? run->now_us - before_us : 0;
         }
         end_in_time(run);
@@ -162,7 +165,7 @@ static void refuse(struct keeper_serving *serving, const struct keeper_launch *l
         dprintf(keeper_output_for_command(serving->error_output), "onward: %s\n", error->text);
 }
 
-/* Puts both outputs at their places. Returns as keeper_output_keep. */
+/* Moves both outputs to their final paths. Returns the same values as keeper_output_keep. */
 static int keep(struct keeper_serving *serving, const struct keeper_launch *launch,
                 struct keeper_result *result)
 {
@@ -180,8 +183,8 @@ static int keep(struct keeper_serving *serving, const struct keeper_launch *laun
     return problem;
 }
 
-/* Waits for room, for as long as the worker does not say that it wants an end. A command whose
- * output is not stored has not run: it is to be run again. */
+/* Waits for disk space until the worker cancels the command. A command whose output could not be
+ * stored counts as not run, and must run again. */
 static void keep_outputs(struct keeper_serving *serving, const struct keeper_launch *launch,
                          struct keeper_result *result)
 {

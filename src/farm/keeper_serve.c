@@ -1,8 +1,8 @@
-/* keeper_serve.c - the keeper's own side: takes orders, has one command run at a time, and tells
+/* keeper_serve.c - the keeper's main loop: takes orders, runs one command at a time, and reports
  * results.
  *
- * All signals are blocked; SIGCHLD comes through a descriptor, beside the socket, so that one wait
- * covers the end of the command, new orders, the worker's death, and time. */
+ * All signals are blocked; SIGCHLD comes through a descriptor. One wait therefore covers the
+ * command's end, new orders, the worker's death, and timeouts. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -38,7 +38,8 @@ static bool set_up(struct keeper_serving *serving)
            serving->orders && serving->output && serving->error_output;
 }
 
-/* Orders that may not start for a second go back, since another host may have what they need. */
+/* Orders that the limits block for a second are handed back, because another host may have the
+ * resources. */
 static bool await_limits(struct keeper_serving *serving)
 {
     int64_t now_us = keeper_clock_us(CLOCK_MONOTONIC), end_us = now_us + LIMITED_US;

@@ -114,7 +114,7 @@ void keeper_wait(struct keeper_serving *serving, int64_t deadline_us)
     struct pollfd fds[] = {
         {serving->socket, (short)(POLLIN | (serving->result_count ? POLLOUT : 0)), 0},
         {serving->signals, POLLIN, 0},
-        {keeper_output_fd(serving->output), POLLIN, 0}, /* -1 is passed over */
+        {keeper_output_fd(serving->output), POLLIN, 0}, /* poll ignores a descriptor of -1 */
         {keeper_output_fd(serving->error_output), POLLIN, 0}};
     int64_t left_us = deadline_us < 0 ? -1 : deadline_us - keeper_clock_us(CLOCK_MONOTONIC);
     int64_t left_ms = left_us < 0 ? (deadline_us < 0 ? -1 : 0) : left_us / 1000 + 1;

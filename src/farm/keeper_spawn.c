@@ -18,16 +18,16 @@
 
 enum { LOOK_NS = 2000000 };
 
-/* The first file of that name in PATH that may be executed, into path; else the name, and execvpe
- * says what is wrong. Each attempt of execvpe itself in a directory without the program costs as
- * much as a twentieth of a short command. */
+/* Returns the first executable of that name in PATH, stored in `path`. Otherwise returns the name,
+ * so that execvpe reports the error. Leaving the search to execvpe is slower: each miss costs a
+ * twentieth of a short command's time. */
 static const char *find_program(const char *name, char *path, size_t path_bytes)
 {
     const char *next = strchr(name, '/') ? NULL : getenv("PATH");
     struct stat status;
     while (next && *next) {
         int length = (int)strcspn(next, ":");
-        if (length == 0) /* the working directory */
+        if (length == 0) /* an empty entry means the working directory */
             return name;
         int whole = snprintf(path, path_bytes, "%.*s/%s", length, next, name);
         if (whole > 0 && (size_t)whole < path_bytes && access(path, X_OK) == 0 &&
@@ -92,7 +92,7 @@ bool keeper_has_background(void)
     struct process *list;
     bool found = false;
     pid_t pid;
-    do /* the dead count as children, too */
+    do /* reap zombies first, because they count as children */
         pid = waitpid(-1, NULL, WNOHANG);
     while (pid > 0);
     if (pid < 0)
@@ -113,7 +113,7 @@ void keeper_signal_groups(pid_t command, int signal)
     int count = processes_below(&list);
     for (int i = 0; i < count; i++) {
         pid_t group = getpgid(list[i].pid);
-        /* The members of a group mostly stand behind one another. */
+        /* A group's processes are mostly adjacent, so `last` avoids most repeated signals. */
         if (group > 1 && group != command && group != last && getsid(list[i].pid) == session)
             kill(-group, signal);
         last = group;

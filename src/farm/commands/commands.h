@@ -28,7 +28,7 @@ uint32_t commands_added(const struct commands_writer *writer);
 /* Puts all of it at path, atomically; what is there already stays when it is the same, and is
  * ERR_OTHER_TASK when it is not. */
 int commands_publish(struct commands_writer *writer, const char *path, struct error *error);
-/* Prints each command with a newline behind. */
+/* Prints each command, followed by a newline. */
 int commands_print(struct commands_writer *writer, FILE *to, struct error *error);
 void commands_discard(struct commands_writer *writer); /* NULL is allowed */
 

@@ -9,13 +9,13 @@
 
 enum { MAX_GROUPS = 64 };
 
-/* The values of one place in all rows. */
+/* A group holds the values that one column takes. */
 struct group {
     char *const *values;
     uint32_t count, at;
-    uint32_t length; /* how far it goes: more than count where it begins again */
-    bool is_linked;  /* moves along with the group before */
-    char **lines;    /* the values where they come from a file; else NULL */
+    uint32_t length; /* the positions to visit; exceeds `count` if the group wraps around */
+    bool is_linked;  /* the group advances together with the previous group */
+    char **lines;    /* owns the values if they come from a file; otherwise NULL */
     uint32_t line_count, room;
 };
 
@@ -104,7 +104,7 @@ static int add_group(struct group *groups, uint32_t *count, const struct group *
     return ONWARD_OK;
 }
 
-/* Each file behind a mark is a group of its own, all values behind one are one. */
+/* Each file after "::::" is a separate group, whereas all values after ":::" form one group. */
 static int split_groups(const struct farm_input *input, struct group *groups, uint32_t *count,
                         struct error *error)
 {
@@ -130,8 +130,8 @@ static int split_groups(const struct farm_input *input, struct group *groups, ui
     return code;
 }
 
-/* The last group moves fastest, with those that are linked to it. False behind the last
- * combination. */
+/* The last group advances fastest, together with the groups linked to it. Returns false after the
+ * last combination. */
 static bool next_combination(struct group *groups, uint32_t count)
 {
     while (count > 0) {
@@ -150,7 +150,7 @@ static bool next_combination(struct group *groups, uint32_t count)
     return false;
 }
 
-/* The names are the first values, and no combination has them. */
+/* With --header, the first value of each group is its name and is left out of the combinations. */
 static int take_names(struct group *groups, uint32_t count, struct farm_rows *rows,
                       struct error *error)
 {

@@ -1,6 +1,5 @@
-/* farm_input.h - the commands of a farm, from what the user gives: a file of commands, or a
- * template with values from the command line, from the lines of files, or from the rows of a
- * table. */
+/* farm_input.h - builds the commands of a farm from a file of commands, or from a template and
+ * values. Values come from the command line, the lines of files, or the rows of a table. */
 #ifndef LAUNCH_FARM_INPUT_H
 #define LAUNCH_FARM_INPUT_H
 
@@ -11,26 +10,27 @@
 #include "error.h"
 
 struct farm_input {
-    const char *template; /* NULL: the lines or values are the commands */
-    const char *replaced; /* stands for the value in the template, instead of {}; NULL: {} does */
-    const char *file;     /* "-": standard input; NULL: values */
-    bool ends_with_nul;   /* the lines of files, instead of with a newline */
-    char separator;       /* between the columns of a row of file; 0: a line is one value */
-    const char *column_pattern; /* a regular expression between the columns of a value, or NULL */
-    bool header;                /* the first row, or value of each group, has the columns' names */
-    bool is_linked;             /* all groups move together; shorter ones begin again */
-    uint32_t max_values;        /* rows that one command gets; 0: one */
-    bool repeats_words;         /* the word around {} is repeated for each value */
-    /* Groups, each behind a mark, which the first may lack: ":::" before values, "::::" before
-     * files, of which each is a group. Each combination of the groups is a row. With a "+" behind
-     * the mark a group moves along with the one before, as far as both go. */
+    const char *template;       /* NULL: the lines or values are the commands */
+    const char *replaced;       /* the placeholder to use instead of {}; NULL keeps {} */
+    const char *file;           /* "-" is standard input; NULL selects `values` */
+    bool ends_with_nul;         /* lines end with a NUL instead of a newline */
+    char separator;             /* separates the columns of `file`; 0: a line is one value */
+    const char *column_pattern; /* a regular expression that splits values into columns, or NULL */
+    /* The first row, or the first value of each group, names the columns. */
+    bool header;
+    bool is_linked;      /* all groups advance together; shorter groups wrap around */
+    uint32_t max_values; /* the most rows per command; 0 means 1 */
+    bool repeats_words;  /* the word around {} is repeated for each value */
+    /* Each group of values follows a mark, which the first group may omit. ":::" precedes values;
+     * "::::" precedes files, and each file is a group. Each combination of the groups is a row. A
+     * "+" after the mark pairs a group with the previous group, until the shorter one ends. */
     char *const *values;
     uint32_t value_count;
-    struct commands_writer *tags; /* gets the values of each command, with blanks between; may be
-                                     NULL */
+    /* If not NULL, this writer receives each command's values, joined with blanks. */
+    struct commands_writer *tags;
 };
 
-/* Whether a word is one of these marks; *of_files, *is_linked: which. */
+/* Returns whether a word is a group mark. "::::" sets *of_files, and a "+" sets *is_linked. */
 bool farm_input_mark(const char *word, bool *of_files, bool *is_linked);
 
 /* Appends all commands to writer. Errors name the file and line. */

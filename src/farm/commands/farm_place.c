@@ -1,4 +1,4 @@
-/* farm_place.c - reads places and takes paths apart, both as GNU parallel does. */
+/* farm_place.c - parses placeholders and takes paths apart, both as GNU parallel does. */
 #include "farm_place.h"
 
 #include <ctype.h>
@@ -15,7 +15,6 @@ static const struct {
     enum farm_place_part part;
 } suffixes[] = {{"/.", PART_NAME_STEM}, {"//", PART_DIRECTORY}, {"/", PART_NAME}, {".", PART_STEM}};
 
-/* Without the blanks around it. */
 static const char *trim(const char *text, size_t *length)
 {
     while (*length > 0 && isspace((unsigned char)*text)) {
@@ -35,7 +34,8 @@ static bool is_like(const char *name, const char *text, size_t length)
     return length > 0 && length == name_length && !strncasecmp(name, text, length);
 }
 
-/* How many columns are meant: that of just this name, or all that are like it. */
+/* Returns how many columns match a name. An exact match wins over matches that ignore case and
+ * surrounding blanks. */
 static uint32_t find_column(const struct farm_columns_names *names, const char *text, size_t length,
                             int32_t *column)
 {
@@ -53,7 +53,7 @@ static uint32_t find_column(const struct farm_columns_names *names, const char *
     return found;
 }
 
-/* 1 2 ... from the front, -1 -2 ... from the end. */
+/* Column numbers 1, 2, ... count from the first column; -1, -2, ... count from the last. */
 static bool read_number(const char *text, size_t length, int32_t *column)
 {
     bool from_end = length > 0 && *text == '-';
@@ -69,7 +69,7 @@ static bool read_number(const char *text, size_t length, int32_t *column)
     return number >= 1 && number <= MAX_COLUMN;
 }
 
-/* An identifier, or GNU parallel's own {##} and {= =}. Columns may have blanks in their names. */
+/* A word is an identifier, or GNU parallel's {##} or {= =}. Column names may contain blanks. */
 static bool is_word(const char *text, size_t length, bool with_blanks)
 {
     if (length >= 2 && (!strncmp(text, "##", 2) || (*text == '=' && text[length - 1] == '=')))
@@ -81,7 +81,7 @@ static bool is_word(const char *text, size_t length, bool with_blanks)
     return length > 0 && (isalpha((unsigned char)*text) || *text == '_');
 }
 
-/* {print} is a program for awk, and {p} one for sed. */
+/* Statements such as awk's {print} and sed's {p} must not be refused as unknown placeholders. */
 static bool is_statement(const char *text, size_t length)
 {
     static const char *const statements[] = {"print", "next", "exit", "getline", "nextfile"};
@@ -111,7 +111,7 @@ static int refuse(const char *inside, int length, const struct farm_columns_name
                      length, inside, why, list, used >= sizeof list ? "..." : "");
 }
 
-/* Everything but the part that is wanted. */
+/* Parses a placeholder whose path suffix, such as "/.", has already been removed. */
 static int read_whole(const char *text, size_t length, const struct farm_columns_names *names,
                       struct farm_place *place, struct error *error)
 {

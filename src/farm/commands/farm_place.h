@@ -1,4 +1,4 @@
-/* farm_place.h - what stands between the braces of a template; see farm_template.h. */
+/* farm_place.h - parses a placeholder ("place") of a template; see farm_template.h. */
 #ifndef LAUNCH_FARM_PLACE_H
 #define LAUNCH_FARM_PLACE_H
 
@@ -13,9 +13,9 @@ enum farm_place_kind { PLACE_LITERAL, PLACE_ALL, PLACE_NUMBER, PLACE_SLOT, PLACE
 enum farm_place_part { PART_WHOLE, PART_STEM, PART_NAME, PART_DIRECTORY, PART_NAME_STEM };
 
 struct farm_place {
-    enum farm_place_kind kind; /* PLACE_LITERAL: the braces mean nothing here */
+    enum farm_place_kind kind; /* PLACE_LITERAL: the braces are ordinary text */
     enum farm_place_part part;
-    int32_t column; /* from 0; below 0: from the end, -1 being the last */
+    int32_t column; /* counts from 0, or from the end if negative: -1 is the last column */
 };
 
 struct farm_columns_names {
@@ -23,7 +23,8 @@ struct farm_columns_names {
     uint32_t count; /* 0: columns have no names */
 };
 
-/* Reads `length` bytes between braces. ERR_INPUT for a word that is no place. */
+/* Parses the `length` bytes between two braces. Returns ERR_INPUT for a word that is not a valid
+ * placeholder. */
 int farm_place_read(const char *inside, size_t length, const struct farm_columns_names *names,
                     struct farm_place *place, struct error *error);
 

@@ -19,11 +19,11 @@ struct farm_reader {
     const char *name;
     char line_end;
     bool has_returns;       /* a carriage return stands before each newline, as on Windows */
-    unsigned char ahead[3]; /* bytes that were looked at, to be read again, the last one first */
+    unsigned char ahead[3]; /* pushed-back bytes, which are read again last one first */
     int ahead_count;
-    uint64_t line; /* of the row's begin */
+    uint64_t line; /* the line on which the current row begins */
     uint64_t lines;
-    struct farm_text row; /* the values, each with a NUL behind */
+    struct farm_text row; /* the row's values, each followed by a NUL */
     const char *columns[MAX_COLUMNS];
     size_t begins[MAX_COLUMNS];
     uint32_t count;
@@ -49,7 +49,7 @@ static void read_again(struct farm_reader *reader, int byte)
         reader->ahead[reader->ahead_count++] = (unsigned char)byte;
 }
 
-/* Passes over the byte-order mark that programs of Windows put before UTF-8. */
+/* Skips the byte-order mark that Windows programs put before UTF-8 text. */
 static int skip_mark(struct farm_reader *reader, struct error *error)
 {
     static const unsigned char mark[] = {0xef, 0xbb, 0xbf};
@@ -85,7 +85,8 @@ static int end_column(struct farm_reader *reader, size_t begin, struct error *er
     return farm_text_add(&reader->row, "", 1, error);
 }
 
-/* Up to the closing quote, behind the opening one; doubled quotes are one. *after: what follows. */
+/* Reads a quoted value whose opening quote is already consumed. A doubled quote stands for one
+ * quote. *after receives the byte after the closing quote. */
 static int read_quoted(struct farm_reader *reader, int *after, struct error *error)
 {
     for (;;) {
@@ -104,7 +105,7 @@ static int read_quoted(struct farm_reader *reader, int *after, struct error *err
     }
 }
 
-/* One value; *end is what it ended with: the separator, a newline, or EOF. */
+/* Reads one value. *end receives its terminator: the separator, the line end, or EOF. */
 static int read_value(struct farm_reader *reader, char separator, int *end, struct error *error)
 {
     size_t begin = reader->row.length;
@@ -128,7 +129,8 @@ static int read_value(struct farm_reader *reader, char separator, int *end, stru
     return code == ONWARD_OK ? end_column(reader, begin, error) : code;
 }
 
-/* False for an empty row. In a table, blanks and Excel's first line "sep=;" count as empty. */
+/* Returns false for an empty row. In a table, blanks and Excel's first line "sep=;" count as
+ * empty. */
 static bool has_values(const struct farm_reader *reader, char separator)
 {
     if (separator && reader->line == 1 && !strcmp(reader->row.bytes, "sep="))

@@ -12,10 +12,11 @@
 
 #include "farm_template.h"
 
-/* GATHERED_BYTES: of the values of a command, which may be there twice, and in quotes. */
+/* GATHERED_BYTES limits the values of one command. The limit leaves room for the values to appear
+ * twice and to be quoted. */
 enum { WHERE_BYTES = 300, GATHERED_BYTES = 30000 };
 
-/* Values that stay, each with a NUL behind, in one text. */
+/* Copies of values, stored in one buffer with a NUL after each. */
 struct kept {
     struct farm_text text;
     const char **values;
@@ -30,7 +31,7 @@ struct farm_rows {
     regex_t pattern;
     struct kept columns, gathered;
     uint32_t gathered_rows;
-    char where[WHERE_BYTES]; /* of the first row that was gathered */
+    char where[WHERE_BYTES]; /* the position of the first gathered row */
     struct farm_text command;
 };
 
@@ -49,7 +50,7 @@ static int keep(struct kept *kept, const char *value, size_t length, struct erro
     return code == ONWARD_OK ? farm_text_add(&kept->text, "", 1, error) : code;
 }
 
-/* The text may have moved since they were added. */
+/* Rebuilds the pointers, because the buffer may have moved since the values were added. */
 static const char *const *kept_values(struct kept *kept)
 {
     const char *next = kept->text.bytes;
@@ -70,7 +71,7 @@ static void clear(struct kept *kept)
     free(kept->values);
 }
 
-/* \t is a tab, which regcomp(3) does not know. */
+/* Replaces \t with a tab first, because regcomp(3) does not know that escape. */
 static int compile(struct farm_rows *rows, const char *pattern, struct error *error)
 {
     char *copy = strdup(pattern), *to = copy;

@@ -1,4 +1,4 @@
-/* farm_rows.h - makes commands of rows of values, by a template. */
+/* farm_rows.h - turns rows of values into commands, using a template. */
 #ifndef LAUNCH_FARM_ROWS_H
 #define LAUNCH_FARM_ROWS_H
 
@@ -9,7 +9,8 @@ struct farm_rows;
 int farm_rows_begin(const struct farm_input *input, struct commands_writer *writer,
                     struct farm_rows **rows, struct error *error);
 
-/* The next row; where: it stands, for errors. The first one is the header where there is one. */
+/* Adds a row; `where` is its position, for error messages. If the input has a header, the first row
+ * is taken as that header. */
 int farm_rows_add(struct farm_rows *rows, const char *const *values, uint32_t count,
                   const char *where, struct error *error);
 

@@ -1,4 +1,4 @@
-/* farm_template.c - cuts a template into literal text and places, and fills them in. */
+/* farm_template.c - cuts a template into literal text and placeholders, and fills them in. */
 #include "farm_template.h"
 
 #include <stdbool.h>
@@ -8,13 +8,13 @@
 
 #include "farm_place.h"
 
-/* Quotes that a place stands in. */
+/* The kind of shell quotes that surround a placeholder. */
 enum quotes { QUOTES_NONE, QUOTES_SINGLE, QUOTES_DOUBLE };
 
 struct piece {
     struct farm_place place;
     enum quotes quotes;
-    const char *text; /* PLACE_LITERAL */
+    const char *text; /* used only by PLACE_LITERAL */
     size_t length;
     bool is_gap; /* a blank or an operator of the shell, between two words */
 };
@@ -65,7 +65,7 @@ static enum quotes follow_quotes(const char **at, enum quotes quotes)
     return quotes;
 }
 
-/* ${WORD} is the shell's, and {{WORD}} is for templates of others. */
+/* ${WORD} belongs to the shell, and {{WORD}} to the templates of other tools. */
 static bool is_of_others(const struct farm_template *made, const char *at, const char *end)
 {
     return at > made->text && (at[-1] == '$' || (at[-1] == '{' && end[1] == '}'));
@@ -165,7 +165,7 @@ static bool is_plain(const char *value, size_t length)
     return length > 0 && strspn(value, plain) >= length;
 }
 
-/* In single quotes, with each of its own as '\''. */
+/* Appends a value, in single quotes if the shell needs them. A quote in the value becomes '\''. */
 static int add_quoted(struct farm_text *command, const char *value, size_t length,
                       struct error *error)
 {
@@ -214,7 +214,8 @@ static int add_column(struct farm_text *command, const struct piece *piece,
                      row->values[column < 0 ? (int32_t)row->count + column : column], error);
 }
 
-/* The slot is known when the command runs. In single quotes the shell has to leave them for it. */
+/* The slot is known only at run time, so the shell expands it from a variable. Single quotes must
+ * be closed around that variable. */
 static int add_slot(struct farm_text *command, enum quotes quotes, struct error *error)
 {
     const char *text = quotes == QUOTES_SINGLE ? "'\"$ONWARD_SLOT\"'" : "${ONWARD_SLOT}";
@@ -245,7 +246,7 @@ struct word {
     const struct piece *pieces;
     uint32_t count;
     size_t literal_bytes;
-    bool repeats; /* holds {}, and closes all quotes that it opens */
+    bool repeats; /* the word holds {}, and closes all quotes that it opens */
 };
 
 static struct word word_at(const struct farm_template *made, uint32_t first)

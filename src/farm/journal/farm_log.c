@@ -17,7 +17,7 @@ struct farm_log {
     char text[COMMANDS_MAX_BYTES + 1];
 };
 
-/* A reader sees the old file until there is a new one. */
+/* Replaces results.tsv by a rename, so that a reader never finds the file missing. */
 static FILE *open_results(const char *run)
 {
     char path[PATH_MAX], temporary[PATH_MAX + 64];

@@ -1,6 +1,5 @@
-/* farm_log.h - how commands ended, a row for each as it ends: in results.tsv of the run directory,
- * which the task replaces at its end by one in the order of the commands, and in the file of
- * --joblog. */
+/* farm_log.h - writes a row for each command as it ends, to the run directory's results.tsv and to
+ * the --joblog file. At its end, the task rewrites results.tsv in command order. */
 #ifndef LAUNCH_FARM_LOG_H
 #define LAUNCH_FARM_LOG_H
 
@@ -10,14 +9,14 @@
 
 struct farm_log;
 
-/* joblog: a path or NULL. NULL: there is no memory, or no file can be written. */
+/* `joblog` is a path or NULL. Returns NULL if memory runs out or no file can be written. */
 struct farm_log *farm_log_create(const char *run, const char *joblog);
 void farm_log_destroy(struct farm_log *log); /* NULL is allowed */
-/* A record of the journal; all of them, in their order. */
+/* Call this for every record of the journal, in order. */
 void farm_log_take(struct farm_log *log, const struct journal_record *record);
 void farm_log_flush(struct farm_log *log);
 
-/* Whether a file of that name may be written: there is none, it is empty, or it is a joblog. */
+/* Returns whether the file is safe to overwrite: it is missing, empty, or an earlier joblog. */
 bool farm_log_may_replace(const char *joblog);
 
 #endif

@@ -1,7 +1,7 @@
 /* farm_print.c - see farm_print.h.
  *
- * The output of a command is in a file of its own (logs/T/N.out), or, where the order is kept and
- * the task has ended, in the one that all of them were joined to. */
+ * The output of a command is in a file of its own (logs/T/N.out). Once a task with --keep-order has
+ * ended, all outputs are in the joined files instead. */
 #include "farm_print.h"
 
 #include <errno.h>
@@ -24,36 +24,37 @@ enum { MARK_SETTLED = 1, MARK_PRINTED = 2 };
 static const char *const endings[KINDS] = {"out", "err"};
 static const char *const joined_names[KINDS] = {"stdout", "stderr"};
 
-/* The file `printed': the piece that is being written. */
+/* The content of the file `printed', which describes the piece of output being written. */
 struct position {
-    uint64_t skipped; /* so many settled commands, the first of the journal, are not printed */
-    uint64_t place;   /* in order: the command; else how many ended before it */
-    uint64_t from;    /* bytes of that output before the piece */
+    uint64_t skipped; /* the journal's first `skipped` settled commands are not printed */
+    /* the command's index: in command order with in_order, else in ending order */
+    uint64_t place;
+    uint64_t from; /* the offset of the piece in the command's output */
     uint32_t kind, length;
-    uint64_t device, inode, size; /* of the file that it is written to, before; inode 0: no file */
+    /* These describe the destination before the write. Inode 0 means it is not a regular file. */
+    uint64_t device, inode, size;
 };
 
 struct farm_print {
     struct farm_print_settings settings;
     char run[PATH_MAX];
-    int file; /* `printed' */
+    int file; /* the descriptor of the file `printed' */
     bool was_cut;
-    struct position last; /* what an earlier launcher left there */
+    struct position last; /* the position that an earlier launcher saved */
     unsigned char *marks;
     uint64_t *sizes[KINDS];
-    uint32_t *ended; /* commands as they ended, where the order is not kept */
+    uint32_t *ended; /* the commands in the order they ended; unused with in_order */
     uint32_t ended_count, ended_room, settled_count;
     uint64_t joined[KINDS]; /* where the outputs of the next command begin in the joined files */
     uint32_t place, kind;
     uint64_t from, landed; /* landed: bytes of the next piece that are printed already */
-    int piece;             /* a descriptor; -1: none */
+    int piece;             /* the descriptor of the output being printed, or -1 */
     uint64_t piece_begin;
     struct commands *tags;
     struct farm_text text;
 };
 
-/* ---- where it stands ---------------------------------------------------------------------------
- */
+/* ---- the saved position ---------------------------------------------------------------------- */
 
 static struct position describe_output(int fd)
 {
@@ -97,8 +98,8 @@ static void open_position(struct farm_print *print)
         return;
     }
     *last = (struct position){.place = 0};
-    /* Outputs may fill the disk before the first of them is printed. Where the file system cannot
-     * take the room now, a start after a kill may print some again. */
+    /* Reserve space for the position now, because outputs may fill the disk before any is printed.
+     * If this fails, a restart after a kill may repeat some output. */
     if (print->file >= 0)
         (void)fallocate(print->file, FALLOC_FL_KEEP_SIZE, 0, sizeof *last);
 }
@@ -152,7 +153,7 @@ struct farm_print *farm_print_create(const struct farm_print_settings *settings)
         return NULL;
     }
     if (settings->has_tags && file_join(path, sizeof path, print->run, "tags", NULL) == ONWARD_OK)
-        commands_open(path, true, &print->tags, NULL); /* without it, no tags */
+        commands_open(path, true, &print->tags, NULL); /* on failure, lines get no tags */
     open_position(print);
     if (print->last.place == 0)
         go_on(print);
@@ -188,7 +189,7 @@ static void add_ended(struct farm_print *print, uint32_t subtask)
         uint32_t room = 2 * print->ended_room + 1024;
         uint32_t *ended = realloc(print->ended, room * sizeof *ended);
         if (!ended)
-            return; /* its output stays in logs/ */
+            return; /* the command's output stays in logs/ */
         print->ended = ended;
         print->ended_room = room;
     }
@@ -243,8 +244,7 @@ bool farm_print_has_next(struct farm_print *print)
     return find_next(print, &subtask);
 }
 
-/* ---- its output ---------------------------------------------------------------------------------
- */
+/* ---- printing a command's output ------------------------------------------------------------- */
 
 static bool open_piece(struct farm_print *print, uint32_t subtask)
 {
@@ -262,7 +262,7 @@ static bool open_piece(struct farm_print *print, uint32_t subtask)
     return print->piece >= 0;
 }
 
-/* The bytes, each line of them with the tag of the command before it. */
+/* Appends the bytes to print->text, with the command's tag before each line. */
 static int add_tags(struct farm_print *print, uint32_t subtask, const char *bytes, size_t count)
 {
     static char tag[COMMANDS_MAX_BYTES + 1];
@@ -291,7 +291,7 @@ static int add_tags(struct farm_print *print, uint32_t subtask, const char *byte
     return code;
 }
 
-/* Returns how many bytes were written; fewer than `size' with errno. */
+/* Returns how many bytes were written. After a short count, errno holds the reason. */
 static size_t write_all(int fd, const char *bytes, size_t size)
 {
     size_t done = 0;
@@ -311,11 +311,12 @@ static void save_position(struct farm_print *print, const struct position *posit
     if (print->file < 0 ||
         pwrite(print->file, position, sizeof *position, 0) == (ssize_t)sizeof *position)
         return;
-    close(print->file); /* without it, a start after a kill prints some again */
+    close(print->file); /* a restart after a kill will now repeat some output */
     print->file = -1;
 }
 
-/* Says first what will be written and where, then writes it. False: not all of it was. */
+/* Saves the position before writing, so that a restart can tell how much arrived. Returns false if
+ * the write was incomplete. */
 static bool write_text(struct farm_print *print)
 {
     int fd = print->kind == 0 ? STDOUT_FILENO : STDERR_FILENO;
@@ -340,7 +341,8 @@ static bool write_text(struct farm_print *print)
     return false;
 }
 
-/* A reader that does not read holds nobody up. */
+/* Polls the destination and limits the write, so that a stalled reader cannot block the
+ * launcher. */
 static bool is_ready(int fd, size_t *most)
 {
     struct stat status;

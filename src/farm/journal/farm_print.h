@@ -1,6 +1,6 @@
-/* farm_print.h - prints what the commands of a farm wrote, each byte once: as commands end, or in
- * their order. How far it is stands in the run directory, in the file `printed', before each write:
- * so a launcher that was killed in the middle is followed by one that goes on there. */
+/* farm_print.h - prints each byte of a farm's output once, either as commands end or in command
+ * order. Before each write, the position is saved in the run directory's file `printed'. If the
+ * launcher is killed, the next launcher continues from that position. */
 #ifndef LAUNCH_FARM_PRINT_H
 #define LAUNCH_FARM_PRINT_H
 
@@ -14,25 +14,25 @@ struct farm_print;
 
 struct farm_print_settings {
     const char *run;
-    uint32_t count; /* of commands */
+    uint32_t count; /* the number of commands */
     bool in_order;
-    bool has_tags; /* the file `tags' has what comes before each line */
+    bool has_tags; /* each line gets a prefix from the file `tags' */
 };
 
-/* NULL: out of memory, and nothing is printed. */
+/* Returns NULL if memory runs out; nothing is printed then. */
 struct farm_print *farm_print_create(const struct farm_print_settings *settings);
 void farm_print_destroy(struct farm_print *print); /* NULL is allowed */
 
-/* A record of the journal; all of them, in their order. */
+/* Call this for every record of the journal, in order. */
 void farm_print_take(struct farm_print *print, const struct journal_record *record);
 
-/* Whether an earlier launcher had not printed all. */
+/* Returns whether an earlier launcher stopped before it had printed everything. */
 bool farm_print_was_cut(const struct farm_print *print);
 bool farm_print_has_next(struct farm_print *print);
 
 enum farm_print_verdict {
-    PRINT_DONE,    /* all that there is, or as many bytes as were wanted */
-    PRINT_WAITS,   /* for the reader */
+    PRINT_DONE,    /* all available output, or the requested amount, was printed */
+    PRINT_WAITS,   /* the reader is not ready for more */
     PRINT_MISSING, /* an output is not where it should be */
     PRINT_GONE     /* the reader has gone */
 };

@@ -1,5 +1,5 @@
-/* journal_again.c - see journal_again.h. The journal is read twice: for what failed, and to copy
- * the rest. */
+/* journal_again.c - see journal_again.h. The journal is read twice: first to find the failed
+ * subtasks, then to copy the rest. */
 #include "journal_again.h"
 
 #include <errno.h>
@@ -11,9 +11,9 @@
 #include "journal.h"
 
 struct reopening {
-    unsigned char *kinds; /* of the final record of each subtask; 0: none */
+    unsigned char *kinds; /* the kind of each subtask's final record, or 0 */
     uint32_t failed, settled;
-    struct journal *journal; /* the new one */
+    struct journal *journal; /* the replacement journal */
     int code;
     struct error *error;
 };
@@ -49,7 +49,7 @@ static int write_rest(struct reopening *reopening, const char *path, uint32_t su
     int length = snprintf(temporary, sizeof temporary, "%s.again", path);
     if (length < 0 || (size_t)length >= sizeof temporary)
         return error_set(error, ONWARD_ERR_ARGUMENT, "%.200s...: the path is too long", path);
-    unlink(temporary); /* of an attempt that was cut short */
+    unlink(temporary); /* an interrupted attempt may have left this file */
     int code = journal_open(temporary, subtask_count, &reopening->journal, error);
     if (code == ONWARD_OK)
         code = journal_read(path, subtask_count, copy, reopening, NULL, error);

@@ -1,5 +1,4 @@
-/* journal_again.h - takes the commands that failed out of the journal of a farm, so that they are
- * open again. */
+/* journal_again.h - removes failed commands from a farm's journal, so that they run again. */
 #ifndef STORE_JOURNAL_AGAIN_H
 #define STORE_JOURNAL_AGAIN_H
 
@@ -8,8 +7,8 @@
 #include "error.h"
 
 /* Replaces the journal at path, atomically, by one without the subtasks that failed or were set
- * aside. *dropped: how many these are; 0: nothing was changed. *settled: how many are left that are
- * settled. For the owner of the task, while no member of it lives. */
+ * aside. *dropped counts those subtasks; if it is 0, nothing changed. *settled counts the settled
+ * subtasks that remain. Only the task's owner may call this, and only while no member is alive. */
 int journal_reopen_failed(const char *path, uint32_t subtask_count, uint32_t *dropped,
                           uint32_t *settled, struct error *error);
 

@@ -48,7 +48,7 @@ struct journal_row journal_row_of(const struct journal_record *record,
                               .exit_status = -1,
                               .signal = KILLED,
                               .command = command};
-    if (record->kind == JOURNAL_POISON) /* nobody knows how it went */
+    if (record->kind == JOURNAL_POISON) /* a command that was set aside has no known outcome */
         return row;
     row.host = journal_hosts_name(hosts, record->host);
     row.start_s = (double)record->start_us / 1e6;

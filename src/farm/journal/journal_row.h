@@ -1,4 +1,4 @@
-/* journal_row.h - a command and how it ended, as a line of text; and the names of hosts. */
+/* journal_row.h - formats a command's outcome as a line of text, and keeps the names of hosts. */
 #ifndef STORE_JOURNAL_ROW_H
 #define STORE_JOURNAL_ROW_H
 
@@ -7,21 +7,21 @@
 
 #include "journal.h"
 
-/* The names that the records of kind JOURNAL_HOST give to the numbers in the others. */
+/* Maps the host numbers in journal records to names, as the JOURNAL_HOST records define them. */
 struct journal_hosts {
     char (*list)[JOURNAL_HOST_BYTES]; /* NUL-terminated; "" for a number that has none */
     uint32_t count;
 };
-/* Remembers the name of a number. What there is no memory for stays without a name. */
+/* Remembers the name of a host number. If memory runs out, the host stays unnamed. */
 void journal_hosts_add(struct journal_hosts *hosts, uint32_t number, const char *name);
 const char *journal_hosts_name(const struct journal_hosts *hosts, uint32_t number);
-/* The number of a name, or UINT32_MAX. */
+/* Returns the number of the named host, or UINT32_MAX if it is unknown. */
 uint32_t journal_hosts_find(const struct journal_hosts *hosts, const char *name);
 void journal_hosts_clear(struct journal_hosts *hosts);
 
 /* The columns of a GNU parallel joblog. */
 struct journal_row {
-    uint32_t number; /* of the command, from 1 */
+    uint32_t number; /* the command's number, from 1 */
     const char *host;
     double start_s, run_s;
     uint64_t out_bytes;
@@ -32,7 +32,7 @@ struct journal_row {
 struct journal_row journal_row_of(const struct journal_record *record,
                                   const struct journal_hosts *hosts, const char *command);
 
-/* How bytes of a command that would end a column or a line are written. */
+/* Selects how a row encodes the bytes of a command that would end a column or a line. */
 enum journal_style {
     JOURNAL_ESCAPED, /* newline, tab and backslash as \n, \t and \\ */
     JOURNAL_PARALLEL /* a newline as NUL, as GNU parallel writes and reads it */
