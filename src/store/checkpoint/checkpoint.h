@@ -225,9 +225,9 @@ int checkpoint_sum(const char *run, int64_t step,
  * is there, unless it is a plain file that is to be replaced. */
 int checkpoint_export_place(char *place, const char *path, bool replace, struct error *error);
 
-/* Writes the whole of one checkpoint to one plain HDF5 file or, where `path` ends in .npz, to one
- * for numpy.load, atomically, if
- * checkpoint_export_place allows it. Needs no memory for the arrays. */
+/* Atomically writes a whole checkpoint to one file, if checkpoint_export_place allows it. The file
+ * is plain HDF5, or an archive for numpy.load if `path` ends in .npz. The arrays need no extra
+ * memory. */
 int checkpoint_export(const char *run, int64_t step, const char *path, bool replace,
                       struct error *error);
 

@@ -1,10 +1,9 @@
-/* checkpoint_export.c - a checkpoint as one plain HDF5 file that needs no other, or as an .npz file
+/* checkpoint_export.c - exports a checkpoint as one self-contained HDF5 file, or as an .npz file
  * (checkpoint_npz.c).
  *
- * The file is laid out in memory (image.h), its room is taken on the disk, and each array is read
- * from the shards straight into its place by a mapping of the file, so that no array is ever held
- * in memory of our own. What describes the checkpoint and its arrays is taken over from the master:
- * its attributes, but for those that name shards. Then it is synced and renamed. */
+ * The file is laid out in memory (image.h), and its disk space is reserved. Each array is read from
+ * the shards straight into a mapping of the file, so it needs no buffer. The master's attributes
+ * are copied, except those that name shards. Finally the file is synced and renamed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -66,8 +66,8 @@ int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
                           const struct checkpoint_array *arrays, uint32_t array_count,
                           uint32_t rank, uint32_t size, struct error *error);
 
-/* Shows each tensor of a Python program in the master, whose arrays are there; see
- * checkpoint_named.c. What cannot be shown is left out. */
+/* Adds a named dataset to the master for each tensor of a Python program; see checkpoint_named.c.
+ * The master must already hold its arrays. Tensors that cannot be shown are left out. */
 void checkpoint_show_tensors(const struct image *image, const char *run,
                              const struct checkpoint_id *id, const struct checkpoint_array *arrays,
                              uint32_t array_count, const struct checkpoint_shard *shards,
@@ -156,7 +156,7 @@ int checkpoint_master_load(const char *run, int64_t step, struct checkpoint_mast
                            struct error *error);
 void checkpoint_master_clear(struct checkpoint_master *master);
 
-/* The arrays as .npz; their data and whether they are sharded are overwritten. */
+/* Writes the arrays as an .npz file. Overwrites the `data` and `sharded` fields of each array. */
 int checkpoint_write_npz(const char *run, int64_t step, struct checkpoint_array *arrays,
                          uint32_t array_count, int fd, const char *path, struct error *error);
 

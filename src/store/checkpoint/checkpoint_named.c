@@ -1,9 +1,9 @@
 /* checkpoint_named.c - shows each tensor of a Python program under its own name.
  *
- * The module onward (python/onward/state.py) keeps all tensors of one type one behind the other in
- * one array, and the array state.text says in JSON where each of them is. Here each becomes a
- * virtual dataset over its part of that array, such as model/0.weight, for h5py, h5dump and people.
- * onward itself does not read them, so that a text that cannot be understood costs them alone. */
+ * The module onward (python/onward/state.py) concatenates all tensors of one type in one array. The
+ * array state.text gives their positions in JSON. Here each tensor becomes a virtual dataset over
+ * its part of that array, such as model/0.weight, for h5py, h5dump and people. onward itself never
+ * reads these datasets, so an unreadable state.text loses only the named views. */
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ static const struct checkpoint_array *find(const struct checkpoint_array *arrays
     return NULL;
 }
 
-/* The rows that one shard has, into text. */
+/* Reads one shard's part of state.text into `text`. */
 static bool read_shard(const char *run, const struct checkpoint_id *id,
                        const struct checkpoint_shard *shard, char *text, uint64_t count)
 {
@@ -42,7 +42,7 @@ static bool read_shard(const char *run, const struct checkpoint_id *id,
            H5Dread(dataset, H5T_NATIVE_UINT8, H5S_ALL, H5S_ALL, H5P_DEFAULT, text) >= 0;
 }
 
-/* NULL: it cannot be read, or is no JSON. */
+/* Returns NULL if state.text cannot be read or is not JSON. */
 static json_t *read_text(const char *run, const struct checkpoint_id *id,
                          const struct checkpoint_array *array,
                          const struct checkpoint_shard *shards, uint32_t size)
@@ -62,8 +62,9 @@ static json_t *read_text(const char *run, const struct checkpoint_id *id,
     return root;
 }
 
-/* The extents of a tensor, in elements of its array. Those of a type that onward does not know are
- * shown as bytes, in one dimension more. Returns how many there are; 0: it cannot be shown. */
+/* Reads a tensor's extents, in elements of its array. A type that onward does not know is shown as
+ * bytes, with one extra dimension. Returns the number of dimensions, or 0 if the tensor cannot be
+ * shown. */
 static int read_shape(const json_t *shape, uint64_t width, hsize_t *extents, uint64_t *elements)
 {
     int ndims = (int)json_array_size(shape);
@@ -82,7 +83,7 @@ static int read_shape(const json_t *shape, uint64_t width, hsize_t *extents, uin
     return ndims;
 }
 
-/* Bytes of one element of what PyTorch calls `type`. */
+/* Returns the bytes per element of a PyTorch type that onward stores as bytes. */
 static uint64_t width_of(const char *type)
 {
     static const struct {

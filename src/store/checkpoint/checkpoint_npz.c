@@ -1,8 +1,8 @@
-/* checkpoint_npz.c - a checkpoint as an .npz file, which numpy.load reads.
+/* checkpoint_npz.c - writes a checkpoint as an .npz file, which numpy.load reads.
  *
- * That is a ZIP archive of .npy files, which are not compressed, so each array is read from the
- * shards straight into its place by a mapping of the file. All sizes and offsets are in ZIP64's
- * fields, as numpy writes them; a field of padding brings each array to a multiple of 64 bytes. */
+ * An .npz file is a ZIP archive of .npy files. They are uncompressed, so each array is read from
+ * the shards straight into a mapping of the file. All sizes and offsets are in ZIP64's fields, as
+ * numpy writes them; a field of padding brings each array to a multiple of 64 bytes. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,20 +17,20 @@
 
 enum {
     ALIGNMENT = 64,
-    NPY_BYTES = 256, /* of the head of a .npy file: room for 8 extents */
+    NPY_BYTES = 256, /* the .npy header, with room for 8 extents */
     LOCAL_BYTES = 30,
     CENTRAL_BYTES = 46,
-    SIZES_BYTES = 20, /* of ZIP64's field with both sizes; */
-    PLACE_BYTES = 28, /* the same with the offset of the entry behind them */
+    SIZES_BYTES = 20, /* the ZIP64 extra field with both sizes */
+    PLACE_BYTES = 28, /* the ZIP64 extra field with both sizes and the entry's offset */
     PADDING_BYTES = 4,
-    END_BYTES = 56 + 20 + 22, /* ZIP64's end, its locator, and the end of old */
+    END_BYTES = 56 + 20 + 22, /* the ZIP64 end record, its locator, and the classic end record */
     VERSION_ZIP64 = 45,
     ENTRY_NAME_BYTES = CHECKPOINT_NAME_BYTES + 4
 };
 
 struct entry {
     char name[ENTRY_NAME_BYTES];
-    uint64_t offset, content, size; /* of the entry, of its .npy file, and how long that is */
+    uint64_t offset, content, size; /* the entry's offset, then its .npy file's offset and size */
     uint64_t padding;
     uint32_t crc;
 };
@@ -41,8 +41,8 @@ static void put(unsigned char **at, uint64_t value, int bytes)
         *(*at)++ = (unsigned char)(value >> (8 * i));
 }
 
-/* {'descr': '<f4', 'fortran_order': False, 'shape': (3, 4), } with blanks and a line break behind.
- */
+/* The header reads {'descr': '<f4', 'fortran_order': False, 'shape': (3, 4), }, padded with blanks
+ * and ended by a newline. */
 static void write_npy_head(const struct checkpoint_array *array, char *head)
 {
     static const char *const types[] = {
@@ -64,7 +64,7 @@ static void write_npy_head(const struct checkpoint_array *array, char *head)
     head[NPY_BYTES - 1] = '\n';
 }
 
-/* Places of all entries; returns where the list of them begins. */
+/* Assigns the offsets of all entries, and returns the offset of the central directory. */
 static uint64_t lay_out(const struct checkpoint_array *arrays, uint32_t count,
                         struct entry *entries)
 {
@@ -88,7 +88,7 @@ static uint64_t lay_out(const struct checkpoint_array *arrays, uint32_t count,
 static void put_entry(unsigned char **at, const struct entry *entry)
 {
     put(at, VERSION_ZIP64, 2);
-    put(at, 0, 4);          /* no flags; stored */
+    put(at, 0, 4);          /* no flags, no compression */
     put(at, 0x00210000, 4); /* 1980-01-01, so that the bytes depend on the arrays alone */
     put(at, entry->crc, 4);
     put(at, 0xffffffffffffffff, 8); /* both sizes are in the field of ZIP64 */
@@ -111,7 +111,7 @@ static void put_local(unsigned char *at, const struct entry *entry)
     put(&at, SIZES_BYTES - 4, 2);
     put(&at, entry->size, 8);
     put(&at, entry->size, 8);
-    put(&at, 0xd935, 2); /* a field that readers pass over */
+    put(&at, 0xd935, 2); /* the ID of a padding field, which readers skip */
     put(&at, entry->padding, 2);
 }
 
@@ -149,7 +149,7 @@ static void put_end(unsigned char *at, uint64_t begin, uint64_t end, uint32_t co
     put(&at, 1, 4);
     put(&at, 0x06054b50, 4);
     put(&at, 0, 4);
-    put(&at, 0xffffffffffffffff, 8); /* numbers and sizes are in ZIP64's end */
+    put(&at, 0xffffffffffffffff, 8); /* the real counts and sizes are in the ZIP64 end record */
     put(&at, 0xffffffff, 4);
     put(&at, 0, 2);
 }
@@ -159,7 +159,7 @@ static int fill(const char *run, int64_t step, struct checkpoint_array *arrays, 
 {
     for (uint32_t i = 0; i < count; i++) {
         arrays[i].data = bytes + entries[i].content + NPY_BYTES;
-        arrays[i].sharded = false; /* all of it */
+        arrays[i].sharded = false; /* read the whole array */
     }
     int code = checkpoint_read(run, step, arrays, count, error);
     for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {

@@ -25,7 +25,7 @@ struct local {
     uint64_t written[LOCAL_WORDS];
     uint64_t offsets[ONWARD_MAX_ARRAYS][2]; /* of the slots */
     bool is_begun;                          /* control->begun says so */
-    bool is_given_up;                       /* the file was removed, and there is no other */
+    bool is_given_up;                       /* the file was removed and could not be replaced */
     int fd;                                 /* holds the lock; -1: no file */
     char path[PATH_MAX];                    /* of the file */
 };
@@ -216,7 +216,7 @@ int local_create(const struct local_id *id, struct local **local, struct error *
     return end(local, code);
 }
 
-/* The mapping moves to the other file in one go, at the same addresses. */
+/* Maps the new file over the old one in a single call, so that all addresses stay valid. */
 static int move_to(struct local *local, int fd, const char *path, struct error *error)
 {
     size_t bytes = local->header.file_bytes;
@@ -249,7 +249,7 @@ int local_renew(struct local *local, const struct local_id *id, struct error *er
         memcpy(local->path, path, sizeof path);
         return code;
     }
-    local->is_given_up = true; /* each try would cost a step its time */
+    local->is_given_up = true; /* retrying would slow down every step */
     if (fd >= 0) {
         unlink(path);
         close(fd);

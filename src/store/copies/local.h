@@ -49,11 +49,12 @@ struct local_id {
  * here, never a signal later. With id->directory NULL they are in memory that ends with the
  * process. On failure *local is NULL and nothing is left behind. */
 int local_create(const struct local_id *id, struct local **local, struct error *error);
-/* Somebody may remove the file under its owner, as systemd-logind does with a user's files in
- * /dev/shm when the last session ends. */
+/* Returns whether the file was removed while in use. For example, systemd-logind removes a user's
+ * files in /dev/shm when the last session ends. */
 bool local_is_removed(const struct local *local);
-/* Then, and between two steps: another file, with the slots where they were. On failure they are as
- * good, but end with the process, and local_is_removed is false. */
+/* Replaces a removed file with a new one; the slots keep their addresses. Call this between two
+ * steps. On failure the slots stay usable but end with the process, and local_is_removed returns
+ * false. */
 int local_renew(struct local *local, const struct local_id *id, struct error *error);
 /* Frees the handle; the file stays. NULL is allowed. */
 void local_close(struct local *local);
@@ -101,7 +102,7 @@ int local_load(const struct local_copy *copy, void *const *data, unsigned *verdi
 unsigned local_compare(const struct local_copy *copy, void *const *data);
 void local_forget(struct local_copy *copy); /* frees the handle; NULL is allowed */
 
-/* Memory that all copies of the task take on this host, the shards of other hosts with them. */
+/* Returns the memory that the task's copies take on this host, including other hosts' shards. */
 uint64_t local_bytes(const struct local_id *id);
 
 /* Removes the files of earlier incarnations, and of members of this one that died. */

@@ -395,8 +395,8 @@ static void *close_file(void *argument)
     return NULL;
 }
 
-/* A removed file gives its room back when its last descriptor is closed. That takes the kernel 0.2
- * s for a state of 400 MB, and the next step of a worker does not have to wait for it. */
+/* Closes a removed file in a background thread, so that the worker's next step need not wait. The
+ * last close frees the file's space, which takes the kernel 0.2 s for 400 MB. */
 static void close_removed(int fd)
 {
     pthread_t thread;

@@ -59,7 +59,7 @@ uint64_t local_record_sum(const struct local_record *record);
  */
 const struct local_record *local_newest(const struct local_control *control, bool *damaged);
 
-#define LOCAL_HOME_SUFFIX ".home" /* of the link that local_strays.h describes */
+#define LOCAL_HOME_SUFFIX ".home" /* ends the name of the link in local_strays.h */
 
 /* LOCALDIR/onward-UID and then /TASK.RUN. make: makes what is missing below LOCALDIR. An
  * onward-UID that others could write to is refused. */

@@ -1,4 +1,4 @@
-/* local_strays.c - see local_strays.h. Whatever is not known to be of no use stays. */
+/* local_strays.c - see local_strays.h. In case of doubt, a directory is kept. */
 #include "local_strays.h"
 
 #include <dirent.h>
@@ -32,7 +32,7 @@ void local_note_home(const struct local_id *id, const char *home)
     strcat(link, LOCAL_HOME_SUFFIX);
     int length = snprintf(text, sizeof text, "%llx:%s", (unsigned long long)status.st_dev, home);
     if (length > 0 && (size_t)length < sizeof text && symlink(text, link) != 0)
-        return; /* a neighbour was first */
+        return; /* another member on this host made the link first */
 }
 
 uint64_t local_bytes(const struct local_id *id)
@@ -42,7 +42,8 @@ uint64_t local_bytes(const struct local_id *id)
                                                                             : 0;
 }
 
-/* Whether a path is gone from the file system of that number, and not that file system itself. */
+/* Returns whether `path` was removed from file system `device`. An unmounted file system does not
+ * count as a removal. */
 static bool is_removed(const char *path, unsigned long long device)
 {
     char above[PATH_MAX];
@@ -60,8 +61,8 @@ static bool is_removed(const char *path, unsigned long long device)
     return false;
 }
 
-/* Whether the task in the run directory at path has the files of the run `number', and goes on or
- * may go on. What cannot be read may be anything. */
+/* Returns whether the run directory still belongs to run `number', and its task is running or can
+ * be resumed. An unreadable run directory counts as wanted. */
 static bool is_wanted(char *path, const char *task, uint64_t number)
 {
     struct rundir *rundir = NULL;
@@ -81,7 +82,8 @@ static bool is_wanted(char *path, const char *task, uint64_t number)
     return there == number && !complete;
 }
 
-/* A member holds a lock on its file of state; the name of its trace has its process. */
+/* A living member shows in two ways: it locks its state file, and its trace's name holds its
+ * process ID. */
 static bool is_in_use(const char *directory)
 {
     const struct dirent *entry;
@@ -105,7 +107,7 @@ static bool is_in_use(const char *directory)
     return used || !list;
 }
 
-/* Both names are cut from that of the link: TASK.RUN.home. */
+/* The task ID and the directory's name both come from the link's name, TASK.RUN.home. */
 static bool is_stray(const char *user, const char *name, char *directory)
 {
     char link[PATH_MAX], home[PATH_MAX], task[LOCAL_TASK_BYTES], *end;
@@ -162,6 +164,6 @@ uint32_t local_find_strays(const char *directory, bool removes, uint64_t *bytes)
     if (list)
         closedir(list);
     if (removes)
-        rmdir(user); /* if it is empty */
+        rmdir(user); /* succeeds only if the directory is empty */
     return found;
 }

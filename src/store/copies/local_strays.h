@@ -1,22 +1,22 @@
-/* local_strays.h - what tasks that nobody can go on with left in the node-local directory.
+/* local_strays.h - finds strays: node-local copies left by tasks that can no longer be resumed.
  *
- * Beside the directory of each task, LOCALDIR/onward-UID/TASK.RUN, is a symbolic link of that name
- * with `.home' behind, which says where the run directory is: "DEVICE:PATH", DEVICE being the
- * number of its file system. */
+ * Each task directory, LOCALDIR/onward-UID/TASK.RUN, has a symbolic link TASK.RUN.home beside it.
+ * The link names the run directory as "DEVICE:PATH", where DEVICE is the number of its file
+ * system. */
 #ifndef STORE_LOCAL_STRAYS_H
 #define STORE_LOCAL_STRAYS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Makes that link for the directory of a task, which is there; home: the run directory. Without it
- * nobody knows what the directory is for, and it stays. */
+/* local_note_home creates the .home link for an existing task directory; `home` is the run
+ * directory. A directory without the link is never removed as a stray. */
 struct local_id;
 void local_note_home(const struct local_id *id, const char *home);
 
-/* Removes, for this user and host, the directories of tasks whose run directory was removed, or
- * whose task is complete, and which no process has files of open. A run directory on a file system
- * that is not mounted now counts as there. Returns how many. */
+/* Removes this user's stray directories on this host, and returns their number. A directory is
+ * stray if its task is complete or its run directory was removed. Directories that a process still
+ * uses are kept. A run directory on an unmounted file system counts as present. */
 uint32_t local_remove_strays(const char *directory);
 /* Finds stray copies, and removes them if `removes` is set. *bytes is their size. */
 uint32_t local_find_strays(const char *directory, bool removes, uint64_t *bytes);

@@ -1,5 +1,5 @@
-/* import.c - what the importers share: the data file that they write. HDF5 lays it out in memory
- * once the sizes are known, and rows go to their places by plain writes; see image.h. */
+/* import.c - writes the data file for all importers. HDF5 lays it out in memory once the sizes are
+ * known, and rows go to their places by plain writes; see image.h. */
 #include "import.h"
 
 #include <inttypes.h>
@@ -131,7 +131,6 @@ static int add_split(struct image *image, const struct import_content *content,
     return code;
 }
 
-/* names: NULL for none. */
 static int add_names(struct image *image, const char *dataset, const char *names, uint64_t count,
                      struct error *error)
 {
@@ -213,7 +212,7 @@ static int write_rows(const struct import_output *output, const struct import_la
     return code;
 }
 
-/* Each run of rows of one part goes behind those that the part has. */
+/* Appends each run of consecutive rows to the split that it belongs to, training or test. */
 static int write_parts(const struct import_output *output, uint64_t first, uint64_t rows,
                        const void *x, const void *y, struct error *error)
 {

@@ -8,15 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A class that is no whole number from 0 to IMPORT_MAX_LABEL. */
+/* A class that is not an integer from 0 to IMPORT_MAX_LABEL. */
 struct other {
     char name[FIELD_NAME_BYTES];
     bool is_number;
     double value;
-    int32_t number; /* once settled */
+    int32_t number; /* assigned by classes_settle */
 };
 
-/* Numbers by their value, before texts. */
+/* Numbers sort by value, and come before texts. */
 static int compare(const void *one, const void *two)
 {
     const struct other *a = one, *b = two;
@@ -75,7 +75,7 @@ static struct other other_of(const struct field_style *style, const struct field
     return other;
 }
 
-/* The whole number that a field holds, as nearly all classes are written. */
+/* This fast path parses a short unsigned integer, the form that nearly all labels have. */
 static bool quick_label(const struct field *field, uint32_t *label)
 {
     ptrdiff_t digits = field->end - field->begin;
@@ -133,13 +133,13 @@ int classes_note(struct classes *classes, const struct field_style *style,
     return *expected ? ONWARD_OK : add_other(classes, &other);
 }
 
-/* Whole numbers from 0 on, of which most are used: each is its own number. */
+/* Labels serve as class numbers if they are integers from 0 and most of their range is used. */
 static bool are_numbered(const struct classes *classes)
 {
     return classes->other_count == 0 && classes->is_used[0] && classes->most < 2 * classes->used;
 }
 
-/* The classes of one kind get the next numbers, in their order. */
+/* Selects the kind of classes that one walk of the tree numbers. */
 struct numbering {
     struct classes *classes;
     bool of_numbers, below_0;
@@ -167,7 +167,7 @@ static void number_others(struct numbering numbering)
     twalk(numbering.classes->others, number_other);
 }
 
-/* Numbers below 0, from 0 to IMPORT_MAX_LABEL, above it, and texts. */
+/* The order is: negative numbers, 0 to IMPORT_MAX_LABEL, larger numbers, then texts. */
 static void number_all(struct classes *classes)
 {
     struct numbering below = {classes, true, true}, above = {classes, true, false},
@@ -226,7 +226,8 @@ bool classes_find(const struct classes *classes, const struct field_style *style
     return node != NULL;
 }
 
-/* The next character that counts in the comparison of names, in lower case; 0 at the end. */
+/* Returns the next character that counts in the comparison of names, in lower case; 0 at the
+ * end. */
 static int next_letter(const char **name)
 {
     while (**name && strchr(" .\t", **name))

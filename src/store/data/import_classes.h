@@ -1,8 +1,8 @@
-/* import_classes.h - the column of the class: which classes there are, and their numbers.
+/* import_classes.h - collects the classes in a table's class column, and numbers them.
  *
- * Whole numbers from 0 on stay as they are, if most of them are used. Any others (from 1, -1 and 1,
- * large ones) and texts are numbered from 0 in their order, and keep their names. Numbers with
- * decimals are no classes but values to predict. */
+ * Integer labels that start at 0 keep their values if most of their range is used. Other labels
+ * (from 1, -1 and 1, large numbers, texts) are sorted, numbered from 0, and keep their names.
+ * Numbers with decimals are values to predict, not classes. */
 #ifndef STORE_IMPORT_CLASSES_H
 #define STORE_IMPORT_CLASSES_H
 
@@ -10,33 +10,34 @@
 #include "import_internal.h"
 
 struct classes {
-    uint8_t *is_used; /* the whole numbers from 0 to IMPORT_MAX_LABEL */
-    int32_t *numbers; /* and the class of each, once settled */
+    uint8_t *is_used; /* marks which labels from 0 to IMPORT_MAX_LABEL occur */
+    int32_t *numbers; /* the class number of each such label, after classes_settle */
     uint32_t used, most;
-    void *others; /* a tree (tsearch) of all the rest */
+    void *others; /* a tsearch tree of all other labels */
     uint32_t other_count;
     bool has_text, has_decimals;
-    enum import_target target; /* once settled: class or value */
+    enum import_target target; /* class or value, after classes_settle */
     uint32_t count;
-    char (*names)[FIELD_NAME_BYTES]; /* NULL: each is its own number */
+    char (*names)[FIELD_NAME_BYTES]; /* NULL if each label is its own class number */
 };
 
 int classes_open(struct classes *classes, enum import_target target, struct error *error);
 void classes_close(struct classes *classes);
 
-/* Notes a field of the column. What is wrong with it goes to *expected, else NULL. */
+/* Records a field of the class column. *expected is NULL for a valid field, and otherwise says what
+ * was expected. */
 int classes_note(struct classes *classes, const struct field_style *style,
                  const struct field *field, const char **expected);
 
-/* After the last one: numbers them. */
+/* Numbers the classes. Call this after the last classes_note. */
 int classes_settle(struct classes *classes, struct error *error);
 
-/* Class number, or value, of a field that was noted; false: it was not. */
+/* Looks up a field's class number or value. Returns false if the field was never noted. */
 bool classes_find(const struct classes *classes, const struct field_style *style,
                   const struct field *field, double *found);
 
-/* Two classes whose names differ in nothing but letter case, blanks and full stops, as those of one
- * class that was typed twice; false: there are none. */
+/* Finds two classes whose names differ only in case, blanks and full stops, which suggests a typing
+ * error. Returns false if there is no such pair. */
 bool classes_find_alike(const struct classes *classes, uint32_t *one, uint32_t *other);
 
 #endif

@@ -1,5 +1,5 @@
-/* import_columns.c - which column of a table is the class, which are features, and which are left
- * out. */
+/* import_columns.c - decides which column of a table is the class, which are features, and which
+ * are left out. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,7 +26,8 @@ int64_t table_find_name(const struct table *table, const char *name, uint64_t fr
     return NO_COLUMN;
 }
 
-/* A column as a user names it: a number from 0 (below 0: from the last), else its name. */
+/* The user gives a column by name or by number. Numbers count from 0, or from the end if
+ * negative. */
 static int64_t find_column(const struct table *table, const char *name)
 {
     char *end = NULL;
@@ -63,7 +64,7 @@ static bool is_class_name(const struct table *table, uint64_t column)
            table_find_name(table, "X", 0, NULL) == NO_COLUMN;
 }
 
-/* The last column, unless another one alone has a name that says so. */
+/* The class is the last column, unless only another column has a name that suggests a class. */
 static int guess_label(struct table *table, struct error *error)
 {
     uint64_t last = table->columns - table->empty_columns - 1;
@@ -101,8 +102,8 @@ static int find_label(struct table *table, const struct import_options *options,
     return ONWARD_OK;
 }
 
-/* The first columns that the header does not name hold the names or numbers of rows; pandas calls
- * them "Unnamed: 0" once it has read them. */
+/* Leading unnamed columns hold row names or row numbers. After reading such a column, pandas calls
+ * it "Unnamed: 0". */
 static void leave_out_row_names(struct table *table, const struct import_options *options)
 {
     for (uint64_t i = 0; table->names && i < table->columns && i != table->label; i++) {
@@ -140,7 +141,7 @@ int table_make_places(struct table *table, int32_t place, struct error *error)
     return ONWARD_OK;
 }
 
-/* Columns that the user wants to have as texts, whatever is in them. */
+/* Marks the columns of --text-column as text, whatever they contain. */
 static int take_wanted_texts(struct table *table, const struct import_options *options,
                              struct error *error)
 {
@@ -153,7 +154,7 @@ static int take_wanted_texts(struct table *table, const struct import_options *o
     return ONWARD_OK;
 }
 
-/* The last column may hold the classes, or one of texts may: their names do not tell. */
+/* Refuses to guess if the classes could be in either the last column or a text column. */
 static int check_guess(const struct table *table, const struct import_options *options,
                        struct error *error)
 {
@@ -206,7 +207,7 @@ int table_place_columns(struct table *table, const struct import_options *option
                            "%s: has no column of features beside the class", table->path);
 }
 
-/* Without names on both sides columns are matched by their order. */
+/* Columns are matched by position unless both files have column names. */
 static int match_by_order(struct table *table, const struct table *first, struct error *error)
 {
     if (table->columns != first->columns)

@@ -1,7 +1,7 @@
-/* import_csv.c - tables as text into a data file.
+/* import_csv.c - imports text tables into a data file.
  *
- * The first lines tell how a table is written. Then each file is read twice: a first pass checks
- * every field, counts rows, and notes classes and the scale of features; only then is the output
+ * The first lines tell how a table is written. Then each file is read twice. A first pass checks
+ * every field, counts rows, and notes classes and the scale of features. Only then is the output
  * made, and a second pass fills it. */
 #include <inttypes.h>
 #include <math.h>
@@ -13,15 +13,15 @@
 #include "import_rows.h"
 #include "import_scale.h"
 
-/* More of them are told, where there are few samples of each. */
+/* The user is told about more classes than this if each has only a few samples. */
 enum { MANY_CLASSES = 30 };
 
 struct source {
     struct table table;
-    uint32_t split;     /* whose file it is */
-    uint64_t first_row; /* of the rows of all files of that split */
+    uint32_t split;     /* the split that this file belongs to */
+    uint64_t first_row; /* the index of the file's first row within its split */
     uint64_t rows;
-    double first_value; /* of the first row */
+    double first_value; /* the first feature of the first row */
 };
 
 struct csv_import {
@@ -29,16 +29,16 @@ struct csv_import {
     const struct import_options *options;
     uint32_t source_count, split_count;
     struct source sources[IMPORT_MAX_FILES];
-    struct import_layout layouts[IMPORT_MAX_SPLITS + 1]; /* of the splits, and a part split off */
+    struct import_layout layouts[IMPORT_MAX_SPLITS + 1]; /* one per split, plus the test fraction */
     struct classes classes;
     struct texts texts;
-    struct feature *features; /* of the first split: its columns */
+    struct feature *features; /* statistics on the columns of the first split */
     double *offsets, *units;
     char *feature_names;
     struct import_content content;
 };
 
-/* The layout that a row of a source goes to. */
+/* Returns the layout that a row of a source goes to. */
 static struct import_layout *layout_of(struct csv_import *import, uint32_t source, uint64_t row)
 {
     const struct source *from = &import->sources[source];
@@ -60,7 +60,7 @@ static int find_splits(struct csv_import *import, struct error *error)
         }
         import->sources[i].split = import->split_count - 1;
     }
-    import->layouts[import->split_count].name = "test"; /* if a part is split off */
+    import->layouts[import->split_count].name = "test"; /* used only with a test fraction */
     return ONWARD_OK;
 }
 
@@ -223,8 +223,8 @@ struct piece {
     struct import_layout *layout;
     uint64_t count, capacity;
     float *x;
-    int32_t *classes; /* or */
-    double *values;   /* or neither */
+    int32_t *classes; /* y if the target is a class, else NULL */
+    double *values;   /* y if the target is a value, else NULL */
 };
 
 static int flush(struct piece *piece, struct import_output *output, struct error *error)
@@ -258,7 +258,7 @@ static void close_piece(struct piece *piece)
     free(piece->values);
 }
 
-/* Puts a row behind the others of its piece; false: it was not surveyed. */
+/* Appends a row to its piece. Returns false if the first pass did not see this row. */
 static bool add_row(const struct csv_import *import, const struct rows *rows, struct piece *piece)
 {
     double found = 0;
@@ -281,7 +281,7 @@ static bool add_row(const struct csv_import *import, const struct rows *rows, st
     return true;
 }
 
-/* pieces[0] is of the source, pieces[1] of what is split off. */
+/* pieces[0] collects the rows of the source's own split, and pieces[1] the test fraction. */
 static int copy_rows(struct csv_import *import, uint32_t source, struct rows *rows,
                      struct piece *pieces, struct import_output *output, struct error *error)
 {
@@ -307,7 +307,7 @@ static int copy_rows(struct csv_import *import, uint32_t source, struct rows *ro
     }
 }
 
-/* Second pass. */
+/* The second pass writes a file's rows to the output. */
 static int copy_source(struct csv_import *import, uint32_t source, struct import_output *output,
                        struct error *error)
 {
@@ -358,7 +358,7 @@ static void tell_table(const struct csv_import *import, uint32_t source)
                 table->style.decimal == ',' ? ", decimal commas" : "");
 }
 
-/* "0 large, 1 medium, 2 small", as far as there is room. */
+/* Lists as many classes as fit, in the form "0 large, 1 medium, 2 small". */
 static void list_classes(const struct classes *classes, char *list, size_t list_bytes)
 {
     size_t used = 0;

@@ -14,13 +14,13 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t';
 }
 
-/* A blank that separates fields belongs to none. */
+/* A blank or tab that is the separator does not count as padding. */
 static bool is_padding(const struct field_style *style, char c)
 {
     return is_blank(c) && c != style->separator;
 }
 
-/* The closing quote of a field that begins with one; a quote within it is doubled. */
+/* Finds the closing quote of a quoted field, skipping doubled quotes. */
 static const char *find_quote(const char *from, const char *line_end)
 {
     const char *quote = memchr(from, '"', (size_t)(line_end - from));
@@ -74,8 +74,8 @@ uint64_t field_count(const struct field_style *style, const char *line, const ch
     return count;
 }
 
-/* 10 to the power of a number of decimals: each is exact as a double, so that one division of whole
- * numbers below 2^53 by it is rounded once, as by strtod. */
+/* These powers of ten are exact as doubles. Dividing an integer below 2^53 by one of them therefore
+ * rounds only once, as strtod does. */
 static const double powers[QUICK_DECIMALS + 1] = {1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
                                                   1e8,  1e9,  1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
                                                   1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22};
@@ -102,8 +102,8 @@ bool field_quick_number(const struct field_style *style, const char **at, const 
     return true;
 }
 
-/* Marks between groups of three digits, other than the point or comma that is not the decimal one.
- */
+/* Returns the length of the thousands separator at `at`, or 0. A point or comma counts unless it is
+ * the decimal mark. */
 static size_t group_mark(const char *at, char decimal)
 {
     static const char *const marks[] = {
@@ -116,8 +116,8 @@ static size_t group_mark(const char *at, char decimal)
     return 0;
 }
 
-/* Takes the marks out of the whole part of a number; false: they do not stand before groups of
- * three digits. 0,234 is no such number. */
+/* Removes thousands separators from a number's integer part. Returns false if a separator does not
+ * precede three digits, or follows a leading zero as in 0,234. */
 static bool join_groups(char *number, char decimal)
 {
     char *to = number, *from = number;
@@ -138,8 +138,8 @@ static bool join_groups(char *number, char decimal)
     return !is_grouped || group == 3;
 }
 
-/* Takes `mark` off the start or the end of a number, with the blanks between; false: it is not
- * there, or there is nothing else. */
+/* Removes `mark` and adjacent blanks from the start or end of a number. Returns false if the mark
+ * is absent or is the whole field. */
 static bool strip_mark(struct field *number, const char *mark)
 {
     size_t size = strlen(mark);
@@ -167,7 +167,7 @@ static void strip_currency(struct field *number)
             return;
 }
 
-/* -5, 5- as SAP writes it, (5) as accountants do, and U+2212 before a number. */
+/* Accepts -5, SAP's 5-, the accountants' (5), and the minus sign U+2212. */
 static bool strip_minus(struct field *number)
 {
     if (number->end - number->begin > 2 && *number->begin == '(' && number->end[-1] == ')') {
@@ -178,8 +178,8 @@ static bool strip_minus(struct field *number)
     return strip_mark(number, "-") || strip_mark(number, "\xe2\x88\x92");
 }
 
-/* Copies a number, of which digits and signs may be the wide ones that Japanese and Chinese
- * keyboards write (U+FF01 and on). */
+/* Copies a number, converting full-width digits and signs (from U+FF01) to ASCII. Japanese and
+ * Chinese keyboards produce them. */
 static void copy_narrow(const struct field *number, char *to)
 {
     for (const char *c = number->begin; c < number->end; c++) {
@@ -244,7 +244,7 @@ bool field_begins_comment(const char *line)
     for (size_t i = 0; sheet_errors[i]; i++)
         if (strncasecmp(line, sheet_errors[i], strlen(sheet_errors[i])) == 0)
             return false;
-    return *line == '#' || strncmp(line, "```", 3) == 0; /* a fence of Markdown */
+    return *line == '#' || strncmp(line, "```", 3) == 0; /* a Markdown code fence */
 }
 
 static bool is_among(const struct field *field, const char *const *words)
@@ -263,7 +263,7 @@ bool field_is_missing(const struct field *field)
     return is_among(field, words) || is_among(field, sheet_errors);
 }
 
-/* Bytes of the longest start of a text that fits and does not end within a character. */
+/* Returns the length of the longest prefix that fits without splitting a UTF-8 character. */
 static size_t whole_characters(const char *text, size_t length, size_t most)
 {
     if (length <= most)
@@ -273,14 +273,15 @@ static size_t whole_characters(const char *text, size_t length, size_t most)
     return most;
 }
 
-/* Below U+0300, whose first byte is 0xcc, nothing is composed of others. */
+/* Combining characters start at U+0300, whose first byte is 0xcc. Text below that needs no
+ * normalisation. */
 static char *compose(char *text, size_t text_bytes)
 {
     const unsigned char *c = (const unsigned char *)text;
     while (*c && *c < 0xcc)
         c++;
     unsigned char *composed = *c ? utf8proc_NFC((unsigned char *)text) : NULL;
-    if (composed && strlen((char *)composed) < text_bytes) /* some few grow */
+    if (composed && strlen((char *)composed) < text_bytes) /* NFC makes a few characters longer */
         strcpy(text, (char *)composed);
     free(composed);
     return text;

@@ -1,8 +1,8 @@
-/* import_idx.c - IDX files, plain or gzip (zlib reads both), into a data file.
+/* import_idx.c - imports IDX files, plain or gzip (zlib reads both), into a data file.
  *
- * IDX: two zero bytes, the type of the elements, the number of dimensions, one big-endian 32-bit
- * extent a dimension, the elements. Labels are read whole first: they are few, and give the number
- * of rows something to be held against before anything is written. */
+ * An IDX file holds two zero bytes, the type of the elements, the number of dimensions, one
+ * big-endian 32-bit extent per dimension, and the elements. Labels are read whole first: they are
+ * small, and let the row count be checked before anything is written. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ struct idx_file {
     uint64_t dims[IMPORT_MAX_DIMS];
 };
 
-/* Of the whole file, as its head tells so far; 0: it does not yet. */
+/* Returns the file size that the header implies, or 0 if the header is not fully read yet. */
 static uint64_t idx_bytes(const struct idx_file *idx)
 {
     uint64_t elements = 1;
@@ -48,7 +48,8 @@ static int report_truncated(struct idx_file *idx, const char *what, struct error
                      idx->path, what, found, gzdirect(idx->file) ? "" : " when unpacked", expected);
 }
 
-/* Exactly size bytes, or ONWARD_ERR_INPUT: the file is truncated or its gzip data is damaged. */
+/* Reads exactly `size` bytes. Returns ONWARD_ERR_INPUT for a truncated file or damaged gzip
+ * data. */
 static int idx_read(struct idx_file *idx, void *bytes, size_t size, const char *what,
                     struct error *error)
 {
@@ -128,7 +129,6 @@ static void idx_close(struct idx_file *idx)
     gzclose_r(idx->file);
 }
 
-/* Opens and reads the head. */
 static int idx_open(struct idx_file *idx, const char *path, int min_ndims, int max_ndims,
                     struct error *error)
 {
@@ -154,7 +154,8 @@ struct labels {
     bool have_names;
 };
 
-/* Labels from 0 on are the classes; others, such as 1 to 26, are numbered, and keep their names. */
+/* Labels that start at 0 are the class numbers. Other labels, such as 1 to 26, are renumbered and
+ * keep their names. */
 static void number_labels(struct labels *labels)
 {
     uint32_t most = 0;
@@ -174,7 +175,7 @@ static void number_labels(struct labels *labels)
         }
 }
 
-/* Notes a label, or finds the class that it has by now. */
+/* The first pass records the label; the second pass (is_known) looks up its class. */
 static int take_label(const struct idx_file *idx, const uint8_t *bytes, struct labels *known,
                       bool is_known, int32_t *class, struct error *error)
 {
@@ -215,8 +216,8 @@ static int stream_labels(struct idx_file *idx, const struct import_layout *layou
     return code == ONWARD_OK ? idx_read_end(idx, error) : code;
 }
 
-/* Opens a split's labels and streams them. The survey has no output yet; afterwards their number
- * must be what it was. */
+/* Opens a split's labels and streams them; `output` is NULL in the first pass. In both passes, the
+ * number of labels must equal the number of samples. */
 static int read_labels(const struct import_split *split, const struct import_layout *layout,
                        struct labels *known, struct import_output *output, struct error *error)
 {
@@ -234,7 +235,7 @@ static int read_labels(const struct import_split *split, const struct import_lay
     return code;
 }
 
-/* Sizes of a split, from the head of its features and all of its labels. */
+/* Finds a split's sizes from the header of its feature file, and reads all its labels. */
 static int survey(const struct import_split *split, struct import_layout *layout,
                   struct labels *known, struct error *error)
 {
@@ -309,7 +310,7 @@ static int copy_samples(struct idx_file *idx, const struct import_layout *layout
     return code == ONWARD_OK ? idx_read_end(idx, error) : code;
 }
 
-/* Are the sizes still those of the survey? */
+/* Detects a file whose sizes changed after the first pass. */
 static bool is_as_surveyed(const struct idx_file *features, const struct import_layout *layout)
 {
     bool are_bytes = features->type == IDX_UNSIGNED_BYTE;
@@ -354,7 +355,7 @@ static void tell_all(const struct import_split *splits, const struct import_cont
     import_tell_test(content, options);
 }
 
-/* layouts: of the sources. */
+/* `layouts` describes the sources, before any test fraction is split off. */
 static int write_output(const struct import_split *splits, uint32_t split_count,
                         const struct import_layout *layouts, struct labels *known,
                         const struct import_content *content, struct import_output *file,
@@ -372,7 +373,7 @@ static int write_output(const struct import_split *splits, uint32_t split_count,
     return code;
 }
 
-/* Sizes and classes are known: tells them, and fills the file. */
+/* Reports the sizes and classes that the first pass found, and writes the output. */
 static int import_surveyed(const struct import_split *splits, uint32_t split_count,
                            struct import_layout *layouts, struct labels *known, const char *output,
                            const struct import_options *options, struct error *error)

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* With --missing, a value this large counts as missing. Climate data use 1e20 or 9.97e36 so. */
+/* With --missing, a value this large counts as missing. Climate data use 1e20 or 9.97e36 for
+ * that. */
 static const double stand_in = 1e20;
 
 /* The result of reading one line. */
@@ -34,15 +35,15 @@ void rows_close(struct rows *rows)
     free(rows->values);
 }
 
-/* Whether rows without a value bring an error: one that is left out would shift those behind it
- * away from what a model says of them. */
+/* Returns whether an empty row is an error. In prediction, skipping a row would misalign all later
+ * rows with the model's answers. */
 static bool refuses_empty_rows(const struct rows *rows)
 {
     return rows->options->missing == IMPORT_MISSING_REFUSE ||
            rows->options->missing == IMPORT_MISSING_KEEP;
 }
 
-/* The way on from a field that is no number. */
+/* Returns advice for the error message about a field that is not a number. */
 static const char *advise(const struct rows *rows, uint64_t column, const struct field *field,
                           char *advice, size_t advice_bytes)
 {
@@ -100,7 +101,7 @@ static bool is_header_again(const struct table *table, const char *line, const c
     return table->names != NULL;
 }
 
-/* A field that is no plain number. */
+/* Handles a field that is not a plain number. */
 static enum outcome take_field(struct rows *rows, uint64_t column, const struct field *field,
                                double *value, struct error *error)
 {
@@ -110,7 +111,7 @@ static enum outcome take_field(struct rows *rows, uint64_t column, const struct 
         return ROW_TAKEN;
     if (table->places[column] == PLACE_LABEL) {
         rows->label = *field;
-        if (!field_is_missing(field) || field_is(field, "none")) /* which may well be a class */
+        if (!field_is_missing(field) || field_is(field, "none")) /* "none" may be a class */
             return ROW_TAKEN;
         if (may_miss)
             return ROW_PASSED_OVER;
@@ -127,7 +128,7 @@ static enum outcome take_field(struct rows *rows, uint64_t column, const struct 
     return ROW_REFUSED;
 }
 
-/* A field of a column of texts: its value is the number of the text, or -1. */
+/* Handles a field of a text column. *value becomes the text's number, or -1 for an unknown text. */
 static enum outcome take_text(struct rows *rows, uint64_t column, const struct field *field,
                               double *value, struct error *error)
 {
@@ -156,7 +157,7 @@ static enum outcome take_text(struct rows *rows, uint64_t column, const struct f
     return ROW_REFUSED;
 }
 
-/* Whether a number can be a feature; one that stands for a missing value becomes NaN. */
+/* Checks that a number can be a feature. A number that stands for missing data becomes NaN. */
 static enum outcome check_value(struct rows *rows, uint64_t column, const char *begin,
                                 const char *line_end, double *value, struct error *error)
 {
@@ -222,8 +223,8 @@ static enum outcome take_line(struct rows *rows, const char *line, const char *l
     return at ? refuse_width(rows, line, line_end, error) : whole;
 }
 
-/* Lines of separators alone, as spreadsheets leave them, may stand at the end; between rows they
- * are rows without a value. */
+/* Spreadsheets leave lines of only separators, which are harmless at the end of a file. Between
+ * rows, such lines count as empty rows. */
 static enum outcome take_row(struct rows *rows, const char *line, const char *line_end,
                              struct error *error)
 {

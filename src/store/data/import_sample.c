@@ -1,5 +1,4 @@
-/* import_sample.c - how a table writes its fields, and whether it has a header, from its first
- * lines. */
+/* import_sample.c - detects a table's field style and header from its first lines. */
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
@@ -115,8 +114,8 @@ static char find_separator(const struct sample *sample)
     return best;
 }
 
-/* How many fields are numbers with a decimal point alone, with a decimal comma alone, and with
- * either, but not the same one: 1,234 and 1.234. */
+/* Counts fields that parse only with a decimal point, only with a decimal comma, or ambiguously.
+ * For example, 1,234 parses both ways with different values. */
 struct decimals {
     uint64_t points, commas, unclear_commas;
     char unclear[FIELD_SHOWN_BYTES + 4];
@@ -151,7 +150,7 @@ int sample_find_style(const struct sample *sample, const struct import_options *
         count_decimals(&sample->lines[i], style->separator, &decimals);
     bool is_unclear = !decimals.points && !decimals.commas && decimals.unclear_commas;
     style->decimal = decimals.commas > decimals.points ? ',' : '.';
-    if (is_unclear && style->separator == ';') /* written where the comma is the decimal one */
+    if (is_unclear && style->separator == ';') /* locales with a decimal comma use semicolons */
         style->decimal = ',';
     if (is_unclear && style->separator != ';' && style->separator != ',')
         return error_set(error, ONWARD_ERR_INPUT,
@@ -165,7 +164,7 @@ int sample_find_style(const struct sample *sample, const struct import_options *
 struct head {
     uint64_t texts, numbers;
     uint64_t above_numbers; /* texts that stand above numbers */
-    bool is_run;            /* its numbers are whole and follow each other, from `first` */
+    bool is_run;            /* the line's numbers are consecutive integers from `first` */
     bool above_decimals;    /* a whole number stands above numbers that all have decimals */
     bool misses_first;      /* the first field is empty */
     double first;
@@ -232,8 +231,8 @@ static struct head compare_head(const struct sample *sample, uint32_t at,
     return head;
 }
 
-/* 0, 1, 2 ... or 1, 2, 3 ... may be column numbers, or a sample: a long run, an empty first field
- * or decimals below whole numbers decide. */
+/* A line 0, 1, 2 ... or 1, 2, 3 ... may be column numbers or a sample. A long run, an empty first
+ * field, or decimals in the lines below indicate column numbers. */
 static bool has_column_numbers(const struct head *head)
 {
     return head->is_run && head->numbers > 1 && (head->first == 0 || head->first == 1) &&
@@ -256,8 +255,8 @@ bool sample_has_named_comment(const struct sample *sample, const struct field_st
     return field_count(style, names->begin, names->end) == columns;
 }
 
-/* Fields that two lines have in common, and those of the first. A field for a missing value is
- * none: it may stand in any line. */
+/* Returns how many fields are equal in two lines; *count is how many were compared. Missing values
+ * are ignored, because they may appear in any line. */
 static uint64_t count_common(const struct sample_line *one, const struct sample_line *other,
                              const struct field_style *style, uint64_t *count)
 {
@@ -276,8 +275,8 @@ static uint64_t count_common(const struct sample_line *one, const struct sample_
     return common;
 }
 
-/* Whether a text of the line stands below it too, in its column: then it is no name, unless the
- * whole header is there again. */
+/* Returns whether a text of the line recurs lower in its column, which shows that it is not a
+ * column name. A repetition of the whole header does not count. */
 static bool has_texts_again(const struct sample *sample, uint32_t head,
                             const struct field_style *style)
 {

@@ -10,10 +10,11 @@ enum { FLOAT_WHOLE = 1 << 24, COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32, PIXEL_F
 /* So many consecutive numbers in a column are no coincidence. */
 enum { SURE_ROW_NUMBERS = 20 };
 
-/* No measured value is so large beside another one of its feature that is not 0. */
+/* A value this many times larger than another non-zero value of its feature cannot be a
+ * measurement. */
 static const double stand_in = 1e18;
-/* Features are learned from as they are if the root mean square of none is above the one, and the
- * greatest magnitude of none below the other. */
+/* Features need no scaling if no root mean square exceeds high_scale, and no feature's greatest
+ * magnitude is below low_scale. */
 static const double high_scale = 30, low_scale = 1e-3;
 
 void feature_note(struct feature *feature, double value, const char *path, uint64_t line)
@@ -56,7 +57,7 @@ static double deviation_of(const struct feature *feature)
     return variance > 0 ? sqrt(variance) : 0;
 }
 
-/* Column of a feature, for messages. */
+/* Describes a feature's column for messages. */
 static const char *column_of(const struct table *table, uint64_t feature, char *text)
 {
     uint64_t column = 0;
@@ -93,7 +94,8 @@ int features_check(const struct feature *features, const struct table *table,
     return ONWARD_OK;
 }
 
-/* Pixels are whole numbers from 0 to 255, of which many are the same in nearly all samples. */
+/* Pixels are integers from 0 to 255. They share one scale, because many pixels are nearly constant
+ * across samples. */
 static bool are_pixels(const struct feature *features, uint64_t count)
 {
     for (uint64_t i = 0; i < count; i++)
@@ -114,7 +116,7 @@ static bool need_scaling(const struct feature *features, uint64_t count)
     return false;
 }
 
-/* A feature that rarely differs from its mean is not blown up by more than this. */
+/* Scaled values stay within this bound, even for a feature that rarely differs from its mean. */
 static const double most_units = 100;
 
 static void fill_scales(const struct feature *features, uint64_t count, double *offsets,

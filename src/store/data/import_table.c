@@ -15,7 +15,6 @@ const char *table_column(const struct table *table, uint64_t column, char *text,
     return text;
 }
 
-/* Fields of a line that hold something. */
 static uint64_t count_filled(const struct sample_line *line, const struct field_style *style)
 {
     uint64_t filled = 0;
@@ -26,13 +25,13 @@ static uint64_t count_filled(const struct sample_line *line, const struct field_
     return filled;
 }
 
-/* The first line that is no title: a title is alone in its line, above lines with more, and lines
- * of separators alone may follow it. */
+/* Returns the first line after any titles. A title is a line with one filled field, above lines
+ * with more. Lines of only separators may follow a title. */
 static uint32_t skip_titles(const struct table *table, const struct sample *sample,
                             const struct import_options *options)
 {
     char shown[FIELD_SHOWN_BYTES + 4];
-    uint64_t below = 0; /* the last lines may be empty */
+    uint64_t below = 0; /* the maximum over all lines, because the last ones may be empty */
     for (uint32_t i = 0; i < sample->count; i++) {
         uint64_t filled = count_filled(&sample->lines[i], &table->style);
         below = filled > below ? filled : below;
@@ -51,8 +50,8 @@ static uint32_t skip_titles(const struct table *table, const struct sample *samp
     return below > 1 ? sample->count - 1 : 0;
 }
 
-/* The names of a header, behind an empty one where the rows begin with names of their own. Columns
- * that it does not reach have an empty name. */
+/* Takes the column names from a header. A column of row names, and columns beyond the header's end,
+ * get an empty name. */
 static int take_names(struct table *table, const struct sample_line *line, struct error *error)
 {
     char text[FIELD_NAME_BYTES];
@@ -90,7 +89,7 @@ static bool has_row_names(const struct table *table, const struct sample *sample
     return true;
 }
 
-/* Fields of a header up to the last that holds something. */
+/* Counts a header's fields up to the last non-empty one. */
 static uint64_t count_named(const struct table *table, const struct sample_line *line)
 {
     uint64_t named = 0, fields = 1;
@@ -122,8 +121,8 @@ static int compare_widths(struct table *table, const struct sample *sample, uint
                          : "");
 }
 
-/* How many of the last columns are empty in all lines from `first` on, but for lines that are empty
- * as a whole. */
+/* Counts the trailing columns that are empty in all lines from `first` on. Wholly empty lines are
+ * ignored. */
 static uint64_t count_empty_columns(const struct table *table, const struct sample *sample,
                                     uint32_t first)
 {
@@ -153,7 +152,7 @@ static uint32_t skip_groups(const struct table *table, const struct sample *samp
     return head + 1;
 }
 
-/* Whether a field is a text that cannot be a number with something behind it, or a date. */
+/* Returns whether a field is text that cannot be a date or a number with a suffix. */
 static bool is_word(const struct field_style *style, const struct field *field)
 {
     double value;
@@ -161,7 +160,7 @@ static bool is_word(const struct field_style *style, const struct field *field)
            !strchr("+-.,0123456789", *field->begin);
 }
 
-/* Columns with words and no number. */
+/* Marks the columns that hold words and no numbers as text columns. */
 static int find_texts(struct table *table, const struct sample *sample, uint32_t first,
                       struct error *error)
 {
@@ -188,7 +187,7 @@ static int find_texts(struct table *table, const struct sample *sample, uint32_t
                : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", table->path);
 }
 
-/* The header, and the units of its columns. */
+/* Counts the header line and, if present, the line of units below it. */
 static uint32_t count_head_lines(const struct table *table, const struct sample *sample,
                                  uint32_t head, const struct import_options *options)
 {
@@ -221,8 +220,7 @@ static int understand(struct table *table, const struct sample *sample,
     if (code != ONWARD_OK)
         return code;
     if (table->has_header && count_named(table, line) > table->columns - table->empty_columns)
-        table->empty_columns =
-            0; /* a column that has a name may not be left out for want of values */
+        table->empty_columns = 0; /* a named column is kept even if it has no values */
     struct sample_line names;
     if (!table->has_header && options->header == IMPORT_HEADER_AUTO &&
         sample_has_named_comment(sample, &table->style, table->columns - table->empty_columns,

@@ -1,4 +1,4 @@
-/* import_target.c - what an import may write to: nothing that a person would miss. */
+/* import_target.c - keeps an import from overwriting anything but an earlier import's output. */
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>

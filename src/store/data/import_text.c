@@ -9,7 +9,7 @@
 
 enum { LINE_MAX_BYTES = 1 << 24, READ_BYTES = 1 << 17, QUOTED_MAX_LINES = 100 };
 
-/* Formats that are often taken for a table, by their first bytes. */
+/* These formats are often mistaken for a table. Their first bytes identify them. */
 static const struct {
     const char *bytes;
     size_t size;
@@ -63,7 +63,7 @@ static const char *encoding_of(const char *bytes, size_t size)
     return NULL;
 }
 
-/* Appends what the file has next to raw. Without more, is_read becomes true. */
+/* Appends the file's next bytes to `raw`, and sets is_read at the end of the file. */
 static int read_raw(struct text_file *text, struct error *error)
 {
     int number = Z_OK;
@@ -95,7 +95,8 @@ static int set_encoding(struct text_file *text, const char *encoding, struct err
                            text->path, name);
 }
 
-/* Makes room for READ_BYTES behind `end`: by moving what is left to the front, or by growing. */
+/* Makes room for READ_BYTES after `end`, by moving unread text to the front or growing the
+ * buffer. */
 static int make_room(struct text_file *text, struct error *error)
 {
     memmove(text->buffer, text->buffer + text->begin, text->end - text->begin);
@@ -115,7 +116,7 @@ static int make_room(struct text_file *text, struct error *error)
     return ONWARD_OK;
 }
 
-/* Moves as much of raw to the buffer as has room there. */
+/* Decodes as much of `raw` as fits into the buffer. */
 static int decode(struct text_file *text, struct error *error)
 {
     char *from = text->raw, *to = text->buffer + text->end;
@@ -237,7 +238,8 @@ static int report_open_quote(const struct text_file *text, struct error *error)
                      text->path, text->line);
 }
 
-/* Looks for the end of the line in what is decoded. *length: up to there, or all that there is. */
+/* Looks for the line's end in the decoded text. *length is the line's length, or all available
+ * bytes if no end is found. */
 static bool find_end(struct text_file *text, size_t *searched, size_t *length)
 {
     char *start = text->buffer + text->begin;

@@ -8,8 +8,8 @@
 #include <string.h>
 
 enum {
-    MOST_TEXTS = 1000, /* of a column */
-    FEW_TEXTS = 30,    /* never too many for the number of rows */
+    MOST_TEXTS = 1000, /* the most distinct texts in one column */
+    FEW_TEXTS = 30,    /* this many texts are accepted however few rows there are */
     COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32
 };
 
@@ -126,7 +126,7 @@ int texts_spread_numbers(const struct texts *texts, double **numbers, double of_
     return ONWARD_OK;
 }
 
-/* A column without a name has its number. */
+/* An unnamed column uses its number as its name. */
 static bool name_feature(const struct table *table, uint64_t at, const struct classes *column,
                          uint32_t text, char *name)
 {

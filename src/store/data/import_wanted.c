@@ -1,4 +1,4 @@
-/* import_wanted.c - the columns of a table that a trained model takes. */
+/* import_wanted.c - selects the columns of a table that a trained model takes. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@ struct wanted_text {
     const char *text;
 };
 
-/* False: there is no further = in the name. */
+/* Splits the name at its next "=". Returns false if there is no further "=". */
 static bool split_name(const char *name, struct wanted_text *wanted)
 {
     const char *equals = strchr(wanted->text ? wanted->text : name, '=');
@@ -24,7 +24,7 @@ static bool split_name(const char *name, struct wanted_text *wanted)
     return true;
 }
 
-/* Adds a text to the newest column, which it makes one of texts. */
+/* Adds a text to the newest column, which thereby becomes a text column. */
 static int add_text(struct texts *texts, const struct table *table, const char *text,
                     struct error *error)
 {
@@ -92,7 +92,8 @@ static void tell_new_columns(const struct table *table, const struct import_opti
                     table->path, list, used >= sizeof list ? "..." : "");
 }
 
-/* A column of its own, or the next text of the column before. */
+/* Matches one feature name, which denotes either a new column or another text of the previous
+ * column. */
 static int take_name(struct texts *texts, struct table *table, const char *name, uint64_t *next,
                      struct error *error)
 {
@@ -103,7 +104,7 @@ static int take_name(struct texts *texts, struct table *table, const char *name,
         if (found != NO_COLUMN && texts->columns > 0 &&
             table->places[found] == (int32_t)texts->columns - 1)
             return add_text(texts, table, wanted.text, error);
-        if (found != NO_COLUMN) /* one of that name that is not taken yet */
+        if (found != NO_COLUMN) /* look for an unused column of that name */
             found = table_find_name(table, wanted.column, *next, table->places);
     }
     if (found == NO_COLUMN)
@@ -129,7 +130,8 @@ static int take_by_name(struct texts *texts, struct table *table,
     return code;
 }
 
-/* The features of a table without a header are called 1, 2 ... where one of them is a text. */
+/* A model trained on a headerless table with a text column has features named 1, 2 and so on. Such
+ * names count only if this table has a column "1". */
 static bool has_names(const struct table *table, const struct import_wanted *wanted)
 {
     bool are_numbers = wanted->names && wanted->names[0] == '1' &&
@@ -141,7 +143,7 @@ static bool has_names(const struct table *table, const struct import_wanted *wan
 int texts_take_wanted(struct texts *texts, struct table *table,
                       const struct import_options *options, struct error *error)
 {
-    texts_close(texts); /* of the file before: the features are the same in each */
+    texts_close(texts); /* drops the previous file's texts; all files have the same features */
     *texts = (struct texts){.of = calloc(options->wanted->count, sizeof(struct classes *)),
                             .features = options->wanted->count};
     table->label = UINT64_MAX;

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-/* How far ahead of its use a cached row is asked for, and how much of it. */
+/* These set how many rows ahead a cached row is prefetched, and how many of its bytes. */
 enum { PREFETCH_ROWS = 4, PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
 
 uint64_t reader_rows(const struct reader *reader)
@@ -63,8 +63,8 @@ static bool has_memory(uint64_t bytes)
     return true;
 }
 
-/* Bytes of what is read of a dataset at once: a chunk. 0: it is not stored in chunks, or not in any
- * that can be. */
+/* Returns the size of a chunk, which HDF5 reads at once. Returns 0 if the dataset is not chunked or
+ * its chunk size is invalid. */
 static uint64_t chunk_bytes(hid_t dataset, int ndims, int type)
 {
     hsize_t extents[READER_MAX_DIMS] = {0};
@@ -87,9 +87,9 @@ struct dataset_view {
     uint64_t row_bytes;
 };
 
-/* A damaged file may ask for any amount of memory, and of a filter HDF5 does not say what it
- * lacked: where what the rows take is there the file is at fault, and where it is not nothing is.
- */
+/* Decides whether a failed read means a bad file or a lack of memory. A damaged file may request
+ * any amount of memory, and HDF5 does not say why a filter failed. The file is therefore blamed
+ * only if the memory that the rows need is available. */
 static int fail_rows(const struct reader *reader, const struct dataset_view *view, uint64_t first,
                      uint64_t count, struct error *error)
 {
@@ -98,7 +98,8 @@ static int fail_rows(const struct reader *reader, const struct dataset_view *vie
                     reader->where, view->name, first, count);
     uint64_t chunk = chunk_bytes(view->dataset, view->ndims, view->type);
     uint64_t all = reader->rows * view->row_bytes;
-    uint64_t bytes = count * view->row_bytes + 2 * (chunk < all ? chunk : all); /* stored, plain */
+    /* a chunk is held both as stored and decoded */
+    uint64_t bytes = count * view->row_bytes + 2 * (chunk < all ? chunk : all);
     bool is_enough = has_memory(bytes);
     if (failed.code == ONWARD_ERR_MEMORY && is_enough)
         return error_set(error, ONWARD_ERR_INPUT,
@@ -109,7 +110,6 @@ static int fail_rows(const struct reader *reader, const struct dataset_view *vie
     return error_set(error, failed.code, "%s", failed.text);
 }
 
-/* Rows first .. first+count-1 of a dataset. */
 static int read_slab(const struct reader *reader, const struct dataset_view *view, uint64_t first,
                      uint64_t count, void *buffer, struct error *error)
 {
@@ -153,8 +153,8 @@ static void use_units(const struct reader *reader, uint64_t rows, float *restric
     }
 }
 
-/* Stored rows become float32. This feeds every training step, and gcc vectorizes it at -O2 only
- * when told to. */
+/* Converts stored rows to float32. This feeds every training step, and gcc vectorizes it at -O2
+ * only when told to. */
 static void convert(const struct reader *reader, const void *stored, uint64_t rows,
                     float *restrict x)
 {
@@ -182,8 +182,8 @@ static void copy_cached(const struct reader *reader, uint64_t first, uint64_t co
     memcpy(y, reader->y_cache + first, count * sizeof *y);
 }
 
-/* Rows that are asked for by number are shuffled as a rule, so that each of them would be waited
- * for in memory: half the time of reading them. */
+/* Rows requested by index are usually shuffled. Without prefetching, cache misses would take half
+ * the time of reading them. */
 static void prefetch_row(const struct reader *reader, uint64_t row)
 {
     const char *bytes = (const char *)reader->x_cache + row * reader->row_bytes;
@@ -192,7 +192,7 @@ static void prefetch_row(const struct reader *reader, uint64_t row)
         __builtin_prefetch(bytes + at);
 }
 
-/* One run of consecutive rows that exist. */
+/* Reads consecutive rows, whose range the caller has checked. */
 static int read_run(const struct reader *reader, uint64_t first, uint64_t count, float *x,
                     int32_t *y, struct error *error)
 {

@@ -1,4 +1,4 @@
-/* reader_check.c - whether the values of a split can be learned from, and which data they are. */
+/* reader_check.c - checks that a split's values are fit for training, and computes its checksum. */
 #include "hash.h"
 #include "reader_internal.h"
 #include "result_names.h"
@@ -22,7 +22,7 @@ const void *reader_get_rows(const struct reader *reader, uint64_t first, uint64_
     return reader_read_x(reader, first, count, room, error) == ONWARD_OK ? room : NULL;
 }
 
-/* The first value from `from` on that is not finite or very large, or count. */
+/* Returns the index of the first non-finite or very large value from `from` on, or `count`. */
 static uint64_t find_large(const float *x, uint64_t from, uint64_t count)
 {
     uint64_t large = 0;
@@ -36,8 +36,8 @@ static uint64_t find_large(const float *x, uint64_t from, uint64_t count)
     return from;
 }
 
-/* Whether another row here has a value of the same feature beside which this one is absurd: then it
- * stands for a missing one. */
+/* Returns whether x[at] dwarfs the same feature in another row of this piece. Such a value stands
+ * for missing data. */
 static bool dwarfs_others(const struct reader *reader, const float *x, uint64_t at, uint64_t count)
 {
     for (uint64_t i = at % reader->features; i < count; i += reader->features)
@@ -46,7 +46,7 @@ static bool dwarfs_others(const struct reader *reader, const float *x, uint64_t 
     return false;
 }
 
-/* The first value of a piece that cannot be learned from, or count. */
+/* Returns the index of the piece's first value that is unfit for training, or `count`. */
 static uint64_t find_bad(const struct reader *reader, const float *x, uint64_t count)
 {
     uint64_t at = find_large(x, 0, count);

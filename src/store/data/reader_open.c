@@ -10,8 +10,8 @@
 
 enum { READER_MAX_FEATURES = 1 << 28, LIST_BYTES = 200 };
 
-/* Opens x and y of a split: of its group or, if `is_flat`, x_train and y_train beside each other,
- * as they are often saved. False: they are not there. */
+/* Opens x and y in the split's group. With `is_flat`, opens top-level datasets such as x_train and
+ * y_train, a common layout. Returns false if the datasets are missing. */
 static bool find_datasets(struct reader *reader, const struct reader_place *place, bool is_flat)
 {
     char x_name[160], y_name[160];
@@ -30,7 +30,7 @@ static bool find_datasets(struct reader *reader, const struct reader_place *plac
     return reader->x >= 0 && (reader->y >= 0 || place->has_no_y);
 }
 
-/* Type class and extents of a dataset of the split. */
+/* Reads and checks a dataset's type class and extents. */
 static int inspect(const struct reader *reader, hid_t dataset, const char *name, int *ndims,
                    hsize_t *extents, H5T_class_t *type, struct error *error)
 {
@@ -49,14 +49,15 @@ static int inspect(const struct reader *reader, hid_t dataset, const char *name,
                          "%s: dataset %s holds texts, expected numbers, such as "
                          "np.unique(%s, return_inverse=True)[1] makes of them",
                          reader->where, name, name);
-    if (*type != H5T_INTEGER && *type != H5T_FLOAT && *type != H5T_ENUM) /* h5py's bool */
+    /* h5py's bool is an enum */
+    if (*type != H5T_INTEGER && *type != H5T_FLOAT && *type != H5T_ENUM)
         return error_set(error, ONWARD_ERR_INPUT, "%s: dataset %s: expected numbers", reader->where,
                          name);
     H5Sget_simple_extent_dims(space, extents, NULL);
     return ONWARD_OK;
 }
 
-/* The names in a group, for a message. */
+/* Lists the names in a group, for a message. */
 static void list_group(hid_t file, const char *group, char *list, size_t list_bytes)
 {
     H5G_info_t info = {.nlinks = 0};
@@ -162,7 +163,7 @@ static int check_shapes(struct reader *reader, struct error *error)
     return ONWARD_OK;
 }
 
-/* Without attributes, as h5py writes a file, uint8 are bytes of pixels. */
+/* A file from h5py may lack the attributes. Its uint8 values are then taken for pixels. */
 static int read_attributes(struct reader *reader, const char *split, struct error *error)
 {
     int64_t classes = 0;
@@ -195,7 +196,7 @@ static int read_attributes(struct reader *reader, const char *split, struct erro
 /* A summary of the values in y. */
 struct labels {
     double most;
-    bool are_classes; /* whole numbers from 0 on */
+    bool are_classes; /* all values are non-negative integers */
 };
 
 static int look_at_labels(const struct reader *reader, uint64_t first, const double *y,
@@ -236,7 +237,8 @@ static int check_labels(struct reader *reader, struct error *error)
     return code;
 }
 
-/* `count` numbers of a dataset of the file into *values, or NULL where there is none. */
+/* Reads one number per feature into a new array, *values. A missing dataset leaves *values
+ * unchanged. */
 static int read_features(const struct reader *reader, const char *name, double **values,
                          struct error *error)
 {
@@ -269,7 +271,7 @@ static int read_units(struct reader *reader, struct error *error)
     return code;
 }
 
-/* Fills the cache, or makes room for one piece where the split is larger than cache_bytes. */
+/* Fills the cache, or makes room for one piece if the split is larger than cache_bytes. */
 static int fill_cache(struct reader *reader, size_t cache_bytes, struct error *error)
 {
     uint64_t total = reader->rows * (reader->row_bytes + sizeof(int32_t));

@@ -1,4 +1,4 @@
-/* reader_scale.c - the scales of features, where the data file does not tell them. */
+/* reader_scale.c - computes the scales of features if the data file does not hold them. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +11,8 @@ enum { LOOKED_AT_ROWS = 1000 };
 /* Features with a root mean square above this are too large for a network to learn from. */
 static const double large_scale = 30;
 
-/* Adds the first rows, as differences from the first of them, to sums and squares. */
+/* Leaves the means of the first `rows` rows in `sums`, and their standard deviations in `squares`.
+ * Summing differences from the first row preserves precision. */
 static int add_rows(struct reader *reader, uint64_t rows, double *sums, double *squares,
                     struct error *error)
 {
@@ -44,7 +45,7 @@ static int add_rows(struct reader *reader, uint64_t rows, double *sums, double *
     return code;
 }
 
-/* Means and standard deviations over the first rows. */
+/* Computes means and standard deviations over the first rows. */
 static int measure(struct reader *reader, uint64_t rows, double **means, double **deviations,
                    struct error *error)
 {

@@ -60,7 +60,7 @@ int result_put_number(struct result *result, const char *name, double value, str
 
 int result_put_array(struct result *result, const struct result_array *array, struct error *error);
 
-/* `count` texts of text_bytes each, as a dataset of one dimension. */
+/* Adds `count` texts of text_bytes each as a one-dimensional dataset. */
 int result_put_names(struct result *result, const char *name, const char *dim_name,
                      const char *texts, size_t text_bytes, uint64_t count, struct error *error);
 

@@ -29,7 +29,7 @@ int names_put(hid_t file, const char *name, const char *texts, size_t text_bytes
     return ONWARD_OK;
 }
 
-/* Texts of any length, each in memory of its own. */
+/* Reads variable-length strings, which HDF5 allocates one by one. */
 static bool copy_texts(hid_t dataset, hid_t type, hid_t space, char *texts, size_t text_bytes,
                        uint64_t count)
 {

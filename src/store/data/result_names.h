@@ -1,4 +1,4 @@
-/* result_names.h - a list of texts as a dataset, in results and in data files. */
+/* result_names.h - stores a list of texts as a dataset, in results and in data files. */
 #ifndef STORE_RESULT_NAMES_H
 #define STORE_RESULT_NAMES_H
 
@@ -8,8 +8,8 @@
 
 #include "error.h"
 
-/* `count` texts in UTF-8, each in text_bytes, of which it fills the rest with NUL. *dataset (may be
- * NULL) is the caller's to close, for attributes. */
+/* Writes `count` UTF-8 texts, each padded with NULs to text_bytes. If `dataset` is not NULL, it
+ * receives the open dataset for adding attributes, and the caller closes it. */
 int names_put(hid_t file, const char *name, const char *texts, size_t text_bytes, uint64_t count,
               hid_t *dataset, struct error *error);
 

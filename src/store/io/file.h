@@ -36,7 +36,7 @@ int file_make_directories(const char *path, struct error *error);
 /* A directory with all that is in it; what cannot be removed stays. */
 void file_remove_tree(const char *path);
 
-/* Room that a directory takes with all that is in it; 0: it is not there. */
+/* Returns the disk space that a directory tree takes, or 0 if it does not exist. */
 uint64_t file_tree_bytes(const char *path);
 
 /* readdir, with errno: NULL and 0 where no entry is left, else NULL is a failure. */

@@ -19,7 +19,8 @@ static void load(void)
     library = dlopen(HDF5_SONAME, RTLD_NOW | RTLD_LOCAL);
 }
 
-/* A program that uses HDF5 itself has its variables: the linker copies them there. */
+/* If the program links HDF5 itself, the linker copies HDF5's variables into the program. Those
+ * copies must be found first. */
 static void *find(const char *name)
 {
     void *address = is_linked ? dlsym(RTLD_DEFAULT, name) : NULL;

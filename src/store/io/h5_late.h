@@ -1,7 +1,7 @@
-/* h5_late.h - HDF5, which is loaded when the first of its functions is called.
+/* h5_late.h - loads HDF5 when the first of its functions is called.
  *
- * HDF5 brings forty other libraries, which take 10 ms of a process to load. Most commands, and the
- * members of a farm, have no use for it. So each name below stands for a look-up in the library.
+ * HDF5 brings forty other libraries, which take 10 ms per process to load. Most commands, and the
+ * members of a farm, have no use for HDF5. So each name below stands for a look-up in the library.
  * A name that is missing here links a program to HDF5 again, which scripts/check-exports finds. */
 #ifndef STORE_H5_LATE_H
 #define STORE_H5_LATE_H
@@ -14,10 +14,10 @@
 
 #include "config.h"
 
-#ifdef HDF5_SONAME /* else it is linked as usual */
+#ifdef HDF5_SONAME /* without this macro, HDF5 is linked as usual */
 
-/* The address of a function or variable. Without the library the process ends with a line that says
- * so, as any process does that lacks a library at its start. */
+/* Returns the address of an HDF5 function or variable. If the library is missing, the process exits
+ * with a message, as it would with normal linking. */
 uintptr_t h5_late(const char *name);
 
 #define H5_LATE(name) (*(__typeof__(&(name)))h5_late(#name))

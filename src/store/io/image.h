@@ -41,7 +41,7 @@ struct image_region {
 
 struct image {
     int memory_fd;
-    int write_errno; /* of the first write to it that failed; 0: none did */
+    int write_errno; /* the errno of the first failed write to memory_fd, or 0 */
     hid_t file;      /* open for groups, attributes and small datasets until it is saved */
     enum image_guard guard;
     uint64_t taken_bytes;         /* all is in the memfd, which has so many; 0: not taken in */

@@ -21,7 +21,7 @@ enum { DRIVER_NUMBER = 600, PAGE_BYTES = 4096, LARGE_BYTES = 64 * PAGE_BYTES };
 struct memory_file {
     H5FD_t base; /* first: HDF5 knows the rest by it */
     int fd;
-    int *write_errno; /* of the first write that failed; 0: none did */
+    int *write_errno; /* receives the errno of the first failed write; 0 until then */
     haddr_t end_of_space;
 };
 
@@ -32,8 +32,8 @@ static herr_t fail(const char *what)
     return -1;
 }
 
-/* The name is the number of the descriptor; what goes with the properties says where failures go.
- */
+/* `name` is the descriptor's number. The driver info in `access` says where to record a write
+ * error. */
 static H5FD_t *memory_open(const char *name, unsigned flags, hid_t access, haddr_t max_address)
 {
     int *const *write_errno = H5Pget_driver_info(access);
@@ -95,9 +95,8 @@ static herr_t memory_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t
     return 0;
 }
 
-/* A write that fails is noted, and HDF5 is told that it went well: it cannot close a file that it
- * cannot flush, tries again as the process exits, and prints pages about it. The image is dropped.
- */
+/* A failed write is recorded but reported to HDF5 as a success; the image is dropped later.
+ * Otherwise HDF5 could not close the file, would retry at exit, and would print pages of errors. */
 static herr_t memory_write(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
                            size_t size, const void *buffer)
 {
@@ -130,7 +129,7 @@ static herr_t memory_truncate(H5FD_t *base, hid_t transfer, hbool_t closing)
 }
 
 static const H5FD_class_t memory_driver = {
-#ifdef H5FD_CLASS_VERSION /* HDF5 1.10 and 1.12 ask for neither */
+#ifdef H5FD_CLASS_VERSION /* HDF5 1.10 and 1.12 lack these two fields */
     .version = H5FD_CLASS_VERSION,
     .value = DRIVER_NUMBER,
 #endif

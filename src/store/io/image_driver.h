@@ -6,8 +6,9 @@
 
 /* Makes an empty HDF5 file in fd with these creation properties, the newest format that carries
  * checksums on all metadata, and nothing on any disk. fd stays the caller's and must outlive the
- * file. So must *write_errno, which is 0 and becomes the errno of the first write that fails: the
- * file can be closed then, and is of no use. Negative: failed, HDF5's error stack says why. */
+ * file. *write_errno must also outlive the file; it starts at 0 and receives the errno of the first
+ * failed write. After such a failure the file is useless, but can still be closed. A negative
+ * result means failure, and HDF5's error stack says why. */
 hid_t image_driver_create(int fd, int *write_errno, hid_t creation);
 
 #endif

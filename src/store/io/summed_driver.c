@@ -85,7 +85,7 @@ static herr_t write_summed(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_
 }
 
 static const H5FD_class_t driver = {
-#ifdef H5FD_CLASS_VERSION /* HDF5 1.10 and 1.12 ask for neither */
+#ifdef H5FD_CLASS_VERSION /* HDF5 1.10 and 1.12 lack these two fields */
     .version = H5FD_CLASS_VERSION,
     .value = DRIVER_NUMBER,
 #endif

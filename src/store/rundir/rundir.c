@@ -253,7 +253,7 @@ static int make_missing(const char *path, const struct task_record *record, bool
     return code;
 }
 
-/* Without a record there has to be a task already. */
+/* If `record` is NULL, the task must already exist. */
 static int own(struct rundir *rundir, const char *base, const struct task_record *record,
                struct error *error)
 {

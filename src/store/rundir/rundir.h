@@ -97,8 +97,8 @@ int rundir_number(const struct rundir *rundir, uint64_t *number, struct error *e
 int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int64_t step_count,
                        struct error *error);
 void task_record_clear(struct task_record *record);
-/* The value of an option among the arguments of onward-farm or onward-gang: "" where it has none,
- * NULL where it was not given. */
+/* Returns an option's value from the arguments of onward-farm or onward-gang. The result is "" for
+ * an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
 
 /* Takes the task for this process (an exclusive lock that ends with the process, and with the host)
@@ -168,7 +168,7 @@ struct run_status {
 int rundir_write_status(struct rundir *rundir, const struct run_status *status,
                         struct error *error);
 int rundir_read_status(const struct rundir *rundir, struct run_status *status, struct error *error);
-/* Adds a line to history.jsonl, where it is time for one. */
+/* Adds a line to history.jsonl if one is due. */
 void rundir_write_history(struct rundir *rundir, const struct run_status *status);
 /* {"partner": ..., "shared": ...}: each {"of_step", "bytes"}, or null. */
 json_t *rundir_encode_flights(const struct run_status *status);
@@ -203,8 +203,8 @@ void run_members_clear(struct run_members *members);
 /* Appends one line to events.jsonl with one write: {"time","incarnation","epoch","step","event"}
  * and what `extra` holds (an object, borrowed; may be NULL). event is one of start registered epoch
  * lost ended joined drained spawned restore leave relaunch checkpoint request warning complete
- * failed stopped. One that cannot be written is an error, and kept: it is written with the next
- * one, or the next status, that can be. */
+ * failed stopped. An event that cannot be written returns an error and is kept. The next successful
+ * write of an event or status also writes the kept events. */
 int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
                  json_t *extra, struct error *error);
 
@@ -222,7 +222,7 @@ struct run_told {
     uint32_t
         *losses; /* of members; loss_count of them. The caller's to free, whatever the result */
     uint32_t loss_count;
-    uint32_t lost_ever; /* members, in all incarnations */
+    uint32_t lost_ever; /* the members lost over all incarnations */
     int64_t epoch;      /* the newest that has a line; 0: none has */
 };
 int rundir_read_told(const struct rundir *rundir, struct run_told *told, struct error *error);

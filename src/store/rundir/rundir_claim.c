@@ -1,10 +1,10 @@
 /* rundir_claim.c - who owns the task, and under which incarnation.
  *
- * The owner holds an open-file-description lock on the file `lock`: it goes with the process
- * however that ends, it does not go to children (the descriptor closes on exec), and over NFS it
- * goes with the host. The file itself says who the owner is, for the message that others get, and
- * where the lock is not seen on other hosts (rundir_life.c).
- * incarnation.json holds the newest incarnation; whoever works under an older one is fenced. */
+ * The owner holds an open-file-description lock on the file `lock`. The lock is released however
+ * the process ends, and over NFS also when the host dies. Children do not inherit it, because the
+ * descriptor closes on exec. The file names the owner, for error messages and for hosts that cannot
+ * see the lock (rundir_life.c). incarnation.json holds the newest incarnation; a process that works
+ * under an older one is fenced. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -15,7 +15,8 @@
 
 #include "rundir_internal.h"
 
-/* Half a second for an owner that is about to be refused; a tenth for one that signs the lock. */
+/* A claim waits half a second for an owner that may be about to be refused. It waits a tenth of a
+ * second for an owner to write its name into the lock file. */
 enum { LOOK_NS = 10000000, LOCK_LOOKS = 50, OWNER_LOOKS = 10 };
 
 /* The newest incarnation, 0 where there is none. */
@@ -90,7 +91,7 @@ int rundir_read_owner(const struct rundir *rundir, char *host, int64_t *pid, str
     return code;
 }
 
-/* The owner writes the file in place, so that a reader may come in the middle. */
+/* The owner writes the lock file in place, so a read may find it incomplete and is retried. */
 static int report_owner(const struct rundir *rundir, struct error *error)
 {
     const struct timespec pause = {.tv_nsec = LOOK_NS};

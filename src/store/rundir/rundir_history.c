@@ -1,6 +1,6 @@
-/* rundir_history.c - history.jsonl: the step and the metrics in the course of time, a line each
- * time, for who looks back. It is written beside the status, ever more rarely the longer the task
- * runs. A line that cannot be written, or is cut short, is missed by nobody. */
+/* rundir_history.c - appends the step and the metrics to history.jsonl, for later review. Lines are
+ * written along with the status, less often the longer the task runs. A lost or truncated line does
+ * no harm. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,8 +9,8 @@
 #include "clock.h"
 #include "rundir_internal.h"
 
-/* The pause between two lines is this part of the time that the writer has run: a day takes some
- * 10,000 lines. */
+/* The pause between two lines is the writer's running time divided by PAUSE_PART. A day then takes
+ * about 10,000 lines. */
 enum { PAUSE_PART = 2000 };
 
 static char *make_line(const struct rundir *rundir, const struct run_status *status)
@@ -43,7 +43,7 @@ void rundir_write_history(struct rundir *rundir, const struct run_status *status
     int fd = code == ONWARD_OK && line ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666)
                                        : -1;
     if (fd >= 0) {
-        line[length] = '\n'; /* in the place of the NUL: one write */
+        line[length] = '\n'; /* replaces the NUL, so that one write is enough */
         ssize_t written = write(fd, line, length + 1);
         (void)written;
         close(fd);

@@ -16,30 +16,30 @@ struct rundir {
     char task[RUNDIR_TASK_BYTES];
     int lock_fd;         /* -1: not the owner */
     bool shares_locks;   /* other hosts see the owner's lock (rundir_life.c) */
-    time_t touched;      /* when the owner last said that it lives, where they do not */
+    time_t touched;      /* when the owner last touched the lock file, if locks are not shared */
     int events_fd;       /* -1: not open yet */
     int64_t incarnation; /* 0: neither claimed nor joined */
     int64_t start;       /* of mpirun, which the next claim is for; 0: whichever */
     char *kept;          /* lines for events.jsonl, with a newline before them */
     size_t kept_bytes;   /* 0: none waits */
-    int64_t history_begin_ns, history_due_ns, history_step; /* of history.jsonl */
+    int64_t history_begin_ns, history_due_ns, history_step; /* these pace history.jsonl */
     uint32_t dropped;                                       /* lines that were too many to keep */
     bool made, made_base; /* this opening made DIR/TASK, and DIR */
 };
 
-/* Takes the lock that rundir_claim needs. create: first makes DIR/TASK where it is missing; sets
+/* Takes the lock that rundir_claim needs. With `create`, first makes a missing DIR/TASK and sets
  * rundir->made. Waits half a second for an owner that may be about to be refused. */
 int rundir_own(struct rundir *rundir, bool create, struct error *error);
 
-/* Whether locks of one host are seen on others in the file system of that path. */
+/* Returns whether the file system at `path` shows one host's locks to other hosts. */
 bool rundir_shares_locks(const char *path);
-/* Whether somebody owns the task although nobody is seen to hold its lock. has_locks: the file
- * system knows locks. */
+/* Returns whether the task has a living owner although no lock is visible. has_locks says whether
+ * the file system supports locks at all. */
 bool rundir_owner_lives(const struct rundir *rundir, bool has_locks);
-/* Gives the lock back; the task is free at once, on each host. */
+/* Releases the lock, so that every host sees the task as free at once. */
 void rundir_let_go(struct rundir *rundir);
 
-/* {NAME: VALUE} */
+/* Returns the metrics as a JSON object {NAME: VALUE}. */
 json_t *rundir_encode_metrics(const struct run_status *status);
 
 /* A run directory that this user may not write is bad input, and that is said. Returns the code. */

@@ -1,9 +1,9 @@
-/* rundir_life.c - whether the owner of a task lives, where its lock does not say so.
+/* rundir_life.c - decides whether a task's owner is alive when its lock cannot show that.
  *
- * On some file systems a lock is seen on its own host alone, or cannot be had: BeeGFS by default,
- * Lustre with localflock or noflock, NFS with nolock or local_lock. There the owner touches the
- * lock file every few seconds, and who finds it touched on another host takes the owner for alive.
- * How long that counts has to cover a launcher that is held up, and clocks that differ. */
+ * On some file systems locks are host-local or unavailable: BeeGFS by default, Lustre with
+ * localflock or noflock, NFS with nolock or local_lock. There the owner touches the lock file every
+ * few seconds. Other hosts take a recent touch to mean that the owner is alive. ALIVE_S must allow
+ * for a stalled launcher and for clock skew. */
 #include <errno.h>
 #include <mntent.h>
 #include <signal.h>
@@ -17,7 +17,7 @@
 
 #include "rundir_internal.h"
 
-#ifndef RUNDIR_MOUNTS /* a test has its own */
+#ifndef RUNDIR_MOUNTS /* a test substitutes its own mount table */
 #define RUNDIR_MOUNTS "/proc/self/mountinfo"
 #endif
 

@@ -152,7 +152,7 @@ static int reject(const char *path, const char *expected, struct error *error)
     return error_set(error, ONWARD_ERR_INPUT, "%s: no request: expected %s", rejected, expected);
 }
 
-/* kind: the only one that is taken; NULL: any. */
+/* If `kind` is not NULL, only a request of that kind is taken. */
 static int take_file(const struct rundir *rundir, const char *file, const char *kind,
                      struct run_request *request, bool *found, struct error *error)
 {
