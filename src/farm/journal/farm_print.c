@@ -268,7 +268,7 @@ static int add_tags(struct farm_print *print, uint32_t subtask, const char *byte
     static char tag[COMMANDS_MAX_BYTES + 1];
     char before = '\n';
     uint64_t offset;
-    uint32_t length;
+    uint32_t length = 0;
     struct error error;
     int code = commands_find(print->tags, subtask, &offset, &length, &error);
     if (code == ONWARD_OK)

@@ -192,12 +192,13 @@ int64_t beats_epoch(const struct beats *beats)
     return epoch;
 }
 
-double beats_idle_s(const struct beats *beats, int32_t pid, double now_s)
+double beats_idle_s(const struct beats *beats, const char *host, int32_t pid, double now_s)
 {
+    const struct entry *ended = find_process(beats, host, pid);
     double moved_s = 0;
     for (uint32_t i = 0; i < beats->count; i++) {
         const struct entry *entry = &beats->entries[i];
-        if (entry->gone || entry->beat.pid == pid)
+        if (entry->gone || entry == ended)
             continue;
         if (entry->beat.place != BEAT_INSIDE)
             return 0;

@@ -108,7 +108,7 @@ int64_t beats_epoch(const struct beats *beats);
 
 /* Returns how long all members except pid have waited in the library without progress. Members that
  * wait there have received any news of that process. */
-double beats_idle_s(const struct beats *beats, int32_t pid, double now_s);
+double beats_idle_s(const struct beats *beats, const char *host, int32_t pid, double now_s);
 
 /* Has every member that is not lost said that it leaves? */
 bool beats_have_left(const struct beats *beats);

@@ -109,7 +109,7 @@ struct process_exit *exits_unnoticed(struct exits *exits, const struct beats *be
             continue;
         }
         double waited_s = now_s - process->ended_s;
-        double idle_s = beats_idle_s(beats, process->notice.pid, now_s);
+        double idle_s = beats_idle_s(beats, process->notice.host, process->notice.pid, now_s);
         if (waited_s > limit_s && idle_s > limit_s)
             return process;
     }

@@ -61,7 +61,8 @@ static double read_left_s(const char *text)
     if (sscanf(text, "%d:%d:%d %c", &hours, &minutes, &seconds, &kind) != 4 &&
         sscanf(text, "%d:%d %c", &hours, &minutes, &kind) != 3)
         return 0;
-    return kind == 'L' ? 3600.0 * hours + 60.0 * (minutes - 1) + seconds : 0;
+    double left_s = 3600.0 * hours + 60.0 * (minutes - 1) + seconds;
+    return kind != 'L' ? 0 : left_s > 1 ? left_s : 1;
 }
 
 static double end_time_s(void)

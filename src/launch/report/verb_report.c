@@ -1,4 +1,5 @@
 /* verb_report.c - onward report: one HTML file about one or more tasks. */
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,9 +106,11 @@ static int write_file(const char *path, const json_t *data, struct error *error)
         is_written = fclose(file) == 0 && is_written;
     if (is_written)
         return file_publish(fd, temporary, path, error);
+    int problem = errno;
     close(fd);
     unlink(temporary);
-    return error_set(error, ONWARD_ERR_IO, "%s: the page could not be written", path);
+    return error_set_errno(error, ONWARD_ERR_IO, problem, "%s: the page could not be written",
+                           path);
 }
 
 static int write_page(const char *path, json_t *tasks, struct error *error)
@@ -120,7 +123,8 @@ static int write_page(const char *path, json_t *tasks, struct error *error)
                : is_output ? ONWARD_OK
                            : write_file(path, data, error);
     if (code == ONWARD_OK && is_output && !report_write_page(stdout, data))
-        code = error_set(error, ONWARD_ERR_IO, "standard output: the page could not be written");
+        code = error_set_errno(error, ONWARD_ERR_IO, errno,
+                               "standard output: the page could not be written");
     json_decref(data);
     return code;
 }

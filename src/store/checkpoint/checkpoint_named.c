@@ -89,8 +89,8 @@ static uint64_t width_of(const char *type)
     static const struct {
         const char *name;
         uint64_t width;
-    } widths[] = {{"float16", 2}, {"bfloat16", 2},  {"int16", 2},
-                  {"uint16", 2},  {"complex64", 8}, {"complex128", 16}};
+    } widths[] = {{"float16", 2}, {"bfloat16", 2},  {"int16", 2},     {"uint16", 2},
+                  {"uint32", 4},  {"complex32", 4}, {"complex64", 8}, {"complex128", 16}};
     size_t length = strcspn(type, " ");
     for (size_t i = 0; i < sizeof widths / sizeof *widths; i++)
         if (strlen(widths[i].name) == length && strncmp(widths[i].name, type, length) == 0)

@@ -58,7 +58,8 @@ END_TEST
 static const struct {
     const char *answer;
     double left_s;
-} answers[] = {{"1:30 L", 5340}, {"00:10:30 L", 570}, {"1:30 E", 0}, {"0:0 X", 0}, {"-", 0}};
+} answers[] = {{"1:30 L", 5340}, {"00:10:30 L", 570}, {"0:01 L", 1},
+               {"1:30 E", 0},    {"0:0 X", 0},        {"-", 0}};
 
 START_TEST(reads_the_end_of_its_time)
 {

@@ -88,6 +88,8 @@ is '{(777, -5), (50001, 99)} < {tuple(point) for point in t["curves"][0]["points
 refused; refused nobody; refused mlp nobody; refused mlp --nonsense; refused mlp -o "$work/no/page.html"
 mkfifo "$work/pipe"; refused mlp -o "$work/pipe"; refused mlp -o "$work/farm/task.yaml"
 "$onward" report mlp -o - | cmp -s - /dev/null && fail "-o -: expected the page on standard output"
+"$onward" report mlp -o - >/dev/full 2>"$work/full.log"
+[ $? = 75 ] && grep -q 'No space left' "$work/full.log" || fail "a full disk: $(cat "$work/full.log")"
 
 echo "$tests tests, $failures failures"
 [ $failures = 0 ]
