@@ -215,6 +215,7 @@ check_PROGRAMS = trial astray heat journal orbits parts power power_plain stenci
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += ridge_check
+ridge_test_programs = ridge_check
 endif
 if HAVE_CHECK
 check_PROGRAMS += $(unit_tests)
@@ -260,7 +261,7 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 # Each has a lab of its own, and waits most of its time.
 scenario_jobs = 2
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
-check-lab check-lab-quick: all trial heat journal stencil astray
+check-lab check-lab-quick: all trial heat journal stencil astray $(ridge_test_programs)
 	@$(run_scenarios)
 check-lab-quick: scenario_logs = $(lab_tests:.lab=.log)
 
