@@ -47,11 +47,11 @@ int child_adopt_orphans(struct error *error)
 
 void child_spare(pid_t pid)
 {
+    if (!bystanders.known) /* child_adopt_orphans will find it */
+        return;
     size_t count = bystanders.count > 0 ? (size_t)bystanders.count : 0;
     struct process *grown = realloc(bystanders.list, (count + 1) * sizeof *grown);
-    /* If the bystanders are not listed yet, the child will be listed with them. If memory ran out,
-     * the child stays unprotected. */
-    if (!bystanders.known || !grown)
+    if (!grown) /* it may be killed with the task's processes then */
         return;
     grown[count] = (struct process){.pid = pid};
     bystanders.list = grown;

@@ -193,10 +193,8 @@ static void notify_of_hosts(const struct supervisor *s, const char *cause, const
 {
     char hosts[2048];
     struct words words = words_start(hosts, sizeof hosts);
-    size_t i;
-    const json_t *host;
-    json_array_foreach(lost, i, host)
-        words_add(&words, "%s%s", i ? "," : "", json_string_value(host));
+    for (size_t i = 0; i < json_array_size(lost); i++)
+        words_add(&words, "%s%s", i ? "," : "", json_string_value(json_array_get(lost, i)));
     if (json_array_size(lost) > 0)
         notify_tell(s->settings->notify, &(struct notification){.event = "host-lost",
                                                                 .text = cause,

@@ -98,7 +98,7 @@ static void write_numbers(FILE *file, const struct run_status *status)
         if (isnan(families[i].value))
             continue;
         write_head(file, &families[i]);
-        write_sample(file, families[i].name, status->task, NULL, NULL, families[i].value);
+        write_sample(file, families[i].name, status->task, NULL, "", families[i].value);
     }
 }
 
