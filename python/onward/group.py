@@ -70,7 +70,7 @@ def _abort_on_gpu() -> None:
 
 
 class Group:
-    """The process group of one lineup. Its errors set `is_broken`, and never reach the program."""
+    """The process group of one lineup. torch's errors set `is_broken`, and never reach the program."""
 
     def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
         self._task, self._backend, self._timeout = task, backend, datetime.timedelta(seconds=timeout_s)
@@ -84,7 +84,7 @@ class Group:
         os.environ.setdefault("TORCH_NCCL_ASYNC_ERROR_HANDLING", "2")
 
     def _find_place(self, number: int) -> str:
-        """The path of this group's file. Those of earlier groups are deleted."""
+        """Returns the path of this group's file, and deletes the files of earlier groups."""
         name = f"torch.{number}"
         for path in glob.glob(os.path.join(glob.escape(self._task.directory), "torch.*")):
             if self._task.rank == 0 and os.path.basename(path) != name:
@@ -93,7 +93,7 @@ class Group:
         return os.path.join(self._task.directory, name)
 
     def open(self, number: int) -> None:
-        """Makes a new group. Its `number` is the same on all workers, and no other group has it."""
+        """Makes a new group. `number` is the same on all workers, and no other group has it."""
         self.is_broken = False
         self._store = _Store(self._task, self._find_place(number))
         # torch names its keys in the store by a count of groups, which a failed attempt leaves too high.

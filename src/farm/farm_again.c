@@ -27,7 +27,7 @@ struct outputs {
     uint32_t failed;
 };
 
-/* A command's first final record counts, as in the results. Its newest attempt has the output. */
+/* A command's first final record counts, as in the results. The newest attempt has the output. */
 static void take(void *context, const struct journal_record *record)
 {
     struct outputs *outputs = context;

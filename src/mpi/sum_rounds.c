@@ -19,7 +19,8 @@ struct rounds {
     uint32_t partial_count;
 };
 
-/* The worker belongs to both groups. Its slice is narrow in the group, and wide in the subgroup. */
+/* A worker adds the narrow slice for its group, after it has added the wide one for its subgroup.
+ */
 struct round {
     struct lineup_range group, subgroup;
     struct sumplan_slice narrow, wide;

@@ -213,7 +213,7 @@ void transport_interrupt(struct transport *transport)
         transport_revoke_all(transport);
 }
 
-/* Rank 0 is the controller. Its orders go to every member, and none of them may be dropped. */
+/* The controller, at rank 0, sends orders to every member, and no order may be dropped. */
 int transport_send(struct transport *transport, int rank, const void *bytes, size_t size)
 {
     assert(size <= TRANSPORT_MAX_MESSAGE_BYTES);

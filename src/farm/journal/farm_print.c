@@ -196,7 +196,7 @@ static void add_ended(struct farm_print *print, uint32_t subtask)
     print->ended[print->ended_count++] = subtask;
 }
 
-/* A command's first final record counts, as in the results. Its newest attempt has the output. */
+/* A command's first final record counts, as in the results. The newest attempt has the output. */
 void farm_print_take(struct farm_print *print, const struct journal_record *record)
 {
     if (record->kind < JOURNAL_DONE || print->marks[record->subtask])

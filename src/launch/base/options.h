@@ -16,7 +16,7 @@ int options_show(const struct argp *argp, const char *name);
 /* Returns true if the arguments ask only for help. This serves verbs that inspect their arguments
  * before parsing options. */
 bool options_ask_help(int argc, char **argv);
-/* Makes --help call `show' instead of printing the options. Its result is the exit status. */
+/* Makes --help call `show' instead of printing the options. `show' returns the exit status. */
 void options_show_by(int (*show)(const struct argp *argp, const char *name));
 
 /* Prints "onward: TEXT" and exits with status 2. Parsers call this to reject an option. */

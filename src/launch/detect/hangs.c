@@ -15,8 +15,8 @@ struct limit {
 };
 static const struct limit kill_limit = {60, 20};
 static const struct limit warning_limit = {10, 5};
-/* A stopping task gets shorter limits. Its first step gets more time, because first steps can be
- * slow. */
+/* A stopping task gets shorter limits. The task's first step gets more time, because first steps
+ * can be slow. */
 static const struct limit hurried_limit = {4, 5}, hurried_first_limit = {15, 5};
 
 /* The workers of the newest lineup, taken together. */

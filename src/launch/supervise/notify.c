@@ -36,7 +36,7 @@ struct runner {
     char log[PATH_MAX];
     int socket;
     bool has_failed, is_over;
-    struct message lost; /* Gathers lost hosts. Its event is "" while there are none. */
+    struct message lost; /* Gathers lost hosts. lost.event is "" while there are none. */
     double due_s, told_s;
 };
 

@@ -235,7 +235,8 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     struct supervise_result result;
     char line[2 * PATH_MAX];
     const char *begins = options->quiet ? NULL : line;
-    describe(record, rundir, &allotment->command, line, sizeof line);
+    if (begins)
+        describe(record, rundir, &allotment->command, line, sizeof line);
     struct supervise_settings settings = {.allotment = allotment,
                                           .rundir = rundir,
                                           .incarnation = incarnation,
@@ -332,8 +333,8 @@ static int open_task(const struct launch_options *options, struct task_record *r
     return code;
 }
 
-/* A complete task is reported without claiming it. Its launcher may still be printing the result,
- * or this user may have only read access to the run directory. */
+/* A complete task is reported without claiming it. The task's launcher may still be printing the
+ * result, or this user may have only read access to the run directory. */
 static bool is_complete(const struct launch_options *options, const struct task_record *record,
                         const char *base, bool again, int *exit_code)
 {

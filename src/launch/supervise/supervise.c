@@ -234,8 +234,7 @@ static void tell_fatal_loss(struct supervisor *s)
 {
     const struct command_settings *command = &s->settings->allotment->command;
     int status = s->mpirun.child.status;
-    bool restarts =
-        command->restarts || (command->dialect && !command->dialect->has_fault_tolerance);
+    bool restarts = !command_recovers_in_place(command);
     if (restarts && s->watch.seen && !s->plain.settings && !s->stopping.signal && WIFEXITED(status))
         detector_tell_first_loss(&s->detector, &s->watch.status, WEXITSTATUS(status));
 }

@@ -92,7 +92,6 @@ bool doctor_check_spawn(struct doctor *doctor)
     static struct quick_result result;
     struct error error = {.text = ""};
     char detail[160];
-    result.output[0] = '\0';
     run_here(doctor, "spawn", SPAWN_RANKS, &result, &error);
     bool spawns = mpi_probe_says(result.output, "spawn", detail, sizeof detail);
     const char *advice = "lost workers are replaced by spares (--spares), or at the next relaunch";

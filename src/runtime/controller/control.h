@@ -27,7 +27,7 @@ struct control {
     struct rundir *rundir;
     struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* the program's protected arrays */
     uint32_t array_count;
-    /* The previous incarnation's last status. Its task is "" if there is none. */
+    /* The previous incarnation's last status. before.task is "" if there is none. */
     struct run_status before;
     struct run_told told; /* what the event log has of this incarnation, and all losses */
     bool started;         /* the core has had EVENT_START */
