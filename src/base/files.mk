@@ -24,4 +24,5 @@ libbase_la_SOURCES = \
 	src/base/process.h \
 	src/base/spawned.c \
 	src/base/spawned.h \
-	src/base/told.h
+	src/base/told.h \
+	src/base/vectors.h

@@ -8,6 +8,7 @@
 
 #include "onward.h"
 #include "sumtree.h"
+#include "vectors.h"
 
 /* One worker's view of a sum that is under way. */
 struct rounds {
@@ -30,22 +31,29 @@ struct round {
 };
 
 /* gcc vectorizes these loops at -O2 only when it is told to. */
+WIDE_VECTORS static void add_doubles(double *sum, const double *left, const double *right,
+                                     size_t length)
+{
+#pragma omp simd
+    for (size_t i = 0; i < length; i++)
+        sum[i] = left[i] + right[i];
+}
+
+WIDE_VECTORS static void add_floats(float *sum, const float *left, const float *right,
+                                    size_t length)
+{
+#pragma omp simd
+    for (size_t i = 0; i < length; i++)
+        sum[i] = left[i] + right[i];
+}
+
 void sum_add_vectors(size_t element_bytes, void *out, const void *left, const void *right,
                      size_t length)
 {
-    if (element_bytes == sizeof(double)) {
-        double *sum = out;
-        const double *a = left, *b = right;
-#pragma omp simd
-        for (size_t i = 0; i < length; i++)
-            sum[i] = a[i] + b[i];
-    } else {
-        float *sum = out;
-        const float *a = left, *b = right;
-#pragma omp simd
-        for (size_t i = 0; i < length; i++)
-            sum[i] = a[i] + b[i];
-    }
+    if (element_bytes == sizeof(double))
+        add_doubles(out, left, right, length);
+    else
+        add_floats(out, left, right, length);
 }
 
 static struct round make_round(const struct sumplan *plan, uint32_t rank,

@@ -16,7 +16,6 @@ libtrain_la_SOURCES = \
 	src/train/dataset.h \
 	src/train/evaluate.c \
 	src/train/evaluate.h \
-	src/train/finite.h \
 	src/train/feature_map.c \
 	src/train/feature_map.h \
 	src/train/input_result.c \

@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "confusion.h"
-#include "finite.h"
 #include "mlp_state.h"
 #include "random.h"
 #include "step_error.h"
@@ -188,9 +187,8 @@ static int update(struct mlp *mlp, int64_t step, struct error *error)
     }
     if (!complete)
         return ONWARD_ERR_ORDER;
-    optimizer_update(&mlp->config->optimizer, step, mlp->total, &mlp->state, &next,
-                     mlp->shape.parameter_count);
-    return all_finite(next.parameters, mlp->shape.parameter_count)
+    return optimizer_update(&mlp->config->optimizer, step, mlp->total, &mlp->state, &next,
+                            mlp->shape.parameter_count)
                ? ONWARD_OK
                : end_diverged(mlp, step, "a parameter is", error);
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "random.h"
+#include "vectors.h"
 
 enum { ALIGNMENT_BYTES = 64, ALIGNMENT_FLOATS = ALIGNMENT_BYTES / (int)sizeof(float) };
 
@@ -129,8 +130,8 @@ static void add_bias(float *restrict rows_of, const float *restrict bias, uint32
             rows_of[column] += bias[column];
 }
 
-static void add_bias_relu(float *restrict rows_of, const float *restrict bias, uint32_t rows,
-                          uint32_t width)
+WIDE_VECTORS static void add_bias_relu(float *restrict rows_of, const float *restrict bias,
+                                       uint32_t rows, uint32_t width)
 {
     for (uint32_t row = 0; row < rows; row++, rows_of += width)
 #pragma omp simd
@@ -197,9 +198,10 @@ static void bias_gradient(const float *restrict delta, uint32_t rows, uint32_t w
             gradient[column] += delta[column];
 }
 
-/* As bias_gradient, and delta is zero where the unit did not fire. */
-static void masked_bias_gradient(float *restrict delta, const float *restrict activations,
-                                 uint32_t rows, uint32_t width, float *restrict gradient)
+/* Sets delta to zero where ReLU cut the unit off, and adds the rest to the bias gradient. */
+WIDE_VECTORS static void masked_bias_gradient(float *restrict delta,
+                                              const float *restrict activations, uint32_t rows,
+                                              uint32_t width, float *restrict gradient)
 {
     for (uint32_t row = 0; row < rows; row++, delta += width, activations += width)
 #pragma omp simd
@@ -209,10 +211,10 @@ static void masked_bias_gradient(float *restrict delta, const float *restrict ac
         }
 }
 
-/* Zero from the end of the weights to the next layer: the biases, which are added to, and gaps. */
-static void clear_after_weights(const struct network_shape *shape, uint32_t layer, float *gradient)
+/* The products add to a cleared gradient, because sgemm is much slower at clearing it itself. */
+static void clear_layer(const struct network_shape *shape, uint32_t layer, float *gradient)
 {
-    size_t from = shape->weights[layer] + (size_t)shape->widths[layer] * shape->widths[layer + 1];
+    size_t from = shape->weights[layer];
     size_t to = layer + 1 < shape->layer_count ? shape->weights[layer + 1] : shape->parameter_count;
     memset(gradient + from, 0, (to - from) * sizeof *gradient);
 }
@@ -225,14 +227,14 @@ static void backward(struct network *network, const float *parameters, uint32_t 
     for (uint32_t layer = shape->layer_count; layer-- > 0;) {
         int inputs = (int)shape->widths[layer], outputs = (int)shape->widths[layer + 1];
         float *of_bias = gradient + shape->biases[layer];
-        clear_after_weights(shape, layer, gradient);
+        clear_layer(shape, layer, gradient);
         if (layer + 1 < shape->layer_count)
             masked_bias_gradient(delta, network->activations[layer + 1], rows, (uint32_t)outputs,
                                  of_bias);
         else
             bias_gradient(delta, rows, (uint32_t)outputs, of_bias);
         cblas_sgemm(CblasRowMajor, CblasTrans, CblasNoTrans, inputs, outputs, (int)rows, 1.0F,
-                    network->activations[layer], inputs, delta, outputs, 0.0F,
+                    network->activations[layer], inputs, delta, outputs, 1.0F,
                     gradient + shape->weights[layer], outputs);
         if (layer == 0)
             break; /* nobody asks for the derivative by the input */

@@ -3,7 +3,10 @@
  * multiplication with an addition. */
 #include "optimizer.h"
 
+#include <float.h>
 #include <math.h>
+
+#include "vectors.h"
 
 int optimizer_moment_count(const struct optimizer *optimizer)
 {
@@ -34,27 +37,32 @@ double optimizer_rate(const struct optimizer *optimizer, int64_t step)
     }
 }
 
-static void update_sgd(const struct optimizer *optimizer, int64_t step,
-                       const float *restrict gradient, const float *restrict parameters,
-                       const float *restrict velocity, const struct optimizer_next *next,
-                       size_t count)
+WIDE_VECTORS static bool update_sgd(const struct optimizer *optimizer, int64_t step,
+                                    const float *restrict gradient,
+                                    const float *restrict parameters,
+                                    const float *restrict velocity,
+                                    const struct optimizer_next *next, size_t count)
 {
     float *restrict next_parameters = next->parameters, *restrict next_velocity = next->moments[0];
     const float rate = (float)optimizer_rate(optimizer, step);
     const float momentum = (float)optimizer->momentum;
     const float decay = (float)optimizer->weight_decay;
-#pragma omp simd
+    int is_bad = 0;
+#pragma omp simd reduction(| : is_bad)
     for (size_t i = 0; i < count; i++) {
         next_velocity[i] = momentum * velocity[i] + (gradient[i] + decay * parameters[i]);
         next_parameters[i] = parameters[i] - rate * next_velocity[i];
+        is_bad |= !(fabsf(next_parameters[i]) <= FLT_MAX);
     }
+    return !is_bad;
 }
 
 /* The corrections for moments that start at zero (Kingma and Ba) go into rate and epsilon. */
-static void update_adam(const struct optimizer *optimizer, int64_t step,
-                        const float *restrict gradient, const float *restrict parameters,
-                        const float *restrict first, const float *restrict second,
-                        const struct optimizer_next *next, size_t count)
+WIDE_VECTORS static bool update_adam(const struct optimizer *optimizer, int64_t step,
+                                     const float *restrict gradient,
+                                     const float *restrict parameters, const float *restrict first,
+                                     const float *restrict second,
+                                     const struct optimizer_next *next, size_t count)
 {
     float *restrict next_parameters = next->parameters;
     float *restrict next_first = next->moments[0], *restrict next_second = next->moments[1];
@@ -65,22 +73,24 @@ static void update_adam(const struct optimizer *optimizer, int64_t step,
     const float beta1 = (float)optimizer->beta1, other1 = (float)(1.0 - optimizer->beta1);
     const float beta2 = (float)optimizer->beta2, other2 = (float)(1.0 - optimizer->beta2);
     const float keep = (float)(1.0 - rate * optimizer->weight_decay);
-#pragma omp simd
+    int is_bad = 0;
+#pragma omp simd reduction(| : is_bad)
     for (size_t i = 0; i < count; i++) {
         next_first[i] = beta1 * first[i] + other1 * gradient[i];
         next_second[i] = beta2 * second[i] + other2 * (gradient[i] * gradient[i]);
         next_parameters[i] =
             keep * parameters[i] - scaled * next_first[i] / (sqrtf(next_second[i]) + epsilon);
+        is_bad |= !(fabsf(next_parameters[i]) <= FLT_MAX);
     }
+    return !is_bad;
 }
 
-void optimizer_update(const struct optimizer *optimizer, int64_t step, const float *gradient,
+bool optimizer_update(const struct optimizer *optimizer, int64_t step, const float *gradient,
                       const struct optimizer_state *state, const struct optimizer_next *next,
                       size_t count)
 {
     if (optimizer->name == OPTIMIZER_ADAM)
-        update_adam(optimizer, step, gradient, state->parameters, state->moments[0],
-                    state->moments[1], next, count);
-    else
-        update_sgd(optimizer, step, gradient, state->parameters, state->moments[0], next, count);
+        return update_adam(optimizer, step, gradient, state->parameters, state->moments[0],
+                           state->moments[1], next, count);
+    return update_sgd(optimizer, step, gradient, state->parameters, state->moments[0], next, count);
 }

@@ -3,6 +3,7 @@
 #ifndef TRAIN_OPTIMIZER_H
 #define TRAIN_OPTIMIZER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -39,10 +40,10 @@ int optimizer_moment_count(const struct optimizer *optimizer);
 /* The learning rate of a step (from 0). */
 double optimizer_rate(const struct optimizer *optimizer, int64_t step);
 
-/* From the state and the gradient the next state, `count` elements each, in one pass; no array of
- * one overlaps one of another. The result depends on nothing but the arguments: each element is
- * computed in float by the same operations, however the compiler vectorizes them. */
-void optimizer_update(const struct optimizer *optimizer, int64_t step, const float *gradient,
+/* Computes the next state from the state and the gradient, and returns whether all new parameters
+ * are finite. The arrays have `count` elements and must not overlap. The bits do not depend on how
+ * the compiler vectorizes the loop. */
+bool optimizer_update(const struct optimizer *optimizer, int64_t step, const float *gradient,
                       const struct optimizer_state *state, const struct optimizer_next *next,
                       size_t count);
 

@@ -1,9 +1,9 @@
 /* ridge_solve.c - the weights of one lambda: Z'Z + lambda I is factored in a copy, so that the same
  * Z'Z serves every lambda, and a worker that is lost in it costs this step alone. */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "finite.h"
 #include "ridge_state.h"
 #include "step_error.h"
 
@@ -47,6 +47,14 @@ static void spread(const struct ridge *ridge, const double *solution, double *we
                 solution[c * ridge->share.rows + i];
 }
 
+static bool are_finite(const double *values, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (!isfinite(values[i]))
+            return false;
+    return true;
+}
+
 static int keep_weights(struct ridge *ridge, uint32_t index, const double *solution,
                         struct error *error)
 {
@@ -58,7 +66,7 @@ static int keep_weights(struct ridge *ridge, uint32_t index, const double *solut
            each * ridge->config->lambda_count * sizeof *next);
     spread(ridge, solution, next + index * each);
     int code = grid_sum(ridge->role.comm, next + index * each, (int)each);
-    if (code != ONWARD_OK || all_finite_doubles(next + index * each, each))
+    if (code != ONWARD_OK || are_finite(next + index * each, each))
         return code;
     return error_set(error, ONWARD_ERR_GAVE_UP,
                      "%.80s: train.lambda: with %g the weights are not finite, expected features "

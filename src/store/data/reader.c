@@ -10,6 +10,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "vectors.h"
+
 /* These set how many rows ahead a cached row is prefetched, and how many of its bytes. */
 enum { PREFETCH_ROWS = 4, PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
 
@@ -143,7 +145,7 @@ int reader_read_y(const struct reader *reader, uint64_t first, uint64_t count, i
 }
 
 /* Scales in double precision, because an offset may be much larger than its unit. */
-static void use_units(const struct reader *reader, uint64_t rows, float *restrict x)
+WIDE_VECTORS static void use_units(const struct reader *reader, uint64_t rows, float *restrict x)
 {
     const double *restrict offsets = reader->offsets, *restrict units = reader->units;
     for (uint64_t row = 0; row < rows; row++, x += reader->features) {
@@ -155,8 +157,8 @@ static void use_units(const struct reader *reader, uint64_t rows, float *restric
 
 /* Converts stored rows to float32. This feeds every training step, and gcc vectorizes it at -O2
  * only when told to. */
-static void convert(const struct reader *reader, const void *stored, uint64_t rows,
-                    float *restrict x)
+WIDE_VECTORS static void convert(const struct reader *reader, const void *stored, uint64_t rows,
+                                 float *restrict x)
 {
     uint64_t length = rows * reader->features;
     const uint8_t *bytes = stored;

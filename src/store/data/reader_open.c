@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pages.h"
+
 enum { READER_MAX_FEATURES = 1 << 28, LIST_BYTES = 200 };
 
 /* Opens x and y in the split's group. With `is_flat`, opens top-level datasets such as x_train and
@@ -283,7 +285,7 @@ static int fill_cache(struct reader *reader, size_t cache_bytes, struct error *e
                              : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it",
                                          reader->where);
     }
-    reader->x_cache = malloc(reader->rows * reader->row_bytes);
+    reader->x_cache = pages_allocate(reader->rows * reader->row_bytes);
     reader->y_cache = calloc(reader->rows, sizeof(int32_t));
     if (!reader->x_cache || !reader->y_cache)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to cache it", reader->where);
