@@ -51,3 +51,9 @@ bench-scale: all trial bench-empty bench-loss bench-members bench-step bench-sum
 	@$(SHELL) $(srcdir)/bench/members .
 	@for hosts in $(SCALE_HOSTS); do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $$hosts || exit 1; done
 EXTRA_DIST += bench/members bench/scale
+
+# Training on data larger than memory. It needs root, fio, h5py and DATA_GB free in $TMPDIR.
+DATA_GB = 50
+bench-data: all
+	@$(SHELL) $(srcdir)/bench/data . $(DATA_GB)
+EXTRA_DIST += bench/data

@@ -1,7 +1,7 @@
 /* gemm.c - the floor of the trainer mlp: the sgemm calls of one step of 784-256-128-10, and nothing
  * else, on one core.
  *
- *     bench-gemm BATCH SUBTASKS STEPS     prints "gemm SECONDS", the median of a step */
+ *     bench-gemm BATCH SUBTASKS STEPS     prints "gemm SECONDS", the mean of a step */
 #include <cblas.h>
 #include <stdio.h>
 
@@ -45,7 +45,6 @@ static void do_subtask(int samples)
 
 int main(int argc, char **argv)
 {
-    static double step_s[MAX_STEPS];
     int batch = argc > 1 ? atoi(argv[1]) : 512, subtasks = argc > 2 ? atoi(argv[2]) : 16;
     int steps = argc > 3 ? atoi(argv[3]) : 100;
     if (subtasks < 1 || batch < subtasks || steps < 1 || steps > MAX_STEPS)
@@ -60,12 +59,9 @@ int main(int argc, char **argv)
         weights[l] = allocate((size_t)widths[l] * (size_t)widths[l + 1]);
         gradients[l] = allocate((size_t)widths[l] * (size_t)widths[l + 1]);
     }
-    for (int i = 0; i < steps; i++) {
-        double begin_s = bench_now_s();
-        for (int k = 0; k < subtasks; k++)
-            do_subtask(samples);
-        step_s[i] = bench_now_s() - begin_s;
-    }
-    printf("gemm %.9f\n", bench_median(step_s, steps));
+    double begin_s = bench_now_s();
+    for (int i = 0; i < steps * subtasks; i++)
+        do_subtask(samples);
+    printf("gemm %.9f\n", (bench_now_s() - begin_s) / steps);
     return 0;
 }

@@ -22,3 +22,20 @@ row() {
 row_ms() { row "$1" "$(scaled 1e3 "$2")" "$(scaled 1e3 "$3")" ms "$4"; }
 row_us() { row "$1" "$(scaled 1e6 "$2")" "$(scaled 1e6 "$3")" us "$4"; }
 scaled() { awk -v factor="$1" -v value="$2" 'BEGIN { print value == "" ? "nan" : factor * value }'; }
+# row_of_rounds NAME ONWARD_FILE FLOOR_FILE AIM: each file has one rate a round. The round with the middle ratio
+# counts, because the speed of a shared machine drifts from one round to the next.
+row_of_rounds() {
+    pair=$(paste "$2" "$3" | awk '$2 > 0 { print $1 / $2, $1, $2 }' | sort -g |
+        awk '{ line[NR] = $2 " " $3 } END { print NR ? line[int((NR + 1) / 2)] : "nan nan" }')
+    row "$1" "${pair% *}" "${pair#* }" /s "$4"
+}
+# rate_until EVENT AMOUNT RUN_DIRECTORY: AMOUNT a second, from the first step to the first such event
+rate_until() {
+    sed -n 's/.*"time": *"[^T]*T\([0-9.:]*\)Z".*"event": *"\([a-z]*\)".*/\2 \1/p' "$3/events.jsonl" |
+        awk -v event="$1" -v amount="$2" '!($1 in at) { split($2, t, ":"); at[$1] = t[1] * 3600 + t[2] * 60 + t[3] }
+            END { if (!(event in at)) { print "nan"; exit }
+                s = at[event] - at["epoch"]; printf "%f\n", amount / (s < 0 ? s + 86400 : s) }'
+}
+# twice COMMAND...: runs two copies at once, each of which prints a rate. Workers that wait for each other can
+# reach twice the lower rate.
+twice() { { "$@" & "$@"; wait; } | sort -g | awk 'NR == 1 { print 2 * $1 }'; }

@@ -153,6 +153,21 @@ int grid_exchange(MPI_Comm comm, const double *send, const int *send_counts, dou
     return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
 }
 
+int grid_gather(MPI_Comm comm, double *values, const int *counts)
+{
+    int size;
+    MPI_Comm_size(comm, &size);
+    int *places = calloc((size_t)size, sizeof *places);
+    if (!places)
+        return ONWARD_ERR_MEMORY;
+    for (int k = 1; k < size; k++)
+        places[k] = places[k - 1] + counts[k - 1];
+    int code =
+        MPI_Allgatherv(MPI_IN_PLACE, 0, MPI_DOUBLE, values, counts, places, MPI_DOUBLE, comm);
+    free(places);
+    return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
+}
+
 int grid_sum(MPI_Comm comm, double *values, int count)
 {
     int code = MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_DOUBLE, MPI_SUM, comm);

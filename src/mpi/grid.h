@@ -48,6 +48,10 @@ int grid_solve(const struct grid *grid, const struct grid_system *system, int *i
 int grid_exchange(MPI_Comm comm, const double *send, const int *send_counts, double *receive,
                   const int *receive_counts);
 
+/* `values` has counts[k] numbers for each worker k, in order of rank. Each worker fills in its own
+ * part, and gets all others. Collective. */
+int grid_gather(MPI_Comm comm, double *values, const int *counts);
+
 /* Each element becomes its sum over all workers. */
 int grid_sum(MPI_Comm comm, double *values, int count);
 

@@ -23,6 +23,7 @@ struct sum {
     size_t length, element_bytes;
     uint32_t subtask_count, first, count, added;
     struct sumtree_stack stack;
+    uint32_t open_folds; /* additions that the stack counts as done, but that are still to do */
     void *vectors[SUMTREE_MAX_NODES];
     size_t vector_bytes; /* capacity of each that is there */
     void *received;      /* slices of the others' subtrees */
@@ -83,7 +84,7 @@ int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_co
     sum->subtask_count = subtask_count;
     sum->first = first;
     sum->count = count;
-    sum->added = 0;
+    sum->added = sum->open_folds = 0;
     sumtree_start(&sum->stack, subtask_count);
     return ONWARD_OK;
 }
@@ -117,19 +118,22 @@ void *sum_buffer(struct sum *sum)
     return vector_at(sum, sum->stack.depth);
 }
 
-/* The topmost folds + 1 vectors become one, from the top down. A piece goes through all folds while
- * it is in the cache: one pass over memory, however many folds there are. */
-static void fold(struct sum *sum, uint32_t folds)
+/* Adds the topmost open_folds + 1 vectors into `result`, from the top down. A piece goes through
+ * all additions while it is in the cache, so memory is passed over only once. */
+static void fold(struct sum *sum, char *result)
 {
-    uint32_t bottom = sum->stack.depth - 1;
+    uint32_t bottom = sum->stack.depth - 1, folds = sum->open_folds;
     size_t size = sum->element_bytes;
     for (size_t begin = 0; folds > 0 && begin < sum->length; begin += PIECE_LENGTH) {
-        size_t left = sum->length - begin, length = left < PIECE_LENGTH ? left : PIECE_LENGTH;
+        size_t rest = sum->length - begin, length = rest < PIECE_LENGTH ? rest : PIECE_LENGTH;
         for (uint32_t top = bottom + folds; top > bottom; top--) {
-            void *out = (char *)sum->vectors[top - 1] + begin * size;
-            sum_add_vectors(size, out, out, (char *)sum->vectors[top] + begin * size, length);
+            char *left = sum->vectors[top - 1], *right = sum->vectors[top];
+            char *out = top - 1 == bottom ? result : left;
+            sum_add_vectors(size, out + begin * size, left + begin * size, right + begin * size,
+                            length);
         }
     }
+    sum->open_folds = 0;
 }
 
 int sum_add(struct sum *sum, uint32_t subtask, const void *contribution)
@@ -141,8 +145,10 @@ int sum_add(struct sum *sum, uint32_t subtask, const void *contribution)
         return ONWARD_ERR_MEMORY;
     if (contribution != buffer)
         memcpy(buffer, contribution, sum->length * sum->element_bytes);
-    fold(sum, sumtree_push(&sum->stack, (struct sumtree_node){0, subtask}));
-    sum->added++;
+    sum->open_folds = sumtree_push(&sum->stack, (struct sumtree_node){0, subtask});
+    /* A worker with all subtasks makes its last additions straight into the total, in sum_end. */
+    if (++sum->added < sum->subtask_count)
+        fold(sum, sum->vectors[sum->stack.depth - 1]);
     return ONWARD_OK;
 }
 
@@ -151,9 +157,10 @@ size_t sum_bytes(const struct sum *sum)
     return sum->active ? sum->length * sum->element_bytes : 0;
 }
 
-const void *sum_partial(const struct sum *sum, uint32_t index, size_t *bytes)
+const void *sum_partial(struct sum *sum, uint32_t index, size_t *bytes)
 {
     *bytes = sum_bytes(sum);
+    fold(sum, sum->vectors[0]);
     return sum->active && index < sum->stack.depth ? sum->vectors[index] : NULL;
 }
 
@@ -195,6 +202,10 @@ int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total)
     sum->active = false;
     if (begin_messages(sum, comm, place, &rank, &size) != ONWARD_OK)
         return ONWARD_ERR_LOST;
+    bool is_total = size == 1 && sum->open_folds > 0;
+    fold(sum, is_total ? total : sum->vectors[0]);
+    if (is_total)
+        return ONWARD_OK;
     struct sumplan plan = {.length = sum->length,
                            .element_bytes = sum->element_bytes,
                            .subtask_count = sum->subtask_count,

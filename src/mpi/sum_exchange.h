@@ -29,7 +29,7 @@ void *sum_buffer(struct sum *sum);
 int sum_add(struct sum *sum, uint32_t subtask, const void *contribution);
 /* Returns a partial sum that sum_end is about to send, or NULL if index is past the last. *bytes is
  * the size of each partial sum. */
-const void *sum_partial(const struct sum *sum, uint32_t index, size_t *bytes);
+const void *sum_partial(struct sum *sum, uint32_t index, size_t *bytes);
 /* Returns the size of one contribution to the open sum, or 0 if no sum was begun. */
 size_t sum_bytes(const struct sum *sum);
 /* A sum is open from its beginning until it is ended or forgotten. sum_next returns the next

@@ -23,13 +23,11 @@ static const cyaml_schema_value_t text_value = {
     CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char *, 0, CYAML_UNLIMITED)};
 
 #define PARENT (((struct config_yaml *)0)->data)
-static const cyaml_schema_field_t data_fields[] = {TEXT_FIELD("file", file),
-                                                   TEXT_FIELD("train", train),
-                                                   TEXT_FIELD("test", test),
-                                                   TEXT_FIELD("features", features),
-                                                   TEXT_FIELD("labels", labels),
-                                                   TEXT_FIELD("one_scale", one_scale),
-                                                   CYAML_FIELD_END};
+static const cyaml_schema_field_t data_fields[] = {
+    TEXT_FIELD("file", file),       TEXT_FIELD("train", train),
+    TEXT_FIELD("test", test),       TEXT_FIELD("features", features),
+    TEXT_FIELD("labels", labels),   TEXT_FIELD("one_scale", one_scale),
+    TEXT_FIELD("shuffle", shuffle), CYAML_FIELD_END};
 #undef PARENT
 
 #define PARENT (((struct config_yaml *)0)->model)

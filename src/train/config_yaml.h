@@ -10,7 +10,7 @@
 struct config_yaml {
     char *trainer;
     struct {
-        char *file, *train, *test, *features, *labels, *one_scale;
+        char *file, *train, *test, *features, *labels, *one_scale, *shuffle;
     } data;
     struct {
         char **hidden;

@@ -2,15 +2,27 @@
 #include "dataset.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "config_yaml.h"
+#include "memory.h"
 
 enum { PLACE_BYTES = 320 };
 
-/* A split of at most this size is kept in memory. */
-static const size_t cache_bytes = (size_t)1 << 30;
+/* Returns the size up to which a split is kept in memory. Every member of a host keeps its own copy
+ * of both splits, and together they must leave room in the job's memory. */
+static size_t cache_bytes(void)
+{
+    const uint64_t most = (uint64_t)1 << 30;
+    const char *text = getenv("OMPI_COMM_WORLD_LOCAL_SIZE");
+    if (!text)
+        text = getenv("MPI_LOCALNRANKS");
+    long members = text ? strtol(text, NULL, 10) : 1;
+    uint64_t share = memory_available_bytes("") / 2 / (uint64_t)(members > 1 ? members : 1);
+    return share < most ? share : most;
+}
 
 /* Path of the data file from the directory of the config; false: it does not fit. */
 static bool beside_config(const struct config *config, char *path)
@@ -18,7 +30,7 @@ static bool beside_config(const struct config *config, char *path)
     const char *slash = strrchr(config->path, '/');
     int directory_bytes = slash ? (int)(slash - config->path) + 1 : 0;
     int wrote =
-        snprintf(path, PATH_MAX, "%.*s%s", directory_bytes, config->path, config->data_file);
+        snprintf(path, PATH_MAX, "%.*s%s", directory_bytes, config->path, config->data.file);
     return wrote > 0 && wrote < PATH_MAX;
 }
 
@@ -36,18 +48,18 @@ static const char *place(const struct config *config, const char *key, char *tex
 static int find_file(const struct config *config, char *path, struct error *error)
 {
     char where[PLACE_BYTES];
-    snprintf(path, PATH_MAX, "%s", config->data_file);
+    snprintf(path, PATH_MAX, "%s", config->data.file);
     if (access(path, R_OK) == 0)
         return ONWARD_OK;
     if (path[0] == '/')
         return error_set(error, ONWARD_ERR_INPUT, "%s: no readable file %s",
-                         place(config, "data.file", where, sizeof where), config->data_file);
+                         place(config, "data.file", where, sizeof where), config->data.file);
     if (beside_config(config, path) && access(path, R_OK) == 0)
         return ONWARD_OK;
     return error_set(error, ONWARD_ERR_INPUT,
                      "%s: no readable file %s, looked up from the working directory, "
                      "nor %s, from the config's",
-                     place(config, "data.file", where, sizeof where), config->data_file, path);
+                     place(config, "data.file", where, sizeof where), config->data.file, path);
 }
 
 static int open_split(const struct config *config, const struct dataset *dataset, const char *key,
@@ -57,9 +69,9 @@ static int open_split(const struct config *config, const struct dataset *dataset
     char where[PLACE_BYTES];
     const struct reader_place split_place = {.path = dataset->path,
                                              .split = split,
-                                             .x = config->features_name,
-                                             .y = config->labels_name};
-    if (reader_open_place(&split_place, cache_bytes, reader, &reason) == ONWARD_OK)
+                                             .x = config->data.features_name,
+                                             .y = config->data.labels_name};
+    if (reader_open_place(&split_place, cache_bytes(), reader, &reason) == ONWARD_OK)
         return ONWARD_OK;
     int code = reason.code == ONWARD_ERR_MEMORY ? ONWARD_ERR_MEMORY : ONWARD_ERR_INPUT;
     bool is_test = strcmp(key, "data.test") == 0;
@@ -96,10 +108,10 @@ static int check_shapes(const struct config *config, const struct dataset *datas
         return error_set(error, ONWARD_ERR_INPUT,
                          "%.250s: data.test: %.200s: split %s has %llu features and %u classes, "
                          "expected the %llu and %u of split %s",
-                         config->path, dataset->path, config->test_split,
+                         config->path, dataset->path, config->data.test_split,
                          (unsigned long long)reader_features(dataset->test),
                          reader_classes(dataset->test), features, reader_classes(dataset->train),
-                         config->train_split);
+                         config->data.train_split);
     if (classes == 0 && !wants_values)
         return error_set(
             error, ONWARD_ERR_INPUT,
@@ -123,11 +135,11 @@ static int check_shapes(const struct config *config, const struct dataset *datas
  * lambda are in their units. */
 static int set_scale(const struct config *config, struct dataset *dataset, struct error *error)
 {
-    bool is_wanted = config->one_scale == ONE_SCALE_TRUE ||
-                     (config->one_scale == ONE_SCALE_AUTO && config->trainer == TRAINER_MLP);
+    bool is_wanted = config->data.one_scale == ONE_SCALE_TRUE ||
+                     (config->data.one_scale == ONE_SCALE_AUTO && config->trainer == TRAINER_MLP);
     if (!is_wanted)
         return ONWARD_OK;
-    if (config->one_scale == ONE_SCALE_TRUE) {
+    if (config->data.one_scale == ONE_SCALE_TRUE) {
         int code = reader_find_units(dataset->train, error);
         if (code == ONWARD_OK)
             code = reader_copy_units(dataset->test, dataset->train, error);
@@ -144,10 +156,11 @@ static int open_both(const struct config *config, struct dataset *dataset, struc
 {
     int code = find_file(config, dataset->path, error);
     if (code == ONWARD_OK)
-        code =
-            open_split(config, dataset, "data.train", config->train_split, &dataset->train, error);
+        code = open_split(config, dataset, "data.train", config->data.train_split, &dataset->train,
+                          error);
     if (code == ONWARD_OK)
-        code = open_split(config, dataset, "data.test", config->test_split, &dataset->test, error);
+        code = open_split(config, dataset, "data.test", config->data.test_split, &dataset->test,
+                          error);
     if (code == ONWARD_OK)
         code = check_shapes(config, dataset, error);
     return code == ONWARD_OK ? set_scale(config, dataset, error) : code;

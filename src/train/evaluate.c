@@ -9,23 +9,11 @@
 static int read_rows(const struct evaluator *evaluator, uint64_t first, uint32_t rows,
                      struct error *error)
 {
-    enum { PIECE = 256 };
-    uint64_t indices[PIECE];
-    float *x = network_input(evaluator->network);
-    int32_t *y = network_labels(evaluator->network);
-    if (!evaluator->order)
-        return reader_rows_range(evaluator->reader, first, rows, x, y, error);
-    for (uint32_t done = 0; done < rows; done += PIECE) {
-        uint32_t count = rows - done < PIECE ? rows - done : PIECE;
-        for (uint32_t i = 0; i < count; i++)
-            indices[i] = random_order_at(evaluator->order, first + done + i);
-        int code =
-            reader_rows_at(evaluator->reader, indices, count,
-                           x + (size_t)done * reader_features(evaluator->reader), y + done, error);
-        if (code != ONWARD_OK)
-            return code;
-    }
-    return ONWARD_OK;
+    struct network *network = evaluator->network;
+    if (evaluator->held)
+        return samples_read_held(evaluator->held, first, rows, network, error);
+    return reader_rows_range(evaluator->test, first, rows, network_input(network),
+                             network_labels(network), error);
 }
 
 static int score_part(const struct evaluator *evaluator, uint32_t subtask, const float *parameters,

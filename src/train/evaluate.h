@@ -5,7 +5,7 @@
 #include "dataset.h"
 #include "network.h"
 #include "onward.h"
-#include "random.h"
+#include "samples.h"
 
 struct evaluation {
     double accuracy;   /* part of the rows whose class was found, 0 to 1 */
@@ -16,9 +16,9 @@ struct evaluation {
 /* The rows to score, and the means to score them. */
 struct evaluator {
     struct onward *ow;
-    struct reader *reader;
-    uint64_t rows;                    /* how many rows to score, from the start */
-    const struct random_order *order; /* order of the rows; NULL: the reader's order */
+    struct reader *test;
+    uint64_t rows;        /* how many rows to score, from the start */
+    struct samples *held; /* has the held-out rows to score; NULL: the test split is scored */
     uint32_t classes, subtask_count;
     uint32_t chunk; /* rows that go through the network at once */
     struct network *network;

@@ -4,10 +4,11 @@
 #include <cblas.h>
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "random.h"
 
-enum { CHUNK = 256 };
+enum { CHUNK = 512 };
 enum stream { STREAM_DIRECTIONS = 1, STREAM_PHASES = 2 };
 
 struct features {
@@ -83,8 +84,7 @@ static void make_fourier(struct features *features, const float *x, int rows, do
     for (size_t i = 0; i < (size_t)rows * (size_t)inputs; i++)
         features->samples[i] = (double)x[i];
     for (int i = 0; i < rows; i++)
-        for (int k = 0; k < width; k++)
-            z[(size_t)i * stride + (size_t)k] = features->phases[k];
+        memcpy(z + (size_t)i * stride, features->phases, (size_t)width * sizeof *z);
     cblas_dgemm(CblasRowMajor, CblasNoTrans, CblasTrans, rows, width, inputs, 1.0,
                 features->samples, inputs, features->directions, inputs, 1.0, z, (int)stride);
     for (int i = 0; i < rows; i++)

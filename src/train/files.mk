@@ -18,10 +18,13 @@ libtrain_la_SOURCES = \
 	src/train/evaluate.h \
 	src/train/feature_map.c \
 	src/train/feature_map.h \
+	src/train/gradient_thread.c \
+	src/train/gradient_thread.h \
 	src/train/input_result.c \
 	src/train/input_result.h \
 	src/train/mlp.c \
 	src/train/mlp.h \
+	src/train/mlp_gradient.c \
 	src/train/mlp_result.c \
 	src/train/mlp_state.c \
 	src/train/mlp_state.h \
@@ -40,6 +43,10 @@ libtrain_la_SOURCES = \
 	src/train/random.h \
 	src/train/same_data.c \
 	src/train/same_data.h \
+	src/train/samples.c \
+	src/train/samples.h \
+	src/train/shuffle.c \
+	src/train/shuffle.h \
 	src/train/step_error.h \
 	src/train/train_config.c \
 	src/train/train_config.h

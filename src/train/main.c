@@ -136,10 +136,41 @@ static int check_data(const struct arguments *arguments, const struct config *co
     return code == ONWARD_OK && run ? check_same(config, dataset, run, error) : code;
 }
 
+/* A sequential build of OpenBLAS is not thread-safe. In an OpenMP build only the environment limits
+ * what a new thread starts. */
+static bool can_threads_call_blas(void)
+{
+    const char *limit = getenv("OMP_NUM_THREADS");
+    if (openblas_get_parallel() == OPENBLAS_OPENMP)
+        return limit && strcmp(limit, "1") == 0;
+    return openblas_get_parallel() == OPENBLAS_THREAD && openblas_get_num_threads() == 1;
+}
+
+/* OpenBLAS gets one thread unless the user asks for more, because its thread count can change the
+ * bits. */
+static int set_threads(struct config *config, struct error *error)
+{
+    const char *text = getenv("ONWARD_THREADS");
+    char *end;
+    if (!getenv("OPENBLAS_NUM_THREADS") && !getenv("OMP_NUM_THREADS"))
+        openblas_set_num_threads(1);
+    if (!text || !*text)
+        return ONWARD_OK;
+    long count = strtol(text, &end, 10);
+    if (*end || count < 1 || count > INT_MAX)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "ONWARD_THREADS=%.40s: expected a whole number from 1 on", text);
+    if (can_threads_call_blas())
+        config->thread_count = (uint32_t)count;
+    return ONWARD_OK;
+}
+
 static int read_input(const char *path, struct config *config, struct dataset *dataset,
                       struct error *error)
 {
     int code = config_load(path, config, error);
+    if (code == ONWARD_OK)
+        code = set_threads(config, error);
     if (code != ONWARD_OK)
         return code;
     if (config->trainer == TRAINER_RIDGE && !has_ridge)
@@ -154,14 +185,6 @@ static int read_input(const char *path, struct config *config, struct dataset *d
     if (code != ONWARD_OK)
         dataset_close(dataset);
     return code;
-}
-
-/* A worker uses one thread, and another machine's count must not change the bits, unless the user
- * asks for more. */
-static void limit_threads(void)
-{
-    if (!getenv("OPENBLAS_NUM_THREADS") && !getenv("OMP_NUM_THREADS"))
-        openblas_set_num_threads(1);
 }
 
 static void set_options(const struct config *config, struct onward_options *options)
@@ -218,7 +241,6 @@ static int train(const struct config *config, const struct dataset *dataset)
     struct onward_options options;
     struct onward *ow;
     set_options(config, &options);
-    limit_threads();
     int code = onward_open(MPI_COMM_NULL, &options, &ow);
     if (code != ONWARD_OK) {
         say_once(onward_text(NULL));

@@ -4,11 +4,7 @@
  * subtasks; write the next state. A step in which a member was lost is left at once and done again
  * in the role that onward_next gives.
  *
- * With train.patience the steps after an early end change nothing: each takes some microseconds.
- *
- * The samples of all epochs of data form one sequence: sample number s is the one at place s %
- * rows of the order of epoch s / rows. Step t takes numbers t * batch and on, and subtask k a fixed
- * slice of these, so who computes it does not matter. */
+ * With train.patience the steps after an early end change nothing: each takes some microseconds. */
 #include "mlp.h"
 
 #include <math.h>
@@ -17,62 +13,7 @@
 
 #include "confusion.h"
 #include "mlp_state.h"
-#include "random.h"
 #include "step_error.h"
-
-/* The samples of one subtask of a step, as rows of the training split. */
-static uint32_t choose_samples(const struct mlp *mlp, int64_t step, uint32_t subtask)
-{
-    uint64_t held = mlp->config->held_rows, rows = mlp->dataset->train_rows - held;
-    uint64_t batch = (uint64_t)mlp->config->batch;
-    uint64_t first, count;
-    struct random_order order;
-    dataset_part(batch, mlp->subtask_count, subtask, &first, &count);
-    first += (uint64_t)step * batch;
-    for (uint64_t i = 0; i < count; i++) {
-        uint64_t place = (first + i) % rows;
-        if (i == 0 || place == 0)
-            random_order_init(&order, (uint64_t)mlp->config->seed, (first + i) / rows, rows);
-        mlp->indices[i] = random_order_at(&order, place);
-        if (held > 0)
-            mlp->indices[i] = random_order_at(&mlp->held_order, held + mlp->indices[i]);
-    }
-    return (uint32_t)count;
-}
-
-/* The contribution of a subtask is built where onward_sum wants it. */
-static int add_subtask(struct mlp *mlp, int64_t step, uint32_t subtask, struct error *error)
-{
-    float *contribution = onward_sum_buffer(mlp->ow);
-    if (!contribution)
-        return step_error(mlp->ow, ONWARD_ERR_ORDER, error);
-    uint32_t count = choose_samples(mlp, step, subtask);
-    int code = reader_rows_at(mlp->dataset->train, mlp->indices, count, network_input(mlp->network),
-                              network_labels(mlp->network), error);
-    if (code != ONWARD_OK)
-        return code;
-    network_gradient(mlp->network, mlp->state.parameters, count, 1.0F / (float)mlp->config->batch,
-                     contribution, contribution + mlp->shape.parameter_count);
-    code = onward_sum_add(mlp->ow, subtask, contribution);
-    return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);
-}
-
-/* Leaves the gradient and the sum of the losses of the whole batch in mlp->total. */
-static int sum_gradient(struct mlp *mlp, const struct onward_role *role, struct error *error)
-{
-    int code = onward_sum_begin(mlp->ow, ONWARD_FLOAT, mlp->shape.parameter_count + 1);
-    if (code != ONWARD_OK)
-        return step_error(mlp->ow, code, error);
-    for (uint32_t k = role->first; k < role->first + role->count; k++) {
-        if (!onward_ok(mlp->ow))
-            return ONWARD_ERR_LOST;
-        code = add_subtask(mlp, role->step, k, error);
-        if (code != ONWARD_OK)
-            return code;
-    }
-    code = onward_sum_end(mlp->ow, mlp->total);
-    return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);
-}
 
 /* Scores the parameters on the test split or on the held-out rows. */
 static int score_parameters(struct mlp *mlp, const struct onward_role *role, bool on_test,
@@ -80,10 +21,10 @@ static int score_parameters(struct mlp *mlp, const struct onward_role *role, boo
 {
     const struct dataset *dataset = mlp->dataset;
     const struct evaluator evaluator = {.ow = mlp->ow,
-                                        .reader = on_test ? dataset->test : dataset->train,
+                                        .test = dataset->test,
                                         .rows =
                                             on_test ? dataset->test_rows : mlp->config->held_rows,
-                                        .order = on_test ? NULL : &mlp->held_order,
+                                        .held = on_test ? NULL : mlp->samples,
                                         .classes = dataset->classes,
                                         .subtask_count = mlp->subtask_count,
                                         .chunk = mlp->chunk,
@@ -229,7 +170,7 @@ static int do_step(struct mlp *mlp, const struct onward_role *role, struct error
                    ? score_parameters(mlp, role, on_test, mlp->state.parameters, &score, error)
                    : ONWARD_OK;
     if (code == ONWARD_OK)
-        code = sum_gradient(mlp, role, error);
+        code = mlp_sum_gradient(mlp, role, error);
     if (code == ONWARD_OK && !onward_ok(mlp->ow))
         code = ONWARD_ERR_LOST;
     if (code == ONWARD_OK)
@@ -292,11 +233,15 @@ static int loop(struct mlp *mlp, struct error *error)
     struct onward_role role;
     int verdict;
     report(mlp, "samples_per_step", (double)mlp->config->batch);
+    const char *advice = samples_advice(mlp->samples);
     if (mlp->dataset->lacks_scale)
         onward_warn(mlp->ow,
                     "the features are of different scale, from which little is learned: "
                     "add one_scale: true to data in the config, or import the table again");
     while ((verdict = onward_next(mlp->ow, &role)) > 0) {
+        if (advice && role.rank == 0)
+            onward_warn(mlp->ow, advice);
+        advice = NULL;
         mlp_read_state(mlp);
         int code = verdict == ONWARD_STEP ? do_step(mlp, &role, error) : finish(mlp, &role, error);
         if (code != ONWARD_OK && code != ONWARD_ERR_LOST && !ends_task(mlp->ow, code, error))

@@ -8,16 +8,12 @@
 /* Rows of an evaluation that go through the network at once, unless a subtask has more. */
 enum { MIN_CHUNK = 256 };
 
-/* This epoch number selects the random order of the held-out rows. No real epoch of the data has
- * it. */
-static const uint64_t held_out_epoch = UINT64_MAX;
-
 static int allocate(struct mlp *mlp)
 {
     mlp->total = network_floats(mlp->shape.parameter_count + 1);
-    mlp->indices = calloc(mlp->chunk, sizeof *mlp->indices);
+    mlp->samples = samples_create(mlp->config, mlp->dataset->train, mlp->chunk);
     bool is_complete = confusion_create(mlp->dataset->classes, &mlp->confusion);
-    return mlp->total && mlp->indices && is_complete ? ONWARD_OK : ONWARD_ERR_MEMORY;
+    return mlp->total && mlp->samples && is_complete ? ONWARD_OK : ONWARD_ERR_MEMORY;
 }
 
 struct array_plan {
@@ -97,8 +93,6 @@ static int measure(struct mlp *mlp, struct error *error)
     mlp->subtask_count = (uint32_t)config->subtasks;
     dataset_part((uint64_t)config->batch, mlp->subtask_count, 0, &first, &most);
     mlp->chunk = most > MIN_CHUNK ? (uint32_t)most : MIN_CHUNK;
-    random_order_init(&mlp->held_order, (uint64_t)config->seed, held_out_epoch,
-                      mlp->dataset->train_rows);
     mlp->history_length = config_evaluation_count(config, config->steps);
     return network_shape_init(&mlp->shape, mlp->dataset->features, config->hidden,
                               config->hidden_count, mlp->dataset->classes, error);
@@ -137,7 +131,9 @@ void mlp_destroy(struct mlp *mlp)
     if (!mlp)
         return;
     network_destroy(mlp->network);
-    free(mlp->indices);
+    samples_destroy(mlp->samples);
+    for (uint32_t i = 0; i < mlp->thread_count; i++)
+        gradient_thread_destroy(mlp->threads[i]);
     free(mlp->total);
     free(mlp->confusion);
     free(mlp);

@@ -8,6 +8,7 @@
 
 #include "dataset.h"
 #include "evaluate.h"
+#include "gradient_thread.h"
 #include "network.h"
 #include "onward.h"
 #include "optimizer.h"
@@ -41,6 +42,9 @@ enum mlp_array {
     ARRAY_COUNT
 };
 
+/* OpenBLAS serves a limited number of calling threads, which may be as low as 50. */
+enum { MLP_MAX_THREADS = 31 };
+
 struct mlp {
     struct onward *ow;
     const struct config *config;
@@ -57,14 +61,12 @@ struct mlp {
     int array[ARRAY_COUNT];                   /* -1: there is none */
     uint64_t history_length; /* by the steps of the config, so it is the same in each run of it */
 
-    /* In this order of the training rows, the first config->held_rows are held out for evaluation.
-     * The model learns from the rest. */
-    struct random_order held_order;
-
     /* work space */
     struct network *network;
-    uint32_t chunk;    /* rows the network has room for: fixed by the config */
-    uint64_t *indices; /* samples of one subtask */
+    uint32_t chunk; /* rows the network has room for: fixed by the config */
+    struct samples *samples;
+    struct gradient_thread *threads[MLP_MAX_THREADS]; /* beside the worker's own thread */
+    uint32_t thread_count;
     double *confusion; /* final matrix [classes, classes]; NULL: too many classes */
     float *total;      /* the summed gradient, and behind it the summed loss */
 };
@@ -75,6 +77,9 @@ void mlp_destroy(struct mlp *mlp);
 
 /* The state moves with each step: after each onward_next, before anything is read. */
 void mlp_read_state(struct mlp *mlp);
+
+/* Leaves the gradient and the sum of the losses of the whole batch in mlp->total. Collective. */
+int mlp_sum_gradient(struct mlp *mlp, const struct onward_role *role, struct error *error);
 
 /* These scores are computed after the last step. */
 struct mlp_scores {

@@ -209,10 +209,10 @@ int model_read_result(struct model *model, const char *path, struct error *error
 static void settle_data_file(struct config *config, const char *directory)
 {
     char path[PATH_MAX];
-    if (config->data_file[0] != '/' &&
-        file_join(path, sizeof path, directory, config->data_file, NULL) == ONWARD_OK &&
+    if (config->data.file[0] != '/' &&
+        file_join(path, sizeof path, directory, config->data.file, NULL) == ONWARD_OK &&
         access(path, R_OK) == 0)
-        strcpy(config->data_file, path);
+        strcpy(config->data.file, path);
 }
 
 static int load_task(struct model *model, const char *run, struct error *error)

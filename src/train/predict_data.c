@@ -82,7 +82,7 @@ int predict_open_rows(const struct predict_data *data, const struct model *model
     const char *const splits[] = {"test", ".", "train"}; /* ".": datasets at the top of the file */
     struct reader_place place = {.path = has_rows ? data->rows : data->path,
                                  .split = has_rows ? "rows" : data->split,
-                                 .x = has_rows ? NULL : model->config.features_name,
+                                 .x = has_rows ? NULL : model->config.data.features_name,
                                  .has_no_y = true};
     int code = ONWARD_ERR_INPUT;
     if (place.split)

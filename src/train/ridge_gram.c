@@ -3,8 +3,8 @@
  * A subtask is the features of one block of samples. Each worker makes those of its own subtasks
  * and sends every other worker the columns of Z that this one needs: for its part of Z'Z the
  * columns of its rows and those of its columns. Then each multiplies for its own blocks, below the
- * diagonal alone, which needs no communication: one dgemm a block column, or one dsyrk where it is
- * alone. This moves as much as pdsyrk would and has no synchronisation inside. */
+ * diagonal alone, which needs no communication: a few dgemm calls, or one dsyrk if it is
+ * the only worker. This moves as much as pdsyrk would and has no synchronisation inside. */
 #include <cblas.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -30,6 +30,13 @@ static double *copy_blocks(const struct blocks *blocks, const double *from, doub
         to += count;
     }
     return to;
+}
+
+static double *copy_row(const struct ridge *ridge, const struct take *take, uint64_t row,
+                        double *to)
+{
+    const double *from = ridge->z + row * (ridge->terms + ridge->targets);
+    return copy_blocks(&take->then, from + ridge->terms, copy_blocks(&take->first, from, to));
 }
 
 static struct take take_of(const struct ridge *ridge, int rank, bool for_rows)
@@ -60,7 +67,6 @@ static uint64_t samples_of(const struct ridge *ridge, int rank)
 static int exchange(struct ridge *ridge, uint64_t own, bool for_rows, double *part)
 {
     int size = ridge->role.size;
-    uint64_t stride = ridge->terms + ridge->targets;
     int *counts = calloc((size_t)size * 2, sizeof *counts);
     if (!counts)
         return ONWARD_ERR_MEMORY;
@@ -70,12 +76,29 @@ static int exchange(struct ridge *ridge, uint64_t own, bool for_rows, double *pa
         struct take take = take_of(ridge, rank, for_rows);
         counts[rank] = (int)(own * take_width(&take));
         counts[size + rank] = (int)(samples_of(ridge, rank) * take_width(&mine));
-        for (uint64_t i = 0; i < own; i++) {
-            to = copy_blocks(&take.first, ridge->z + i * stride, to);
-            to = copy_blocks(&take.then, ridge->z + i * stride + ridge->terms, to);
-        }
+        for (uint64_t i = 0; i < own; i++)
+            to = copy_row(ridge, &take, i, to);
     }
     int code = grid_exchange(ridge->role.comm, ridge->packed, counts, part, counts + size);
+    free(counts);
+    return code;
+}
+
+/* In a grid of one row every worker needs all of Z. The rows are gathered in place, and each worker
+ * picks its own columns from them. */
+static int gather(struct ridge *ridge, uint64_t samples)
+{
+    uint64_t stride = ridge->terms + ridge->targets;
+    const struct take take = take_of(ridge, ridge->role.rank, false);
+    double *to = ridge->column_part;
+    int *counts = calloc((size_t)ridge->role.size, sizeof *counts);
+    if (!counts)
+        return ONWARD_ERR_MEMORY;
+    for (int rank = 0; rank < ridge->role.size; rank++)
+        counts[rank] = (int)(samples_of(ridge, rank) * stride);
+    int code = grid_gather(ridge->role.comm, ridge->z, counts);
+    for (uint64_t i = 0; i < samples && code == ONWARD_OK; i++)
+        to = copy_row(ridge, &take, i, to);
     free(counts);
     return code;
 }
@@ -87,28 +110,45 @@ struct factors {
     uint64_t down_stride, across_stride, targets_at, samples;
 };
 
-static void multiply_gram(const struct ridge *ridge, const struct factors *factors)
+/* Multiplies for the worker's block columns from `begin` to before `end`, above row `end_row`.
+ * Their blocks below the diagonal form a staircase. It is cut into a large rectangle and two
+ * smaller staircases, because dgemm copies both factors anew in each call. */
+static void multiply_stairs(const struct ridge *ridge, const struct factors *factors,
+                            uint64_t begin, uint64_t end, uint64_t end_row)
 {
     const struct blocks rows = ridge_rows(ridge, ridge->role.rank);
     const struct blocks columns = ridge_columns(ridge, ridge->role.rank);
     const struct ridge_share *share = &ridge->share;
-    double *gram = onward_part(ridge->ow, ridge->gram, NULL);
-    if (ridge->role.size == 1) { /* packs Z once, where a dgemm a block column does each time */
-        cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, (int)share->rows,
-                    (int)factors->samples, 1.0, factors->down, (int)factors->down_stride, 1.0, gram,
-                    (int)share->rows);
+    if (begin == end)
         return;
-    }
-    for (uint64_t at = 0; at < share->columns; at += ridge->block) {
-        uint64_t width = share->columns - at < ridge->block ? share->columns - at : ridge->block;
-        uint64_t from = blocks_first_from(&rows, blocks_global(&columns, at));
-        if (from < share->rows)
-            cblas_dgemm(CblasColMajor, CblasNoTrans, CblasTrans, (int)(share->rows - from),
-                        (int)width, (int)factors->samples, 1.0, factors->down + from,
-                        (int)factors->down_stride, factors->across + at,
-                        (int)factors->across_stride, 1.0, gram + at * share->rows + from,
-                        (int)share->rows);
-    }
+    uint64_t middle = (begin + end - 1) / 2, left = begin * ridge->block,
+             right = (middle + 1) * ridge->block;
+    uint64_t top = blocks_first_from(&rows, blocks_global(&columns, middle * ridge->block));
+    uint64_t width = (right < share->columns ? right : share->columns) - left;
+    double *gram = onward_part(ridge->ow, ridge->gram, NULL);
+    if (top < end_row)
+        cblas_dgemm(CblasColMajor, CblasNoTrans, CblasTrans, (int)(end_row - top), (int)width,
+                    (int)factors->samples, 1.0, factors->down + top, (int)factors->down_stride,
+                    factors->across + left, (int)factors->across_stride, 1.0,
+                    gram + left * share->rows + top, (int)share->rows);
+    multiply_stairs(ridge, factors, begin, middle, top);
+    multiply_stairs(ridge, factors, middle + 1, end, end_row);
+}
+
+static void multiply_gram(const struct ridge *ridge, const struct factors *factors)
+{
+    const struct ridge_share *share = &ridge->share;
+    uint64_t count = (share->columns + ridge->block - 1) / ridge->block;
+    /* Narrow blocks fill only the edges of the tiles of dgemm, which may round differently. Such
+     * block columns keep a call each, so that a resumed task keeps its bits. */
+    uint64_t together = ridge->block < RIDGE_MOST_BLOCK ? 1 : count;
+    if (ridge->role.size == 1)
+        cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, (int)share->rows,
+                    (int)factors->samples, 1.0, factors->down, (int)factors->down_stride, 1.0,
+                    onward_part(ridge->ow, ridge->gram, NULL), (int)share->rows);
+    else
+        for (uint64_t at = 0; at < count; at += together)
+            multiply_stairs(ridge, factors, at, at + together, share->rows);
 }
 
 static void multiply(const struct ridge *ridge, const struct factors *factors)
@@ -125,24 +165,46 @@ static void multiply(const struct ridge *ridge, const struct factors *factors)
                     moments, (int)share->rows);
 }
 
+/* Brings each worker the parts of Z that it multiplies. */
+static int share_rows(struct ridge *ridge, uint64_t own, struct factors *factors)
+{
+    const struct ridge_share *share = &ridge->share;
+    if (ridge->role.size == 1)
+        return ONWARD_OK;
+    factors->across = ridge->column_part;
+    factors->across_stride = share->columns + share->right;
+    factors->targets_at = share->columns;
+    if (ridge->grid_rows == 1)
+        return gather(ridge, factors->samples);
+    factors->down = ridge->row_part;
+    factors->down_stride = share->rows;
+    int code = exchange(ridge, own, true, ridge->row_part);
+    return code == ONWARD_OK ? exchange(ridge, own, false, ridge->column_part) : code;
+}
+
+static void read_ahead(const struct ridge *ridge)
+{
+    struct reader_run run;
+    if (ridge->role.step + 1 >= config_batch_steps(ridge->config))
+        return;
+    ridge_samples(ridge, ridge->role.step + 1, ridge->role.first, ridge->role.count, &run.first,
+                  &run.count);
+    reader_expect(ridge->dataset->train, &run, 1);
+}
+
 int ridge_accumulate(struct ridge *ridge, struct error *error)
 {
-    uint64_t first, own, stride = ridge->terms + ridge->targets, all, unused;
-    const struct ridge_share *share = &ridge->share;
+    uint64_t first, own, stride = ridge->terms + ridge->targets, first_of_all, all;
     ridge_samples(ridge, ridge->role.step, ridge->role.first, ridge->role.count, &first, &own);
-    ridge_samples(ridge, ridge->role.step, 0, (uint32_t)ridge->config->subtasks, &unused, &all);
-    int code = ridge_make_rows(ridge, ridge->dataset->train, first, own, ridge->z, error);
+    ridge_samples(ridge, ridge->role.step, 0, (uint32_t)ridge->config->subtasks, &first_of_all,
+                  &all);
+    double *z = ridge->z + (ridge->grid_rows == 1 ? (first - first_of_all) * stride : 0);
+    read_ahead(ridge);
+    int code = ridge_make_rows(ridge, ridge->dataset->train, first, own, z, error);
     if (code != ONWARD_OK)
         return code;
     struct factors factors = {ridge->z, ridge->z, stride, stride, ridge->terms, all};
-    if (ridge->role.size > 1) {
-        factors = (struct factors){ridge->row_part, ridge->column_part,
-                                   share->rows,     share->columns + share->right,
-                                   share->columns,  all};
-        code = exchange(ridge, own, true, ridge->row_part);
-        if (code == ONWARD_OK)
-            code = exchange(ridge, own, false, ridge->column_part);
-    }
+    code = share_rows(ridge, own, &factors);
     if (code == ONWARD_OK && !onward_ok(ridge->ow))
         code = ONWARD_ERR_LOST;
     if (code == ONWARD_ERR_MEMORY)

@@ -4,14 +4,15 @@
 #include <stdlib.h>
 
 #include "confusion.h"
+#include "pages.h"
 
 /* Large enough for dgemm, small enough for a balanced share of a small system. */
-enum { MOST_BLOCK = 128, LEAST_BLOCK = 4, BLOCKS_AT_LEAST = 16, ALIGNMENT_BYTES = 64 };
+enum { LEAST_BLOCK = 4, BLOCKS_AT_LEAST = 16 };
 
 static uint64_t choose_block(uint64_t terms)
 {
     uint64_t block = terms / BLOCKS_AT_LEAST;
-    return block > MOST_BLOCK ? MOST_BLOCK : block < LEAST_BLOCK ? LEAST_BLOCK : block;
+    return block > RIDGE_MOST_BLOCK ? RIDGE_MOST_BLOCK : block < LEAST_BLOCK ? LEAST_BLOCK : block;
 }
 
 static struct blocks split_rows(const struct ridge *ridge, int rank, int size, uint64_t extent)
@@ -169,11 +170,10 @@ void ridge_destroy(struct ridge *ridge)
 
 static double *numbers(uint64_t count)
 {
-    uint64_t bytes = (count * sizeof(double) / ALIGNMENT_BYTES + 1) * ALIGNMENT_BYTES;
-    return aligned_alloc(ALIGNMENT_BYTES, bytes);
+    return pages_allocate((count + 1) * sizeof(double));
 }
 
-/* A worker alone needs no exchange: what it made is what it takes. */
+/* In a grid of one row each worker needs the whole batch, and z has room for it. */
 static int make_work(struct ridge *ridge)
 {
     uint64_t batch = (uint64_t)ridge->config->batch, first, own;
@@ -181,14 +181,16 @@ static int make_work(struct ridge *ridge)
     const struct ridge_share *share = &ridge->share;
     dataset_part(batch, subtasks, 0, &first, &own); /* the largest subtask */
     own *= ridge->role.count;
-    ridge->z = numbers(own * (ridge->terms + ridge->targets));
+    ridge->z = numbers((ridge->grid_rows == 1 ? batch : own) * (ridge->terms + ridge->targets));
     if (ridge->role.size == 1)
         return ridge->z ? ONWARD_OK : ONWARD_ERR_MEMORY;
-    uint64_t down = ridge->terms * (uint64_t)ridge->grid_columns;
+    ridge->column_part = numbers(batch * (share->columns + share->right));
+    if (ridge->grid_rows == 1)
+        return ridge->z && ridge->column_part ? ONWARD_OK : ONWARD_ERR_MEMORY;
+    uint64_t down = ridge->terms * (uint64_t)(ridge->role.size / ridge->grid_rows);
     uint64_t across = (ridge->terms + ridge->targets) * (uint64_t)ridge->grid_rows;
     ridge->packed = numbers(own * (down > across ? down : across));
     ridge->row_part = numbers(batch * share->rows);
-    ridge->column_part = numbers(batch * (share->columns + share->right));
     return ridge->z && ridge->packed && ridge->row_part && ridge->column_part ? ONWARD_OK
                                                                               : ONWARD_ERR_MEMORY;
 }
@@ -198,7 +200,8 @@ int ridge_take_role(struct ridge *ridge, const struct onward_role *role, struct 
     grid_abandon(ridge->grid);
     ridge->grid = NULL;
     ridge->role = *role;
-    grid_shape(role->size, &ridge->grid_rows, &ridge->grid_columns);
+    int grid_columns;
+    grid_shape(role->size, &ridge->grid_rows, &grid_columns);
     ridge->share = ridge_share_of(ridge, role->rank);
     release_work(ridge);
     if (make_work(ridge) != ONWARD_OK)

@@ -41,7 +41,7 @@ struct ridge {
 
     /* of the role */
     struct onward_role role;
-    int grid_rows, grid_columns;
+    int grid_rows;
     struct ridge_share share;
     struct grid *grid; /* NULL until it is needed */
 
@@ -49,12 +49,13 @@ struct ridge {
      * samples those that the own parts need */
     float *x;
     int32_t *y;
-    double *values;    /* regression targets, used instead of classes */
-    double *confusion; /* matrix for the best lambda; NULL: no classes, or too many */
+    double *values;          /* regression targets, used instead of classes */
+    double *confusion;       /* matrix for the best lambda; NULL: no classes, or too many */
+    int64_t confusion_epoch; /* the epoch in which the matrix was counted, or 0 */
     double *z, *packed, *row_part, *column_part;
 };
 
-enum { RIDGE_CHUNK = 512 };
+enum { RIDGE_CHUNK = 512, RIDGE_MOST_BLOCK = 128 };
 
 int ridge_create(struct onward *ow, const struct config *config, const struct dataset *dataset,
                  struct ridge **ridge, struct error *error);

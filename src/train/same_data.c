@@ -37,8 +37,8 @@ int same_data_check(const char *run_directory, const struct config *config,
     return error_set(error, ONWARD_ERR_INPUT,
                      "%.250s: data.file: split %s of %.200s is not the data that the task began "
                      "with: put that back or begin a new task; without %.200s the task goes on",
-                     config->path, is_other ? config->train_split : config->test_split,
-                     config->data_file, path);
+                     config->path, is_other ? config->data.train_split : config->data.test_split,
+                     config->data.file, path);
 }
 
 int same_data_keep(const char *run_directory, const struct dataset *dataset, struct error *error)

@@ -22,6 +22,7 @@ static const char *const optimizers[] = {"sgd", "adam", NULL};
 static const char *const features[] = {"raw", "fourier", NULL};
 static const char *const targets[] = {"class", "value", NULL};
 static const char *const one_scales[] = {"auto", "true", "false", NULL};
+static const char *const shuffles[] = {"rows", "blocks", NULL};
 static const char *const schedules[] = {"constant", "step", "cosine", NULL};
 
 struct key {
@@ -40,13 +41,17 @@ enum { ANY_TRAINER = -1 };
 
 static const struct key keys[] = {
     {"trainer", PLACE(trainer, trainer), KIND_CHOICE, 0, 0, NULL, trainers, ANY_TRAINER},
-    {"data.file", PLACE(data.file, data_file), KIND_FILE, 0, 0, NULL, NULL, ANY_TRAINER},
-    {"data.train", PLACE(data.train, train_split), KIND_NAME, 0, 0, "train", NULL, ANY_TRAINER},
-    {"data.test", PLACE(data.test, test_split), KIND_NAME, 0, 0, "test", NULL, ANY_TRAINER},
-    {"data.features", PLACE(data.features, features_name), KIND_NAME, 0, 0, "x", NULL, ANY_TRAINER},
-    {"data.labels", PLACE(data.labels, labels_name), KIND_NAME, 0, 0, "y", NULL, ANY_TRAINER},
-    {"data.one_scale", PLACE(data.one_scale, one_scale), KIND_CHOICE, 0, 0, "auto", one_scales,
+    {"data.file", PLACE(data.file, data.file), KIND_FILE, 0, 0, NULL, NULL, ANY_TRAINER},
+    {"data.train", PLACE(data.train, data.train_split), KIND_NAME, 0, 0, "train", NULL,
      ANY_TRAINER},
+    {"data.test", PLACE(data.test, data.test_split), KIND_NAME, 0, 0, "test", NULL, ANY_TRAINER},
+    {"data.features", PLACE(data.features, data.features_name), KIND_NAME, 0, 0, "x", NULL,
+     ANY_TRAINER},
+    {"data.labels", PLACE(data.labels, data.labels_name), KIND_NAME, 0, 0, "y", NULL, ANY_TRAINER},
+    {"data.one_scale", PLACE(data.one_scale, data.one_scale), KIND_CHOICE, 0, 0, "auto", one_scales,
+     ANY_TRAINER},
+    {"data.shuffle", PLACE(data.shuffle, data.shuffle), KIND_CHOICE, 0, 0, "rows", shuffles,
+     TRAINER_MLP},
     {"model.seed", PLACE(model.seed, seed), KIND_WHOLE, 0, 1e15, "1", NULL, ANY_TRAINER},
     {"train.batch", PLACE(train.batch, batch), KIND_WHOLE, 1, 1 << 24, NULL, NULL, ANY_TRAINER},
     {"train.epochs", PLACE(train.epochs, epochs), KIND_WHOLE, 1, 1e9, "0", NULL, TRAINER_MLP},
@@ -392,9 +397,9 @@ static int check_together(const struct source *source, const struct config_yaml 
                          "%s: %lld, expected at most the batch of %lld samples",
                          place(source, "train.subtasks", where, sizeof where),
                          (long long)config->subtasks, (long long)config->batch);
-    if (strcmp(config->train_split, config->test_split) == 0)
+    if (strcmp(config->data.train_split, config->data.test_split) == 0)
         return refuse(source, "data.test", error, "the same split as data.train: \"",
-                      config->test_split);
+                      config->data.test_split);
     return ONWARD_OK;
 }
 

@@ -29,15 +29,22 @@ enum config_trainer { TRAINER_MLP, TRAINER_RIDGE };
 enum config_one_scale { ONE_SCALE_AUTO, ONE_SCALE_TRUE, ONE_SCALE_FALSE };
 enum config_features { FEATURES_RAW, FEATURES_FOURIER };
 enum config_target { TARGET_CLASS, TARGET_VALUE };
+enum config_shuffle { SHUFFLE_ROWS, SHUFFLE_BLOCKS };
+
+struct config_data {
+    char file[PATH_MAX];
+    char train_split[CONFIG_NAME_BYTES], test_split[CONFIG_NAME_BYTES];
+    char features_name[CONFIG_NAME_BYTES], labels_name[CONFIG_NAME_BYTES]; /* datasets of a split */
+    int one_scale; /* enum config_one_scale */
+    int shuffle;   /* enum config_shuffle */
+};
 
 struct config {
     char path[PATH_MAX];             /* of the config itself */
     char text[CONFIG_MAX_BYTES + 1]; /* as it was read */
     int trainer;                     /* enum config_trainer */
-    char data_file[PATH_MAX];
-    char train_split[CONFIG_NAME_BYTES], test_split[CONFIG_NAME_BYTES];
-    char features_name[CONFIG_NAME_BYTES], labels_name[CONFIG_NAME_BYTES]; /* datasets of a split */
-    int one_scale; /* enum config_one_scale */
+    struct config_data data;
+    uint32_t thread_count; /* from the environment, since it belongs to the machine; 0 means 1 */
     uint32_t hidden[NETWORK_MAX_LAYERS - 1];
     uint32_t hidden_count;
     int64_t seed;

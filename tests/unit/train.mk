@@ -6,7 +6,8 @@ unit_tests += \
 	tests/unit/train/test_mlp \
 	tests/unit/train/test_network \
 	tests/unit/train/test_optimizer \
-	tests/unit/train/test_random
+	tests/unit/train/test_random \
+	tests/unit/train/test_samples
 endif
 tests_unit_train_test_config_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_config_LDADD = $(train_test_ldadd)
@@ -25,3 +26,5 @@ tests_unit_train_test_optimizer_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_optimizer_LDADD = $(train_test_ldadd)
 tests_unit_train_test_random_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_random_LDADD = $(train_test_ldadd)
+tests_unit_train_test_samples_CPPFLAGS = $(train_test_cppflags) $(store_cflags)
+tests_unit_train_test_samples_LDADD = $(train_test_ldadd) $(HDF5_LIBS)

@@ -54,11 +54,23 @@ static const struct argp train_argp = {
     .children = children,
 };
 
+/* OpenBLAS would start a thread for each core when it is loaded, and all of them spin for a tenth
+ * of a second. The cores that Slurm gives a worker go to the trainer's own threads instead. */
+static void set_thread_defaults(void)
+{
+    const char *cores = getenv("SLURM_CPUS_PER_TASK");
+    if (!getenv("OPENBLAS_NUM_THREADS"))
+        setenv("OMP_NUM_THREADS", "1", 0);
+    if (cores)
+        setenv("ONWARD_THREADS", cores, 0);
+}
+
 int train_check(const char *config, const char *run_directory)
 {
     char train[PATH_MAX];
     static struct quick_result result;
     struct error error;
+    set_thread_defaults();
     if (find_own("onward-train", "ONWARD_TRAIN", train, sizeof train, &error) != ONWARD_OK)
         return say_error(&error);
     char *const command[] = {train,

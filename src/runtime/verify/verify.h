@@ -55,6 +55,6 @@ void verify_want_comparison(struct onward *ow);
 const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t subtask,
                                 const void *contribution);
 /* All contributions of this worker are in the sum, which is about to end. */
-void verify_sum(struct onward *ow, const struct sum *sum);
+void verify_sum(struct onward *ow, struct sum *sum);
 
 #endif

@@ -12,9 +12,6 @@
 
 #include "vectors.h"
 
-/* These set how many rows ahead a cached row is prefetched, and how many of its bytes. */
-enum { PREFETCH_ROWS = 4, PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
-
 uint64_t reader_rows(const struct reader *reader)
 {
     return reader->rows;
@@ -23,6 +20,30 @@ uint64_t reader_rows(const struct reader *reader)
 uint64_t reader_features(const struct reader *reader)
 {
     return reader->features;
+}
+
+uint64_t reader_row_bytes(const struct reader *reader)
+{
+    return reader->row_bytes + sizeof(int32_t);
+}
+
+bool reader_is_cached(const struct reader *reader)
+{
+    return reader->x_cache != NULL;
+}
+
+bool reader_reads_ahead(const struct reader *reader)
+{
+    return reader->uncached.x != NULL;
+}
+
+void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count)
+{
+    struct uncached *uncached = &reader->uncached;
+    if (uncached->x && !uncached->ahead)
+        uncached->ahead = ahead_start(uncached->x, uncached->y);
+    if (uncached->ahead && count > 0)
+        ahead_add(uncached->ahead, runs, count);
 }
 
 uint32_t reader_classes(const struct reader *reader)
@@ -87,6 +108,7 @@ struct dataset_view {
     int type, ndims;
     const hsize_t *extents;
     uint64_t row_bytes;
+    const struct direct *direct;
 };
 
 /* Decides whether a failed read means a bad file or a lack of memory. A damaged file may request
@@ -115,6 +137,9 @@ static int fail_rows(const struct reader *reader, const struct dataset_view *vie
 static int read_slab(const struct reader *reader, const struct dataset_view *view, uint64_t first,
                      uint64_t count, void *buffer, struct error *error)
 {
+    if (reader->uncached.ahead && view->direct &&
+        direct_read(view->direct, first, count, view->type, buffer))
+        return ONWARD_OK;
     hsize_t start[READER_MAX_DIMS] = {first}, extents[READER_MAX_DIMS];
     memcpy(extents, view->extents, sizeof extents);
     extents[0] = count;
@@ -131,8 +156,10 @@ static int read_slab(const struct reader *reader, const struct dataset_view *vie
 int reader_read_x(const struct reader *reader, uint64_t first, uint64_t count, void *buffer,
                   struct error *error)
 {
-    const struct dataset_view view = {
-        reader->x, "x", reader->x_type, reader->x_ndims, reader->x_extents, reader->row_bytes};
+    const struct dataset_view view = {reader->x,         "x",
+                                      reader->x_type,    reader->x_ndims,
+                                      reader->x_extents, reader->row_bytes,
+                                      reader->uncached.x};
     return read_slab(reader, &view, first, count, buffer, error);
 }
 
@@ -140,7 +167,8 @@ int reader_read_y(const struct reader *reader, uint64_t first, uint64_t count, i
                   void *buffer, struct error *error)
 {
     const struct dataset_view view = {
-        reader->y, "y", type, reader->y_ndims, reader->y_extents, h5_type_bytes(type)};
+        reader->y,         "y", type, reader->y_ndims, reader->y_extents, h5_type_bytes(type),
+        reader->uncached.y};
     return read_slab(reader, &view, first, count, buffer, error);
 }
 
@@ -177,21 +205,16 @@ WIDE_VECTORS static void convert(const struct reader *reader, const void *stored
         use_units(reader, rows, x);
 }
 
+void reader_convert(const struct reader *reader, const void *stored, float *x)
+{
+    convert(reader, stored, 1, x);
+}
+
 static void copy_cached(const struct reader *reader, uint64_t first, uint64_t count, float *x,
                         int32_t *y)
 {
     convert(reader, (const char *)reader->x_cache + first * reader->row_bytes, count, x);
     memcpy(y, reader->y_cache + first, count * sizeof *y);
-}
-
-/* Rows requested by index are usually shuffled. Without prefetching, cache misses would take half
- * the time of reading them. */
-static void prefetch_row(const struct reader *reader, uint64_t row)
-{
-    const char *bytes = (const char *)reader->x_cache + row * reader->row_bytes;
-    uint64_t size = reader->row_bytes < PREFETCH_BYTES ? reader->row_bytes : PREFETCH_BYTES;
-    for (uint64_t at = 0; at < size; at += CACHE_LINE_BYTES)
-        __builtin_prefetch(bytes + at);
 }
 
 /* Reads consecutive rows, whose range the caller has checked. */
@@ -207,11 +230,13 @@ static int read_run(const struct reader *reader, uint64_t first, uint64_t count,
         memset(y, 0, count * sizeof *y);
     else
         code = reader_read_y(reader, first, count, ONWARD_INT32, y, error);
-    for (uint64_t done = 0; done < count && code == ONWARD_OK; done += reader->piece_rows) {
-        uint64_t rows = count - done < reader->piece_rows ? count - done : reader->piece_rows;
-        code = reader_read_x(reader, first + done, rows, reader->piece, error);
+    for (uint64_t done = 0; done < count && code == ONWARD_OK;
+         done += reader->uncached.piece_rows) {
+        uint64_t rows =
+            count - done < reader->uncached.piece_rows ? count - done : reader->uncached.piece_rows;
+        code = reader_read_x(reader, first + done, rows, reader->uncached.piece, error);
         if (code == ONWARD_OK)
-            convert(reader, reader->piece, rows, x + done * reader->features);
+            convert(reader, reader->uncached.piece, rows, x + done * reader->features);
     }
     return code;
 }
@@ -257,7 +282,8 @@ int reader_rows_at(struct reader *reader, const uint64_t *indices, uint64_t coun
         for (end = begin + 1; end < count && indices[end] == indices[end - 1] + 1; end++)
             ;
         if (reader->x_cache && begin + PREFETCH_ROWS < count)
-            prefetch_row(reader, indices[begin + PREFETCH_ROWS]);
+            reader_prefetch(reader, (const char *)reader->x_cache +
+                                        indices[begin + PREFETCH_ROWS] * reader->row_bytes);
         int code = read_run(reader, indices[begin], end - begin, x + begin * reader->features,
                             y + begin, error);
         if (code != ONWARD_OK)

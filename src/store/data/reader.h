@@ -31,6 +31,11 @@ struct reader_place {
     bool has_no_y;     /* the rows are for prediction, so all classes read as 0 */
 };
 
+/* Consecutive rows. */
+struct reader_run {
+    uint64_t first, count;
+};
+
 /* Opens one split. cache_bytes: a split of at most this size is kept in memory whole (0: never).
  * Errors: NOT_FOUND, INPUT (file and dataset in the text), CORRUPT. */
 int reader_open(const char *path, const char *split, size_t cache_bytes, struct reader **reader,
@@ -41,6 +46,9 @@ void reader_close(struct reader *reader);
 
 uint64_t reader_rows(const struct reader *reader);
 uint64_t reader_features(const struct reader *reader);
+/* Returns the bytes that a row takes in memory, with its class. */
+uint64_t reader_row_bytes(const struct reader *reader);
+bool reader_is_cached(const struct reader *reader);
 /* Returns 0 if y holds values to predict rather than classes. */
 uint32_t reader_classes(const struct reader *reader);
 /* Returns whether the file states the number of classes. Otherwise it is derived from this
@@ -60,6 +68,12 @@ bool reader_lacks_scale(struct reader *reader);
 /* Makes later reads return (value - offset) / unit. Returns false if there are no offsets and
  * units. */
 bool reader_use_units(struct reader *reader);
+
+/* Announces rows that will be read soon, and returns at once. The disk fetches them meanwhile. From
+ * the first call on, the kernel no longer guesses which rows come next. */
+void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count);
+/* Returns whether reader_expect has an effect: the split is contiguous, and it is not cached. */
+bool reader_reads_ahead(const struct reader *reader);
 
 /* Reads rows indices[0..count-1] (any order, repeats allowed) as float32 [count, features] into x,
  * scaled, and their classes into y. */

@@ -4,8 +4,21 @@
 
 #include "h5.h"
 #include "reader.h"
+#include "reader_ahead.h"
 
 enum { PIECE_BYTES = 1 << 20, READER_MAX_DIMS = 6 };
+
+/* The processor's cache is asked for a row so many rows before it is needed. */
+enum { PREFETCH_ROWS = 4 };
+enum { PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
+
+/* The means to read a split that is not cached. */
+struct uncached {
+    void *piece; /* holds piece_rows rows as they are stored */
+    uint64_t piece_rows;
+    struct direct *x, *y; /* NULL if the dataset is not contiguous */
+    struct ahead *ahead;  /* NULL until rows are announced */
+};
 
 struct reader {
     hid_t file, x, y;
@@ -21,8 +34,7 @@ struct reader {
     bool uses_units;
     void *x_cache; /* NULL if the split is not cached */
     int32_t *y_cache;
-    void *piece; /* without a cache, holds piece_rows rows as they are stored */
-    uint64_t piece_rows;
+    struct uncached uncached;
     char where[256]; /* names the file and split in messages */
 };
 
@@ -31,6 +43,19 @@ int reader_read_x(const struct reader *reader, uint64_t first, uint64_t count, v
                   struct error *error);
 int reader_read_y(const struct reader *reader, uint64_t first, uint64_t count, int type,
                   void *buffer, struct error *error);
+
+/* Converts one stored row to scaled float32. */
+void reader_convert(const struct reader *reader, const void *stored, float *x);
+
+/* Asks the processor's cache for one stored row, unless `stored` is NULL. This halves the time of
+ * reading shuffled rows. Without inlining, gcc sees no effect and removes the call. */
+__attribute__((always_inline)) static inline void reader_prefetch(const struct reader *reader,
+                                                                  const char *stored)
+{
+    uint64_t size = reader->row_bytes < PREFETCH_BYTES ? reader->row_bytes : PREFETCH_BYTES;
+    for (uint64_t at = 0; stored && at < size; at += CACHE_LINE_BYTES)
+        __builtin_prefetch(stored + at);
+}
 
 /* Returns stored rows of x, either from the cache or read into `room`. Returns NULL on failure. */
 const void *reader_get_rows(const struct reader *reader, uint64_t first, uint64_t count, void *room,

@@ -273,18 +273,20 @@ static int read_units(struct reader *reader, struct error *error)
     return code;
 }
 
-/* Fills the cache, or makes room for one piece if the split is larger than cache_bytes. */
-static int fill_cache(struct reader *reader, size_t cache_bytes, struct error *error)
+static int open_uncached(struct reader *reader, struct error *error)
 {
-    uint64_t total = reader->rows * (reader->row_bytes + sizeof(int32_t));
-    bool fits = cache_bytes > 0 && total <= cache_bytes;
-    reader->piece_rows = PIECE_BYTES / reader->row_bytes > 0 ? PIECE_BYTES / reader->row_bytes : 1;
-    if (!fits) {
-        reader->piece = malloc(reader->piece_rows * reader->row_bytes);
-        return reader->piece ? ONWARD_OK
-                             : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it",
-                                         reader->where);
-    }
+    struct uncached *uncached = &reader->uncached;
+    uncached->piece_rows = reader->row_bytes < PIECE_BYTES ? PIECE_BYTES / reader->row_bytes : 1;
+    uncached->piece = malloc(uncached->piece_rows * reader->row_bytes);
+    if (!uncached->piece)
+        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", reader->where);
+    uncached->x = direct_open(reader->x, reader->features);
+    uncached->y = uncached->x && reader->y >= 0 ? direct_open(reader->y, 1) : NULL;
+    return ONWARD_OK;
+}
+
+static int fill_cache(struct reader *reader, struct error *error)
+{
     reader->x_cache = pages_allocate(reader->rows * reader->row_bytes);
     reader->y_cache = calloc(reader->rows, sizeof(int32_t));
     if (!reader->x_cache || !reader->y_cache)
@@ -314,7 +316,9 @@ int reader_open_place(const struct reader_place *place, size_t cache_bytes, stru
     if (code == ONWARD_OK)
         code = read_units(opened, error);
     if (code == ONWARD_OK)
-        code = fill_cache(opened, cache_bytes, error);
+        code = opened->rows * reader_row_bytes(opened) <= cache_bytes
+                   ? fill_cache(opened, error)
+                   : open_uncached(opened, error);
     if (code == ONWARD_OK)
         *reader = opened;
     else
@@ -334,12 +338,15 @@ void reader_close(struct reader *reader)
     H5_QUIET;
     if (!reader)
         return;
+    ahead_stop(reader->uncached.ahead);
+    direct_close(reader->uncached.x);
+    direct_close(reader->uncached.y);
     h5_close(&reader->x);
     h5_close(&reader->y);
     h5_close(&reader->file);
     free(reader->x_cache);
     free(reader->y_cache);
-    free(reader->piece);
+    free(reader->uncached.piece);
     free(reader->offsets);
     free(reader->units);
     free(reader);

@@ -19,7 +19,7 @@ static const struct {
     {"", "c: is empty, expected a mapping with data"},
     {"trainer: mlp\ndata:\n  file: a\n  fiel: b\n",
      "c:4: data.fiel: unknown key, expected one of file, train, test, features, labels, "
-     "one_scale"},
+     "one_scale, shuffle"},
     {"trainer: mlp\ndata: {file: a.h5}\ntrain:\n\tbatch: 64\n",
      "c:4: a tab indents this line, expected blanks, as YAML wants them"},
     {"trainer: mlp\n\n# one, bath: 3\nbath: 3\n",
@@ -165,9 +165,9 @@ START_TEST(good_config_is_read)
     struct error error = {.text = ""};
     ck_assert_msg(config_parse(text, sizeof text - 1, "c", &config, &error) == ONWARD_OK, "%s",
                   error.text);
-    ck_assert_str_eq(config.data_file, "d.h5");
-    ck_assert_str_eq(config.train_split, "a");
-    ck_assert_str_eq(config.test_split, "b");
+    ck_assert_str_eq(config.data.file, "d.h5");
+    ck_assert_str_eq(config.data.train_split, "a");
+    ck_assert_str_eq(config.data.test_split, "b");
     ck_assert_str_eq(config.text, text);
     ck_assert_uint_eq(config.hidden_count, 2);
     ck_assert_uint_eq(config.hidden[1], 128);
@@ -207,8 +207,8 @@ START_TEST(defaults_are_filled_in)
     static const char text[] = GOOD_DATA GOOD_TRAIN;
     static struct config config;
     ck_assert_int_eq(config_parse(text, sizeof text - 1, "c", &config, NULL), ONWARD_OK);
-    ck_assert_str_eq(config.train_split, "train");
-    ck_assert_str_eq(config.test_split, "test");
+    ck_assert_str_eq(config.data.train_split, "train");
+    ck_assert_str_eq(config.data.test_split, "test");
     ck_assert_int_eq(config.subtasks, 16);
     ck_assert_uint_eq(config.hidden_count, 0);
     ck_assert_int_eq(config.optimizer.name, OPTIMIZER_SGD);
@@ -227,7 +227,7 @@ START_TEST(numbers_and_paths_as_people_write_them)
     ck_assert_int_eq(setenv("HOME", "/home/ann", 1), 0);
     ck_assert_msg(config_parse(text, sizeof text - 1, "c", &config, &error) == ONWARD_OK, "%s",
                   error.text);
-    ck_assert_str_eq(config.data_file, "/home/ann/a.h5");
+    ck_assert_str_eq(config.data.file, "/home/ann/a.h5");
     ck_assert_int_eq(config.batch, 1024);
     ck_assert_int_eq(config.steps, 100000);
 }
@@ -243,10 +243,10 @@ START_TEST(values_mean_what_yaml_says)
     struct error error = {.text = ""};
     ck_assert_msg(config_parse(text, sizeof text - 1, "c", &config, &error) == ONWARD_OK, "%s",
                   error.text);
-    ck_assert_str_eq(config.test_split, "test");
+    ck_assert_str_eq(config.data.test_split, "test");
     ck_assert_int_eq(config.steps, 0);
     ck_assert_int_eq(config.epochs, 7);
-    ck_assert_int_eq(config.one_scale, ONE_SCALE_TRUE);
+    ck_assert_int_eq(config.data.one_scale, ONE_SCALE_TRUE);
     ck_assert(config.keep_best);
 }
 END_TEST

@@ -95,9 +95,9 @@ static void tear_down(void)
 static int open_with(const char *file, const char *train, const char *test)
 {
     snprintf(config.path, sizeof config.path, "configs/c.yaml");
-    snprintf(config.data_file, sizeof config.data_file, "%s", file);
-    snprintf(config.train_split, sizeof config.train_split, "%s", train);
-    snprintf(config.test_split, sizeof config.test_split, "%s", test);
+    snprintf(config.data.file, sizeof config.data.file, "%s", file);
+    snprintf(config.data.train_split, sizeof config.data.train_split, "%s", train);
+    snprintf(config.data.test_split, sizeof config.data.test_split, "%s", test);
     open_count = 0;
     return dataset_open(&config, &dataset, &error);
 }

@@ -166,12 +166,13 @@ static struct fake_plan plan_of(int workers)
                               .run_directory = run_directory};
 }
 
-static void check_equal(const struct fake_plan *plan)
+static void check_equal(const struct fake_plan *plan, uint32_t thread_count)
 {
     struct fake_plan serial = plan_of(1);
     struct fake_outcome outcome;
     struct arrays expected, found;
     run(&serial, &outcome, &expected);
+    config.thread_count = thread_count;
     run(plan, &outcome, &found);
     for (int i = 0; i < NAMES; i++)
         ck_assert_msg(expected.bytes[i] == found.bytes[i] &&
@@ -186,7 +187,19 @@ static const int worker_counts[] = {1, 2, 3, 4, 7};
 START_TEST(any_number_of_workers_gives_the_same_bits)
 {
     struct fake_plan plan = plan_of(worker_counts[_i]);
-    check_equal(&plan);
+    check_equal(&plan, 1);
+}
+END_TEST
+
+/* The network is wide enough for threads to be started, and a member is lost in two steps. */
+START_TEST(any_number_of_threads_gives_the_same_bits)
+{
+    config.hidden[0] = config.hidden[1] = 520;
+    config.steps = 4;
+    struct fake_plan plan = plan_of(1 + _i % 2);
+    plan.lost_sums[0] = 2;
+    plan.lost_sums[1] = 6;
+    check_equal(&plan, (uint32_t)(_i * _i - 2));
 }
 END_TEST
 
@@ -198,7 +211,7 @@ START_TEST(a_loss_leaves_no_trace)
 {
     struct fake_plan plan = plan_of(4);
     memcpy(plan.lost_sums, losses[_i], sizeof plan.lost_sums);
-    check_equal(&plan);
+    check_equal(&plan, 1);
 }
 END_TEST
 
@@ -350,6 +363,7 @@ int main(void)
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_add_loop_test(cases, any_number_of_workers_gives_the_same_bits, 0, 5);
     tcase_add_loop_test(cases, a_loss_leaves_no_trace, 0, sizeof losses / sizeof losses[0]);
+    tcase_add_loop_test(cases, any_number_of_threads_gives_the_same_bits, 2, 5);
     tcase_add_test(cases, it_learns_and_reports);
     tcase_add_test(cases, every_row_is_used);
     tcase_add_loop_test(cases, it_ends_when_it_gets_no_better, 0, 5);

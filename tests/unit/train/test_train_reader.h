@@ -4,7 +4,7 @@
 #ifndef TESTS_TRAIN_READER_H
 #define TESTS_TRAIN_READER_H
 
-#include "reader.h"
+#include "reader_streams.h"
 
 int reader_open_place(const struct reader_place *place, size_t cache_bytes, struct reader **reader,
                       struct error *error)
@@ -16,6 +16,50 @@ bool reader_has_class_count(const struct reader *reader)
 {
     (void)reader;
     return true;
+}
+
+uint64_t reader_row_bytes(const struct reader *reader)
+{
+    return (reader_features(reader) + 1) * sizeof(float);
+}
+
+bool reader_is_cached(const struct reader *reader)
+{
+    (void)reader;
+    return true;
+}
+
+bool reader_reads_ahead(const struct reader *reader)
+{
+    return !reader_is_cached(reader);
+}
+
+void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count)
+{
+    (void)reader, (void)runs, (void)count;
+}
+
+struct streams *streams_create(struct reader *reader, uint64_t stream_count, uint64_t block_rows)
+{
+    (void)reader, (void)stream_count, (void)block_rows;
+    return NULL;
+}
+
+void streams_clear(struct streams *streams)
+{
+    (void)streams;
+}
+
+void streams_destroy(struct streams *streams)
+{
+    (void)streams;
+}
+
+int streams_read(struct streams *streams, const uint64_t *rows, const uint64_t *numbers,
+                 uint64_t count, float *x, int32_t *y, struct error *error)
+{
+    (void)streams, (void)rows, (void)numbers, (void)count, (void)x, (void)y;
+    return error_set(error, ONWARD_ERR_ARGUMENT, "the double is cached, and has no streams");
 }
 
 bool reader_use_units(struct reader *reader)

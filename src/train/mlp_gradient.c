@@ -1,0 +1,89 @@
+/* mlp_gradient.c - sums the gradient of a batch, on as many threads as the worker may use.
+ *
+ * The subtasks go in rounds. The worker's own thread takes the first subtask of a round, and each
+ * other thread takes one more. Only the worker's own thread reads data and calls onward. */
+#include "mlp_state.h"
+#include "step_error.h"
+
+/* A subtask with fewer multiplications takes about as long as waking a thread. */
+enum { LEAST_THREAD_WORK = 1 << 20 };
+
+/* Returns how many subtasks a round has. A thread that cannot be started only costs time. */
+static uint32_t start_threads(struct mlp *mlp, uint32_t subtask_count)
+{
+    uint64_t rows = (uint64_t)mlp->config->batch / mlp->subtask_count;
+    uint32_t given = mlp->config->thread_count,
+             most = given < subtask_count ? given : subtask_count;
+    if (rows * mlp->shape.parameter_count < LEAST_THREAD_WORK)
+        return 1;
+    while (mlp->thread_count + 1 < most && mlp->thread_count < MLP_MAX_THREADS &&
+           (mlp->threads[mlp->thread_count] = gradient_thread_create(&mlp->shape, mlp->chunk)))
+        mlp->thread_count++;
+    return mlp->thread_count + 1;
+}
+
+static int begin_subtask(struct mlp *mlp, struct gradient_thread *thread, int64_t step,
+                         uint32_t subtask, struct error *error)
+{
+    uint32_t rows;
+    int code =
+        samples_read(mlp->samples, step, subtask, gradient_thread_network(thread), &rows, error);
+    if (code == ONWARD_OK)
+        gradient_thread_begin(thread, mlp->state.parameters, rows,
+                              1.0F / (float)mlp->config->batch);
+    return code;
+}
+
+static int add(struct mlp *mlp, uint32_t subtask, const float *gradient, struct error *error)
+{
+    int code = onward_sum_add(mlp->ow, subtask, gradient);
+    return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);
+}
+
+/* The gradient is built in the buffer of the sum, which saves a copy. */
+static int do_subtask(struct mlp *mlp, int64_t step, uint32_t subtask, struct error *error)
+{
+    uint32_t rows;
+    float *gradient = onward_sum_buffer(mlp->ow);
+    if (!gradient)
+        return step_error(mlp->ow, ONWARD_ERR_ORDER, error);
+    int code = samples_read(mlp->samples, step, subtask, mlp->network, &rows, error);
+    if (code != ONWARD_OK)
+        return code;
+    network_gradient(mlp->network, mlp->state.parameters, rows, 1.0F / (float)mlp->config->batch,
+                     gradient, gradient + mlp->shape.parameter_count);
+    return add(mlp, subtask, gradient, error);
+}
+
+/* Waits for all threads after a failure too, because the next step may move the parameters. */
+static int do_round(struct mlp *mlp, int64_t step, uint32_t first, uint32_t count,
+                    struct error *error)
+{
+    int code = onward_ok(mlp->ow) ? ONWARD_OK : ONWARD_ERR_LOST;
+    for (uint32_t i = 1; i < count && code == ONWARD_OK; i++)
+        code = begin_subtask(mlp, mlp->threads[i - 1], step, first + i, error);
+    if (code == ONWARD_OK)
+        code = do_subtask(mlp, step, first, error);
+    for (uint32_t i = 1; i < count; i++) {
+        const float *gradient = gradient_thread_wait(mlp->threads[i - 1]);
+        if (code == ONWARD_OK)
+            code = add(mlp, first + i, gradient, error);
+    }
+    return code;
+}
+
+int mlp_sum_gradient(struct mlp *mlp, const struct onward_role *role, struct error *error)
+{
+    uint32_t width = start_threads(mlp, role->count), end = role->first + role->count;
+    int code = onward_sum_begin(mlp->ow, ONWARD_FLOAT, mlp->shape.parameter_count + 1);
+    if (code != ONWARD_OK)
+        return step_error(mlp->ow, code, error);
+    samples_read_ahead(mlp->samples, role);
+    for (uint32_t k = role->first; k < end; k += width) {
+        code = do_round(mlp, role->step, k, end - k < width ? end - k : width, error);
+        if (code != ONWARD_OK)
+            return code;
+    }
+    code = onward_sum_end(mlp->ow, mlp->total);
+    return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);
+}
