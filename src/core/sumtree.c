@@ -1,8 +1,8 @@
 /* sumtree.c - the canonical summation tree over subtask numbers.
  *
- * A node with an empty right half has the same clipped range, and so the same sum, as its parent.
- * Of such a chain the highest node stands for all ("canonical"), which makes siblings meet on the
- * stack at the same level also at the ragged right edge of the tree. */
+ * A node with an empty right half has the same range and sum as its left child. The highest node of
+ * such a chain is the canonical one. Siblings thus meet on the stack at the same level, even at the
+ * ragged right edge of the tree. */
 #include "sumtree.h"
 
 #include <assert.h>

@@ -24,9 +24,9 @@ uint64_t sumtree_end(struct sumtree_node node, uint32_t n);
 /* Level of the root: the smallest L with (1 << L) >= n; 0 for n <= 1. */
 uint32_t sumtree_root_level(uint32_t n);
 
-/* The maximal nodes that lie whole in [first, first+count), from left to right, into nodes (room
- * for SUMTREE_MAX_NODES). A node whose clipped range lies inside counts as whole. Canonical: of
- * nodes with the same clipped range the highest is taken, up to the root. Returns how many. */
+/* Lists the largest nodes whose clipped ranges lie within [first, first+count), from left to right,
+ * and returns their count. Among nodes with the same range it takes the highest, up to the root.
+ * `nodes` needs room for SUMTREE_MAX_NODES. */
 uint32_t sumtree_cover(uint32_t n, uint32_t first, uint32_t count, struct sumtree_node *nodes);
 
 /* A stack machine that adds a sequence of nodes, given from left to right without gaps, in tree

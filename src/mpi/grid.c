@@ -23,9 +23,8 @@ struct grid {
     int rows, columns, row, column;
 };
 
-/* In place of ScaLAPACK's, which prints: all that it says is in info, and after a loss it is
- * garbage.
- */
+/* Silences ScaLAPACK's error handler. `info` carries the same error, and after a loss the message
+ * would be garbage. */
 __attribute__((visibility("default"))) void pxerbla_(const int *context, const char *routine,
                                                      const int *info, size_t routine_size);
 void pxerbla_(const int *context, const char *routine, const int *info, size_t routine_size)
@@ -46,7 +45,7 @@ static int derive(struct grid *grid)
 {
     int code = MPI_Comm_dup(grid->team, &grid->comm);
     if (code == MPI_SUCCESS)
-        code = MPI_Comm_set_errhandler(grid->comm, MPI_ERRORS_RETURN); /* BLACS' inherit it */
+        code = MPI_Comm_set_errhandler(grid->comm, MPI_ERRORS_RETURN); /* BLACS inherits it */
     return grid_agree(grid->team, code == MPI_SUCCESS);
 }
 

@@ -1,13 +1,11 @@
-/* grid.h - a process grid over the workers of an epoch, and what runs on it: the one user of BLACS
- * and ScaLAPACK, and the communication of block-cyclic arrays around them.
+/* grid.h - a process grid over the workers of an epoch. Only this module calls BLACS and ScaLAPACK.
  *
- * A grid belongs to one communicator. It is not taken apart: at an epoch change the communicator is
- * revoked, and with it what BLACS derived from it, so the context of a dead epoch is abandoned, a
- * few kilobytes each. A worker lost inside of ScaLAPACK makes the calls of the others return early,
- * on garbage, which is then told by LOST (grid_guard.h).
+ * A grid belongs to one communicator, which is revoked when the epoch changes. The BLACS context is
+ * then abandoned, at a cost of a few kilobytes. If a worker is lost inside ScaLAPACK, the other
+ * workers return early with invalid numbers (grid_guard.h).
  *
- * All functions but grid_shape are collective over the communicator, and return enum onward_error;
- * ONWARD_ERR_LOST when a loss came between. */
+ * All functions except grid_shape and grid_abandon are collective and return an enum onward_error.
+ * They return ONWARD_ERR_LOST after a loss. */
 #ifndef MPI_GRID_H
 #define MPI_GRID_H
 
@@ -23,8 +21,8 @@ struct grid;
  * rank / columns and column rank % columns. Local, thread-safe. */
 void grid_shape(int size, int *rows, int *columns);
 
-/* ONWARD_OK only when all workers said healthy. LOST: one did not, or the team was revoked before
- * this worker heard of all; then it is revoked for the others too, if it was not yet. */
+/* Returns ONWARD_OK if all workers report that they are healthy. Otherwise, or if a loss interrupts
+ * the agreement, revokes the team and returns ONWARD_ERR_LOST. */
 int grid_agree(MPI_Comm comm, bool healthy);
 
 /* Makes the grid; *grid is the caller's. Errors: LOST, MEMORY, LIMIT, MPI. */
@@ -32,19 +30,20 @@ int grid_open(MPI_Comm comm, struct grid **grid, struct error *error);
 /* Frees the handle; the context is abandoned. Local. NULL is allowed. */
 void grid_abandon(struct grid *grid);
 
-/* A symmetric positive definite system of `order` unknowns with `right` right-hand sides, both
- * block-cyclic in blocks of `block` x `block` from the first process of the grid on, column-major
- * local arrays. The lower triangle of matrix is replaced by its Cholesky factor, solution by the
- * solution (pdpotrf, pdpotrs). *info: 0, or the order of the leading minor that is not positive
- * definite, the same on all. ARGUMENT when ScaLAPACK refuses the system. */
+/* A symmetric positive definite system with `order` unknowns and `right` right-hand sides. Both
+ * arrays are column-major and block-cyclic, in square blocks that start at the first process.
+ *
+ * grid_solve overwrites the lower triangle of `matrix` with its Cholesky factor, and the right-hand
+ * sides in `solution` with the solution. On all workers *info is 0, or the order of the leading
+ * minor that is not positive definite. ERR_ARGUMENT means that ScaLAPACK refused the system. */
 struct grid_system {
     int order, right, block;
     double *matrix, *solution;
 };
 int grid_solve(const struct grid *grid, const struct grid_system *system, int *info);
 
-/* Sends send_counts[k] doubles to worker k, which lie in send one behind the other, and receives
- * receive_counts[k] from worker k likewise. */
+/* Sends send_counts[k] doubles to worker k, and receives receive_counts[k] from it. Both buffers
+ * are packed in order of rank. */
 int grid_exchange(MPI_Comm comm, const double *send, const int *send_counts, double *receive,
                   const int *receive_counts);
 

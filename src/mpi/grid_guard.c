@@ -1,12 +1,13 @@
 /* grid_guard.c - see grid_guard.h.
  *
- * A receive that the loss finds unmatched is cancelled; one whose message is on its way is waited
- * for, so that nothing writes into memory that ScaLAPACK has given back. A send is packed into
- * memory of this file, which is kept until all workers have left ScaLAPACK: from then on nobody
- * asks for its bytes. Collective calls are trees of these two, and so is the agreement: ULFM's own
- * waits for every living worker, also for one that saw the loss first and is in the epoch change
- * already. Each communicator is derived by all workers or used by none: Open MPI crashes on one
- * that only some have. */
+ * After a loss, unmatched receives are cancelled. Matched receives are awaited, so that MPI never
+ * writes to memory that ScaLAPACK has freed. Sends use private buffers. An unfinished send keeps
+ * its buffer until all workers have left ScaLAPACK.
+ *
+ * Collectives and the agreement are trees of these sends and receives. ULFM's agreement would wait
+ * for every living worker, even one that has already entered the epoch change.
+ *
+ * A new communicator is used only if all workers created it, because Open MPI crashes otherwise. */
 #include "grid_guard.h"
 
 #include <limits.h>
@@ -24,19 +25,19 @@ struct pending_send {
     void *bytes;
 };
 
-/* MPI's calls have no place for a context, hence static. */
+/* The guard is static because MPI's functions take no context argument. */
 static struct {
     MPI_Comm team;
     bool inside, failing;
     int derived;
-    int tag; /* of collective calls: one that BLACS does not get to */
+    int tag; /* the tag for collectives, above any that BLACS uses */
     int comm_count;
-    MPI_Comm comms[MOST_COMMS]; /* in which another worker may wait for a derivation */
+    MPI_Comm comms[MOST_COMMS]; /* other workers may be deriving communicators from these */
     struct pending_send sends[MOST_SENDS];
 } guard;
 
-/* Who derives a communicator waits inside of MPI, and is freed by a revocation alone. There are
- * only short messages where communicators are derived, and none are remembered elsewhere. */
+/* Only a revocation frees a worker that is deriving a communicator. Revoking is safe here:
+ * communicators are remembered only during the grid's setup, when all messages are short. */
 static void fail(void)
 {
     guard.failing = true;
@@ -62,7 +63,8 @@ static bool is_failing(void)
     return guard.failing;
 }
 
-/* Those that a loss left behind are of an epoch before: all workers have left ScaLAPACK since. */
+/* Frees the send buffers. Sends that a loss left unfinished belong to an earlier epoch, so no
+ * worker still reads them. */
 static void release_sends(void)
 {
     for (int i = 0; i < MOST_SENDS; i++) {
@@ -88,7 +90,7 @@ int grid_guard_derived(void)
     return guard.derived;
 }
 
-/* Also where it failed: a request that is complete is MPI_REQUEST_NULL. */
+/* A failed request counts as complete too, and becomes MPI_REQUEST_NULL. */
 static bool is_complete(MPI_Request *request)
 {
     int complete = 0;
@@ -116,7 +118,7 @@ static void finish_sends(void)
             continue;
 }
 
-/* Who is failing says nothing: the team is revoked, and so nobody waits for it. */
+/* A failing worker sends nothing. The team is revoked by then, so no other worker waits for it. */
 static int agree(bool healthy)
 {
     int own = healthy, all = 0;
@@ -124,7 +126,7 @@ static int agree(bool healthy)
     finish_sends();
     if (!is_failing() && all)
         return ONWARD_OK;
-    check(MPI_ERR_OTHER); /* else the step would count on those who did not see it */
+    check(MPI_ERR_OTHER); /* revoke, or other workers might count the step */
     return ONWARD_ERR_LOST;
 }
 
@@ -171,8 +173,8 @@ static void finish_receive(MPI_Request *request)
         }
 }
 
-/* Whose message is the next. A receive from any worker will not do: after a loss Open MPI neither
- * completes it nor lets it go once its message has come. */
+/* Returns the sender of the next message. Receiving from MPI_ANY_SOURCE is unsafe: after a loss,
+ * Open MPI neither completes nor cancels such a receive once it is matched. */
 static int next_source(int tag, MPI_Comm comm)
 {
     MPI_Status status;
@@ -198,7 +200,7 @@ static void receive(void *data, int count, MPI_Datatype type, int from, int tag,
     finish_receive(&request);
 }
 
-/* From here on: what BLACS calls. */
+/* BLACS calls the following functions in place of MPI's own. */
 
 int MPI_Send(const void *data, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
 {
@@ -246,7 +248,7 @@ int MPI_Irecv(void *data, int count, MPI_Datatype type, int from, int tag, MPI_C
     return MPI_SUCCESS;
 }
 
-/* Of BLACS' requests only those of receives are not null. */
+/* Only receives need waiting for, because the guarded MPI_Isend returns a null request. */
 int MPI_Waitall(int count, MPI_Request requests[], MPI_Status statuses[])
 {
     if (!guard.inside)
@@ -366,8 +368,7 @@ int MPI_Comm_split(MPI_Comm comm, int color, int key, MPI_Comm *made)
                                   : MPI_SUCCESS;
 }
 
-/* BLACS takes the size of MPI_COMM_WORLD for the most workers that there can be; but others may
- * have been spawned. */
+/* BLACS limits a grid to the size of MPI_COMM_WORLD, which does not count spawned workers. */
 int MPI_Comm_size(MPI_Comm comm, int *size)
 {
     int code = PMPI_Comm_size(comm, size);

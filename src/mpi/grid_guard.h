@@ -1,11 +1,12 @@
-/* grid_guard.h - MPI as BLACS sees it: calls that always return, also when a worker was lost.
+/* grid_guard.h - MPI calls for BLACS that return even when a worker is lost.
  *
- * ScaLAPACK looks at no return code, and BLACS ends the job on one that it did not expect. After a
- * loss, workers wait in communicators in which nobody died for those that met the error; to revoke
- * these communicators crashes Open MPI 5 where it cuts a long message between two living workers.
- * So BLACS' calls come here instead (MPI's profiling interface), between grid_guard_enter and
- * grid_guard_leave: none of them waits without looking whether the team was revoked, and from then
- * on they all do nothing and report success, so that ScaLAPACK soon runs to its end, on garbage. */
+ * ScaLAPACK ignores return codes, and BLACS aborts the job on an unexpected one. After a loss,
+ * workers in intact communicators wait for workers that met the error. Revoking those communicators
+ * crashes Open MPI 5 if it cuts a long message between living workers.
+ *
+ * The guard therefore intercepts BLACS' calls through MPI's profiling interface. Every wait checks
+ * whether the team was revoked. After a revocation all calls do nothing and report success, so
+ * ScaLAPACK soon finishes, with invalid numbers. */
 #ifndef MPI_GRID_GUARD_H
 #define MPI_GRID_GUARD_H
 
@@ -14,11 +15,10 @@
 /* The most workers of a grid. */
 enum { GRID_GUARD_MOST_WORKERS = 4096 };
 
-/* Calls on the communicators of BLACS are guarded from now on; team: that whose revocation tells of
- * a loss. Local. */
+/* Starts guarding MPI calls. A revocation of `team` signals a loss. Not collective. */
 void grid_guard_enter(MPI_Comm team);
-/* They are not any more. Collective over the team: ONWARD_OK only when nothing went wrong on any
- * worker, else ONWARD_ERR_LOST; the team is revoked then. */
+/* Stops guarding. Collective over the team. If any worker met an error, revokes the team and
+ * returns ONWARD_ERR_LOST. */
 int grid_guard_leave(void);
 /* How many communicators BLACS has derived since grid_guard_enter. */
 int grid_guard_derived(void);

@@ -6,7 +6,7 @@
  *     recovery yes MILLISECONDS
  * It leaves by _exit, since MPI_Finalize may hang after a failure.
  *
- * Two more trials have an argument, each its own start, since what hangs hangs for good:
+ * An argument selects another trial. Each needs its own mpirun, because it may hang for ever:
  *     start          the ranks meet once, and end:  start yes SIZE
  *     spawn          rank 0 spawns this program, and merges:
  *                                                   spawn yes MILLISECONDS | spawn no REASON
@@ -27,7 +27,7 @@ static double now_s(void)
     return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
 }
 
-/* Barriers until the loss shows; bounded by count and by time. */
+/* Repeats a barrier until it fails or the time is up. Returns whether the failure was a loss. */
 static int wait_for_loss(void)
 {
     double limit_s = now_s() + 10;
@@ -77,7 +77,7 @@ static int lose_one(void)
     _exit(0);
 }
 
-/* As a member does: whoever started this sees from which hosts heartbeats arrive. */
+/* Sends a heartbeat as a member does, so that the launcher sees which hosts can reach it. */
 static void beat(void)
 {
     static const struct heart_marks marks;
@@ -102,7 +102,7 @@ static int meet(void)
     return 0;
 }
 
-/* Both sides of a spawn: they merge, and meet in what they merged to. */
+/* Parent and child both call this to merge, and to test the merged communicator with a barrier. */
 static int join(MPI_Comm inter, int high)
 {
     MPI_Comm both = MPI_COMM_NULL;
@@ -135,7 +135,7 @@ static int spawn(const char *program)
     return code;
 }
 
-/* The ranks but the first wait for the end, since a job is over when its processes are. */
+/* Only rank 0 spawns. The other ranks wait, so that the job stays alive meanwhile. */
 static int spawn_one(const char *program)
 {
     int rank;

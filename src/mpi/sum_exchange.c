@@ -25,7 +25,7 @@ struct sum {
     struct sumtree_stack stack;
     uint32_t open_folds; /* additions that the stack counts as done, but that are still to do */
     void *vectors[SUMTREE_MAX_NODES];
-    size_t vector_bytes; /* capacity of each that is there */
+    size_t vector_bytes; /* capacity of each allocated vector */
     void *received;      /* slices of the others' subtrees */
     size_t received_bytes;
 };

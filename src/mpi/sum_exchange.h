@@ -19,8 +19,8 @@ void sum_expect_crowd(struct sum *sum, bool is_crowded);
 struct sum *sum_create(struct sum_watcher watcher);
 void sum_destroy(struct sum *sum);
 
-/* Begins over subtasks [first, first+count) of subtask_count. is_double: else float. Local.
- * Returns enum onward_error (MEMORY). Vectors are kept for the next sum of the same size. */
+/* Begins a sum of doubles or floats over subtasks [first, first+count). Not collective. Returns
+ * ONWARD_ERR_ARGUMENT if length is too large. Sums of the same size reuse the vectors. */
 int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_count, uint32_t first,
               uint32_t count);
 /* Where the next contribution goes; NULL when all are added or memory is short. */
@@ -42,7 +42,7 @@ uint32_t sum_next(const struct sum *sum);
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total);
 /* Waits until all ranks of comm have come to this place. Collective. */
 int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place);
-/* Forgets what was begun. */
+/* Abandons the open sum. */
 void sum_cancel(struct sum *sum);
 
 #endif

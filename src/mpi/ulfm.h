@@ -124,7 +124,7 @@ static inline bool ulfm_is_loss(int error)
 #endif
 }
 
-/* As if a call on comm had failed with it: its error handler is called. */
+/* Calls the error handler of comm as if an MPI call had met a loss. */
 static inline void ulfm_report_loss(MPI_Comm comm)
 {
 #if ULFM_PRESENT

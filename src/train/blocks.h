@@ -1,7 +1,6 @@
-/* blocks.h - arithmetic of a dimension that is dealt out in blocks, as ScaLAPACK does with source
- * 0.
+/* blocks.h - index arithmetic for one dimension of ScaLAPACK's block-cyclic layout.
  *
- * `extent` elements in blocks of `block`; block b is of process b % size. */
+ * `extent` elements are cut into blocks of `block`. Block b belongs to process b % size. */
 #ifndef TRAIN_BLOCKS_H
 #define TRAIN_BLOCKS_H
 
@@ -20,14 +19,15 @@ static inline uint64_t blocks_count(const struct blocks *blocks)
     return count + (blocks->rank < more ? blocks->block : blocks->rank == more ? left : 0);
 }
 
-/* Where its element number `local` is in the whole. */
+/* Converts a local index to a global one. */
 static inline uint64_t blocks_global(const struct blocks *blocks, uint64_t local)
 {
     uint64_t own = local / blocks->block;
     return (own * blocks->size + blocks->rank) * blocks->block + local % blocks->block;
 }
 
-/* Its first element that is at `global` or behind it, where global begins a block. */
+/* Returns the first local index whose global index is at least `global`, which must begin a
+ * block. */
 static inline uint64_t blocks_first_from(const struct blocks *blocks, uint64_t global)
 {
     uint64_t wanted = global / blocks->block;

@@ -86,7 +86,7 @@ static const cyaml_schema_field_t top_fields[] = {
 static const cyaml_schema_value_t top_value = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct config_yaml, top_fields)};
 
-/* What the log said. */
+/* The failure that libcyaml logged. */
 struct report {
     char message[MESSAGE_BYTES]; /* the first complaint, without "Load: " */
     char path[PATH_BYTES];       /* from the backtrace, "train.optimizer" */
@@ -131,7 +131,6 @@ static const char *skip_opening(const char *at, const char *end)
     return at;
 }
 
-/* Does a key stand at `at`? */
 static bool is_key(const char *at, const char *end, const char *key, size_t size)
 {
     if ((size_t)(end - at) <= size || memcmp(at, key, size) != 0)
@@ -147,7 +146,8 @@ static const char *next_after(const char *at, const char *end, const char *any)
     return at < end ? at + 1 : end;
 }
 
-/* Where the key stands, behind `at`, at the start of a line or of an entry of a mapping. */
+/* Finds the key from `at` on, at the start of a line or of a mapping's entry. Returns NULL if
+ * absent. */
 static const char *find_key(const char *at, const char *end, const char *key, size_t size)
 {
     while (at < end) {

@@ -34,8 +34,8 @@ int config_yaml_parse(const char *text, size_t size, const char *name, struct co
                       struct error *error);
 void config_yaml_free(struct config_yaml *yaml);
 
-/* The line (from 1) on which the key of a path such as "train.batch" stands; 0: not found, as in
- * a mapping written on one line that spells the key otherwise. */
+/* Returns the line, counted from 1, of a key such as "train.batch". Returns 0 if a plain text
+ * search does not find the key. */
 unsigned config_yaml_line(const char *text, size_t size, const char *path);
 
 #endif

@@ -24,7 +24,7 @@ static size_t cache_bytes(void)
     return share < most ? share : most;
 }
 
-/* Path of the data file from the directory of the config; false: it does not fit. */
+/* Resolves the data file against the config's directory. Returns false if the path is too long. */
 static bool beside_config(const struct config *config, char *path)
 {
     const char *slash = strrchr(config->path, '/');

@@ -15,15 +15,16 @@ struct dataset {
     uint64_t train_rows, test_rows;
 };
 
-/* Opens both splits of config->data_file. A relative path is looked up from the working directory,
- * then from the directory of the config. The file and the key are in the text of a failure. */
+/* Opens both splits of config->data.file. A relative path is tried in the working directory, then
+ * in the config's directory. An error names the file and the key. */
 int dataset_open(const struct config *config, struct dataset *dataset, struct error *error);
 /* Refuses values that cannot be learned from, which takes a while where there is much data. */
 int dataset_check_values(const struct config *config, const struct dataset *dataset,
                          struct error *error);
 void dataset_close(struct dataset *dataset);
 
-/* Part k of n of `total`: [*first, *first + *count), the parts differ by one at most. */
+/* Cuts `total` items into n parts whose sizes differ by at most one, and gives the range of part
+ * k. */
 void dataset_part(uint64_t total, uint32_t n, uint32_t k, uint64_t *first, uint64_t *count);
 
 #endif

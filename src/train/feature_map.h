@@ -29,7 +29,7 @@ int features_create(const struct feature_plan *plan, struct features **features,
                     struct error *error);
 void features_destroy(struct features *features); /* NULL is allowed */
 
-/* Numbers of a sample, the constant with them. */
+/* Returns the number of terms per sample, including the constant. */
 uint32_t features_terms(const struct features *features);
 
 /* Returns the number of random Fourier features, or 0 for raw features. *directions is the matrix
@@ -37,8 +37,8 @@ uint32_t features_terms(const struct features *features);
 uint32_t features_waves(const struct features *features, const double **directions,
                         const double **phases);
 
-/* x: [rows, inputs]. z: rows of `stride` numbers, of which the first features_terms are written.
- * Not for two threads at once on the same features. */
+/* Maps x [rows, inputs] to z [rows, stride], filling the first features_terms columns. Two threads
+ * must not use the same `features` at once. */
 void features_make(struct features *features, const float *x, uint64_t rows, double *z,
                    size_t stride);
 

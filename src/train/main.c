@@ -69,9 +69,8 @@ static void print_version(FILE *stream, struct argp_state *state)
     fprintf(stream, "onward-train %s\n", onward_version());
 }
 
-/* Says what every member knows for itself: the first member of each host speaks, as the data may be
- * missing on one host alone. The others give it time, since mpirun ends the whole job once one
- * member exits. */
+/* Prints an error once per host, since the data may be missing on only one host. The other members
+ * pause, because mpirun ends the whole job as soon as one member exits. */
 static void say_once(const char *text)
 {
     static const struct timespec time_to_speak = {.tv_nsec = 300000000};
@@ -136,8 +135,8 @@ static int check_data(const struct arguments *arguments, const struct config *co
     return code == ONWARD_OK && run ? check_same(config, dataset, run, error) : code;
 }
 
-/* A sequential build of OpenBLAS is not thread-safe. In an OpenMP build only the environment limits
- * what a new thread starts. */
+/* A sequential build of OpenBLAS is not thread-safe. In an OpenMP build, each calling thread starts
+ * its own team of threads unless OMP_NUM_THREADS is 1. */
 static bool can_threads_call_blas(void)
 {
     const char *limit = getenv("OMP_NUM_THREADS");

@@ -37,7 +37,7 @@ static bool evaluates_at(const struct mlp *mlp, int64_t step)
     return mlp->history && step % mlp->config->evaluate_every == 0;
 }
 
-/* Where the next state of an array goes; NULL, with the failure, where onward refuses. */
+/* Returns the buffer for an array's next state, or NULL with the error set. */
 static void *next_of(struct mlp *mlp, enum mlp_array array, struct error *error)
 {
     void *next = onward_write(mlp->ow, mlp->array[array]);
@@ -78,7 +78,7 @@ static int keep_score(struct mlp *mlp, int64_t step, const struct evaluation *sc
 {
     uint64_t row = (uint64_t)(step / mlp->config->evaluate_every);
     int code = ONWARD_OK;
-    if (row < mlp->history_length) /* not where the task is longer than its config says */
+    if (row < mlp->history_length) /* a task may run longer than its config says */
         code = keep_history(mlp, row, score, training_loss, error);
     if (code == ONWARD_OK &&
         (mlp->best[BEST_STEP] < 0.0 || score->accuracy > mlp->best[BEST_ACCURACY]))
@@ -86,8 +86,8 @@ static int keep_score(struct mlp *mlp, int64_t step, const struct evaluation *sc
     return code;
 }
 
-/* Notes whether the evaluation is better than those before; training ends once too many were not.
- */
+/* Records whether the score improved. Ends training after train.patience evaluations without
+ * gain. */
 static int keep_patience(struct mlp *mlp, int64_t step, const struct evaluation *score,
                          struct error *error)
 {
@@ -136,7 +136,7 @@ static int update(struct mlp *mlp, int64_t step, struct error *error)
 
 static void report(struct mlp *mlp, const char *name, double value)
 {
-    if (isfinite(value)) /* status.json cannot hold another */
+    if (isfinite(value)) /* JSON has no NaN or infinity */
         (void)onward_metric(mlp->ow, name, value);
 }
 
@@ -210,7 +210,6 @@ static void warn_at_end(const struct mlp *mlp, int64_t steps, int64_t planned)
     confusion_judge(mlp->ow, mlp->confusion, mlp->dataset->classes);
 }
 
-/* The first worker writes the result. */
 static int finish(struct mlp *mlp, const struct onward_role *role, struct error *error)
 {
     struct mlp_scores scores = {.test.confusion = mlp->confusion};

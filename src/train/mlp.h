@@ -6,9 +6,8 @@
 #include "onward.h"
 #include "train_config.h"
 
-/* Does the steps of the task until it is complete, as a worker, and writes result.h5. ONWARD_OK
- * when onward_next ended the loop, whatever the task came to, which onward_close tells; else the
- * failure of this worker alone. */
+/* Runs a worker's steps and writes result.h5. Returns an error only if this worker itself failed.
+ * onward_close gives the task's outcome. */
 int mlp_run(struct onward *ow, const struct config *config, const struct dataset *dataset,
             struct error *error);
 

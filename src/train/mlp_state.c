@@ -61,7 +61,7 @@ static int protect_all(struct mlp *mlp, struct error *error)
     return code;
 }
 
-/* All else starts at 0. */
+/* onward_alloc zeroes the arrays, so only other initial values are written. */
 static void write_initial_values(struct mlp *mlp)
 {
     double *best = onward_write(mlp->ow, mlp->array[ARRAY_BEST]);
@@ -85,7 +85,6 @@ void mlp_read_state(struct mlp *mlp)
     mlp->patience = onward_read(mlp->ow, mlp->array[ARRAY_PATIENCE]);
 }
 
-/* Shape and sizes, all fixed by config and data. */
 static int measure(struct mlp *mlp, struct error *error)
 {
     const struct config *config = mlp->config;

@@ -59,7 +59,7 @@ struct mlp {
     const double (*history)[HISTORY_COLUMNS]; /* NULL without evaluations */
     const double *patience;                   /* NULL unless training may end early */
     int array[ARRAY_COUNT];                   /* -1: there is none */
-    uint64_t history_length; /* by the steps of the config, so it is the same in each run of it */
+    uint64_t history_length; /* follows from the config, so a resumed task has the same */
 
     /* work space */
     struct network *network;
@@ -75,7 +75,8 @@ int mlp_create(struct onward *ow, const struct config *config, const struct data
                struct mlp **mlp, struct error *error);
 void mlp_destroy(struct mlp *mlp);
 
-/* The state moves with each step: after each onward_next, before anything is read. */
+/* Refreshes the pointers to the state. Call this after each onward_next, because the arrays
+ * move. */
 void mlp_read_state(struct mlp *mlp);
 
 /* Leaves the gradient and the sum of the losses of the whole batch in mlp->total. Collective. */

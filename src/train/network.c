@@ -211,7 +211,7 @@ WIDE_VECTORS static void masked_bias_gradient(float *restrict delta,
         }
 }
 
-/* The products add to a cleared gradient, because sgemm is much slower at clearing it itself. */
+/* Clearing the gradient with memset is much faster than letting sgemm do it with beta = 0. */
 static void clear_layer(const struct network_shape *shape, uint32_t layer, float *gradient)
 {
     size_t from = shape->weights[layer];
@@ -237,7 +237,7 @@ static void backward(struct network *network, const float *parameters, uint32_t 
                     network->activations[layer], inputs, delta, outputs, 1.0F,
                     gradient + shape->weights[layer], outputs);
         if (layer == 0)
-            break; /* nobody asks for the derivative by the input */
+            break; /* the input needs no gradient */
         cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasTrans, (int)rows, inputs, outputs, 1.0F,
                     delta, outputs, parameters + shape->weights[layer], outputs, 0.0F,
                     network->deltas[layer % 2], inputs);

@@ -59,7 +59,7 @@ void network_evaluate(struct network *network, const float *parameters, uint32_t
 void network_predict(struct network *network, const float *parameters, uint32_t rows,
                      double *probabilities);
 
-/* Array of `count` zero floats at a multiple of 64 bytes, which is free()d; NULL: no memory. */
+/* Allocates `count` zeroed floats, aligned to 64 bytes, or returns NULL. The caller frees them. */
 float *network_floats(size_t count);
 
 #endif

@@ -13,7 +13,7 @@
 #define obstack_chunk_alloc malloc
 #define obstack_chunk_free free
 
-/* Versions that are old enough for each onnxruntime in use, and have all that is needed here. */
+/* These versions have all needed operators, and old releases of onnxruntime still read them. */
 enum { FORMAT_VERSION = 7, OPERATORS_VERSION = 13, ML_OPERATORS_VERSION = 2 };
 
 struct onnx_graph {
@@ -23,7 +23,7 @@ struct onnx_graph {
     Onnx__GraphProto graph;
 };
 
-/* Adds to a list that has room for the next power of two. */
+/* Appends to a list. The list grows whenever its count is zero or a power of two. */
 #define PUSH(graph, list, count, item)                                                             \
     do {                                                                                           \
         if (((count) & ((count)-1)) == 0) {                                                        \

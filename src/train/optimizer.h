@@ -12,7 +12,7 @@ enum optimizer_schedule { SCHEDULE_CONSTANT, SCHEDULE_STEP, SCHEDULE_COSINE };
 
 enum { OPTIMIZER_MAX_MOMENTS = 2 };
 
-/* The parameters, and what the optimizer keeps between steps; moments that it has not are NULL. */
+/* The parameters and the optimizer's moments. Unused moments are NULL. */
 struct optimizer_state {
     const float *parameters, *moments[OPTIMIZER_MAX_MOMENTS];
 };
@@ -34,7 +34,7 @@ struct optimizer {
     int64_t step_count;   /* cosine: the rate reaches 0 after so many steps */
 };
 
-/* Arrays of the size of the parameters that it keeps between steps: 1 for SGD, 2 for Adam. */
+/* Returns the number of moments per parameter: 1 for SGD, 2 for Adam. */
 int optimizer_moment_count(const struct optimizer *optimizer);
 
 /* The learning rate of a step (from 0). */

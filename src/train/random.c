@@ -12,7 +12,7 @@
 
 enum { PHILOX_ROUNDS = 10, ORDER_ROUNDS = 8, ORDER_MIN_BITS = 2 };
 
-/* What the last word of a counter says it is for, so that no two uses share a number. */
+/* The last word of a counter holds its purpose, so that no two uses draw the same numbers. */
 enum purpose { PURPOSE_UNIFORM = 1, PURPOSE_ORDER = 2, PURPOSE_UNIT = 3, PURPOSE_NORMAL = 4 };
 
 void random_philox(const uint32_t counter[4], const uint32_t key[2], uint32_t out[4])
@@ -35,7 +35,6 @@ void random_philox(const uint32_t counter[4], const uint32_t key[2], uint32_t ou
     out[3] = c3;
 }
 
-/* Four words for (seed, high, low, purpose). */
 static void draw(uint64_t seed, uint64_t index, uint32_t stream, enum purpose purpose,
                  uint32_t out[4])
 {
@@ -113,8 +112,8 @@ static uint64_t mix(uint64_t value, uint64_t key)
     return value >> 32 ^ value;
 }
 
-/* One pass through the network: each round changes one half by what the other is, and so can be
- * undone, which makes the whole a bijection on 0 .. 2^bits - 1. */
+/* One pass through the Feistel network. Each round XORs one half with a hash of the other and can
+ * be undone, so the pass is a bijection. */
 static uint64_t permute(const struct random_order *order, uint64_t value)
 {
     uint64_t left_mask = (UINT64_C(1) << order->left_bits) - 1;
@@ -130,7 +129,7 @@ static uint64_t permute(const struct random_order *order, uint64_t value)
 uint64_t random_order_at(const struct random_order *order, uint64_t place)
 {
     assert(place < order->size);
-    /* Ends: a cycle of the permutation that starts inside comes back inside. */
+    /* The loop ends because a permutation's cycle returns to its start, which is in range. */
     do
         place = permute(order, place);
     while (place >= order->size);

@@ -1,8 +1,8 @@
 /* ridge.c - the loop of the trainer `ridge`.
  *
- * Steps: one for each batch of samples, which adds it to Z'Z and Z'Y; one for each lambda, which
- * solves for its weights; one that scores them all. A step in which a worker was lost is left at
- * once and done again, by the grid of those that are there then. */
+ * The first steps each add one batch to Z'Z and Z'Y. Then one step per lambda solves for its
+ * weights, and a last step scores them all. After a loss the workers leave the step at once, and
+ * the new lineup continues from the restored state. */
 #include "ridge.h"
 
 #include "confusion.h"
@@ -13,7 +13,7 @@ static int do_step(struct ridge *ridge, struct error *error)
 {
     int64_t solving = ridge->role.step - config_batch_steps(ridge->config);
     int64_t lambdas = ridge->config->lambda_count;
-    int code = ONWARD_OK; /* beyond the last step, where the task was made longer */
+    int code = ONWARD_OK; /* extra steps of an extended task do nothing */
     if (solving < 0)
         code = ridge_accumulate(ridge, error);
     else if (solving < lambdas)
@@ -23,7 +23,6 @@ static int do_step(struct ridge *ridge, struct error *error)
     return onward_ok(ridge->ow) ? code : ONWARD_ERR_LOST;
 }
 
-/* The first worker writes the result. */
 static int finish(struct ridge *ridge, struct error *error)
 {
     if (ridge->role.step < ridge->config->steps) {

@@ -7,9 +7,8 @@
 #include "onward.h"
 #include "train_config.h"
 
-/* As mlp_run: does the steps of the task until it is complete, as a worker, and writes result.h5.
- * Where the system of a lambda is not positive definite the task is given up, with a text that
- * names it. */
+/* Works like mlp_run. If a lambda's system is not positive definite, the task ends with an error
+ * that names the lambda. */
 int ridge_run(struct onward *ow, const struct config *config, const struct dataset *dataset,
               struct error *error);
 

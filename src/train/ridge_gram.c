@@ -1,10 +1,8 @@
-/* ridge_gram.c - one batch into Z'Z and Z'Y.
+/* ridge_gram.c - adds one batch to Z'Z and Z'Y.
  *
- * A subtask is the features of one block of samples. Each worker makes those of its own subtasks
- * and sends every other worker the columns of Z that this one needs: for its part of Z'Z the
- * columns of its rows and those of its columns. Then each multiplies for its own blocks, below the
- * diagonal alone, which needs no communication: a few dgemm calls, or one dsyrk if it is
- * the only worker. This moves as much as pdsyrk would and has no synchronisation inside. */
+ * Each worker computes the rows of Z for its own subtasks. It then receives the columns of Z that
+ * match its rows and columns of Z'Z. With these it updates its blocks of the lower triangle on its
+ * own. This moves as much data as pdsyrk, but needs no synchronisation between the products. */
 #include <cblas.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -13,13 +11,12 @@
 #include "ridge_state.h"
 #include "step_error.h"
 
-/* What one worker takes of a row of Z: the columns of `first`, then those of `then` of the targets.
- */
+/* The columns that one worker needs: `first` selects terms, and `then` selects targets. */
 struct take {
     struct blocks first, then; /* then.extent 0: nothing */
 };
 
-/* Copies what is taken of one row, block by block; returns the end. */
+/* Packs one worker's blocks of a row into `to`, and returns the end of the packed data. */
 static double *copy_blocks(const struct blocks *blocks, const double *from, double *to)
 {
     for (uint64_t begin = blocks->rank * blocks->block; begin < blocks->extent;
@@ -63,7 +60,8 @@ static uint64_t samples_of(const struct ridge *ridge, int rank)
     return count;
 }
 
-/* One half of the exchange: afterwards `part` is [samples of the batch, width of what is taken]. */
+/* Sends each worker the columns of Z for its rows of Z'Z, or else for its columns and targets.
+ * `part` receives [samples of the batch, take_width]. */
 static int exchange(struct ridge *ridge, uint64_t own, bool for_rows, double *part)
 {
     int size = ridge->role.size;
@@ -103,8 +101,8 @@ static int gather(struct ridge *ridge, uint64_t samples)
     return code;
 }
 
-/* Adds to the own blocks of Z'Z and Z'Y. down: [samples, rows], across: [samples, columns, and the
- * targets from column `targets_at` on], both row-major with these strides. */
+/* The row-major factors of this worker's products. `down` is [samples, rows]. `across` is [samples,
+ * columns], with the targets from column `targets_at` on. */
 struct factors {
     const double *down, *across;
     uint64_t down_stride, across_stride, targets_at, samples;
@@ -139,8 +137,8 @@ static void multiply_gram(const struct ridge *ridge, const struct factors *facto
 {
     const struct ridge_share *share = &ridge->share;
     uint64_t count = (share->columns + ridge->block - 1) / ridge->block;
-    /* Narrow blocks fill only the edges of the tiles of dgemm, which may round differently. Such
-     * block columns keep a call each, so that a resumed task keeps its bits. */
+    /* dgemm may round differently at the edges of its tiles, so merging narrow blocks could change
+     * the result's bits. Each narrow block column therefore gets its own call. */
     uint64_t together = ridge->block < RIDGE_MOST_BLOCK ? 1 : count;
     if (ridge->role.size == 1)
         cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, (int)share->rows,

@@ -1,5 +1,5 @@
-/* ridge_solve.c - the weights of one lambda: Z'Z + lambda I is factored in a copy, so that the same
- * Z'Z serves every lambda, and a worker that is lost in it costs this step alone. */
+/* ridge_solve.c - solves for the weights of one lambda. Z'Z + lambda I is factored in a copy, so
+ * that the same Z'Z serves every lambda. */
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "ridge_state.h"
 #include "step_error.h"
 
-/* Copies of the own parts, at least one element each. */
+/* Copies of this worker's parts of Z'Z and Z'Y, for ScaLAPACK to overwrite. */
 struct copies {
     double *matrix, *solution;
 };
@@ -22,7 +22,8 @@ static double *copy_part(const struct ridge *ridge, int array)
     return copy;
 }
 
-/* On the own part of the diagonal; the constant term, the last, is not penalised. */
+/* Adds lambda to this worker's part of the diagonal. The last term, the constant, is not
+ * penalised. */
 static void add_lambda(const struct ridge *ridge, double lambda, double *matrix)
 {
     const struct blocks rows = ridge_rows(ridge, ridge->role.rank);
@@ -35,7 +36,8 @@ static void add_lambda(const struct ridge *ridge, double lambda, double *matrix)
     }
 }
 
-/* Puts the own part of the solution to its place in [targets, terms]. */
+/* Writes this worker's part of the solution into [targets, terms]. The rest is zero, so a sum over
+ * the workers gives all weights. */
 static void spread(const struct ridge *ridge, const double *solution, double *weights)
 {
     const struct blocks rows = ridge_rows(ridge, ridge->role.rank);
@@ -74,7 +76,7 @@ static int keep_weights(struct ridge *ridge, uint32_t index, const double *solut
                      name_of(ridge->config->path), ridge->config->lambdas[index]);
 }
 
-/* Collective; a worker without memory must not leave the others in it. */
+/* Collective. The first solve of an epoch opens the grid. */
 static int factor_and_solve(struct ridge *ridge, const struct copies *copies, int *minor,
                             struct error *error)
 {

@@ -6,7 +6,7 @@
 #include "confusion.h"
 #include "pages.h"
 
-/* Large enough for dgemm, small enough for a balanced share of a small system. */
+/* Blocks should be large for dgemm, but numerous enough to spread a small system evenly. */
 enum { LEAST_BLOCK = 4, BLOCKS_AT_LEAST = 16 };
 
 static uint64_t choose_block(uint64_t terms)
@@ -51,7 +51,7 @@ struct ridge_share ridge_share_of(const struct ridge *ridge, int rank)
     return (struct ridge_share){blocks_count(&rows), blocks_count(&columns), blocks_count(&right)};
 }
 
-/* Layouts: dims are {columns, rows}. */
+/* ScaLAPACK's arrays are column-major, so dimension 0 counts columns and dimension 1 rows. */
 static int lay_out(const struct ridge *ridge, const struct onward_role *role, uint64_t columns,
                    struct onward_slab *slab)
 {
@@ -74,7 +74,7 @@ static int lay_out_moments(void *context, const struct onward_role *role, struct
     return lay_out(ridge, role, ridge->targets, slabs);
 }
 
-/* For who reads a checkpoint; all are numbers without a unit. */
+/* Names the dimensions for readers of a checkpoint. The unit "1" means dimensionless. */
 static int describe_all(struct onward *ow)
 {
     static const char *const names[][2] = {{"gram", "column,row"},

@@ -1,9 +1,10 @@
-/* ridge_state.h - what the trainer `ridge` holds.
+/* ridge_state.h - the state of the trainer `ridge`.
  *
- * With Z the features of all samples that are learned from [samples, terms] and Y their targets
- * [samples, targets], the weights W solve (Z'Z + lambda I) W = Z'Y, where the constant term is not
- * penalised. Z'Z and Z'Y are sharded arrays in ScaLAPACK's block-cyclic layout, column-major (so of
- * dims {columns, rows}), of Z'Z the lower triangle alone. W for each lambda, and its scores, are
+ * Z [samples, terms] holds the training features, and Y [samples, targets] the targets. The weights
+ * W solve (Z'Z + lambda I) W = Z'Y, with no penalty on the constant term.
+ *
+ * Z'Z and Z'Y are sharded in ScaLAPACK's block-cyclic layout. They are column-major, so their dims
+ * are {columns, rows}. Only the lower triangle of Z'Z is used. Weights and scores are
  * replicated. */
 #ifndef TRAIN_RIDGE_STATE_H
 #define TRAIN_RIDGE_STATE_H
@@ -24,7 +25,7 @@ enum score_column {
     SCORE_COLUMNS
 };
 
-/* Of one worker in the role: extents of its parts. */
+/* The extents of one worker's parts. */
 struct ridge_share {
     uint64_t rows, columns; /* of Z'Z */
     uint64_t right;         /* columns of Z'Y, of the same rows */
@@ -39,14 +40,14 @@ struct ridge {
     uint64_t learn_rows;                /* first rows of the training split; the rest is held out */
     int gram, moments, weights, scores; /* arrays of onward */
 
-    /* of the role */
+    /* These fields change with the role. */
     struct onward_role role;
     int grid_rows;
     struct ridge_share share;
     struct grid *grid; /* NULL until it is needed */
 
-    /* work space: samples of a chunk; features and targets of the own samples of a step, and of all
-     * samples those that the own parts need */
+    /* Work space. x, y and values hold one chunk of samples. z holds rows of Z with their targets.
+     * The exchange sends from `packed`, and fills row_part and column_part. */
     float *x;
     int32_t *y;
     double *values;          /* regression targets, used instead of classes */
@@ -61,36 +62,36 @@ int ridge_create(struct onward *ow, const struct config *config, const struct da
                  struct ridge **ridge, struct error *error);
 void ridge_destroy(struct ridge *ridge);
 
-/* The first step of a role: the parts have other addresses and extents, the grid is another. */
+/* Drops the old grid and sizes the work space. Call this before the first step in a new role. */
 int ridge_take_role(struct ridge *ridge, const struct onward_role *role, struct error *error);
 
-/* Dimensions of the arrays as the worker `rank` of the lineup has them. */
+/* These return the blocks that worker `rank` holds in each dimension. */
 struct blocks ridge_rows(const struct ridge *ridge, int rank);
 struct blocks ridge_columns(const struct ridge *ridge, int rank);
 struct blocks ridge_right(const struct ridge *ridge, int rank);
 struct ridge_share ridge_share_of(const struct ridge *ridge, int rank);
 
-/* Features and targets of `count` rows from `first` on of a split, a row of terms + targets each.
- */
+/* Reads `count` rows from `first` on, and fills z [count, terms + targets]. */
 int ridge_make_rows(struct ridge *ridge, struct reader *reader, uint64_t first, uint64_t count,
                     double *z, struct error *error);
 
-/* The samples of subtask k of step `step`, as rows of the training split. */
+/* Finds the training rows that a range of subtasks covers in one step. */
 void ridge_samples(const struct ridge *ridge, int64_t step, uint32_t first_subtask,
                    uint32_t subtask_count, uint64_t *first, uint64_t *count);
 
-/* One batch into Z'Z and Z'Y (ridge_gram.c). */
+/* Adds one batch to Z'Z and Z'Y (ridge_gram.c). */
 int ridge_accumulate(struct ridge *ridge, struct error *error);
-/* The weights of lambda number `index` (ridge_solve.c). GAVE_UP, on all workers, where the system
- * is not positive definite. */
+/* Solves for lambda number `index` (ridge_solve.c). Returns ONWARD_ERR_GAVE_UP on all workers if
+ * the system is not positive definite. */
 int ridge_solve(struct ridge *ridge, uint32_t index, struct error *error);
-/* Scores of all (ridge_score.c). */
+/* Scores every lambda, and counts the best one's confusion matrix (ridge_score.c). */
 int ridge_score(struct ridge *ridge, struct error *error);
-/* Fills ridge->confusion in; collective in the final work. */
+/* Counts ridge->confusion in the final work, unless this epoch has already counted it.
+ * Collective. */
 int ridge_confuse(struct ridge *ridge, struct error *error);
 /* Which lambda is best by the held-out rows. */
 uint32_t ridge_best(const struct ridge *ridge);
-/* Mean of a score over its rows: part right, or mean squared error. */
+/* Returns a score's mean: the accuracy, or the mean squared error. */
 double ridge_mean(const struct ridge *ridge, uint32_t index, enum score_column column);
 int ridge_write_result(const struct ridge *ridge, struct error *error);
 

@@ -11,7 +11,7 @@
  * change would give a resumed task other samples. */
 enum { WINDOW_BYTES = 128 << 20, LEAST_STREAMS = 1024 };
 
-/* So many single rows are fetched ahead, which is enough to fill the queue of a disk. */
+/* Fetching this many single rows ahead is enough to fill a disk's queue. */
 enum { LEAST_ROWS_AHEAD = 4096 };
 
 /* This pass number selects the held-out rows. No real pass over the data has it. */

@@ -8,9 +8,8 @@
 
 #include "error.h"
 
-/* ONWARD_ERR_LOST passes through: the step is left, and onward_next has it done again. Anything
- * else would let a step count as complete that changed nothing on this worker, so it becomes this
- * worker's failure, with onward's text. */
+/* Passes ONWARD_ERR_LOST through, because onward_next repeats the step. Any other error becomes
+ * this worker's failure, with onward's text. Ignoring it would let an unfinished step count. */
 static inline int step_error(const struct onward *ow, int code, struct error *error)
 {
     return code == ONWARD_ERR_LOST ? code : error_set(error, code, "%s", onward_text(ow));
@@ -33,7 +32,7 @@ static inline bool ends_task(struct onward *ow, int code, const struct error *er
     return true;
 }
 
-/* Little is kept of a text that ends the task, and the directory would take most of it. */
+/* Strips the directory, which would fill most of the short message that ends a task. */
 static inline const char *name_of(const char *path)
 {
     const char *slash = strrchr(path, '/');

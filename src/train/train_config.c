@@ -32,7 +32,7 @@ struct key {
     double least, most;         /* of KIND_WHOLE and KIND_NUMBER */
     const char *otherwise;      /* text of the default; NULL: the key is required */
     const char *const *choices; /* of KIND_CHOICE */
-    int trainer;                /* whose key it is; ANY_TRAINER */
+    int trainer;                /* the trainer that has this key, or ANY_TRAINER */
 };
 enum { ANY_TRAINER = -1 };
 
@@ -93,7 +93,7 @@ static const struct key keys[] = {
      ANY_TRAINER},
 };
 
-/* Keys that mean something beside one choice of another key alone. */
+/* Each of these keys is valid only with one value of another key. */
 static const struct {
     const char *path, *beside;
     size_t from, beside_at; /* offsets in struct config_yaml and of the int in struct config */
@@ -111,7 +111,7 @@ static const struct {
 #undef BESIDE
 };
 
-/* What every check needs to name a place. */
+/* The config's name and text, which give a message its file and line. */
 struct source {
     const char *name, *text;
     size_t size;
@@ -201,8 +201,8 @@ static bool to_path(const char *text, char *path)
     return snprintf(path, PATH_MAX, "%s%s", home, text + 1) < PATH_MAX;
 }
 
-/* Writes the value to its place; false: it is not of the kind or not in the range. The default of
- * a key may lie outside of the range, as 0 for "not given". */
+/* Parses text into `to`. Returns false for a wrong kind or range. Defaults skip the range check, so
+ * that a value such as 0 can mean "not given". */
 static bool convert(const struct key *key, const char *text, bool given, void *to)
 {
     double *number = to;
@@ -226,7 +226,7 @@ static bool convert(const struct key *key, const char *text, bool given, void *t
     return false;
 }
 
-/* What a key takes, in words. */
+/* Describes a key's valid values for an error message. */
 static const char *expected(const struct key *key, char *out, size_t bytes)
 {
     switch (key->kind) {

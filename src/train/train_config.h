@@ -1,7 +1,8 @@
-/* train_config.h - the YAML file of `onward-train`: what is known of a task before anything runs.
+/* train_config.h - the YAML config of `onward-train`.
  *
- * Every key has its kind, range and default in one table (train_config.c). What does not fit it is
- * one line with file, line where it is known, key, and what was expected: ONWARD_ERR_INPUT. */
+ * One table in train_config.c gives each key's kind, range and default. A bad config gives
+ * ONWARD_ERR_INPUT, with a message that names the file, the line if known, the key and the expected
+ * value. */
 #ifndef TRAIN_TRAIN_CONFIG_H
 #define TRAIN_TRAIN_CONFIG_H
 
@@ -22,7 +23,7 @@ enum {
     CONFIG_MAX_LAMBDAS = 64
 };
 
-/* In the order of their words in train_config.c. */
+/* These enums must keep the order of the word lists in train_config.c. */
 enum config_trainer { TRAINER_MLP, TRAINER_RIDGE };
 /* This setting says whether features are brought to one scale. AUTO does so only for mlp, and only
  * if the data file says how. */
@@ -49,7 +50,7 @@ struct config {
     uint32_t hidden_count;
     int64_t seed;
     int64_t batch, subtasks; /* samples and subtasks of a step */
-    int64_t epochs, steps;   /* one of them is 0 */
+    int64_t epochs, steps;   /* the file gives only one; config_set_steps fills in steps */
     int64_t evaluate_every;  /* steps; 0: at the end alone */
     int64_t patience;        /* evaluations without improvement before training ends; 0: no limit */
     bool keep_best;
@@ -69,20 +70,19 @@ struct config {
 
 int config_load(const char *path, struct config *config, struct error *error);
 
-/* The same from memory; name stands for the file in messages. */
+/* Parses a config from memory. `name` stands for the file in messages. */
 int config_parse(const char *text, size_t size, const char *name, struct config *config,
                  struct error *error);
 
-/* Settles the number of steps once the number of training rows is known: epochs become the steps
- * that read every row so many times; ridge has a step for each batch of the rows that it learns
- * from, one for each lambda, and one that scores them all. */
+/* Sets steps and held_rows from the number of training rows. For mlp, epochs are converted to
+ * steps. ridge has one step per batch, one per lambda, and one for scoring. */
 int config_set_steps(struct config *config, uint64_t rows, struct error *error);
 
-/* ridge: how many steps accumulate, once config_set_steps knows the rows. */
+/* Returns how many steps of ridge add a batch. Call config_set_steps first. */
 int64_t config_batch_steps(const struct config *config);
 
-/* How many evaluations fall into so many steps (at the start of each step that is a multiple of
- * evaluate_every), without the one after the last step. */
+/* Counts the evaluations in step_count steps, without the final one. Each step whose number is a
+ * multiple of evaluate_every begins with an evaluation. */
 uint64_t config_evaluation_count(const struct config *config, int64_t step_count);
 
 #endif

@@ -9,14 +9,14 @@
 #include "shards.h"
 #include "state.h"
 
-/* The share of the time that copies may take, as one in so many. */
+/* Writing copies may take 1 / COST_DIVISOR of the time. */
 enum { COST_DIVISOR = 100, MAX_INTERVAL = 1000000 };
 
-/* What one that finds no room passes for, so that it is not tried all the time. */
+/* A copy that finds no room counts as at least this slow, so it is not retried after every step. */
 static const int64_t NO_ROOM_COST_NS = 10000000;
 
-/* For the change that a copy was ordered for: all reach its step at about the same time. Then one
- * of them did not, and may need what this one does in the next step. */
+/* After an ordered copy, a worker waits only this long for the planned change. A worker that has
+ * not stopped by then may be in the next step, waiting for this one. */
 static const int64_t HOLD_NS = 500000000, MAX_MORE_HOLD_NS = 5000000000;
 
 struct copy_place copies_place(const struct onward *ow)
@@ -64,7 +64,7 @@ void copies_opened(struct onward *ow, const struct copy_id *from)
     plan_next(ow);
 }
 
-/* So many steps that the copy is a small part of their time. */
+/* Returns the number of steps between copies that keeps their cost within COST_DIVISOR's limit. */
 static int64_t wanted_interval(const struct copies *copies, int64_t steps)
 {
     int64_t passed_ns = clock_ns() - copies->begin_ns;
@@ -73,7 +73,8 @@ static int64_t wanted_interval(const struct copies *copies, int64_t steps)
     return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
 }
 
-/* Once for all workers of a host, and once a task: the news is not which step it was. */
+/* Warns only once. The text names no step or worker, so it is the same for all workers of a
+ * host. */
 static void tell_want_of_room(struct onward *ow)
 {
     char text[WARNING_BYTES];
@@ -111,7 +112,7 @@ static void write_copy(struct onward *ow)
         worker_warn(ow, error.text);
 }
 
-/* What every worker says, and all hear the most of. False: somebody is lost. */
+/* Combines the workers' views by taking the maximum of each value. Returns false after a loss. */
 static bool agree(struct onward *ow, struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
@@ -137,8 +138,8 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
     return true;
 }
 
-/* Behind a copy all agree again, at the next step and then ever less often, until it is known to be
- * whole and to have arrived: what is older need not stay until the next one. */
+/* Schedules the next agreement, so that old copies can be removed before the next copy is due. The
+ * wait starts at one step and doubles while the outcome of the write or the transfer is open. */
 static void plan_settling(struct onward *ow, bool is_new)
 {
     struct copies *copies = &ow->state->copies;
@@ -173,14 +174,16 @@ void copies_order(struct onward *ow, int64_t step)
     ow->state->copies.hold_until_ns = 0;
 }
 
-/* Others may need longer for theirs, but a worker that waits for this one must not seem to hang. */
+/* Returns how long to wait for the change. Other workers may write more slowly, so the wait grows
+ * with the write time. The cap keeps a worker that waits for this one from seeming to hang. */
 static int64_t hold_ns(int64_t write_ns)
 {
     int64_t more_ns = 4 * write_ns;
     return HOLD_NS + (more_ns < MAX_MORE_HOLD_NS ? more_ns : MAX_MORE_HOLD_NS);
 }
 
-/* It is none of the two that the agreement knows, and goes with the next one of these. */
+/* Writes the copy for a planned change. The agreements do not track this copy, so the next
+ * copies_settle removes it unless a regular copy has the same step. */
 static void write_ordered(struct onward *ow, struct message *told)
 {
     struct copies *copies = &ow->state->copies;
@@ -205,7 +208,7 @@ bool copies_hold(struct onward *ow)
         copies->ordered_step = -1;
         if (!is_past)
             write_ordered(ow, &told);
-        worker_report(ow); /* the core is to know the step first */
+        worker_report(ow); /* the controller must learn the step before the copy */
         worker_send(ow, &told);
     }
     return copies->hold_until_ns > 0 && clock_ns() < copies->hold_until_ns;
@@ -222,7 +225,8 @@ void copies_note_saved(struct onward *ow, int64_t step)
     copies->saved_step = step > copies->saved_step ? step : copies->saved_step;
 }
 
-/* A program that has nothing sharded any more began anew over them. */
+/* Notes shard copies that a program without sharded arrays finds. The task would otherwise ignore
+ * their state and start from the beginning. */
 static void note_copies_of_another(struct onward *ow, const struct copy_place *place)
 {
     struct copy_id *list = NULL;

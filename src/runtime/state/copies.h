@@ -1,15 +1,14 @@
-/* copies.h - the local level of a task with sharded state: every so many steps each worker writes
- * its shard to the node-local directory, and a change of the lineup brings the state from the
- * newest whole set of such copies.
+/* copies.h - node-local copies of sharded state.
  *
- * All workers write at the same steps. Before one writes, all agree how many steps come until the
- * next time, so that the cost stays small. Behind it they agree again, at the next step and then
- * ever less often, on whether all have written theirs, and whether all of these have arrived on the
- * next host: only then the ones before are removed. So one whole set is there at any time, two
- * while one is written and sent, and more where that takes longer than the steps to the next one;
- * of epochs before some more, until one of this epoch is whole, or there is no room for it. Where
- * there is none for two sets, a checkpoint that is as new takes the place of the one that is there,
- * and the next one is written in its room. */
+ * All workers write their shards to the node-local directory at the same steps. The copies of one
+ * step form a set. A change of the lineup restores the state from the newest complete set.
+ *
+ * Before writing, the workers agree on an interval that keeps the cost small. Afterwards they check
+ * together whether every copy was written and has reached the next host. Only then are older sets
+ * removed, so one complete set always exists. Slow transfers can keep more than two sets alive.
+ *
+ * Sets of earlier epochs stay until this epoch has a complete set, or room runs out. If two sets do
+ * not fit, the old set is removed once a checkpoint is at least as new. */
 #ifndef RUNTIME_COPIES_H
 #define RUNTIME_COPIES_H
 
@@ -20,60 +19,61 @@
 /* The files copies*.c know the fields. */
 struct copies {
     int64_t next_step;   /* when to write next */
-    int64_t whole_step;  /* of this epoch, all workers have it; -1: none */
-    int64_t newest_step; /* written here, of the others it is not known; -1: none */
-    bool has_failed;     /* the newest could not be written here */
-    bool lacks_room;     /* for want of room */
-    bool room_told;      /* which is said once */
-    int64_t settle_step; /* when all agree next on how the newest came off, so many steps later */
+    int64_t whole_step;  /* this epoch's newest complete set; -1: none */
+    int64_t newest_step; /* the newest copy, until all workers agree on it; -1: none */
+    bool has_failed;     /* this worker could not write its newest copy */
+    bool lacks_room;     /* that write failed for lack of room */
+    bool room_told;      /* the warning about room was sent */
+    int64_t settle_step; /* the next agreement on the newest copy's outcome */
     int64_t settle_wait;
     struct copy_id from;          /* the set that the epoch began from; shard_count 0: none */
     bool is_swept;                /* copies of epochs before are removed */
-    bool is_trimmed;              /* all but the set that the epoch began from are */
-    int64_t interval;             /* steps to the next */
-    int64_t begin_ns, begin_step; /* of the steps since the newest was written */
+    bool is_trimmed;              /* earlier epochs' sets are removed, except `from` */
+    int64_t interval;             /* steps between two copies */
+    int64_t begin_ns, begin_step; /* start of the current interval */
     int64_t cost_ns;
     uint64_t bytes;     /* of one copy */
     int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
     struct flight flight;
-    int64_t ordered_step;  /* of one for a planned change; -1: none */
-    int64_t hold_until_ns; /* it is written, and the change waited for; 0: not */
+    int64_t ordered_step;  /* step of the copy for a planned change; -1: none */
+    int64_t hold_until_ns; /* limit of the wait for that change; 0: no wait */
 };
 
 struct copy_place copies_place(const struct onward *ow);
-/* An epoch opened, and this member has the state of complete_step. from: the set of copies that it
- * is from; its shard_count is 0 where it is from elsewhere. */
+/* Call this when an epoch opens with the state of complete_step. `from` is the set that supplied
+ * the state. Its shard_count is 0 if the state did not come from copies. */
 void copies_opened(struct onward *ow, const struct copy_id *from);
 /* Between two steps: writes this worker's copy when it is time. A loss is noted in transport. */
 void copies_step(struct onward *ow);
-/* A planned change waits for one more, of this step. */
+/* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
-/* Between two steps: writes that one, and tells the controller; true while the change is waited for
- * there. */
+/* Writes the ordered copy when it is due, and tells the controller. Call this between steps.
+ * Returns true while the worker must wait for the change. */
 bool copies_hold(struct onward *ow);
-/* What is on its way to the partner. */
+/* Describes the running transfer to the partner. */
 struct run_flight copies_flight(const struct onward *ow);
-/* What is on this host, for a change; *list is the caller's to free. */
+/* Lists this host's copies for a change. The caller frees *list. */
 void copies_find(struct onward *ow, struct copy_id **list, uint32_t *count);
 /* The controller committed a checkpoint of that step. */
 void copies_note_saved(struct onward *ow, int64_t step);
-/* The state is in the run directory: none is needed any more. */
+/* Removes the task's copies from this host. Call this once the state is in the run directory. */
 void copies_remove_all(struct onward *ow);
 
-/* What a change brings, as the opening says. */
+/* The set that a change restores, and this member's part in restoring it. */
 struct copies_plan {
-    struct copy_id state;   /* shard_count of its shards; its own shard does not matter */
-    const int32_t *holders; /* rank in the candidate of who has each shard */
+    struct copy_id state;   /* identifies the set; its field `shard` is ignored */
+    const int32_t *holders; /* for each shard, its holder's rank in the candidate */
     const struct seats *seats;
     int rank;        /* of this member in the candidate */
-    int lineup_rank; /* -1: it holds, and needs nothing */
+    int lineup_rank; /* -1: this member only supplies copies */
     uint32_t size;   /* of the lineup */
 };
-/* Brings the state to where bits come in. Every member takes part. ERR_LOST: the pass failed; any
- * other error: copies could not be used, and all went through the motions; ow->error names the
- * first. Those that are damaged are removed, any other is left unread. ERR_NOT_FOUND: another
- * member of the host has removed it before. ERR_INPUT: the program protects other arrays than the
- * copies hold, or lays them out in another way; none is removed for that. */
+/* Loads a set into the incoming buffers. Every member takes part. ERR_LOST means that the exchange
+ * broke off. After any other error no member is left waiting, and ow->error has the reason.
+ *
+ * Damaged copies are removed, and unreadable ones are noted as unread. ERR_NOT_FOUND means that
+ * another member of this host removed the copy first. ERR_INPUT means that the program's arrays or
+ * layouts do not match the copies, which then stay. */
 int copies_bring(struct onward *ow, const struct copies_plan *plan);
 
 #endif

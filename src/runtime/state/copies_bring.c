@@ -1,11 +1,9 @@
-/* copies_bring.c - the state of copies on several hosts, laid out for a new lineup; see copies.h.
+/* copies_bring.c - redistributes the copies on several hosts to a new lineup; see copies.h.
  *
- * The layout follows from rank and size, so every member knows without asking what each shard holds
- * and what each worker wants. A worker reads the copies on its host itself. Shard after shard, who
- * holds one for the others sends to each worker of another host what that wants of it: all go
- * through the shards in the same order, so nobody waits for somebody who waits for him. What is
- * sent goes in pieces, all of which know, too: so a member needs two buffers of PIECE_BYTES beside
- * the state, however large that is. */
+ * A layout follows from rank and size, so every member can compute what each shard holds and each
+ * worker needs. Workers read the copies on their own host. A shard's holder sends workers on other
+ * hosts the elements that they need. All members take the shards in the same order, which prevents
+ * deadlock. Data travels in pieces, so two buffers of PIECE_BYTES suffice for any state. */
 #include "copies.h"
 
 #include <stdlib.h>
@@ -24,13 +22,13 @@ struct bringing {
     struct copy_id id;
     int holder;
     bool is_near;     /* its holder is on this host, or is this member */
-    bool is_given_up; /* it cannot be used */
+    bool is_given_up; /* the copy cannot be used */
     struct copy_source *source;
-    char *dense, *packed; /* a piece, as it is in the copy; what somebody wants of it */
+    char *dense, *packed; /* a piece as stored, and the elements that one worker needs */
     uint64_t found;       /* elements that this member got, of all shards and arrays */
     uint32_t failed;      /* copies that could not be used */
-    bool has_waited;      /* for what stumbled to come back */
-    struct error error;   /* of the first of them */
+    bool has_waited;      /* the pause before a second read is already spent */
+    struct error error;   /* the first failure of the highest weight */
 };
 
 static bool shares_host(const struct copies_plan *plan, int a, int b)
@@ -38,8 +36,9 @@ static bool shares_host(const struct copies_plan *plan, int a, int b)
     return a == b || strcmp(plan->seats->list[a].host, plan->seats->list[b].host) == 0;
 }
 
-/* How much there is to tell of a failure. A copy that is gone is no news: who shares the host met
- * it first, removed it, and names it. With one that the program does not fit the task ends. */
+/* Ranks failures, to choose the one to report. A missing copy ranks lowest, because the member that
+ * removed it reports the cause. A mismatch with the program ranks highest, because it ends the
+ * task. */
 static int weight(int code)
 {
     return code == ONWARD_OK              ? 0
@@ -48,8 +47,8 @@ static int weight(int code)
                                           : 2;
 }
 
-/* Damage is there for good; that this member could not get at the file, or had no memory for it,
- * says nothing of the copy, which a later start may read; nor does a program that it is not of. */
+/* Gives up the current copy, and removes it only if it is damaged. After an I/O error, a lack of
+ * memory or a mismatch with the program, a later start may still read it. */
 static void fail_copy(struct bringing *bringing, const struct error *error)
 {
     struct copy_place place = copies_place(bringing->ow);
@@ -64,7 +63,7 @@ static void fail_copy(struct bringing *bringing, const struct error *error)
         copy_remove(&place, &bringing->id);
     else if (is_news && error->code != ONWARD_ERR_INPUT &&
              unread_note_copy(bringing->ow, &bringing->id, error->text) != ONWARD_OK)
-        bringing->error.code = ONWARD_ERR_MEMORY; /* or it would be tried for ever */
+        bringing->error.code = ONWARD_ERR_MEMORY; /* an unnoted copy is retried for ever */
 }
 
 static int read_once(struct bringing *bringing, const struct checkpoint_array *array,
@@ -83,7 +82,8 @@ static int read_once(struct bringing *bringing, const struct checkpoint_array *a
     return code;
 }
 
-/* A file system that stumbled gets a second chance, and others that wait do so once. */
+/* Prepares a second read after an I/O error. Only the first retry pauses, because other members are
+ * waiting. */
 static void await_second_chance(struct bringing *bringing)
 {
     if (!bringing->has_waited)
@@ -93,8 +93,8 @@ static void await_second_chance(struct bringing *bringing)
     bringing->source = NULL;
 }
 
-/* Of the part number `index` of an array what `wanted` shares with it, to data; nothing where the
- * copy cannot be used. */
+/* Reads into `data` the overlap of `wanted` with the array's part number `index`. Does nothing if
+ * the copy was given up. */
 static void read_near(struct bringing *bringing, const struct checkpoint_array *array,
                       uint32_t index, const struct onward_slab *part,
                       const struct onward_slab *wanted, void *data, uint64_t *elements)
@@ -138,8 +138,8 @@ static int unpack(void *context, uint64_t from, uint64_t to, uint64_t length)
     return ONWARD_OK;
 }
 
-/* What a far worker shares with a piece, in the order of a walk: sent from the dense piece, or
- * received to data (NULL: sent). */
+/* Transfers the overlap of `piece` and `wanted` between hosts, in the order of slab_walk. Sends
+ * from bringing->dense if data is NULL, and otherwise receives into data. */
 static int exchange(struct bringing *bringing, const struct checkpoint_array *array,
                     const struct onward_slab *piece, const struct onward_slab *wanted, int peer,
                     void *data)
@@ -162,7 +162,7 @@ static int exchange(struct bringing *bringing, const struct checkpoint_array *ar
     return code;
 }
 
-/* The slabs of an array that worker `rank` of the new lineup wants; the data of this member's. */
+/* Finds the slabs of an array that worker `rank` of the new lineup needs. */
 static int want(struct onward *ow, uint32_t index, int rank, const struct copies_plan *plan,
                 struct array_part *wanted)
 {
@@ -179,10 +179,10 @@ struct portion {
     struct bringing *bringing;
     uint32_t index, number; /* of its array, and of the part in the shard */
     const struct onward_slab *part;
-    struct array_part *wanted; /* by somebody */
+    struct array_part *wanted; /* scratch space for one receiver's slabs */
 };
 
-/* To each worker of another host what that wants of a piece. */
+/* Sends each worker on another host the elements that it needs from a piece. */
 static int send_piece(const struct portion *portion, const struct onward_slab *piece)
 {
     struct bringing *bringing = portion->bringing;
@@ -196,7 +196,7 @@ static int send_piece(const struct portion *portion, const struct onward_slab *p
     for (uint32_t i = 0; i < plan->seats->count && code == ONWARD_OK; i++) {
         if (plan->seats->list[i].rank < 0 || shares_host(plan, plan->rank, (int)i))
             continue;
-        if (!is_read) /* where the copy cannot be used any bytes go: the others are waiting */
+        if (!is_read) /* receivers wait, so bytes are sent even if the read fails */
             read_near(bringing, array, portion->number, portion->part, piece, bringing->dense,
                       &got);
         is_read = true;
@@ -207,7 +207,8 @@ static int send_piece(const struct portion *portion, const struct onward_slab *p
     return code;
 }
 
-/* An array with the slabs that this worker wants, and where they go; whole: room for a slab. */
+/* Describes the slabs that this worker needs, and their buffer. For a replicated array the result
+ * points to `whole`. */
 static struct checkpoint_array incoming_array(struct onward *ow, uint32_t index,
                                               struct onward_slab *whole)
 {
@@ -223,8 +224,8 @@ static struct checkpoint_array incoming_array(struct onward *ow, uint32_t index,
     return array;
 }
 
-/* What this worker needs of a part on its host (piece NULL), or of a piece that comes from another
- * one. */
+/* Receives this worker's elements of a piece from another host. If piece is NULL, reads them from
+ * the part on this host. */
 static int take(const struct portion *portion, const struct onward_slab *piece)
 {
     struct bringing *bringing = portion->bringing;
@@ -267,7 +268,7 @@ static int bring_part(struct portion *portion)
     return code;
 }
 
-/* The parts of an array that a shard holds, each to all who need some of it. */
+/* Distributes a shard's parts of one array to the workers that need them. */
 static int bring_array(struct bringing *bringing, uint32_t index, struct array_part *held,
                        struct array_part *scratch)
 {
@@ -317,9 +318,8 @@ static int bring_shards(struct bringing *bringing, struct array_part *scratch)
     return code;
 }
 
-/* What this member has to say of the copies: all that it needs is there, or why not. Elements that
- * are in no copy, all of which could be read, are in none of the parts that the program describes
- * for as many workers as wrote them. */
+/* Returns ONWARD_OK if this member got all its elements, or else the reason. If every copy was
+ * readable, missing elements mean that the program's layout for the old lineup has gaps. */
 static int judge(struct onward *ow, const struct bringing *bringing)
 {
     static const char advice[] = "the copies stay: resume with the program and the arguments of "
@@ -353,7 +353,7 @@ int copies_bring(struct onward *ow, const struct copies_plan *plan)
     free(bringing.dense);
     free(bringing.packed);
     free(scratch);
-    if (code == ONWARD_ERR_INPUT) /* a layout, and all asked it the same: nobody waits */
+    if (code == ONWARD_ERR_INPUT) /* all members meet the same bad layout, so none waits */
         return code;
     return code == ONWARD_OK ? judge(ow, &bringing) : ONWARD_ERR_LOST;
 }

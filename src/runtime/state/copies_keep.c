@@ -1,14 +1,13 @@
-/* copies_keep.c - which copies of shards stay, and which go; see copies.h.
+/* copies_keep.c - decides which shard copies to keep; see copies.h.
  *
- * At any time there is a set that is whole: the newest of which all workers know that it is, and
- * where there are other hosts the newest that has arrived there, with what its own workers have of
- * it. Older ones go as soon as that is agreed on. Where there is no room for a new set beside these
- * a checkpoint that is as new takes their place. */
+ * The newest set that all workers have written always stays. With several hosts, the newest set
+ * that reached the partners stays too, on both sides. Older sets are removed as soon as the workers
+ * agree. If a new set does not fit, a checkpoint that is at least as new replaces the kept sets. */
 #include "copies_keep.h"
 
 #include "state.h"
 
-/* Until so many sets in a row failed to arrive, the one of an epoch before is kept. */
+/* An earlier epoch's set is given up after this many sets in a row failed to reach the partners. */
 enum { FLIGHT_TRIES = 3 };
 
 static bool is_of_epoch(const struct onward *ow, const struct copy_id *id)
@@ -22,8 +21,8 @@ static bool is_of_epoch_before(void *context, const struct copy_id *id)
     return copy_is_before(id, ow->run.incarnation, ow->role.epoch);
 }
 
-/* A copy of this worker that no set needs any more; or one that was sent to this host, of a set
- * before the newest that has arrived whole. */
+/* Selects this worker's copies that belong to no kept set. Also selects received copies that are
+ * older than the newest fully transferred set. */
 static bool is_done_with(void *context, const struct copy_id *id)
 {
     const struct onward *ow = context;
@@ -38,7 +37,7 @@ static bool is_done_with(void *context, const struct copy_id *id)
 
 struct making_room {
     struct onward *ow;
-    int64_t saved_step; /* all know of a committed checkpoint of that step; -1: of none */
+    int64_t saved_step; /* newest checkpoint that all workers know of; -1: none */
 };
 
 static bool is_in_the_way(void *context, const struct copy_id *id)
@@ -50,8 +49,8 @@ static bool is_in_the_way(void *context, const struct copy_id *id)
     return is_of_epoch_before(making->ow, id) && !(is_of_set && from->step > making->saved_step);
 }
 
-/* Of the sets of epochs before, the one that this epoch began from is enough, and, where for want
- * of room no set of this epoch is whole yet, none is needed where a checkpoint is as new. */
+/* Removes the sets of earlier epochs, except the set that this epoch began from. That set goes too
+ * if the checkpoint of saved_step is at least as new. */
 static void remove_those_before(struct onward *ow, int64_t saved_step)
 {
     struct copy_place place = copies_place(ow);
@@ -66,7 +65,7 @@ static bool is_saved(void *context, const struct copy_id *id)
     return is_of_epoch(making->ow, id) && id->step <= making->saved_step;
 }
 
-/* The sets of this epoch go where a checkpoint is as new as each of them. */
+/* Removes this epoch's sets if the checkpoint is at least as new as every complete set. */
 static void remove_those_saved(struct onward *ow, int64_t saved_step)
 {
     struct copies *copies = &ow->state->copies;

@@ -6,16 +6,16 @@
 
 struct copies_agreement {
     int64_t interval;     /* steps to the next copy */
-    bool newest_is_whole; /* all workers have written it */
+    bool newest_is_whole; /* every worker wrote its newest copy */
     bool flight_ended, flight_is_whole;
-    bool lacks_room;    /* some worker could not write the newest for want of it */
-    int64_t saved_step; /* all know of a committed checkpoint of that step; -1: of none */
+    bool lacks_room;    /* some worker had no room for its newest copy */
+    int64_t saved_step; /* newest checkpoint that all workers know of; -1: none */
     uint64_t bytes;     /* of the largest part */
 };
 
-/* Takes note of it, and removes what no set needs any more. */
+/* Records the agreement, and removes the copies that are no longer needed. */
 void copies_settle(struct onward *ow, const struct copies_agreement *agreed);
-/* Before a copy is written. */
+/* Removes dispensable sets before a new copy is written. */
 void copies_make_room(struct onward *ow, const struct copies_agreement *agreed);
 
 #endif

@@ -15,7 +15,8 @@ enum refused_call { REFUSED_ARRAY, REFUSED_DESCRIPTION };
 /* Records the result of a call that protects or describes the named array, with ow->error on
  * failure. A later success of the same call for that name clears the failure. Returns code. */
 int refusals_note(struct onward *ow, enum refused_call call, const char *name, int code);
-/* The program ends this member before the task has started: nobody is to wait for it. */
+/* Records that the program ends this member before the task starts, so that no member waits for
+ * it. */
 void refusals_note_end(struct onward *ow, const char *text);
 /* Adds a refusal to the report, so that the controller ends the task. */
 void refusals_report(const struct onward *ow, struct change_report *report);

@@ -11,7 +11,7 @@ struct saving {
     const char *run;
     struct checkpoint_staged *staged;
     atomic_bool stop;
-    struct checkpoint_shard shard; /* of the thread until it is done, as are the next two */
+    struct checkpoint_shard shard; /* the thread owns shard, code and error until done */
     int code;
     struct error error;
 };

@@ -1,10 +1,8 @@
-/* saving.h - the shared level behind the step: a thread of its own writes this worker's shard of
- * one checkpoint, out of a copy, while the program works on.
+/* saving.h - a thread writes a copy of this worker's shard to a checkpoint while the steps go on.
  *
- * The thread calls neither MPI nor HDF5. It makes pauses, and where these are short for so large a
- * shard has the least priority, so that a step on the same core hardly notices it. At most one
- * saving is there at a time: whoever wants to begin another one waits until the one before is done,
- * or does without. */
+ * The thread calls neither MPI nor HDF5. It pauses between writes, so that it hardly delays a step
+ * on the same core. If the shard is too large for long pauses, the thread has the lowest priority.
+ * A worker runs at most one saving at a time. */
 #ifndef RUNTIME_SAVING_H
 #define RUNTIME_SAVING_H
 
@@ -21,9 +19,9 @@ int saving_begin(const char *run, struct checkpoint_staged *staged, struct savin
                  struct error *error);
 /* Whether saving_end would return at once. */
 bool saving_is_done(const struct saving *saving);
-/* It will be of no use: it ends as soon as it can. */
+/* Asks the thread to stop as soon as it can. Does not wait. */
 void saving_give_up(struct saving *saving);
-/* Waits for its end and frees it. What the save came to, with the shard where that is ONWARD_OK. */
+/* Waits for the thread, frees the saving and returns its outcome. Fills *shard on success. */
 int saving_end(struct saving *saving, struct checkpoint_shard *shard, struct error *error);
 
 #endif

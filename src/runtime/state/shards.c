@@ -77,7 +77,8 @@ int shards_ask(struct onward *ow, uint32_t index, int rank, int size, struct arr
     return ONWARD_OK;
 }
 
-/* How many elements two parts share; a part with itself: its slabs with each other. */
+/* Counts the elements that two parts share. If a == b, counts the overlaps among that part's
+ * slabs. */
 static int shared_elements(const struct checkpoint_array *array, const struct array_part *a,
                            const struct array_part *b, uint64_t *shared, struct error *error)
 {
@@ -94,9 +95,9 @@ static int shared_elements(const struct checkpoint_array *array, const struct ar
     return code;
 }
 
-/* Every worker compares its own part with those of all others, so that together they compare all
- * pairs; with the right number of elements in all, each is in one part. *slabs grows by how many
- * the parts have. */
+/* Checks that each element is in exactly one part: no parts overlap, and their sizes add up. Each
+ * worker checks only its own part for overlaps, so the team covers all pairs. Adds the number of
+ * slabs in all parts to *slabs. */
 static int check_cover(struct onward *ow, uint32_t index, const struct array_part *own,
                        int own_rank, int size, uint64_t *slabs)
 {

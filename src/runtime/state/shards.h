@@ -1,6 +1,7 @@
-/* shards.h - sharded arrays: the part that this worker holds, and the one that a change of the
- * lineup lays out for it. A change builds the new parts beside those that are there, and they take
- * their place when all agreed. */
+/* shards.h - this worker's parts of the sharded arrays.
+ *
+ * A change of the lineup builds the incoming parts beside the held parts. The incoming parts
+ * replace them once all members agree. */
 #ifndef RUNTIME_SHARDS_H
 #define RUNTIME_SHARDS_H
 
@@ -16,31 +17,30 @@ struct array_part {
 
 bool shards_any(const struct onward *ow);
 
-/* Keeps the values that the program gave replicated arrays, so that a task with sharded state can
- * begin again at step 0; and puts them to where bits come in. */
+/* These save the initial values of replicated arrays, and copy them to the incoming buffers. A task
+ * with sharded state needs the values to start again at step 0. */
 int shards_keep_initial(struct onward *ow);
 void shards_put_initial(struct onward *ow);
 
-/* Asks the layouts of all sharded arrays for this rank of a lineup, and makes room. ERR_INPUT when
- * the parts of all ranks are not each element of the array once; ERR_MEMORY. */
+/* Allocates the incoming parts for this rank. Returns ERR_INPUT unless the parts of all ranks cover
+ * each element exactly once. May also return ERR_MEMORY. */
 int shards_lay_out(struct onward *ow, int rank, int size);
-/* The part of one rank of a lineup, as the program's layout says, without data; and how many
- * elements of an array were laid out here. */
+/* Asks the program's layout for the part of one rank. Allocates no data. */
 int shards_ask(struct onward *ow, uint32_t index, int rank, int size, struct array_part *part);
 uint64_t shards_incoming_elements(const struct onward *ow, uint32_t index);
-/* Where the bits of what was laid out go, for a read of these slabs. */
+/* Points `array` to the slabs and the buffer of the incoming part, ready for a read. */
 void shards_want(const struct onward *ow, uint32_t index, struct checkpoint_array *array);
-/* What was laid out takes the place of what was held; or is dropped. Nothing was laid out: what was
- * held is let go (this member has no role). */
+/* Replaces the held parts with the incoming parts. A member without a role then holds nothing.
+ * shards_drop discards the incoming parts instead. */
 void shards_commit(struct onward *ow);
 void shards_drop(struct onward *ow);
 void shards_release(struct onward *ow);
 
-/* What a copy of this worker's shard has of the state. */
+/* Returns the bytes of state in one copy of this worker's shard. */
 uint64_t shards_copy_bytes(const struct onward *ow);
 
-/* The table entries of what this worker holds, as the shard `rank` of a checkpoint, from entry
- * `first` on, as many as a message has room for. Returns how many: fewer come at the end alone. */
+/* Lists the held slabs from number `first` on, as entries for checkpoint shard `rank`. Returns
+ * their count. A count below SHARDS_ENTRIES_AT_ONCE marks the end. */
 uint32_t shards_entries(const struct onward *ow, uint32_t rank, uint32_t first,
                         struct checkpoint_slab *entries);
 

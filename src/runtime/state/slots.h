@@ -27,7 +27,8 @@ bool slots_lost_initial(const struct onward *ow);
 /* Call this before the state of the opened step arrives. is_of_memory means that the state comes
  * from a member's memory. is_initial means that it is the initial values. */
 void slots_expose(struct onward *ow, int64_t step, bool is_of_memory, bool is_initial);
-/* This process computes wrong bits: no later start is to take its state. */
+/* Removes the state files of a process that computes wrong bits, so that no later start reads
+ * them. */
 void slots_disown(struct onward *ow);
 /* Returns the ID of this task's state on this host. bytes needs room for ONWARD_MAX_ARRAYS sizes; a
  * sharded array gets 0. */
@@ -64,7 +65,7 @@ void slots_leave(struct onward *ow);
 /* Removes older state files from this host. This member must have the epoch's state in its slots
  * or, if is_saved, in a checkpoint. */
 void slots_remove_older(const struct onward *ow, bool is_saved);
-/* A checkpoint of this start is committed: what was left for the start is not needed any more. */
+/* Removes the files that earlier incarnations left. Call this when a checkpoint is committed. */
 void slots_saved(const struct onward *ow);
 /* The state is in the run directory: no local copy is needed any more. */
 void slots_remove_all(const struct onward *ow);

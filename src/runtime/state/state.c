@@ -165,7 +165,7 @@ void *onward_part(const struct onward *ow, int array, uint64_t *count)
     return held ? held->data : NULL;
 }
 
-/* Commas between names, one fewer than dimensions. */
+/* Returns whether the comma-separated list has one name for each dimension. */
 static bool names_each(const char *dimensions, int ndims)
 {
     int commas = 0;
@@ -227,7 +227,8 @@ void *onward_write(struct onward *ow, int array)
     return slots_incoming(ow, (uint32_t)array);
 }
 
-/* Names, types and shapes, so that members which disagree are found before they exchange bits. */
+/* Hashes the arrays' names, types and shapes, to detect mismatched members before they exchange
+ * state. */
 uint64_t state_signature(const struct onward *ow)
 {
     uint64_t signature = 0;
@@ -236,7 +237,7 @@ uint64_t state_signature(const struct onward *ow)
         array.data = NULL;
         array.slabs = NULL;
         array.slab_count = 0;
-        memset(array.labels, 0, sizeof array.labels); /* what is said of it is not what it is */
+        memset(array.labels, 0, sizeof array.labels); /* descriptions may differ */
         memset(array.unit, 0, sizeof array.unit);
         signature = XXH64(&array, sizeof array, signature);
     }

@@ -11,7 +11,7 @@ void leave_guard(struct onward *ow);
 int leave_task(struct onward *ow, const char *call);
 /* From now on the program may call MPI_Finalize before onward_close. */
 void leave_watch_finalize(struct onward *ow);
-/* The handle is freed, whether the task is over or not. */
+/* Call this when the handle is freed, so that the exit handler no longer uses it. */
 void leave_forget_handle(void);
 
 #endif

@@ -25,9 +25,9 @@ void sums_release(struct onward *ow);
 /* Abandons the open sum because the lineup changes. */
 void sums_cancel(struct onward *ow);
 
-/* An epoch opened. */
+/* Call this when an epoch opens. Checks whether this host has more workers than cores. */
 void sums_opened(struct onward *ow);
-/* A step or the final work begins. */
+/* Call this when a step or the final work begins. */
 void sums_start(struct onward *ow);
 /* Call this after the program's part of a step or the final work. Returns false if a sum was left
  * unfinished although no member was lost. The task then ends on all members with the reason. */

@@ -29,11 +29,11 @@ struct worker {
 
 /* Looks for messages and for a change, at most a thousand times a second. */
 void worker_poll(struct onward *ow);
-/* A step is complete: a stall would begin here. */
+/* Records when a step completed, which is where a later stall is measured from. */
 void worker_note_step(struct onward *ow);
-/* An epoch opens: forgets the orders of the one before, and what was begun in it. */
+/* Forgets the previous epoch's orders and unfinished work. */
 void worker_forget_epoch(struct onward *ow);
-/* An epoch opened: tells the controller of this worker, and of the arrays that it has. */
+/* Sends the controller the first report of an epoch. Worker 0 also describes the arrays. */
 void worker_begin_epoch(struct onward *ow);
 /* Reports at once that this worker has completed every step and is waiting. */
 void worker_report_waiting(struct onward *ow);

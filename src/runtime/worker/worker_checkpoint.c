@@ -1,14 +1,13 @@
-/* worker_checkpoint.c - a worker's part in a checkpoint of the shared level.
+/* worker_checkpoint.c - a worker's part in a checkpoint in the run directory.
  *
- * When the step that was ordered is complete, the worker copies its shard to the node-local
- * directory, which is all that the step waits for; saving.h writes it to the run directory from
- * there. Its end is looked for between two steps, and told to the controller, which commits. Where
- * there is no room for the copy, and before the task stops, the step waits for the whole; and
- * before the task stops, no other step is begun.
+ * After the ordered step, the worker copies its shard to the node-local directory and goes on. A
+ * thread writes that copy to the run directory (saving.h). Between steps the worker reports a
+ * finished save to the controller, which commits. The worker writes the shard itself if the copy
+ * does not fit or the task is stopping. A stopping task begins no further step.
  *
- * A save that is of no use any more is given up, but a write or a sync under way may still take any
- * time, and no step waits for that: until it has ended, an order is answered with a failure, and
- * the core orders another one later. Where there is no step to hold up, the order waits. */
+ * An abandoned save may stay in a write or sync for any time, and no step waits for it. New orders
+ * fail meanwhile, and the controller orders again later. If no step follows, the order waits
+ * instead. */
 #include "worker_checkpoint.h"
 
 #include <stdio.h>
@@ -23,9 +22,10 @@
 #include "verify.h"
 #include "worker.h"
 
-/* One who began a step before the order came waits in it for those who hold. */
+/* Holding back steps has a time limit. Another worker may have begun the next step before the order
+ * came, and would wait there for this worker. */
 enum { HOLD_NS = 1000000000 };
-/* Of a save that was given up: nobody is told how it ended. */
+/* This epoch marks an abandoned save, whose outcome is not reported. */
 enum { NO_EPOCH = -1 };
 
 static double seconds_since(int64_t begin_ns)
@@ -33,7 +33,7 @@ static double seconds_since(int64_t begin_ns)
     return (double)(clock_ns() - begin_ns) / 1e9;
 }
 
-/* One message of the hyperslabs from slab_first on; false: it cannot be sent. */
+/* Sends one message with the hyperslabs from slab_first on. Returns false if sending fails. */
 static bool tell_slabs(struct onward *ow, struct message *message)
 {
     static struct {
@@ -52,7 +52,7 @@ static bool tell_slabs(struct onward *ow, struct message *message)
                              sizeof sent.message + message->slab_count * sizeof *sent.slabs);
 }
 
-/* The last of them says that the shard is written. */
+/* Sends all hyperslabs. The last message tells the controller that the shard is written. */
 static int tell_shard(struct onward *ow, struct message *message, struct error *error)
 {
     message->member = ow->member;
@@ -65,7 +65,7 @@ static int tell_shard(struct onward *ow, struct message *message, struct error *
     return ONWARD_OK;
 }
 
-/* Its own shard is written, or failed to be. */
+/* Tells the controller whether this worker's shard was written. */
 static void tell_end(struct onward *ow, struct message *message, int code, struct error *error)
 {
     message->code = code;
@@ -98,7 +98,7 @@ struct run_flight worker_shared_flight(const struct onward *ow)
                                          : (struct run_flight){0};
 }
 
-/* Does not wait: neither a change of the lineup nor a step has time for it. */
+/* The thread is not joined here, because a slow disk would then delay a change or a step. */
 void worker_checkpoint_give_up(struct onward *ow)
 {
     if (!ow->worker->checkpoint.saving)
@@ -137,7 +137,7 @@ static void look_at_saving(struct onward *ow)
         tell_end(ow, &message, code, &error);
 }
 
-/* Begins to save behind the steps; false where this cannot be. */
+/* Starts saving in the background. Returns false if the copy or the thread cannot be made. */
 static bool begin_saving(struct onward *ow, const struct checkpoint_id *id)
 {
     struct checkpoint_staged *staged = NULL;
@@ -191,8 +191,8 @@ static bool is_due(const struct onward *ow)
     return ow->worker->checkpoint.step >= 0 && ow->worker->checkpoint.step == ow->complete_step;
 }
 
-/* The one before is still being written, and this one is the last for now: then no step is held up
- * by waiting for that, and a failure would leave the task without. */
+/* Returns whether a due checkpoint waits for the previous save. Only the last checkpoint waits: it
+ * delays no step, and no later one would make up for its failure. */
 static bool is_put_off(const struct onward *ow)
 {
     bool is_last = ow->worker->checkpoint.waits || ow->complete_step >= ow->options.step_count;
@@ -207,8 +207,8 @@ static void refuse(struct onward *ow, struct message *message)
     tell_end(ow, message, code, &error);
 }
 
-/* A step behind the last checkpoint would be lost with the end that comes once it is committed;
- * where that fails, another one is ordered, or nothing comes. */
+/* A stopping task ends once its checkpoint is committed, so a further step would be lost. If the
+ * checkpoint fails, a new order or the time limit ends the wait. */
 bool worker_holds(const struct onward *ow)
 {
     if (is_put_off(ow) && ow->complete_step < ow->options.step_count)
@@ -230,7 +230,7 @@ void worker_checkpoint(struct onward *ow)
     ow->worker->checkpoint.step = -1;
     ow->worker->checkpoint.hold_until_ns = 0;
     worker_add_metrics(ow, &message);
-    worker_report(ow); /* the core is to know the step before its shard comes */
+    worker_report(ow); /* the controller must learn the step before the shard */
     if (!is_now)
         worker_send(ow, &message);
     else if (ow->worker->checkpoint.saving)

@@ -1,9 +1,9 @@
-/* reader.c - rows of a training data set; see reader.h.
+/* reader.c - reads rows of a data set; see reader.h.
  *
- * A split that fits the cache is read once and kept as it is stored (bytes stay bytes; they become
- * float32 row by row when asked for). Otherwise each run of consecutive rows that is asked for is
- * one hyperslab, read in pieces of bounded size. Labels are checked once, when the split is opened,
- * so that a bad one is found before training starts. */
+ * A split that fits the cache is read once. Bytes stay bytes there, and become float32 on request.
+ * A larger split is read in runs of consecutive rows, through HDF5 or, after reader_expect,
+ * straight from a contiguous file. Labels are checked when the split opens, so a bad one shows
+ * before training. */
 #include "reader_internal.h"
 
 #include <inttypes.h>

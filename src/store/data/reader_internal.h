@@ -8,7 +8,7 @@
 
 enum { PIECE_BYTES = 1 << 20, READER_MAX_DIMS = 6 };
 
-/* The processor's cache is asked for a row so many rows before it is needed. */
+/* A row is prefetched into the processor's cache this many rows before its use. */
 enum { PREFETCH_ROWS = 4 };
 enum { PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
 
