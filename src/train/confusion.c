@@ -8,10 +8,10 @@ enum { MOST_CLASSES = 1000 };
 bool confusion_create(uint32_t classes, double **matrix)
 {
     *matrix = NULL;
-    if (classes > MOST_CLASSES)
+    if (classes == 0 || classes > MOST_CLASSES)
         return true;
     *matrix = calloc((size_t)classes * classes, sizeof **matrix);
-    return *matrix || classes == 0;
+    return *matrix != NULL;
 }
 
 void confusion_judge(struct onward *ow, const double *matrix, uint32_t classes)

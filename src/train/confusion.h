@@ -11,8 +11,8 @@
 #include "onward.h"
 #include "result.h"
 
-/* Allocates a zeroed matrix, which the caller frees. With more than 1000 classes, *matrix is NULL.
- * Returns false if out of memory. */
+/* Allocates a zeroed matrix, which the caller frees. Without classes or with over 1000, *matrix is
+ * NULL. Returns false if out of memory. */
 bool confusion_create(uint32_t classes, double **matrix);
 
 /* Warns if always predicting the most frequent class would score as well as the model. */

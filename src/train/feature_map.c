@@ -8,7 +8,7 @@
 
 #include "random.h"
 
-enum { CHUNK = 512 };
+enum { CHUNK = 256 };
 enum stream { STREAM_DIRECTIONS = 1, STREAM_PHASES = 2 };
 
 struct features {

@@ -2,24 +2,36 @@
  *
  * The subtasks go in rounds. The worker's own thread takes the first subtask of a round, and each
  * other thread takes one more. Only the worker's own thread reads data and calls onward. */
+#include "memory.h"
 #include "mlp_state.h"
 #include "step_error.h"
 
 /* A subtask with fewer multiplications takes about as long as waking a thread. */
 enum { LEAST_THREAD_WORK = 1 << 20 };
 
-/* Returns how many subtasks a round has. A thread that cannot be started only costs time. */
-static uint32_t start_threads(struct mlp *mlp, uint32_t subtask_count)
+/* Each thread has its own gradient and activations. All workers may be on this host, and their
+ * threads together take at most a quarter of the free memory. */
+static uint64_t count_fitting_threads(const struct mlp *mlp, int worker_count)
+{
+    uint64_t floats = mlp->shape.parameter_count;
+    for (uint32_t layer = 0; layer <= mlp->shape.layer_count; layer++)
+        floats += (uint64_t)3 * mlp->chunk * mlp->shape.widths[layer];
+    uint64_t count =
+        memory_available_bytes("") / 4 / (uint64_t)worker_count / (floats * sizeof(float));
+    return count < MLP_MAX_THREADS ? count : MLP_MAX_THREADS;
+}
+
+/* A thread that cannot be started only costs time, so that is no error. */
+static void start_threads(struct mlp *mlp, const struct onward_role *role)
 {
     uint64_t rows = (uint64_t)mlp->config->batch / mlp->subtask_count;
-    uint32_t given = mlp->config->thread_count,
-             most = given < subtask_count ? given : subtask_count;
-    if (rows * mlp->shape.parameter_count < LEAST_THREAD_WORK)
-        return 1;
-    while (mlp->thread_count + 1 < most && mlp->thread_count < MLP_MAX_THREADS &&
+    uint32_t given = mlp->config->thread_count, most = given < role->count ? given : role->count;
+    if (most < 2 || rows * mlp->shape.parameter_count < LEAST_THREAD_WORK)
+        return;
+    uint64_t fitting = count_fitting_threads(mlp, role->size);
+    while (mlp->thread_count + 1 < most && mlp->thread_count < fitting &&
            (mlp->threads[mlp->thread_count] = gradient_thread_create(&mlp->shape, mlp->chunk)))
         mlp->thread_count++;
-    return mlp->thread_count + 1;
 }
 
 static int begin_subtask(struct mlp *mlp, struct gradient_thread *thread, int64_t step,
@@ -74,7 +86,9 @@ static int do_round(struct mlp *mlp, int64_t step, uint32_t first, uint32_t coun
 
 int mlp_sum_gradient(struct mlp *mlp, const struct onward_role *role, struct error *error)
 {
-    uint32_t width = start_threads(mlp, role->count), end = role->first + role->count;
+    if (role->changed)
+        start_threads(mlp, role);
+    uint32_t width = mlp->thread_count + 1, end = role->first + role->count;
     int code = onward_sum_begin(mlp->ow, ONWARD_FLOAT, mlp->shape.parameter_count + 1);
     if (code != ONWARD_OK)
         return step_error(mlp->ow, code, error);

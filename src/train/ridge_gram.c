@@ -137,9 +137,11 @@ static void multiply_gram(const struct ridge *ridge, const struct factors *facto
 {
     const struct ridge_share *share = &ridge->share;
     uint64_t count = (share->columns + ridge->block - 1) / ridge->block;
-    /* dgemm may round differently at the edges of its tiles, so merging narrow blocks could change
-     * the result's bits. Each narrow block column therefore gets its own call. */
-    uint64_t together = ridge->block < RIDGE_MOST_BLOCK ? 1 : count;
+    /* OpenBLAS has other kernels for small products, which may round differently. Block columns
+     * share a call only if each product is large, so that a resumed task keeps its bits. */
+    bool is_large = ridge->grid_rows == 1 && ridge->block == RIDGE_MOST_BLOCK &&
+                    factors->samples >= ridge->block;
+    uint64_t together = is_large ? count : 1;
     if (ridge->role.size == 1)
         cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, (int)share->rows,
                     (int)factors->samples, 1.0, factors->down, (int)factors->down_stride, 1.0,

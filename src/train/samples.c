@@ -34,12 +34,17 @@ static uint64_t smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static uint64_t fit_block_rows(const struct reader *reader, uint64_t rows, uint64_t stream_count)
+{
+    return smaller(WINDOW_BYTES / reader_row_bytes(reader), rows) / stream_count;
+}
+
 /* The number of streams is a multiple of the batch, so each stream is read by one subtask alone. */
 static struct shuffle_plan make_plan(const struct config *config, const struct reader *reader)
 {
     uint64_t rows = reader_rows(reader) - config->held_rows, batch = (uint64_t)config->batch;
     uint64_t width = (LEAST_STREAMS + batch - 1) / batch * batch;
-    uint64_t most = smaller(WINDOW_BYTES / reader_row_bytes(reader), rows) / width;
+    uint64_t most = fit_block_rows(reader, rows, width);
     bool has_blocks = config->data.shuffle == SHUFFLE_BLOCKS && most > 1;
     return (struct shuffle_plan){.seed = (uint64_t)config->seed,
                                  .rows = rows,
@@ -95,7 +100,8 @@ void samples_destroy(struct samples *samples)
 const char *samples_advice(const struct samples *samples)
 {
     uint64_t bytes = samples->plan.rows * reader_row_bytes(samples->reader);
-    if (reader_is_cached(samples->reader) || samples->config->data.shuffle == SHUFFLE_BLOCKS)
+    if (reader_is_cached(samples->reader) || samples->config->data.shuffle == SHUFFLE_BLOCKS ||
+        fit_block_rows(samples->reader, samples->plan.rows, samples->plan.stream_count) < 2)
         return NULL;
     if (!reader_reads_ahead(samples->reader))
         return "single rows of large chunked data are slow to read: add shuffle: blocks to data "

@@ -132,12 +132,15 @@ static double difference(const double *a, const double *b, size_t count)
     return largest > 0 ? most / largest : INFINITY;
 }
 
-/* The confusion matrix has to count each test row once, and to agree with the accuracy. */
+/* The confusion matrix has to count each test row once, and to agree with the accuracy. A model of
+ * values has no such matrix. */
 static bool has_right_confusion(const struct problem *problem, const char *path)
 {
+    hid_t file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
+    if (problem->config.target == TARGET_VALUE)
+        return H5Lexists(file, "confusion", H5P_DEFAULT) == 0;
     int cells = problem->targets * problem->targets;
     double *matrix = checked(calloc((size_t)cells, sizeof *matrix)), accuracy = -1;
-    hid_t file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
     H5Dread(H5Dopen2(file, "confusion", H5P_DEFAULT), H5T_NATIVE_DOUBLE, H5S_ALL, H5S_ALL,
             H5P_DEFAULT, matrix);
     H5Aread(H5Aopen(file, "accuracy", H5P_DEFAULT), H5T_NATIVE_DOUBLE, &accuracy);
@@ -161,7 +164,7 @@ int main(int argc, char **argv)
     double *found = read_weights(argv[3], count);
     double *expected =
         argc == 5 ? read_weights(argv[4], count) : checked(calloc(count, sizeof *expected));
-    int failed = problem.config.target == TARGET_CLASS && !has_right_confusion(&problem, argv[3]);
+    int failed = !has_right_confusion(&problem, argv[3]);
     for (uint32_t l = 0; l < problem.config.lambda_count; l++) {
         if (argc == 4)
             solve(&problem, problem.config.lambdas[l], expected + l * each);
