@@ -297,14 +297,14 @@ run_cppcheck = cppcheck --quiet --error-exitcode=1 --std=c11 --inline-suppr --su
 cppcheck:
 	$(run_cppcheck) $(runtime_includes) $(srcdir)/src/base $(srcdir)/src/core $(srcdir)/src/mpi $(srcdir)/src/store \
 		$(srcdir)/src/runtime
-	$(run_cppcheck) $(launch_includes) -I$(srcdir)/src/train $(srcdir)/src/farm $(srcdir)/src/gang \
+	$(run_cppcheck) $(launch_includes) $(train_includes) $(srcdir)/src/farm $(srcdir)/src/gang \
 		$(srcdir)/src/launch $(srcdir)/src/train $(srcdir)/examples $(srcdir)/bench
 
 check-format:
 	$(SHELL) $(srcdir)/scripts/check-format
 
 # What the fuzzers need of src/train, which is otherwise built with MPI's flags.
-fuzzed_train_sources = src/train/config_steps.c src/train/config_yaml.c src/train/train_config.c
+fuzzed_train_sources = src/train/base/config_steps.c src/train/base/config_yaml.c src/train/base/train_config.c
 
 fuzzed_runtime_sources = src/runtime/partner/partner_receive.c src/runtime/partner/partner_wire.c
 
@@ -315,7 +315,7 @@ fuzzed_launch_sources = src/farm/commands/farm_input.c src/farm/commands/farm_pl
 FUZZ_SECONDS = 30
 fuzz:
 	CLANG='$(CLANG)' FUZZ_SECONDS='$(FUZZ_SECONDS)' \
-	FUZZ_CFLAGS='-DHAVE_CONFIG_H -I. $(libimport_la_CPPFLAGS) -I$(srcdir)/src/train $(launch_includes) $(runtime_includes)' \
+	FUZZ_CFLAGS='-DHAVE_CONFIG_H -I. $(libimport_la_CPPFLAGS) $(train_includes) $(launch_includes) $(runtime_includes)' \
 	FUZZ_LIBS='$(store_libs) $(UTF8PROC_LIBS) $(LIBS)' \
 	$(SHELL) $(srcdir)/scripts/fuzz $(srcdir) $(libbase_la_SOURCES) $(libcore_la_SOURCES) \
 		$(libstore_la_SOURCES) $(libimport_la_SOURCES) $(fuzzed_train_sources) $(fuzzed_launch_sources) \

@@ -1,55 +1,57 @@
 # onward-train: the built-in trainers; include/onward.h, and store's reader and result writer. All
 # but main() is a library, which the tests link. No contraction: every compiler makes the same bits.
 # clang would warn of loops left scalar where optimization is low, as under the sanitizers.
-libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) -I$(srcdir)/src/train $(MPI_CFLAGS) \
+train_includes = -I$(srcdir)/src/train/base -I$(srcdir)/src/train/mlp -I$(srcdir)/src/train/ridge \
+	-I$(srcdir)/src/train/predict
+libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) $(train_includes) $(MPI_CFLAGS) \
 	$(BLAS_CFLAGS) $(CYAML_CFLAGS) $(ZLIB_CFLAGS) $(JANSSON_CFLAGS)
 libtrain_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -ffp-contract=off -fno-math-errno -Wno-pass-failed
 libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) $(CYAML_LIBS) -lm
 libtrain_la_SOURCES = \
-	src/train/blocks.h \
-	src/train/config_steps.c \
-	src/train/config_yaml.c \
-	src/train/config_yaml.h \
-	src/train/confusion.c \
-	src/train/confusion.h \
-	src/train/dataset.c \
-	src/train/dataset.h \
-	src/train/evaluate.c \
-	src/train/evaluate.h \
-	src/train/feature_map.c \
-	src/train/feature_map.h \
-	src/train/gradient_thread.c \
-	src/train/gradient_thread.h \
-	src/train/input_result.c \
-	src/train/input_result.h \
-	src/train/mlp.c \
-	src/train/mlp.h \
-	src/train/mlp_gradient.c \
-	src/train/mlp_result.c \
-	src/train/mlp_state.c \
-	src/train/mlp_state.h \
-	src/train/model.c \
-	src/train/model.h \
-	src/train/model_read.c \
-	src/train/network.c \
-	src/train/network.h \
-	src/train/optimizer.c \
-	src/train/optimizer.h \
-	src/train/predict.c \
-	src/train/predict.h \
-	src/train/predict_data.c \
-	src/train/predict_members.c \
-	src/train/random.c \
-	src/train/random.h \
-	src/train/same_data.c \
-	src/train/same_data.h \
-	src/train/samples.c \
-	src/train/samples.h \
-	src/train/shuffle.c \
-	src/train/shuffle.h \
-	src/train/step_error.h \
-	src/train/train_config.c \
-	src/train/train_config.h
+	src/train/base/config_steps.c \
+	src/train/base/config_yaml.c \
+	src/train/base/config_yaml.h \
+	src/train/base/confusion.c \
+	src/train/base/confusion.h \
+	src/train/base/dataset.c \
+	src/train/base/dataset.h \
+	src/train/base/feature_map.c \
+	src/train/base/feature_map.h \
+	src/train/base/input_result.c \
+	src/train/base/input_result.h \
+	src/train/base/network.c \
+	src/train/base/network.h \
+	src/train/base/optimizer.c \
+	src/train/base/optimizer.h \
+	src/train/base/random.c \
+	src/train/base/random.h \
+	src/train/base/same_data.c \
+	src/train/base/same_data.h \
+	src/train/base/step_error.h \
+	src/train/base/train_config.c \
+	src/train/base/train_config.h \
+	src/train/mlp/evaluate.c \
+	src/train/mlp/evaluate.h \
+	src/train/mlp/gradient_thread.c \
+	src/train/mlp/gradient_thread.h \
+	src/train/mlp/mlp.c \
+	src/train/mlp/mlp.h \
+	src/train/mlp/mlp_gradient.c \
+	src/train/mlp/mlp_result.c \
+	src/train/mlp/mlp_state.c \
+	src/train/mlp/mlp_state.h \
+	src/train/mlp/samples.c \
+	src/train/mlp/samples.h \
+	src/train/mlp/shuffle.c \
+	src/train/mlp/shuffle.h \
+	src/train/predict/model.c \
+	src/train/predict/model.h \
+	src/train/predict/model_read.c \
+	src/train/predict/predict.c \
+	src/train/predict/predict.h \
+	src/train/predict/predict_data.c \
+	src/train/predict/predict_members.c \
+	src/train/ridge/blocks.h
 libridge_la_CPPFLAGS = $(libtrain_la_CPPFLAGS) -I$(srcdir)/src/mpi
 libridge_la_CFLAGS = $(libtrain_la_CFLAGS)
 libridge_la_LIBADD = $(SCALAPACK_LIBS) $(BLAS_LIBS) $(MPI_LIBS)
@@ -58,21 +60,21 @@ libridge_la_SOURCES = \
 	src/mpi/grid.h \
 	src/mpi/grid_guard.c \
 	src/mpi/grid_guard.h \
-	src/train/ridge.c \
-	src/train/ridge.h \
-	src/train/ridge_gram.c \
-	src/train/ridge_result.c \
-	src/train/ridge_score.c \
-	src/train/ridge_solve.c \
-	src/train/ridge_state.c \
-	src/train/ridge_state.h
+	src/train/ridge/ridge.c \
+	src/train/ridge/ridge.h \
+	src/train/ridge/ridge_gram.c \
+	src/train/ridge/ridge_result.c \
+	src/train/ridge/ridge_score.c \
+	src/train/ridge/ridge_solve.c \
+	src/train/ridge/ridge_state.c \
+	src/train/ridge/ridge_state.h
 onward_train_CPPFLAGS = $(libtrain_la_CPPFLAGS)
 onward_train_LDADD = $(ridge_libs) libtrain.la $(onward_parts) $(MPI_LIBS)
 onward_train_SOURCES = src/train/main.c
 # onward-predict: a trained model on new rows, alone or as a member of a task; or as an .onnx file.
 onward_predict_CPPFLAGS = $(libtrain_la_CPPFLAGS)
 onward_predict_LDADD = $(onnx_libs) libtrain.la $(onward_parts) $(MPI_LIBS)
-onward_predict_SOURCES = src/train/predict_main.c
+onward_predict_SOURCES = src/train/predict/predict_main.c
 if HAVE_ONNX
 onnx_libs = libonnx.la
 noinst_LTLIBRARIES += libonnx.la
@@ -83,10 +85,10 @@ libonnx_la_CPPFLAGS = $(libtrain_la_CPPFLAGS) -Isrc/train $(PROTOBUF_C_CFLAGS)
 libonnx_la_CFLAGS = $(libtrain_la_CFLAGS)
 libonnx_la_LIBADD = $(PROTOBUF_C_LIBS) $(JANSSON_LIBS)
 libonnx_la_SOURCES = \
-	src/train/onnx_graph.c \
-	src/train/onnx_graph.h \
-	src/train/onnx_model.c \
-	src/train/onnx_model.h
+	src/train/predict/onnx_graph.c \
+	src/train/predict/onnx_graph.h \
+	src/train/predict/onnx_model.c \
+	src/train/predict/onnx_model.h
 nodist_libonnx_la_SOURCES = src/train/onnx.pb-c.c
 src/train/onnx.pb-c.c: $(ONNX_PROTO)
 	$(AM_V_GEN)$(MKDIR_P) src/train && $(PROTOC_C) --proto_path="$$(dirname '$(ONNX_PROTO)')" --c_out=src/train '$(ONNX_PROTO)'
