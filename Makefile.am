@@ -15,7 +15,8 @@ AM_LDFLAGS = -Wl,--as-needed $(SANITIZER_CFLAGS)
 
 core_includes = -I$(srcdir)/include -I$(srcdir)/src/base -I$(srcdir)/src/core
 store_includes = -I$(srcdir)/src/store/io -I$(srcdir)/src/store/rundir -I$(srcdir)/src/store/copies \
-	-I$(srcdir)/src/store/checkpoint -I$(srcdir)/src/store/data -I$(srcdir)/src/farm/commands -I$(srcdir)/src/farm/journal
+	-I$(srcdir)/src/store/checkpoint -I$(srcdir)/src/store/data -I$(srcdir)/src/store/import \
+	-I$(srcdir)/src/farm/commands -I$(srcdir)/src/farm/journal
 all_includes = $(core_includes) $(store_includes)
 runtime_includes = -I$(srcdir)/src/runtime -I$(srcdir)/src/runtime/partner -I$(srcdir)/src/runtime/member -I$(srcdir)/src/runtime/controller \
 	-I$(srcdir)/src/runtime/state -I$(srcdir)/src/runtime/verify -I$(srcdir)/src/runtime/worker

@@ -8,3 +8,4 @@ include src/store/rundir/files.mk
 include src/store/copies/files.mk
 include src/store/checkpoint/files.mk
 include src/store/data/files.mk
+include src/store/import/files.mk

@@ -14,10 +14,10 @@ unit_tests += \
 	tests/unit/store/copies/test_damage_state \
 	tests/unit/store/checkpoint/test_export \
 	tests/unit/store/checkpoint/test_fence \
-	tests/unit/store/data/test_import \
-	tests/unit/store/data/test_import_csv \
-	tests/unit/store/data/test_import_texts \
-	tests/unit/store/data/test_import_forms \
+	tests/unit/store/import/test_import \
+	tests/unit/store/import/test_import_csv \
+	tests/unit/store/import/test_import_texts \
+	tests/unit/store/import/test_import_forms \
 	tests/unit/farm/journal/test_journal \
 	tests/unit/store/copies/test_leave \
 	tests/unit/store/copies/test_local \
@@ -77,14 +77,14 @@ tests_unit_store_copies_test_damage_state_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_copies_test_damage_state_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_export_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_export_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_import_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_import_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_import_forms_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_import_forms_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_import_csv_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_import_texts_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_import_csv_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_import_texts_LDADD = $(store_test_ldadd)
+tests_unit_store_import_test_import_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_import_test_import_LDADD = $(store_test_ldadd)
+tests_unit_store_import_test_import_forms_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_import_test_import_forms_LDADD = $(store_test_ldadd)
+tests_unit_store_import_test_import_csv_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_import_test_import_texts_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_import_test_import_csv_LDADD = $(store_test_ldadd)
+tests_unit_store_import_test_import_texts_LDADD = $(store_test_ldadd)
 tests_unit_store_copies_test_leave_SOURCES = tests/unit/store/copies/test_leave.c tests/unit/store/copies/local_fixture.h tests/unit/store/store_fixture.h
 tests_unit_store_copies_test_leave_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_copies_test_leave_LDADD = $(store_test_ldadd)
@@ -118,4 +118,4 @@ tests_unit_store_checkpoint_test_fence_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_fence_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_retain_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_retain_LDADD = $(store_test_ldadd)
-script_tests += tests/unit/store/checkpoint/ckpt.sh tests/unit/store/data/import.sh
+script_tests += tests/unit/store/checkpoint/ckpt.sh tests/unit/store/import/import.sh
