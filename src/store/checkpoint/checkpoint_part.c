@@ -15,8 +15,8 @@
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
 #include "h5.h"
+#include "h5_driver.h"
 #include "slab.h"
-#include "summed_driver.h"
 
 /* The first slab of the array and shard, or of what comes behind them. */
 static uint32_t first_slab(const struct checkpoint_master *master, uint32_t array, uint32_t shard)

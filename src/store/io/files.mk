@@ -5,16 +5,14 @@ libstore_la_SOURCES += \
 	src/store/io/file.h \
 	src/store/io/h5.c \
 	src/store/io/h5.h \
+	src/store/io/h5_driver.c \
+	src/store/io/h5_driver.h \
 	src/store/io/h5_late.c \
 	src/store/io/h5_late.h \
 	src/store/io/hash.h \
 	src/store/io/image.c \
 	src/store/io/image.h \
-	src/store/io/image_driver.c \
-	src/store/io/image_driver.h \
 	src/store/io/sum_helper.c \
 	src/store/io/sum_helper.h \
-	src/store/io/summed_driver.c \
-	src/store/io/summed_driver.h \
 	src/store/io/summed_file.c \
 	src/store/io/summed_file.h

@@ -47,7 +47,6 @@ uintptr_t h5_late(const char *name);
 #define H5E_READERROR_g H5_LATE(H5E_READERROR_g)
 #define H5E_RESOURCE_g H5_LATE(H5E_RESOURCE_g)
 #define H5E_VFL_g H5_LATE(H5E_VFL_g)
-#define H5E_WRITEERROR_g H5_LATE(H5E_WRITEERROR_g)
 #define H5Eclear2 H5_LATE(H5Eclear2)
 #define H5Eget_auto2 H5_LATE(H5Eget_auto2)
 #define H5Eget_current_stack H5_LATE(H5Eget_current_stack)

@@ -16,8 +16,8 @@
 
 #include "file.h"
 #include "h5.h"
+#include "h5_driver.h"
 #include "hash.h"
-#include "image_driver.h"
 #include "summed_file.h"
 
 /* Small enough that the bytes which were written are still in a near cache when they are hashed. A
