@@ -128,12 +128,10 @@ static int put_description(hid_t dataset, const struct checkpoint_array *array, 
         char *name = rest ? strsep(&rest, ",") : NULL;
         names[d] = name ? name : "";
     }
-    H5_AUTO hid_t type = H5Tcopy(H5T_C_S1);
-    if (array->labels[0] && H5Tset_size(type, H5T_VARIABLE) < 0)
-        return h5_fail(error, ONWARD_ERR_IO, "cannot name dimensions of array %s", array->name);
-    int code = array->labels[0] ? h5_put_list(dataset, "DIMENSION_LABELS", type,
-                                              (uint64_t)array->ndims, names, error)
-                                : ONWARD_OK;
+    int code = ONWARD_OK;
+    if (array->labels[0])
+        code = h5_put_texts(dataset, "DIMENSION_LABELS", H5T_VARIABLE, (uint64_t)array->ndims,
+                            names, error);
     return code == ONWARD_OK && array->unit[0] ? h5_put_text(dataset, "units", array->unit, error)
                                                : code;
 }
@@ -194,8 +192,6 @@ static int add_array(struct image *image, const struct contents *contents,
 static int put_shards(hid_t file, const struct checkpoint_shard *shards, uint32_t size,
                       struct error *error)
 {
-    H5_AUTO hid_t name_type = H5Tcopy(H5T_C_S1);
-    H5_AUTO hid_t sum_type = H5Tcopy(H5T_C_S1);
     char(*names)[CHECKPOINT_SHARD_BYTES] = calloc(size, sizeof *names);
     char(*sums)[CHECKPOINT_SUM_BYTES] = calloc(size, sizeof *sums);
     uint64_t *bytes = calloc(size, sizeof *bytes);
@@ -207,15 +203,12 @@ static int put_shards(hid_t file, const struct checkpoint_shard *shards, uint32_
         snprintf(sums[i], sizeof *sums, "%s", shards[i].sum);
         bytes[i] = shards[i].bytes;
     }
-    if (code == ONWARD_OK && (H5Tset_size(name_type, CHECKPOINT_SHARD_BYTES) < 0 ||
-                              H5Tset_size(sum_type, CHECKPOINT_SUM_BYTES) < 0))
-        code = h5_fail(error, ONWARD_ERR_IO, "cannot write the table of shards");
     if (code == ONWARD_OK)
-        code = h5_put_list(file, "shard_names", name_type, size, names, error);
+        code = h5_put_texts(file, "shard_names", sizeof *names, size, names, error);
     if (code == ONWARD_OK)
         code = h5_put_list(file, "shard_bytes", H5T_NATIVE_UINT64, size, bytes, error);
     if (code == ONWARD_OK)
-        code = h5_put_list(file, "shard_xxh128", sum_type, size, sums, error);
+        code = h5_put_texts(file, "shard_xxh128", sizeof *sums, size, sums, error);
     free(names);
     free(sums);
     free(bytes);
@@ -227,7 +220,6 @@ static int put_shards(hid_t file, const struct checkpoint_shard *shards, uint32_
 static int put_arrays(hid_t file, const struct checkpoint_array *arrays, uint32_t array_count,
                       struct error *error)
 {
-    H5_AUTO hid_t name_type = H5Tcopy(H5T_C_S1);
     char(*names)[CHECKPOINT_NAME_BYTES] = calloc(array_count + 1, sizeof *names);
     uint64_t(*shapes)[CHECKPOINT_SHAPE_NUMBERS] = calloc(array_count + 1, sizeof *shapes);
     int code = h5_put_int(file, "array_count", array_count, error);
@@ -241,10 +233,8 @@ static int put_arrays(hid_t file, const struct checkpoint_array *arrays, uint32_
         for (int k = 0; k < arrays[i].ndims; k++)
             shapes[i][2 + k] = arrays[i].dims[k];
     }
-    if (code == ONWARD_OK && H5Tset_size(name_type, CHECKPOINT_NAME_BYTES) < 0)
-        code = h5_fail(error, ONWARD_ERR_IO, "cannot write the table of arrays");
     if (code == ONWARD_OK && array_count > 0)
-        code = h5_put_list(file, "array_names", name_type, array_count, names, error);
+        code = h5_put_texts(file, "array_names", sizeof *names, array_count, names, error);
     if (code == ONWARD_OK && array_count > 0)
         code = h5_put_list(file, "array_shapes", H5T_NATIVE_UINT64,
                            (uint64_t)array_count * CHECKPOINT_SHAPE_NUMBERS, shapes, error);

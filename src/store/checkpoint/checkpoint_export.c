@@ -162,12 +162,7 @@ static int export_arrays(const char *run, int64_t step, struct checkpoint_array 
         code = is_npz(path)
                    ? checkpoint_write_npz(run, step, arrays, array_count, fd, path, error)
                    : write_export(run, step, arrays, array_count, offsets, fd, path, error);
-        if (code == ONWARD_OK) {
-            code = file_publish(fd, temporary, path, error);
-        } else {
-            close(fd);
-            unlink(temporary);
-        }
+        code = file_finish(code, fd, temporary, path, NULL, error);
     }
     free(offsets);
     return code;

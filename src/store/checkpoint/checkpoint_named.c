@@ -16,7 +16,7 @@
 
 static const char text_name[] = "state.text";
 
-enum { MAX_TEXT_BYTES = 1 << 28, NAME_BYTES = 1024 };
+enum { MAX_TEXT_BYTES = 1 << 28 };
 
 static const struct checkpoint_array *find(const struct checkpoint_array *arrays, uint32_t count,
                                            const char *name)

@@ -1,7 +1,6 @@
 /* copy.c - copies of shards in the node-local directory; see copy.h. */
 #include "copy.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -16,8 +15,6 @@
 #include "h5.h"
 #include "image.h"
 #include "local_internal.h"
-
-enum { MAX_COPIES = 65536 };
 
 bool copy_is_before(const struct copy_id *id, int64_t incarnation, int64_t epoch)
 {
@@ -124,24 +121,9 @@ bool copy_has_room(const struct copy_place *place, uint64_t bytes)
            bytes <= (uint64_t)status.f_bavail * status.f_frsize;
 }
 
-/* Calls visit for each name in the directory; there may be none. What the system says of it; 0: it
- * could be read. */
-static int walk(const struct copy_place *place,
-                void (*visit)(void *context, int directory, const char *name), void *context)
+static const char *name_of(const char *path)
 {
-    char path[COPY_PATH_BYTES];
-    struct local_id local = local_of(place);
-    if (local_directory(&local, false, path, sizeof path, NULL) != ONWARD_OK)
-        return ENAMETOOLONG;
-    DIR *list = opendir(path);
-    if (!list)
-        return errno;
-    const struct dirent *entry = NULL;
-    for (int i = 0; i < MAX_COPIES && (entry = file_next_entry(list)) != NULL; i++)
-        visit(context, dirfd(list), entry->d_name);
-    int failed = entry ? 0 : errno;
-    closedir(list);
-    return failed;
+    return strrchr(path, '/') + 1;
 }
 
 struct listing {
@@ -150,24 +132,24 @@ struct listing {
     bool failed;
 };
 
-static void add(void *context, int directory, const char *name)
+static bool add(void *context, const char *path)
 {
     struct listing *listing = context;
     struct copy_id id;
-    (void)directory;
-    if (!copy_parse_name(name, &id) || listing->failed)
-        return;
+    if (!copy_parse_name(name_of(path), &id))
+        return true;
     if (listing->count == listing->room) {
         uint32_t room = listing->room ? 2 * listing->room : 64;
         struct copy_id *grown = realloc(listing->list, room * sizeof *grown);
         if (!grown) {
             listing->failed = true;
-            return;
+            return false;
         }
         listing->list = grown;
         listing->room = room;
     }
     listing->list[listing->count++] = id;
+    return true;
 }
 
 int copy_list(const struct copy_place *place, struct copy_id **list, uint32_t *count,
@@ -176,7 +158,7 @@ int copy_list(const struct copy_place *place, struct copy_id **list, uint32_t *c
     struct listing listing = {0};
     struct local_id local = local_of(place);
     char path[COPY_PATH_BYTES] = "";
-    int failed = walk(place, add, &listing);
+    int failed = local_walk(&local, ".h5", add, &listing);
     *list = listing.list;
     *count = listing.count;
     if (failed == EIO) {
@@ -217,38 +199,42 @@ struct sweeping {
 };
 
 /* A temporary file is as old as what it was to become. */
-static void sweep(void *context, int directory, const char *name)
+static bool sweep(void *context, const char *path)
 {
     const struct sweeping *sweeping = context;
     char whole[COPY_NAME_BYTES];
     struct copy_id id;
-    const char *temporary = strstr(name, ".tmp-");
+    const char *name = name_of(path), *temporary = strstr(name, ".tmp-");
     int length = temporary ? (int)(temporary - name) : (int)strlen(name);
     if (length >= COPY_NAME_BYTES)
-        return;
+        return true;
     snprintf(whole, sizeof whole, "%.*s", length, name);
     if (copy_parse_name(whole, &id) && sweeping->is_old(sweeping->context, &id))
-        unlinkat(directory, name, 0);
+        unlink(path);
+    return true;
 }
 
 void copy_sweep(const struct copy_place *place,
                 bool (*is_old)(void *context, const struct copy_id *), void *context)
 {
     struct sweeping sweeping = {is_old, context};
-    walk(place, sweep, &sweeping);
+    struct local_id local = local_of(place);
+    local_walk(&local, "", sweep, &sweeping);
 }
 
-static void remove_any(void *context, int directory, const char *name)
+static bool remove_any(void *context, const char *path)
 {
     struct copy_id id;
     (void)context;
-    if (copy_parse_name(name, &id) || strstr(name, ".h5.tmp-"))
-        unlinkat(directory, name, 0);
+    if (copy_parse_name(name_of(path), &id) || strstr(name_of(path), ".h5.tmp-"))
+        unlink(path);
+    return true;
 }
 
 void copy_remove_all(const struct copy_place *place)
 {
-    walk(place, remove_any, NULL);
+    struct local_id local = local_of(place);
+    local_walk(&local, "", remove_any, NULL);
 }
 
 struct copy_source {

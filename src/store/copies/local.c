@@ -319,11 +319,6 @@ void *local_current(const struct local *local, uint32_t array)
     return slot(local, array, local_bit(local->newest.second, array));
 }
 
-bool local_is_written(const struct local *local, uint32_t array)
-{
-    return local_bit(local->written, array);
-}
-
 void *local_next(struct local *local, uint32_t array)
 {
     if (!local->is_begun) {

@@ -70,7 +70,6 @@ void local_remove(struct local *local); /* the file and the handle; NULL is allo
 void *local_current(const struct local *local, uint32_t array);
 /* The other slot, which becomes current with the next commit; until then it holds anything. */
 void *local_next(struct local *local, uint32_t array);
-bool local_is_written(const struct local *local, uint32_t array); /* local_next since the commit */
 /* The state after `step` complete steps is whole: what local_next gave is current from now on. */
 void local_commit(struct local *local, int64_t epoch, int64_t step);
 /* Forgets what was written since the last commit. */

@@ -48,10 +48,8 @@ const struct local_record *local_newest(const struct local_control *control, boo
     return newest;
 }
 
-/* Calls visit for every such file of the task on this host, until it returns false. What the system
- * says of the directory; 0: it could be read. */
-static int walk(const struct local_id *id, const char *suffix,
-                bool (*visit)(void *context, const char *path), void *context)
+int local_walk(const struct local_id *id, const char *suffix,
+               bool (*visit)(void *context, const char *path), void *context)
 {
     char directory[PATH_MAX], path[PATH_MAX];
     if (local_directory(id, false, directory, sizeof directory, NULL) != ONWARD_OK)
@@ -224,7 +222,7 @@ int local_find(const struct local_id *id, void (*warn)(void *context, const stru
     int code = local_expect(id, id->incarnation, &header, error);
     if (code != ONWARD_OK)
         return code;
-    int failed = walk(id, LOCAL_SUFFIX, consider, &search);
+    int failed = local_walk(id, LOCAL_SUFFIX, consider, &search);
     *copy = search.best;
     if (failed == EIO) {
         char directory[PATH_MAX];
@@ -421,7 +419,7 @@ static bool remove_left_over(void *context, const char *path)
 
 void local_remove_older(const struct local_id *id)
 {
-    walk(id, LOCAL_SUFFIX, remove_left_over, (void *)id);
+    local_walk(id, LOCAL_SUFFIX, remove_left_over, (void *)id);
 }
 
 static bool remove_one(void *context, const char *path)
@@ -441,7 +439,7 @@ static bool remove_older_trace(void *context, const char *path)
 
 void local_remove_traces(const struct local_id *id)
 {
-    walk(id, TRACE_SUFFIX, remove_older_trace, (void *)id);
+    local_walk(id, TRACE_SUFFIX, remove_older_trace, (void *)id);
 }
 
 void local_remove_empty(const char *path)
@@ -460,8 +458,8 @@ void local_remove_empty(const char *path)
 void local_remove_all(const struct local_id *id)
 {
     char path[PATH_MAX];
-    walk(id, LOCAL_SUFFIX, remove_one, NULL);
-    walk(id, TRACE_SUFFIX, remove_one, NULL);
+    local_walk(id, LOCAL_SUFFIX, remove_one, NULL);
+    local_walk(id, TRACE_SUFFIX, remove_one, NULL);
     if (local_directory(id, false, path, sizeof path - 2, NULL) == ONWARD_OK)
         local_remove_empty(strcat(path, "/."));
 }

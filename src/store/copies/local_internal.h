@@ -66,6 +66,11 @@ const struct local_record *local_newest(const struct local_control *control, boo
 int local_directory(const struct local_id *id, bool make, char *path, size_t path_bytes,
                     struct error *error);
 
+/* Calls visit for each file of the task on this host whose name ends in `suffix`, until visit
+ * returns false. Returns 0, or the errno from reading the directory. */
+int local_walk(const struct local_id *id, const char *suffix,
+               bool (*visit)(void *context, const char *path), void *context);
+
 /* Removes the traces (trace.h) of earlier incarnations. */
 void local_remove_traces(const struct local_id *id);
 /* Removes the two directories that a file of the task was in, where they are empty. */

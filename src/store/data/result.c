@@ -82,22 +82,14 @@ int result_put_number(struct result *result, const char *name, double value, str
     return h5_put_double(result->image.file, name, value, error);
 }
 
-/* The attribute of HDF5's dimension scales specification: one text of any length a dimension. */
-static int put_labels(hid_t dataset, int ndims, const char *const *names, struct error *error)
-{
-    H5_AUTO hid_t type = H5Tcopy(H5T_C_S1);
-    if (type < 0 || H5Tset_size(type, H5T_VARIABLE) < 0)
-        return h5_fail(error, ONWARD_ERR_IO, "cannot label dimensions");
-    return h5_put_list(dataset, "DIMENSION_LABELS", type, (uint64_t)ndims, names, error);
-}
-
 static int describe(hid_t dataset, const struct result_array *array, struct error *error)
 {
     int code = h5_put_text(dataset, "units", array->units, error);
     if (code == ONWARD_OK)
         code = h5_put_text(dataset, "description", array->description, error);
     if (code == ONWARD_OK)
-        code = put_labels(dataset, array->ndims, array->dim_names, error);
+        code = h5_put_texts(dataset, "DIMENSION_LABELS", H5T_VARIABLE, (uint64_t)array->ndims,
+                            array->dim_names, error);
     return code;
 }
 

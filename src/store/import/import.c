@@ -6,9 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
+#include "clock.h"
 #include "file.h"
 #include "h5.h"
 #include "image.h"
@@ -180,7 +179,7 @@ int import_create(struct import_output *output, const char *path,
     if (code == ONWARD_OK) {
         code = image_store(&image, output->fd, path, error);
         if (code != ONWARD_OK)
-            import_abandon(output);
+            import_finish(output, code, error);
     }
     image_close(&image);
     return code;
@@ -243,15 +242,9 @@ int import_write(struct import_output *output, const struct import_layout *layou
                          : write_rows(output, layout, first, rows, x, y, error);
 }
 
-int import_finish(struct import_output *output, struct error *error)
+int import_finish(struct import_output *output, int code, struct error *error)
 {
-    return file_publish(output->fd, output->temporary, output->path, error);
-}
-
-void import_abandon(struct import_output *output)
-{
-    close(output->fd);
-    unlink(output->temporary);
+    return file_finish(code, output->fd, output->temporary, output->path, NULL, error);
 }
 
 uint64_t import_piece_rows(const struct import_layout *layout)
@@ -263,11 +256,9 @@ uint64_t import_piece_rows(const struct import_layout *layout)
 void import_report(const struct import_options *options, const char *split, uint64_t done,
                    uint64_t total, int64_t *last_us)
 {
-    struct timespec now;
     if (!options->progress)
         return;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    int64_t now_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    int64_t now_us = clock_ns() / 1000;
     if (done != total && *last_us != 0 && now_us - *last_us < REPORT_INTERVAL_US)
         return;
     *last_us = now_us;

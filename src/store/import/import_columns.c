@@ -10,8 +10,6 @@
 #include "import_internal.h"
 #include "import_table.h"
 
-enum { COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32 };
-
 int64_t table_find_name(const struct table *table, const char *name, uint64_t from,
                         const int32_t *taken)
 {

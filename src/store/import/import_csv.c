@@ -108,7 +108,7 @@ static int note_row(struct csv_import *import, uint32_t source, const struct row
 
 static void tell_passed_over(const struct csv_import *import, const struct rows *rows)
 {
-    char column[FIELD_NAME_BYTES + 32];
+    char column[COLUMN_TEXT_BYTES];
     if (rows->missing_count > 0)
         import_tell(import->options, false, "%s: %" PRIu64 " rows are left out: a value is missing",
                     rows->table->path, rows->missing_count);
@@ -344,7 +344,7 @@ static const char *separator_name(char separator)
 static void tell_table(const struct csv_import *import, uint32_t source)
 {
     const struct table *table = &import->sources[source].table;
-    char column[FIELD_NAME_BYTES + 32], header[48] = "no header";
+    char column[COLUMN_TEXT_BYTES], header[48] = "no header";
     if (table->has_header)
         snprintf(header, sizeof header, "header on line %" PRIu64, table->names_line);
     import_tell(import->options, false,
@@ -437,10 +437,7 @@ static int write_output(struct csv_import *import, const char *path, struct erro
         return code;
     for (uint32_t i = 0; i < import->source_count && code == ONWARD_OK; i++)
         code = copy_source(import, i, &output, error);
-    if (code == ONWARD_OK)
-        return import_finish(&output, error);
-    import_abandon(&output);
-    return code;
+    return import_finish(&output, code, error);
 }
 
 static void release(struct csv_import *import)

@@ -124,11 +124,6 @@ static int idx_read_head(struct idx_file *idx, int min_ndims, int max_ndims, str
     return ONWARD_OK;
 }
 
-static void idx_close(struct idx_file *idx)
-{
-    gzclose_r(idx->file);
-}
-
 static int idx_open(struct idx_file *idx, const char *path, int min_ndims, int max_ndims,
                     struct error *error)
 {
@@ -141,7 +136,7 @@ static int idx_open(struct idx_file *idx, const char *path, int min_ndims, int m
     gzbuffer(idx->file, GZIP_BUFFER_BYTES);
     int code = idx_read_head(idx, min_ndims, max_ndims, error);
     if (code != ONWARD_OK)
-        idx_close(idx);
+        gzclose_r(idx->file);
     return code;
 }
 
@@ -231,7 +226,7 @@ static int read_labels(const struct import_split *split, const struct import_lay
                          split->labels, labels.dims[0], layout->rows, split->features);
     if (code == ONWARD_OK)
         code = stream_labels(&labels, layout, known, output, error);
-    idx_close(&labels);
+    gzclose_r(labels.file);
     return code;
 }
 
@@ -243,7 +238,7 @@ static int survey(const struct import_split *split, struct import_layout *layout
     int code = idx_open(&features, split->features, 2, IMPORT_MAX_DIMS, error);
     if (code != ONWARD_OK)
         return code;
-    idx_close(&features);
+    gzclose_r(features.file);
     *layout = (struct import_layout){.name = split->name,
                                      .x_type = features.type == IDX_UNSIGNED_BYTE ? ONWARD_BYTE
                                                                                   : ONWARD_FLOAT,
@@ -334,7 +329,7 @@ static int copy_split(const struct import_split *split, const struct import_layo
         code = error_set(error, ONWARD_ERR_INPUT, "%s: changed while it was read", split->features);
     else
         code = copy_samples(&features, layout, output, options, error);
-    idx_close(&features);
+    gzclose_r(features.file);
     return code;
 }
 
@@ -367,10 +362,7 @@ static int write_output(const struct import_split *splits, uint32_t split_count,
         return code;
     for (uint32_t i = 0; i < split_count && code == ONWARD_OK; i++)
         code = copy_split(&splits[i], &layouts[i], known, file, options, error);
-    if (code == ONWARD_OK)
-        return import_finish(file, error);
-    import_abandon(file);
-    return code;
+    return import_finish(file, code, error);
 }
 
 /* Reports the sizes and classes that the first pass found, and writes the output. */

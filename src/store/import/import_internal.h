@@ -74,8 +74,8 @@ int import_create(struct import_output *output, const char *path,
  * skipped. */
 int import_write(struct import_output *output, const struct import_layout *layout, uint64_t first,
                  uint64_t rows, const void *x, const void *y, struct error *error);
-int import_finish(struct import_output *output, struct error *error);
-void import_abandon(struct import_output *output);
+/* Publishes the output if `code` is ONWARD_OK, and removes it otherwise. */
+int import_finish(struct import_output *output, int code, struct error *error);
 
 /* Hands a line to options->tell. */
 void import_tell(const struct import_options *options, bool is_warning, const char *format, ...)

@@ -70,7 +70,7 @@ static const char *advise(const struct rows *rows, uint64_t column, const struct
 int rows_refuse(const struct rows *rows, uint64_t column, const struct field *field,
                 const char *expected, struct error *error)
 {
-    char name[FIELD_NAME_BYTES + 32], advice[3 * FIELD_NAME_BYTES], shown[FIELD_SHOWN_BYTES + 4];
+    char name[COLUMN_TEXT_BYTES], advice[3 * FIELD_NAME_BYTES], shown[FIELD_SHOWN_BYTES + 4];
     return error_set(error, ONWARD_ERR_INPUT, "%s:%" PRIu64 ": %s: expected %s, found \"%s\"%s",
                      rows->table->path, rows->text.line,
                      table_column(rows->table, column, name, sizeof name), expected,
@@ -209,8 +209,6 @@ static enum outcome take_line(struct rows *rows, const char *line, const char *l
 {
     const char *at = line;
     enum outcome whole = ROW_TAKEN;
-    rows->line = line;
-    rows->line_end = line_end;
     for (uint64_t column = 0; column < rows->table->columns; column++) {
         if (!at)
             return refuse_width(rows, line, line_end, error);

@@ -10,13 +10,12 @@ struct rows {
     bool notes_texts; /* texts are being collected; otherwise they are looked up */
     const struct import_options *options;
     struct text_file text;
-    double *values;              /* the row's feature columns; NaN marks a missing value */
-    const char *line, *line_end; /* the text of the current row */
-    bool has_taken;              /* an earlier row was accepted */
-    struct field label;          /* the row's class field, which points into `line` */
-    uint64_t empty_line;         /* a line of only separators since the last row, or 0 */
-    uint64_t missing_count;      /* rows skipped because a value is missing */
-    uint64_t header_count;       /* how often the header was repeated between rows */
+    double *values;         /* the row's feature columns; NaN marks a missing value */
+    bool has_taken;         /* an earlier row was accepted */
+    struct field label;     /* the row's class field, which points into `line` */
+    uint64_t empty_line;    /* a line of only separators since the last row, or 0 */
+    uint64_t missing_count; /* rows skipped because a value is missing */
+    uint64_t header_count;  /* how often the header was repeated between rows */
     /* Counts texts absent from the training samples. The next two fields describe the first one. */
     uint64_t unknown_count;
     uint64_t unknown_column;

@@ -66,11 +66,6 @@ void sample_clear(struct sample *sample)
     sample_clear_comment(sample);
 }
 
-static struct field_style with_comma(char separator)
-{
-    return (struct field_style){separator, ','};
-}
-
 /* Scores a separator by the share of fields that are values; 0 if it gives only one column. The
  * score gains 1 if the later lines have equally many fields, and 1 more if the first line does
  * too. */
@@ -78,7 +73,7 @@ static double rate_separator(const struct sample *sample, char separator)
 {
     uint64_t head_fields = field_count(&(struct field_style){separator, '.'},
                                        sample->lines[0].begin, sample->lines[0].end);
-    const struct field_style point = {separator, '.'}, comma = with_comma(separator);
+    const struct field_style point = {separator, '.'}, comma = {separator, ','};
     uint64_t values = 0, fields = 0, columns = 0;
     uint32_t first = sample->count > 2 ? 1 : 0;
     bool is_even = true;
@@ -124,7 +119,7 @@ struct decimals {
 static void count_decimals(const struct sample_line *line, char separator,
                            struct decimals *decimals)
 {
-    const struct field_style point = {separator, '.'}, comma = with_comma(separator);
+    const struct field_style point = {separator, '.'}, comma = {separator, ','};
     for (const char *at = line->begin; at;) {
         struct field field = field_next(&point, &at, line->end);
         double by_point = 0, by_comma = 0;

@@ -5,7 +5,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-enum { FLOAT_WHOLE = 1 << 24, COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32, PIXEL_FEATURES = 16 };
+enum { FLOAT_WHOLE = 1 << 24, PIXEL_FEATURES = 16 };
 
 /* So many consecutive numbers in a column are no coincidence. */
 enum { SURE_ROW_NUMBERS = 20 };

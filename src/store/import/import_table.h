@@ -10,6 +10,7 @@
 #include "import_internal.h"
 #include "import_text.h"
 
+enum { COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32 }; /* room for the result of table_column */
 enum { PLACE_LABEL = -1, PLACE_LEFT_OUT = -2, NO_COLUMN = -1 };
 
 struct table {

@@ -10,7 +10,6 @@
 enum {
     MOST_TEXTS = 1000, /* the most distinct texts in one column */
     FEW_TEXTS = 30,    /* this many texts are accepted however few rows there are */
-    COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32
 };
 
 static int lacks_memory(struct error *error)
@@ -27,15 +26,10 @@ int texts_open(struct texts *texts, const struct table *table, struct error *err
     for (uint64_t i = 0; i < table->columns; i++) {
         if (table->places[i] < 0 || !table->are_texts[i])
             continue;
-        struct classes *column = malloc(sizeof *column);
-        if (!column)
-            return lacks_memory(error);
-        int code = classes_open(column, IMPORT_TARGET_CLASS, error);
-        if (code != ONWARD_OK) {
-            free(column);
+        struct classes *column = texts->of[table->places[i]] = malloc(sizeof *column);
+        int code = column ? classes_open(column, IMPORT_TARGET_CLASS, error) : lacks_memory(error);
+        if (code != ONWARD_OK)
             return code;
-        }
-        texts->of[table->places[i]] = column;
     }
     return ONWARD_OK;
 }

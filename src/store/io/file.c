@@ -264,11 +264,14 @@ static int close_written(int fd, bool synced, const char *path, struct error *er
     return ONWARD_OK;
 }
 
-static int publish(int fd, const char *temporary, const char *path, bool synced,
-                   const struct fence *fence, struct error *error)
+static int finish(int code, int fd, const char *temporary, const char *path, bool synced,
+                  const struct fence *fence, struct error *error)
 {
     char directory[PATH_MAX];
-    int code = close_written(fd, synced, path, error);
+    if (code == ONWARD_OK)
+        code = close_written(fd, synced, path, error);
+    else
+        close(fd);
     if (code == ONWARD_OK)
         code = file_parent(directory, sizeof directory, path, error);
     if (code == ONWARD_OK)
@@ -282,15 +285,15 @@ static int publish(int fd, const char *temporary, const char *path, bool synced,
     return synced ? file_sync_directory(directory, error) : ONWARD_OK;
 }
 
-int file_publish_fenced(int fd, const char *temporary, const char *path, const struct fence *fence,
-                        struct error *error)
+int file_finish(int code, int fd, const char *temporary, const char *path,
+                const struct fence *fence, struct error *error)
 {
-    return publish(fd, temporary, path, true, fence, error);
+    return finish(code, fd, temporary, path, true, fence, error);
 }
 
 int file_publish(int fd, const char *temporary, const char *path, struct error *error)
 {
-    return file_publish_fenced(fd, temporary, path, NULL, error);
+    return file_finish(ONWARD_OK, fd, temporary, path, NULL, error);
 }
 
 static int replace(const char *path, const void *bytes, size_t size, bool synced,
@@ -302,11 +305,7 @@ static int replace(const char *path, const void *bytes, size_t size, bool synced
     if (code != ONWARD_OK)
         return code;
     code = file_write_at(fd, bytes, size, 0, path, error);
-    if (code == ONWARD_OK)
-        return publish(fd, temporary, path, synced, fence, error);
-    close(fd);
-    unlink(temporary);
-    return code;
+    return finish(code, fd, temporary, path, synced, fence, error);
 }
 
 int file_replace_fenced(const char *path, const void *bytes, size_t size, const struct fence *fence,

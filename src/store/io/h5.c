@@ -238,6 +238,15 @@ int h5_put_list(hid_t object, const char *name, hid_t type, uint64_t count, cons
     return put(object, name, type, space, values, error);
 }
 
+int h5_put_texts(hid_t object, const char *name, size_t text_bytes, uint64_t count,
+                 const void *texts, struct error *error)
+{
+    H5_AUTO hid_t type = H5Tcopy(H5T_C_S1);
+    if (type < 0 || H5Tset_size(type, text_bytes) < 0)
+        return h5_fail(error, ONWARD_ERR_IO, "cannot write attribute %s", name);
+    return h5_put_list(object, name, type, count, texts, error);
+}
+
 static int open_attribute(hid_t object, const char *name, const char *where, hid_t *attribute,
                           struct error *error)
 {

@@ -63,6 +63,9 @@ int h5_put_text(hid_t object, const char *name, const char *text, struct error *
 /* count elements of `type`, one-dimensional. */
 int h5_put_list(hid_t object, const char *name, hid_t type, uint64_t count, const void *values,
                 struct error *error);
+/* Writes `count` texts of text_bytes each. With H5T_VARIABLE, `texts` is an array of pointers. */
+int h5_put_texts(hid_t object, const char *name, size_t text_bytes, uint64_t count,
+                 const void *texts, struct error *error);
 
 /* Readers return ONWARD_OK or what h5_fail_reading does, with the attribute in the text; `where`
  * names the file (and object). What is read never exceeds what the caller has room for. */

@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "file.h"
 #include "h5.h"
 #include "h5_driver.h"
@@ -205,9 +206,8 @@ static void pause_to_slot(int64_t pause_ns, bool has_slots)
     clock_gettime(CLOCK_REALTIME, &now);
     if (has_slots)
         pause_ns += SLOT_NS - (now.tv_nsec + pause_ns) % SLOT_NS;
-    struct timespec pause = {pause_ns / 1000000000, pause_ns % 1000000000};
     if (pause_ns > 0)
-        nanosleep(&pause, NULL);
+        sleep_ns(pause_ns);
 }
 
 void image_await_slot(const struct image *image)
@@ -370,12 +370,7 @@ int image_save(struct image *image, const char *path, uint64_t *bytes, char *sum
     if (code != ONWARD_OK)
         return code;
     code = write_image(image, fd, path, &own_bytes, own_sum, error);
-    if (code != ONWARD_OK) {
-        close(fd);
-        unlink(temporary);
-        return code;
-    }
-    code = file_publish_fenced(fd, temporary, path, image->fence, error);
+    code = file_finish(code, fd, temporary, path, image->fence, error);
     if (code == ONWARD_OK && bytes)
         *bytes = own_bytes;
     if (code == ONWARD_OK && sum)

@@ -168,13 +168,6 @@ int block_sums_write(struct block_sums *sums, int fd, const char *path, uint64_t
     return file_write_at(fd, foot, sizeof foot, sums->bytes + table_bytes, path, error);
 }
 
-static int open_file(struct summed_file *file, const char *path, uint64_t *size,
-                     struct error *error)
-{
-    *file = (struct summed_file){.path = path, .window_block = UINT64_MAX};
-    return file_open_plain(path, &file->fd, size, error);
-}
-
 /* How many bytes are protected, as the foot says; whatever it says else is looked at later. */
 static int read_foot(struct summed_file *file, uint64_t size, char foot[SUMMED_FOOT_BYTES],
                      struct error *error)
@@ -226,7 +219,8 @@ int summed_file_open(struct summed_file *file, const char *path, const uint64_t 
 {
     char foot[SUMMED_FOOT_BYTES];
     uint64_t size = 0;
-    int code = open_file(file, path, &size, error);
+    *file = (struct summed_file){.path = path, .window_block = UINT64_MAX};
+    int code = file_open_plain(path, &file->fd, &size, error);
     if (code != ONWARD_OK)
         return code;
     if (expected_bytes && size != *expected_bytes)

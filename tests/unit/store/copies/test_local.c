@@ -61,9 +61,7 @@ START_TEST(what_was_not_committed_is_dropped)
     do_step(local, 0);
     do_step(local, 1);
     memset(local_next(local, 0), 0xEE, sizes[0]);
-    ck_assert(local_is_written(local, 0) && !local_is_written(local, 1));
     local_discard(local);
-    ck_assert(!local_is_written(local, 0));
     ck_assert_uint_eq(*(unsigned char *)local_current(local, 0), pattern(0, 1, 0));
     local_commit(local, 2, 1);
     local_close(local);
