@@ -76,9 +76,13 @@ static void save(const struct bench *bench, int64_t step, uint32_t size)
         expect(checkpoint_write_shard(bench->directory, &id, &bench->array, 1, rank, size,
                                       &shards[rank], &error) == ONWARD_OK,
                "write");
-    expect(checkpoint_commit(bench->directory, &id, &bench->array, 1, shards, size, &error) ==
-               ONWARD_OK,
-           "commit");
+    const struct checkpoint_commit master = {.run = bench->directory,
+                                             .id = &id,
+                                             .arrays = &bench->array,
+                                             .array_count = 1,
+                                             .shards = shards,
+                                             .shard_count = size};
+    expect(checkpoint_write_master(&master, NULL, &error) == ONWARD_OK, "commit");
 }
 
 /* Returns the time it takes, but for the removal of the file. */
@@ -232,9 +236,15 @@ static void save_blocks(const struct bench *bench)
         free(part.data);
     }
     whole.sharded = true;
-    expect(checkpoint_commit_slabs(bench->directory, &id, &whole, 1, shards, WRITERS, slabs,
-                                   WRITERS, &error) == ONWARD_OK,
-           "commit");
+    const struct checkpoint_commit master = {.run = bench->directory,
+                                             .id = &id,
+                                             .arrays = &whole,
+                                             .array_count = 1,
+                                             .shards = shards,
+                                             .shard_count = WRITERS,
+                                             .slabs = slabs,
+                                             .slab_count = WRITERS};
+    expect(checkpoint_write_master(&master, NULL, &error) == ONWARD_OK, "commit");
 }
 
 static double read_bands(const struct bench *bench)

@@ -42,9 +42,13 @@ static void make_checkpoint(void)
         fuzz_expect(checkpoint_write_shard(scratch(), &id, written, ARRAYS, rank, SIZE,
                                            &shards[rank], &error) == ONWARD_OK,
                     error.text);
-    fuzz_expect(checkpoint_commit(scratch(), &id, written, ARRAYS, shards, SIZE, &error) ==
-                    ONWARD_OK,
-                error.text);
+    const struct checkpoint_commit master = {.run = scratch(),
+                                             .id = &id,
+                                             .arrays = written,
+                                             .array_count = ARRAYS,
+                                             .shards = shards,
+                                             .shard_count = SIZE};
+    fuzz_expect(checkpoint_write_master(&master, NULL, &error) == ONWARD_OK, error.text);
     snprintf(paths[0], sizeof paths[0], "%s/ckpt/step-00000003.h5", scratch());
     snprintf(paths[1], sizeof paths[1], "%s/ckpt/step-00000003.shards/%s", scratch(),
              shards[0].file);

@@ -58,7 +58,7 @@ void checkpoint_rows(uint64_t rows, uint32_t size, uint32_t rank, uint64_t *firs
     *count = each + (rank < larger ? 1 : 0);
 }
 
-void checkpoint_shape_text(char *text, size_t text_bytes, const struct checkpoint_array *array)
+static void shape_text(char *text, size_t text_bytes, const struct checkpoint_array *array)
 {
     size_t used = (size_t)snprintf(text, text_bytes, "%s", h5_type_name(array->type));
     for (int i = 0; i < array->ndims && used < text_bytes; i++)
@@ -75,8 +75,8 @@ int checkpoint_check_shape(const char *where, const struct checkpoint_array *sto
         fits = stored->dims[i] == asked->dims[i];
     if (fits)
         return ONWARD_OK;
-    checkpoint_shape_text(asked_text, sizeof asked_text, asked);
-    checkpoint_shape_text(stored_text, sizeof stored_text, stored);
+    shape_text(asked_text, sizeof asked_text, asked);
+    shape_text(stored_text, sizeof stored_text, stored);
     return error_set(error, ONWARD_ERR_INPUT, "%.400s: array %s is %s, expected %s", where,
                      asked->name, stored_text, asked_text);
 }

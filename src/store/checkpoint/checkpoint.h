@@ -128,30 +128,6 @@ int checkpoint_save_staged(struct checkpoint_staged *staged, const char *run,
                            struct error *error);
 void checkpoint_free_staged(struct checkpoint_staged *staged); /* NULL is allowed */
 
-/* Writes the master over `size` shards (in order of rank); the checkpoint is committed when this
- * returns ONWARD_OK. A master of the same step is replaced atomically. */
-int checkpoint_commit(const char *run, const struct checkpoint_id *id,
-                      const struct checkpoint_array *arrays, uint32_t array_count,
-                      const struct checkpoint_shard *shards, uint32_t size, struct error *error);
-
-/* The same where some arrays are sharded: slabs are those of all shards, in order of shard and
- * array and, within these, as they were written. ONWARD_ERR_INPUT when they do not cover an array
- * once. */
-int checkpoint_commit_slabs(const char *run, const struct checkpoint_id *id,
-                            const struct checkpoint_array *arrays, uint32_t array_count,
-                            const struct checkpoint_shard *shards, uint32_t size,
-                            const struct checkpoint_slab *slabs, uint32_t slab_count,
-                            struct error *error);
-
-/* The same, with a metric (NULL: none) that goes into the master, and a fence (NULL: none) that is
- * asked once the master is written and synced, right before it is put in place. */
-int checkpoint_commit_with_metric(const char *run, const struct checkpoint_id *id,
-                                  const struct checkpoint_metric *metric,
-                                  const struct checkpoint_array *arrays, uint32_t array_count,
-                                  const struct checkpoint_shard *shards, uint32_t size,
-                                  const struct checkpoint_slab *slabs, uint32_t slab_count,
-                                  const struct fence *fence, struct error *error);
-
 /* Whether a thread may call what is declared here while others use HDF5: how HDF5 was built. */
 bool checkpoint_may_thread(void);
 
@@ -279,13 +255,18 @@ struct checkpoint_commit {
     const struct checkpoint_id *id;
     const struct checkpoint_metric *metric; /* name "": none */
     const struct checkpoint_array *arrays;
-    const struct checkpoint_shard *shards;
-    const struct checkpoint_slab *slabs;
+    const struct checkpoint_shard *shards; /* ordered by rank */
+    const struct checkpoint_slab *slabs;   /* ordered by shard, then by array, then as written */
     uint32_t array_count, shard_count, slab_count;
     const struct checkpoint_keep *keep; /* its fence is asked for the master, too */
     atomic_bool *is_written; /* becomes true once it is committed, before anything goes; NULL: who
                                 calls waits for all of it */
 };
+/* Commits the checkpoint by writing its master, which atomically replaces one of the same step.
+ * The fence (may be NULL) is checked right before the rename. Returns ONWARD_ERR_INPUT if the slabs
+ * do not cover an array exactly once. Ignores commit->keep and commit->is_written. */
+int checkpoint_write_master(const struct checkpoint_commit *commit, const struct fence *fence,
+                            struct error *error);
 /* Commits it, adds it to what is known, and removes old ones. Returns how the commit ended: with
  * ONWARD_OK it is there, whatever *keep_code says of the removal. */
 int checkpoint_commit_and_retain(const struct checkpoint_commit *commit, struct error *error,

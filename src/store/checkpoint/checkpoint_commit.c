@@ -18,20 +18,9 @@
 #include "image.h"
 #include "slab.h"
 
-/* What the master is made of. */
-struct contents {
-    const struct checkpoint_id *id;
-    const struct checkpoint_array *arrays;
-    uint32_t array_count;
-    const struct checkpoint_shard *shards;
-    uint32_t size;
-    const struct checkpoint_slab *slabs;
-    uint32_t slab_count;
-};
-
 /* A virtual dataset while it is laid out. */
 struct mapping {
-    const struct contents *contents;
+    const struct checkpoint_commit *commit;
     const struct checkpoint_array *array;
     hid_t creation, whole;
     uint64_t elements; /* that are mapped */
@@ -65,7 +54,7 @@ static int map_piece(struct mapping *mapping, const struct onward_slab *piece, h
 static int map_part(struct mapping *mapping, uint32_t shard, const struct checkpoint_part *part)
 {
     const struct checkpoint_array *array = mapping->array;
-    const struct contents *contents = mapping->contents;
+    const struct checkpoint_commit *commit = mapping->commit;
     char source[CHECKPOINT_SHARD_BYTES + 64], name[CHECKPOINT_NAME_BYTES + 16];
     struct onward_slab pieces[SLAB_MAX_PIECES];
     uint64_t starts[SLAB_MAX_PIECES][ONWARD_MAX_DIMS];
@@ -73,8 +62,8 @@ static int map_part(struct mapping *mapping, uint32_t shard, const struct checkp
     for (int d = 0; d < array->ndims; d++)
         extents[d] = slab_extent(&part->slab, d, array->dims);
     /* Relative to the master's directory, so that the run directory can be moved. */
-    snprintf(source, sizeof source, "step-%08" PRId64 ".shards/%s", contents->id->step,
-             contents->shards[shard].file);
+    snprintf(source, sizeof source, "step-%08" PRId64 ".shards/%s", commit->id->step,
+             commit->shards[shard].file);
     checkpoint_part_name(name, array, part->index);
     int count = slab_split(&part->slab, array->ndims, array->dims, pieces, starts);
     H5_AUTO hid_t space = H5Screate_simple(array->ndims, extents, NULL);
@@ -90,7 +79,7 @@ static int map_part(struct mapping *mapping, uint32_t shard, const struct checkp
 static int map_rows(struct mapping *mapping)
 {
     const struct checkpoint_array *array = mapping->array;
-    uint32_t size = mapping->contents->size;
+    uint32_t size = mapping->commit->shard_count;
     for (uint32_t shard = 0; shard < size; shard++) {
         uint64_t first = 0, count = 0;
         checkpoint_rows(array->dims[0], size, shard, &first, &count);
@@ -103,10 +92,10 @@ static int map_rows(struct mapping *mapping)
 
 static int map_slabs(struct mapping *mapping)
 {
-    const struct contents *contents = mapping->contents;
-    uint32_t index = (uint32_t)(mapping->array - contents->arrays), number = 0, last = UINT32_MAX;
-    for (uint32_t i = 0; i < contents->slab_count; i++) {
-        const struct checkpoint_slab *slab = &contents->slabs[i];
+    const struct checkpoint_commit *commit = mapping->commit;
+    uint32_t index = (uint32_t)(mapping->array - commit->arrays), number = 0, last = UINT32_MAX;
+    for (uint32_t i = 0; i < commit->slab_count; i++) {
+        const struct checkpoint_slab *slab = &commit->slabs[i];
         if (slab->array != index)
             continue;
         number = slab->shard == last ? number + 1 : 0;
@@ -155,7 +144,7 @@ static int check_cover(const struct mapping *mapping, struct error *error)
     return ONWARD_OK;
 }
 
-static int add_virtual(struct image *image, const struct contents *contents,
+static int add_virtual(struct image *image, const struct checkpoint_commit *commit,
                        const struct checkpoint_array *array, struct error *error)
 {
     hsize_t extents[CHECKPOINT_MAX_DIMS];
@@ -163,7 +152,7 @@ static int add_virtual(struct image *image, const struct contents *contents,
         extents[i] = array->dims[i];
     H5_AUTO hid_t whole = H5Screate_simple(array->ndims, extents, NULL);
     H5_AUTO hid_t creation = H5Pcreate(H5P_DATASET_CREATE);
-    struct mapping mapping = {contents, array, creation, whole, 0, 0};
+    struct mapping mapping = {commit, array, creation, whole, 0, 0};
     if (whole < 0 || creation < 0 ||
         (array->sharded ? map_slabs(&mapping) : map_rows(&mapping)) != 0 ||
         H5Sselect_all(whole) < 0)
@@ -179,11 +168,11 @@ static int add_virtual(struct image *image, const struct contents *contents,
 }
 
 /* An array without elements has no part in any shard and nothing to map. */
-static int add_array(struct image *image, const struct contents *contents,
+static int add_array(struct image *image, const struct checkpoint_commit *commit,
                      const struct checkpoint_array *array, struct error *error)
 {
     if (checkpoint_row_bytes(array) > 0)
-        return add_virtual(image, contents, array, error);
+        return add_virtual(image, commit, array, error);
     return image_array(image, array->name, array->type, array->ndims, array->dims, NULL, NULL, NULL,
                        error);
 }
@@ -316,16 +305,16 @@ static int check_shards(const char *run, const struct checkpoint_id *id,
     return ONWARD_OK;
 }
 
-static int check_slabs(const struct contents *contents, struct error *error)
+static int check_slabs(const struct checkpoint_commit *commit, struct error *error)
 {
     const struct checkpoint_slab *before = NULL;
-    if (contents->slab_count > CHECKPOINT_MAX_SLABS)
+    if (commit->slab_count > CHECKPOINT_MAX_SLABS)
         return error_set(error, ONWARD_ERR_LIMIT, "%" PRIu32 " hyperslabs: expected at most %d",
-                         contents->slab_count, CHECKPOINT_MAX_SLABS);
-    for (uint32_t i = 0; i < contents->slab_count; i++) {
-        const struct checkpoint_slab *slab = &contents->slabs[i];
-        bool fits = slab->array < contents->array_count && slab->shard < contents->size &&
-                    contents->arrays[slab->array].sharded;
+                         commit->slab_count, CHECKPOINT_MAX_SLABS);
+    for (uint32_t i = 0; i < commit->slab_count; i++) {
+        const struct checkpoint_slab *slab = &commit->slabs[i];
+        bool fits = slab->array < commit->array_count && slab->shard < commit->shard_count &&
+                    commit->arrays[slab->array].sharded;
         bool is_ordered = !before || before->shard < slab->shard ||
                           (before->shard == slab->shard && before->array <= slab->array);
         if (!fits || !is_ordered)
@@ -336,71 +325,50 @@ static int check_slabs(const struct contents *contents, struct error *error)
     return ONWARD_OK;
 }
 
-static int fill_master(struct image *image, const struct contents *contents, struct error *error)
+static int fill_master(struct image *image, const struct checkpoint_commit *commit,
+                       struct error *error)
 {
-    int code = put_id(image->file, contents->id, error);
+    int code = put_id(image->file, commit->id, error);
     if (code == ONWARD_OK)
-        code = put_shards(image->file, contents->shards, contents->size, error);
+        code = put_shards(image->file, commit->shards, commit->shard_count, error);
     if (code == ONWARD_OK)
-        code = put_arrays(image->file, contents->arrays, contents->array_count, error);
-    if (code == ONWARD_OK && contents->slab_count > 0)
-        code = put_slabs(image->file, contents->slabs, contents->slab_count, error);
-    for (uint32_t i = 0; i < contents->array_count && code == ONWARD_OK; i++)
-        code = add_array(image, contents, &contents->arrays[i], error);
+        code = put_arrays(image->file, commit->arrays, commit->array_count, error);
+    if (code == ONWARD_OK && commit->slab_count > 0)
+        code = put_slabs(image->file, commit->slabs, commit->slab_count, error);
+    for (uint32_t i = 0; i < commit->array_count && code == ONWARD_OK; i++)
+        code = add_array(image, commit, &commit->arrays[i], error);
     return code;
 }
 
-int checkpoint_commit_with_metric(const char *run, const struct checkpoint_id *id,
-                                  const struct checkpoint_metric *metric,
-                                  const struct checkpoint_array *arrays, uint32_t array_count,
-                                  const struct checkpoint_shard *shards, uint32_t size,
-                                  const struct checkpoint_slab *slabs, uint32_t slab_count,
-                                  const struct fence *fence, struct error *error)
+int checkpoint_write_master(const struct checkpoint_commit *commit, const struct fence *fence,
+                            struct error *error)
 {
     H5_QUIET;
     char path[PATH_MAX];
     struct image image;
-    struct contents contents = {id, arrays, array_count, shards, size, slabs, slab_count};
-    int code = checkpoint_check_id(id, error);
+    int code = checkpoint_check_id(commit->id, error);
     if (code == ONWARD_OK)
-        code = checkpoint_check_arrays(arrays, array_count, error);
+        code = checkpoint_check_arrays(commit->arrays, commit->array_count, error);
     if (code == ONWARD_OK)
-        code = check_shards(run, id, shards, size, error);
+        code = check_shards(commit->run, commit->id, commit->shards, commit->shard_count, error);
     if (code == ONWARD_OK)
-        code = check_slabs(&contents, error);
+        code = check_slabs(commit, error);
     if (code == ONWARD_OK)
-        code = checkpoint_master_path(path, run, id->step, error);
+        code = checkpoint_master_path(path, commit->run, commit->id->step, error);
     if (code == ONWARD_OK)
         code = image_open(&image, IMAGE_SEALED, error);
     if (code != ONWARD_OK)
         return code;
     image.fence = fence;
-    code = fill_master(&image, &contents, error);
+    code = fill_master(&image, commit, error);
     if (code == ONWARD_OK)
-        checkpoint_show_tensors(&image, run, id, arrays, array_count, shards, size);
+        checkpoint_show_tensors(&image, commit);
     if (code == ONWARD_OK)
-        code = put_metric(image.file, metric, error);
+        code = put_metric(image.file, commit->metric, error);
     if (code == ONWARD_OK)
         code = image_save(&image, path, NULL, NULL, error);
     image_close(&image);
     return code;
-}
-
-int checkpoint_commit_slabs(const char *run, const struct checkpoint_id *id,
-                            const struct checkpoint_array *arrays, uint32_t array_count,
-                            const struct checkpoint_shard *shards, uint32_t size,
-                            const struct checkpoint_slab *slabs, uint32_t slab_count,
-                            struct error *error)
-{
-    return checkpoint_commit_with_metric(run, id, NULL, arrays, array_count, shards, size, slabs,
-                                         slab_count, NULL, error);
-}
-
-int checkpoint_commit(const char *run, const struct checkpoint_id *id,
-                      const struct checkpoint_array *arrays, uint32_t array_count,
-                      const struct checkpoint_shard *shards, uint32_t size, struct error *error)
-{
-    return checkpoint_commit_slabs(run, id, arrays, array_count, shards, size, NULL, 0, error);
 }
 
 bool checkpoint_may_thread(void)

@@ -68,13 +68,7 @@ int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
 
 /* Adds a named dataset to the master for each tensor of a Python program; see checkpoint_named.c.
  * The master must already hold its arrays. Tensors that cannot be shown are left out. */
-void checkpoint_show_tensors(const struct image *image, const char *run,
-                             const struct checkpoint_id *id, const struct checkpoint_array *arrays,
-                             uint32_t array_count, const struct checkpoint_shard *shards,
-                             uint32_t size);
-
-/* "784 x 256" */
-void checkpoint_shape_text(char *text, size_t text_bytes, const struct checkpoint_array *array);
+void checkpoint_show_tensors(const struct image *image, const struct checkpoint_commit *commit);
 
 /* ONWARD_ERR_INPUT, with `where` and both shapes, when an array that is stored has not the type and
  * shape that are asked for. */

@@ -18,22 +18,21 @@ static const char text_name[] = "state.text";
 
 enum { MAX_TEXT_BYTES = 1 << 28 };
 
-static const struct checkpoint_array *find(const struct checkpoint_array *arrays, uint32_t count,
-                                           const char *name)
+static const struct checkpoint_array *find(const struct checkpoint_commit *commit, const char *name)
 {
-    for (uint32_t i = 0; i < count; i++)
-        if (strcmp(arrays[i].name, name) == 0)
-            return arrays[i].sharded ? NULL : &arrays[i];
+    for (uint32_t i = 0; i < commit->array_count; i++)
+        if (strcmp(commit->arrays[i].name, name) == 0)
+            return commit->arrays[i].sharded ? NULL : &commit->arrays[i];
     return NULL;
 }
 
 /* Reads one shard's part of state.text into `text`. */
-static bool read_shard(const char *run, const struct checkpoint_id *id,
-                       const struct checkpoint_shard *shard, char *text, uint64_t count)
+static bool read_shard(const struct checkpoint_commit *commit, uint32_t rank, char *text,
+                       uint64_t count)
 {
     char path[PATH_MAX];
-    struct error error;
-    if (checkpoint_shard_path(path, run, id->step, shard->file, &error) != ONWARD_OK)
+    const char *name = commit->shards[rank].file;
+    if (checkpoint_shard_path(path, commit->run, commit->id->step, name, NULL) != ONWARD_OK)
         return false;
     H5_AUTO hid_t file = h5_open_file(path);
     H5_AUTO hid_t dataset = file < 0 ? -1 : H5Dopen2(file, text_name, H5P_DEFAULT);
@@ -43,19 +42,18 @@ static bool read_shard(const char *run, const struct checkpoint_id *id,
 }
 
 /* Returns NULL if state.text cannot be read or is not JSON. */
-static json_t *read_text(const char *run, const struct checkpoint_id *id,
-                         const struct checkpoint_array *array,
-                         const struct checkpoint_shard *shards, uint32_t size)
+static json_t *read_text(const struct checkpoint_commit *commit,
+                         const struct checkpoint_array *array)
 {
     uint64_t bytes = array->dims[0];
     char *text = array->ndims == 1 && array->type == ONWARD_BYTE && bytes <= MAX_TEXT_BYTES
                      ? malloc(bytes)
                      : NULL;
     bool is_whole = text != NULL;
-    for (uint32_t rank = 0; rank < size && is_whole; rank++) {
+    for (uint32_t rank = 0; rank < commit->shard_count && is_whole; rank++) {
         uint64_t first = 0, count = 0;
-        checkpoint_rows(bytes, size, rank, &first, &count);
-        is_whole = count == 0 || read_shard(run, id, &shards[rank], text + first, count);
+        checkpoint_rows(bytes, commit->shard_count, rank, &first, &count);
+        is_whole = count == 0 || read_shard(commit, rank, text + first, count);
     }
     json_t *root = is_whole ? json_loadb(text, strnlen(text, bytes), 0, NULL) : NULL;
     free(text);
@@ -117,18 +115,14 @@ static void show(const struct image *image, const char *name, const char *type,
         return;
     H5_AUTO hid_t dataset =
         h5_create_dataset(image->file, name, h5_type(array->type), whole, creation);
-    struct error error;
     if (dataset >= 0 && array->type == ONWARD_BYTE)
-        h5_put_text(dataset, "type", type, &error);
+        h5_put_text(dataset, "type", type, NULL);
 }
 
-void checkpoint_show_tensors(const struct image *image, const char *run,
-                             const struct checkpoint_id *id, const struct checkpoint_array *arrays,
-                             uint32_t array_count, const struct checkpoint_shard *shards,
-                             uint32_t size)
+void checkpoint_show_tensors(const struct image *image, const struct checkpoint_commit *commit)
 {
-    const struct checkpoint_array *text = find(arrays, array_count, text_name);
-    json_t *root = text ? read_text(run, id, text, shards, size) : NULL;
+    const struct checkpoint_array *text = find(commit, text_name);
+    json_t *root = text ? read_text(commit, text) : NULL;
     const json_t *tensors = json_object_get(root, "tensors");
     for (size_t i = 0; i < json_array_size(tensors); i++) {
         const char *name, *type, *place;
@@ -138,7 +132,7 @@ void checkpoint_show_tensors(const struct image *image, const char *run,
                         &byte) != 0 ||
             byte < 0)
             continue;
-        const struct checkpoint_array *array = find(arrays, array_count, place);
+        const struct checkpoint_array *array = find(commit, place);
         if (array && array != text)
             show(image, name, type, array, shape, (uint64_t)byte);
     }

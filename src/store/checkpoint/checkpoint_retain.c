@@ -287,9 +287,7 @@ int checkpoint_commit_and_retain(const struct checkpoint_commit *commit, struct 
 {
     const struct checkpoint_keep *keep = commit->keep;
     *keep_code = ONWARD_OK;
-    int code = checkpoint_commit_with_metric(
-        commit->run, commit->id, commit->metric, commit->arrays, commit->array_count,
-        commit->shards, commit->shard_count, commit->slabs, commit->slab_count, keep->fence, error);
+    int code = checkpoint_write_master(commit, keep->fence, error);
     if (code != ONWARD_OK)
         return code;
     if (keep->known)

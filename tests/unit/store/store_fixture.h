@@ -42,6 +42,31 @@ static char scratch[] = "/tmp/test-store-XXXXXX";
 
 static struct error failure;
 
+static inline int commit_slabs(const char *run, const struct checkpoint_id *id,
+                               const struct checkpoint_array *arrays, uint32_t array_count,
+                               const struct checkpoint_shard *shards, uint32_t size,
+                               const struct checkpoint_slab *slabs, uint32_t slab_count,
+                               struct error *error)
+{
+    const struct checkpoint_commit master = {.run = run,
+                                             .id = id,
+                                             .arrays = arrays,
+                                             .array_count = array_count,
+                                             .shards = shards,
+                                             .shard_count = size,
+                                             .slabs = slabs,
+                                             .slab_count = slab_count};
+    return checkpoint_write_master(&master, NULL, error);
+}
+
+static inline int commit_shards(const char *run, const struct checkpoint_id *id,
+                                const struct checkpoint_array *arrays, uint32_t array_count,
+                                const struct checkpoint_shard *shards, uint32_t size,
+                                struct error *error)
+{
+    return commit_slabs(run, id, arrays, array_count, shards, size, NULL, 0, error);
+}
+
 static __attribute__((unused)) void make_scratch(void)
 {
     snprintf(scratch, sizeof scratch, "/tmp/test-store-XXXXXX");
@@ -206,7 +231,7 @@ static __attribute__((unused)) void save_checkpoint(const char *run, int64_t ste
     ck_assert_ptr_nonnull(shards);
     for (uint32_t rank = 0; rank < size; rank++)
         ck_ok(checkpoint_write_shard(run, &id, arrays, count, rank, size, &shards[rank], &failure));
-    ck_ok(checkpoint_commit(run, &id, arrays, count, shards, size, &failure));
+    ck_ok(commit_shards(run, &id, arrays, count, shards, size, &failure));
     free(shards);
 }
 

@@ -72,7 +72,7 @@ START_TEST(staged_shards_are_of_when_they_were_copied)
         free_arrays(arrays, ALL);
         fill_all(arrays, 5);
     }
-    ck_ok(checkpoint_commit(scratch, &id, arrays, ALL, shards, 3, &failure));
+    ck_ok(commit_shards(scratch, &id, arrays, ALL, shards, 3, &failure));
     expect_whole(arrays, found);
     free_arrays(arrays, ALL);
     free_arrays(found, ALL);

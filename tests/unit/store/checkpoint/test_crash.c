@@ -70,8 +70,7 @@ static int save(int64_t incarnation, int64_t step, const struct checkpoint_array
     int code = ONWARD_OK;
     for (uint32_t rank = 0; rank < 2 && code == ONWARD_OK; rank++)
         code = write_shard(&id, arrays, rank, &shards[rank]);
-    return code == ONWARD_OK ? checkpoint_commit(scratch, &id, arrays, COUNT, shards, 2, NULL)
-                             : code;
+    return code == ONWARD_OK ? commit_shards(scratch, &id, arrays, COUNT, shards, 2, NULL) : code;
 }
 
 static int save_and_retain(uint32_t keep)

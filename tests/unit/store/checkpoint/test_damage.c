@@ -130,7 +130,7 @@ START_TEST(a_master_of_another_task)
     struct warnings warnings = {0};
     int64_t newest = 99;
     ck_ok(checkpoint_write_shard(scratch, &id, arrays, COUNT, 0, 1, &shards[0], &failure));
-    ck_ok(checkpoint_commit(scratch, &id, arrays, COUNT, shards, 1, &failure));
+    ck_ok(commit_shards(scratch, &id, arrays, COUNT, shards, 1, &failure));
     ck_ok(checkpoint_newest(scratch, "task-1", &newest, note_warning, &warnings, &failure));
     ck_assert_int_eq(newest, 10);
     ck_assert_int_eq(warnings.count, 1);
@@ -170,7 +170,7 @@ START_TEST(commit_needs_every_shard)
     ck_ok(checkpoint_write_shard(scratch, &id, arrays, COUNT, 0, 2, &shards[0], &failure));
     ck_ok(checkpoint_write_shard(scratch, &id, arrays, COUNT, 1, 2, &shards[1], &failure));
     ck_assert_int_eq(unlink(in_scratch("ckpt/step-00000030.shards/r001-of-002.i0002.e0007.h5")), 0);
-    ck_assert_int_eq(checkpoint_commit(scratch, &id, arrays, COUNT, shards, 2, &failure),
+    ck_assert_int_eq(commit_shards(scratch, &id, arrays, COUNT, shards, 2, &failure),
                      ONWARD_ERR_NOT_FOUND);
     ck_assert_int_eq(count_entries(in_scratch("ckpt")), 5);
 }
@@ -261,13 +261,13 @@ START_TEST(full_disk_at_commit)
     while (write(fd, block, sizeof block) > 0)
         ;
     close(fd);
-    ck_assert_int_eq(checkpoint_commit(run, &id, arrays, COUNT, shards, 2, &failure),
+    ck_assert_int_eq(commit_shards(run, &id, arrays, COUNT, shards, 2, &failure),
                      ONWARD_ERR_NO_SPACE);
     ck_assert_int_eq(count_entries(in_scratch("small/ckpt")), 1);
     ck_ok(checkpoint_newest(run, NULL, &newest, NULL, NULL, &failure));
     ck_assert_int_eq(newest, -1);
     unlink(filler);
-    ck_ok(checkpoint_commit(run, &id, arrays, COUNT, shards, 2, &failure));
+    ck_ok(commit_shards(run, &id, arrays, COUNT, shards, 2, &failure));
     ck_ok(checkpoint_verify(run, 20, NULL, &failure));
     umount(run);
 }

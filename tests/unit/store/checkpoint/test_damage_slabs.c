@@ -53,8 +53,7 @@ static void save_field(int checkpoint)
                                      &shards[rank], &failure));
         ck_assert_uint_gt(shards[rank].bytes, 2 * SUMMED_BLOCK_BYTES);
     }
-    ck_ok(checkpoint_commit_slabs(scratch, &id, arrays, ARRAYS, shards, WRITERS, table, slab_count,
-                                  &failure));
+    ck_ok(commit_slabs(scratch, &id, arrays, ARRAYS, shards, WRITERS, table, slab_count, &failure));
     free(dense);
 }
 

@@ -53,8 +53,13 @@ static int save_as(int64_t incarnation, int64_t step, const struct fence *with)
     struct checkpoint_id id = {"task-1", incarnation, 7, step};
     struct checkpoint_shard shard;
     ck_ok(checkpoint_write_shard(scratch, &id, &array, 1, 0, 1, &shard, &failure));
-    return checkpoint_commit_with_metric(scratch, &id, NULL, &array, 1, &shard, 1, NULL, 0, with,
-                                         &failure);
+    const struct checkpoint_commit master = {.run = scratch,
+                                             .id = &id,
+                                             .arrays = &array,
+                                             .array_count = 1,
+                                             .shards = &shard,
+                                             .shard_count = 1};
+    return checkpoint_write_master(&master, with, &failure);
 }
 
 static void make_two(void)

@@ -19,8 +19,14 @@ static void save_of(const char *task, int64_t step, const char *metric, double v
     snprintf(id.task, sizeof id.task, "%s", task);
     snprintf(with.name, sizeof with.name, "%s", metric);
     ck_ok(checkpoint_write_shard(scratch, &id, &array, 1, 0, 1, &shard, &failure));
-    ck_ok(checkpoint_commit_with_metric(scratch, &id, &with, &array, 1, &shard, 1, NULL, 0, NULL,
-                                        &failure));
+    const struct checkpoint_commit master = {.run = scratch,
+                                             .id = &id,
+                                             .metric = &with,
+                                             .arrays = &array,
+                                             .array_count = 1,
+                                             .shards = &shard,
+                                             .shard_count = 1};
+    ck_ok(checkpoint_write_master(&master, NULL, &failure));
 }
 
 static void save(int64_t step, const char *metric, double value)
@@ -131,8 +137,14 @@ START_TEST(a_master_that_is_known_is_not_read_again)
     int watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
     ck_assert_int_ge(inotify_add_watch(watch, in_scratch("ckpt"), IN_OPEN), 0);
     ck_ok(checkpoint_write_shard(scratch, &next, &array, 1, 0, 1, &shard, &failure));
-    ck_ok(checkpoint_commit_with_metric(scratch, &next, &loss, &array, 1, &shard, 1, NULL, 0, NULL,
-                                        &failure));
+    const struct checkpoint_commit master = {.run = scratch,
+                                             .id = &next,
+                                             .metric = &loss,
+                                             .arrays = &array,
+                                             .array_count = 1,
+                                             .shards = &shard,
+                                             .shard_count = 1};
+    ck_ok(checkpoint_write_master(&master, NULL, &failure));
     count_opens(watch);
     checkpoint_listing_add(&known, scratch, &next, &loss, &shard, 1);
     ck_ok(checkpoint_retain(scratch, &next, &keep, &failure));
@@ -210,7 +222,7 @@ START_TEST(one_of_another_task_does_not_sweep)
     save_of("task-2", 200, "", 0);
     ck_ok(checkpoint_write_shard(scratch, &under_way, &array, 1, 0, 1, &shard, &failure));
     ck_ok(retain(60, 1, &failure));
-    ck_ok(checkpoint_commit(scratch, &under_way, &array, 1, &shard, 1, &failure));
+    ck_ok(commit_shards(scratch, &under_way, &array, 1, &shard, 1, &failure));
     ck_ok(checkpoint_verify(scratch, 70, "task-1", &failure));
 }
 END_TEST

@@ -204,8 +204,8 @@ START_TEST(any_layout_is_read_by_any_other)
     struct deal written = random_deal(&arrays[0], &seed), read = random_deal(&arrays[0], &seed);
     printf("seed %d: %d workers, then %d\n", _i, written.size, read.size);
     uint32_t slab_count = write_parts(arrays, &written, written.size, shards, slabs);
-    ck_ok(checkpoint_commit_slabs(scratch, &id, all, 2, shards, (uint32_t)written.size, slabs,
-                                  slab_count, &failure));
+    ck_ok(commit_slabs(scratch, &id, all, 2, shards, (uint32_t)written.size, slabs, slab_count,
+                       &failure));
     ck_ok(checkpoint_verify(scratch, 120, "task-1", &failure));
     check_parts(arrays, &written);
     check_parts(arrays, &read);
@@ -247,8 +247,8 @@ START_TEST(sum_does_not_depend_on_layout)
         all[0].sharded = true;
         struct deal deal = random_deal(&arrays[0], &seed);
         uint32_t count = write_parts(arrays, &deal, deal.size, shards, slabs);
-        ck_ok(checkpoint_commit_slabs(scratch, &id, all, 2, shards, (uint32_t)deal.size, slabs,
-                                      count, &failure));
+        ck_ok(commit_slabs(scratch, &id, all, 2, shards, (uint32_t)deal.size, slabs, count,
+                           &failure));
         ck_ok(checkpoint_sum(scratch, 120, keep_line, sums[i], &failure));
         free_arrays(arrays, 2);
     }
@@ -269,14 +269,12 @@ START_TEST(parts_that_do_not_cover_are_refused)
     fill_array(&arrays[1], &seed);
     uint32_t count = write_parts(arrays, &deal, 2, shards, slabs);
     arrays[0].sharded = true;
-    ck_assert_int_eq(
-        checkpoint_commit_slabs(scratch, &id, arrays, 2, shards, 2, slabs, count - 1, &failure),
-        ONWARD_ERR_INPUT);
+    ck_assert_int_eq(commit_slabs(scratch, &id, arrays, 2, shards, 2, slabs, count - 1, &failure),
+                     ONWARD_ERR_INPUT);
     ck_assert_ptr_nonnull(strstr(failure.text, "12 elements, expected each of the 24 once"));
     slabs[1].slab = slabs[0].slab; /* as if both had written it */
-    ck_assert_int_eq(
-        checkpoint_commit_slabs(scratch, &id, arrays, 2, shards, 2, slabs, count, &failure),
-        ONWARD_ERR_INPUT);
+    ck_assert_int_eq(commit_slabs(scratch, &id, arrays, 2, shards, 2, slabs, count, &failure),
+                     ONWARD_ERR_INPUT);
     ck_assert_ptr_nonnull(strstr(failure.text, "array f: the parts of the workers share elements"));
     ck_assert_int_eq(checkpoint_verify(scratch, 120, NULL, &failure), ONWARD_ERR_NOT_FOUND);
     free_arrays(arrays, 2);
@@ -378,8 +376,7 @@ START_TEST(a_thousand_shards_open_in_a_second)
         free(part.data);
     }
     whole.sharded = true;
-    ck_ok(checkpoint_commit_slabs(scratch, &id, &whole, 1, shards, WRITERS, slabs, WRITERS,
-                                  &failure));
+    ck_ok(commit_slabs(scratch, &id, &whole, 1, shards, WRITERS, slabs, WRITERS, &failure));
     struct timespec begin, end;
     clock_gettime(CLOCK_MONOTONIC, &begin);
     hid_t file = H5Fopen(in_scratch("ckpt/step-00000120.h5"), H5F_ACC_RDONLY, H5P_DEFAULT);

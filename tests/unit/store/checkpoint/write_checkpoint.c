@@ -39,9 +39,15 @@ static int write_step(const char *run, const char *task, uint32_t size, int64_t 
         counts[i] = step + i;
     for (uint32_t rank = 0; rank < size && code == ONWARD_OK; rank++)
         code = checkpoint_write_shard(run, &id, arrays, ARRAYS, rank, size, &shards[rank], error);
+    const struct checkpoint_commit master = {.run = run,
+                                             .id = &id,
+                                             .metric = &metric,
+                                             .arrays = arrays,
+                                             .array_count = ARRAYS,
+                                             .shards = shards,
+                                             .shard_count = size};
     if (code == ONWARD_OK)
-        code = checkpoint_commit_with_metric(run, &id, &metric, arrays, ARRAYS, shards, size, NULL,
-                                             0, NULL, error);
+        code = checkpoint_write_master(&master, NULL, error);
     return code;
 }
 
