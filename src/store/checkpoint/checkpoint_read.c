@@ -18,32 +18,7 @@
 
 enum { SUM_PIECE_BYTES = 1 << 26 };
 
-/* A shard that is not there is damage to the checkpoint. */
-static int tell_missing(int code, const char *path, struct error *error)
-{
-    return code == ONWARD_ERR_NOT_FOUND
-               ? error_set(error, ONWARD_ERR_CORRUPT, "%s: the shard is missing", path)
-               : code;
-}
-
-/* Length and table of checksums, and where asked every block. */
-static int verify_shard(const char *run, const struct checkpoint_master *master, uint32_t rank,
-                        bool every_block, struct error *error)
-{
-    const struct checkpoint_shard *shard = &master->shards[rank];
-    char path[PATH_MAX];
-    struct summed_file summed;
-    int code = checkpoint_shard_path(path, run, master->id.step, shard->file, error);
-    if (code == ONWARD_OK)
-        code = summed_file_open(&summed, path, &shard->bytes, shard->sum, error);
-    if (code != ONWARD_OK)
-        return tell_missing(code, path, error);
-    if (every_block)
-        code = summed_file_check(&summed, error);
-    summed_file_close(&summed);
-    return code;
-}
-
+/* A missing shard counts as damage to the checkpoint. */
 static int open_shard(struct checkpoint_source *source, const char *run,
                       const struct checkpoint_master *master, uint32_t rank, struct error *error)
 {
@@ -51,13 +26,15 @@ static int open_shard(struct checkpoint_source *source, const char *run,
     char path[PATH_MAX];
     int code = checkpoint_shard_path(path, run, master->id.step, shard->file, error);
     if (code == ONWARD_OK)
-        code = tell_missing(checkpoint_source_open(source, path, shard, error), path, error);
+        code = checkpoint_source_open(source, path, shard, error);
+    if (code == ONWARD_ERR_NOT_FOUND)
+        code = error_set(error, ONWARD_ERR_CORRUPT, "%s: the shard is missing", path);
     return code;
 }
 
-/* Every shard must have the parts of each array that fall to it. */
-static int verify_parts(const char *run, const struct checkpoint_master *master, uint32_t rank,
-                        struct error *error)
+/* Checks a shard's length and checksum table, and that it has every part that the master names. */
+static int verify_shard(const char *run, const struct checkpoint_master *master, uint32_t rank,
+                        bool every_block, struct error *error)
 {
     struct checkpoint_source shard = {.file = -1};
     struct checkpoint_part part;
@@ -65,6 +42,8 @@ static int verify_parts(const char *run, const struct checkpoint_master *master,
     int code = open_shard(&shard, run, master, rank, error);
     if (code != ONWARD_OK)
         return code;
+    if (every_block)
+        code = summed_file_check(&shard.summed, error);
     for (uint32_t i = 0; i < master->array_count && code == ONWARD_OK; i++)
         for (uint32_t k = 0; code == ONWARD_OK && checkpoint_part_of(master, i, rank, k, &part);
              k++)
@@ -77,11 +56,8 @@ static int verify(const char *run, const struct checkpoint_master *master, bool 
                   struct error *error)
 {
     int code = ONWARD_OK;
-    for (uint32_t rank = 0; rank < master->shard_count && code == ONWARD_OK; rank++) {
+    for (uint32_t rank = 0; rank < master->shard_count && code == ONWARD_OK; rank++)
         code = verify_shard(run, master, rank, every_block, error);
-        if (code == ONWARD_OK)
-            code = verify_parts(run, master, rank, error);
-    }
     return code;
 }
 
@@ -323,74 +299,44 @@ int checkpoint_read_rows(const char *run, int64_t step, const struct checkpoint_
     return code;
 }
 
-/* How an array is gone through in the order of its bytes with little memory: `outer` blocks, each
- * of which has `rows` rows, in pieces of `piece_rows`. A row of the first dimension may be as large
- * as the array, so the first dimension whose rows are small enough is cut. */
-struct pieces {
-    int dimension;
-    uint64_t outer, rows, row_bytes, piece_rows;
+struct hashing {
+    const char *run;
+    const struct checkpoint_master *master;
+    uint32_t index;
+    struct checkpoint_array array; /* its `data` has room for one piece */
+    XXH3_state_t *hash;
+    struct error *error;
 };
 
-static struct pieces cut(const struct checkpoint_array *array)
+static int hash_piece(void *context, const struct onward_slab *piece)
 {
-    struct pieces cut = {.outer = 1, .row_bytes = checkpoint_row_bytes(array)};
-    while (cut.row_bytes > SUM_PIECE_BYTES && cut.dimension + 1 < array->ndims) {
-        cut.outer *= array->dims[cut.dimension++];
-        cut.row_bytes /= array->dims[cut.dimension];
-    }
-    cut.rows = array->dims[cut.dimension];
-    cut.piece_rows = cut.row_bytes > 0 ? SUM_PIECE_BYTES / cut.row_bytes : 0;
-    cut.piece_rows = cut.piece_rows > 0 ? cut.piece_rows : 1;
-    cut.piece_rows = cut.piece_rows < cut.rows ? cut.piece_rows : cut.rows;
-    return cut;
-}
-
-static struct onward_slab piece_slab(const struct checkpoint_array *array, const struct pieces *cut,
-                                     uint64_t outer, uint64_t first, uint64_t count)
-{
-    struct onward_slab slab = slab_rows(array->ndims, array->dims, 0, array->dims[0]);
-    for (int d = cut->dimension; d-- > 0; outer /= array->dims[d]) {
-        slab.start[d] = outer % array->dims[d];
-        slab.stride[d] = slab.block[d] = slab.count[d] = 1;
-    }
-    slab.start[cut->dimension] = first;
-    slab.stride[cut->dimension] = slab.block[cut->dimension] = count;
-    return slab;
-}
-
-static int hash_piece(const char *run, const struct checkpoint_master *master, uint32_t index,
-                      const struct onward_slab *slab, void *data, XXH3_state_t *hash,
-                      struct error *error)
-{
-    struct checkpoint_array array = master->arrays[index];
-    struct wanted wanted = {.array = &array, .index = index, .slab_count = 1, .slabs = slab};
-    array.data = data;
-    wanted.elements = slab_elements(slab, array.ndims, array.dims);
-    int code = read_shards(run, master, &wanted, 1, error);
+    const struct hashing *hashing = context;
+    const struct checkpoint_array *array = &hashing->array;
+    struct wanted wanted = {
+        .array = array, .index = hashing->index, .slab_count = 1, .slabs = piece};
+    wanted.elements = slab_elements(piece, array->ndims, array->dims);
+    int code = read_shards(hashing->run, hashing->master, &wanted, 1, hashing->error);
     if (code == ONWARD_OK)
-        XXH3_128bits_update(hash, data, wanted.elements * h5_type_bytes(array.type));
+        XXH3_128bits_update(hashing->hash, array->data,
+                            wanted.elements * h5_type_bytes(array->type));
     return code;
 }
 
-/* Hashes the bytes of the whole array in their order. */
+/* Hashes a whole array in row-major order, reading at most SUM_PIECE_BYTES at a time. */
 static int hash_array(const char *run, const struct checkpoint_master *master, uint32_t index,
                       XXH3_state_t *hash, char *sum, struct error *error)
 {
-    const struct checkpoint_array *array = &master->arrays[index];
-    struct pieces pieces = cut(array);
+    struct hashing hashing = {run, master, index, master->arrays[index], hash, error};
+    struct checkpoint_array *array = &hashing.array;
+    const struct onward_slab whole = slab_whole(array->ndims, array->dims);
+    uint64_t bytes = checkpoint_row_bytes(array) * array->dims[0];
+    array->data = malloc(bytes < SUM_PIECE_BYTES ? bytes + 1 : SUM_PIECE_BYTES);
+    if (!array->data)
+        return error_set(error, ONWARD_ERR_MEMORY, "out of memory to sum a checkpoint");
     XXH3_128bits_reset(hash);
-    void *data = malloc(pieces.piece_rows * pieces.row_bytes + 1);
-    int code =
-        data ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "out of memory to sum a checkpoint");
-    for (uint64_t outer = 0; pieces.row_bytes > 0 && outer < pieces.outer; outer++)
-        for (uint64_t first = 0; first < pieces.rows && code == ONWARD_OK;
-             first += pieces.piece_rows) {
-            uint64_t left = pieces.rows - first;
-            struct onward_slab slab = piece_slab(
-                array, &pieces, outer, first, left < pieces.piece_rows ? left : pieces.piece_rows);
-            code = hash_piece(run, master, index, &slab, data, hash, error);
-        }
-    free(data);
+    int code = slab_cut(&whole, array->ndims, array->dims,
+                        SUM_PIECE_BYTES / h5_type_bytes(array->type), hash_piece, &hashing);
+    free(array->data);
     image_sum_text(hash, sum);
     return code;
 }
