@@ -118,15 +118,6 @@ static int take_report(struct controller *state, const struct controller_event *
     return 0;
 }
 
-static int take_tick(struct controller *state, const struct controller_event *event,
-                     struct controller_actions *actions)
-{
-    (void)state;
-    (void)event;
-    (void)actions;
-    return 0;
-}
-
 typedef int handler(struct controller *, const struct controller_event *,
                     struct controller_actions *);
 
@@ -145,7 +136,7 @@ static handler *const handlers[] = {
     [EVENT_SIZE_REFUSED] = change_size_refused,
     [EVENT_FINAL_WORK_DONE] = end_final_work,
     [EVENT_REQUEST] = request_take,
-    [EVENT_TICK] = take_tick,
+    [EVENT_TICK] = NULL, /* a tick only advances the time */
 };
 
 static bool held_is_valid(const struct held_copy *copy)
@@ -199,7 +190,8 @@ int controller_step(struct controller *state, const struct controller_event *eve
         return -1;
     if (event->now_us > before_us)
         plain->now_us = event->now_us;
-    if (handlers[event->type](state, event, actions) != 0) {
+    handler *take = handlers[event->type];
+    if (take != NULL && take(state, event, actions) != 0) {
         plain->now_us = before_us;
         actions->count = 0;
         return -1;

@@ -80,8 +80,9 @@ static const char *check_planner(const struct checkpoint_planner *planner)
     return NULL;
 }
 
-const char *controller_check_plain(const struct controller_plain *plain)
+const char *controller_check_plain(const struct controller *state)
 {
+    const struct controller_plain *plain = &state->plain;
     if (!policy_is_valid(&plain->policy))
         return "the policy is out of range";
     if (!flags_are_valid(plain))
@@ -107,11 +108,6 @@ const char *controller_check_plain(const struct controller_plain *plain)
     if (plain->desired > policy_ceiling(&plain->policy, plain->max_workers))
         return "more workers are desired than there may be";
     return check_planner(&plain->checkpoint);
-}
-
-static const char *check_plain(const struct controller *state)
-{
-    return controller_check_plain(&state->plain);
 }
 
 static const char *check_member(const struct roster_member *member)
@@ -240,8 +236,8 @@ static const char *check_steps(const struct controller *state)
 
 const char *controller_check(const struct controller *state)
 {
-    static check *const checks[] = {check_plain,    check_roster,   check_lineup,
-                                    check_subtasks, check_counters, check_steps};
+    static check *const checks[] = {controller_check_plain, check_roster,   check_lineup,
+                                    check_subtasks,         check_counters, check_steps};
     for (uint32_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         const char *wrong = checks[i](state);
         if (wrong != NULL)

@@ -117,16 +117,11 @@ void checkpoint_step_complete(struct controller *state, int64_t step)
     planner->front_us = plain->now_us;
 }
 
-static void clear_shards(struct controller *state)
-{
-    for (uint32_t i = 0; i < state->roster.count; i++)
-        state->roster.members[i]->shard_written = 0;
-}
-
 static void end_flight(struct controller *state)
 {
     state->plain.checkpoint.flight = (struct checkpoint_flight){0};
-    clear_shards(state);
+    for (uint32_t i = 0; i < state->roster.count; i++)
+        state->roster.members[i]->shard_written = 0;
 }
 
 void checkpoint_leave(struct controller *state, struct controller_actions *actions)

@@ -5,21 +5,14 @@
  * or was asked to stop: it would only hold up the end. */
 #include "controller_state.h"
 
-static int request_checkpoint(struct controller_plain *plain)
+static void request_checkpoint(struct controller_plain *plain)
 {
     plain->checkpoint.requested = 1;
     plain->checkpoint.requested_step = plain->checkpoint.front_step;
-    return 0;
 }
 
-static int request_stop(struct controller_plain *plain)
-{
-    end_ask_stop(plain);
-    return 0;
-}
-
-static int request_scale(struct controller *state, uint32_t count,
-                         struct controller_actions *actions)
+static void request_scale(struct controller *state, uint32_t count,
+                          struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
     plain->max_workers = count;
@@ -29,7 +22,6 @@ static int request_scale(struct controller *state, uint32_t count,
     if (plain->desired < state->lineup_size ||
         (plain->desired > state->lineup_size && controller_spare_count(state) > 0))
         change_want(state, true, actions);
-    return 0;
 }
 
 static bool is_meant(const struct roster_member *member, const struct controller_event *event)
@@ -61,19 +53,18 @@ static void expect_fewer(struct controller *state)
         plain->desired = usable;
 }
 
-static int request_drain(struct controller *state, const struct controller_event *event,
-                         struct controller_actions *actions)
+static void request_drain(struct controller *state, const struct controller_event *event,
+                          struct controller_actions *actions)
 {
     for (uint32_t i = 0; i < state->roster.count; i++)
         if (is_meant(state->roster.members[i], event))
             state->roster.members[i]->shown.state = MEMBER_DRAINING;
     expect_fewer(state);
     change_want(state, true, actions);
-    return 0;
 }
 
-static int request_undrain(struct controller *state, const struct controller_event *event,
-                           struct controller_actions *actions)
+static void request_undrain(struct controller *state, const struct controller_event *event,
+                            struct controller_actions *actions)
 {
     for (uint32_t i = 0; i < state->roster.count; i++) {
         struct roster_member *member = state->roster.members[i];
@@ -83,7 +74,6 @@ static int request_undrain(struct controller *state, const struct controller_eve
         member->waited = 0; /* they come back as if they joined */
     }
     change_want(state, true, actions);
-    return 0;
 }
 
 static enum request_verdict judge_scale(const struct controller_policy *policy, uint32_t count)
@@ -135,16 +125,15 @@ int request_take(struct controller *state, const struct controller_event *event,
 {
     if (controller_judge_request(state, event) != REQUEST_FITS)
         return -1;
-    switch (event->request) {
-    case REQUEST_CHECKPOINT:
-        return request_checkpoint(&state->plain);
-    case REQUEST_STOP:
-        return request_stop(&state->plain);
-    case REQUEST_SCALE:
-        return request_scale(state, event->count, actions);
-    case REQUEST_DRAIN:
-        return request_drain(state, event, actions);
-    default:
-        return request_undrain(state, event, actions);
-    }
+    if (event->request == REQUEST_CHECKPOINT)
+        request_checkpoint(&state->plain);
+    else if (event->request == REQUEST_STOP)
+        end_ask_stop(&state->plain);
+    else if (event->request == REQUEST_SCALE)
+        request_scale(state, event->count, actions);
+    else if (event->request == REQUEST_DRAIN)
+        request_drain(state, event, actions);
+    else
+        request_undrain(state, event, actions);
+    return 0;
 }

@@ -89,7 +89,7 @@ static bool load_plain(struct controller *state, const unsigned char **at)
     if (!bytes_are_bool(*at, bools, sizeof(bools) / sizeof(bools[0])))
         return false;
     get(at, &state->plain, sizeof(state->plain));
-    return controller_check_plain(&state->plain) == NULL;
+    return controller_check_plain(state) == NULL;
 }
 
 static bool load_member(struct roster *roster, const unsigned char **at)

@@ -180,7 +180,7 @@ int64_t checkpoint_interval_us(const struct controller_plain *plain);
 int64_t checkpoint_lead_us(const struct checkpoint_planner *planner);
 
 /* controller_check.c */
-const char *controller_check_plain(const struct controller_plain *plain);
+const char *controller_check_plain(const struct controller *state);
 
 /* controller_end.c */
 int end_final_work(struct controller *state, const struct controller_event *event,

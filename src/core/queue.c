@@ -185,11 +185,9 @@ bool queue_failed(struct queue *queue, uint32_t slot, uint32_t subtask)
 {
     if (!has(queue, slot, subtask))
         return false;
-    unlink_from_slot(queue, subtask);
     queue->entries[subtask].tries++;
     queue->entries[subtask].suspect = 0; /* it ended, and its worker is there */
-    come_back(queue, subtask);
-    return true;
+    return queue_return(queue, slot, subtask);
 }
 
 bool queue_return(struct queue *queue, uint32_t slot, uint32_t subtask)
