@@ -6,7 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { STACK_BYTES = 2 * 1024 * 1024 }; /* HDF5 may run on it */
+enum { STACK_BYTES = 2 * 1024 * 1024 }; /* large enough for HDF5 calls */
 
 int background_start(pthread_t *thread, void *(*work)(void *argument), void *argument,
                      struct error *error)

@@ -8,18 +8,19 @@
 
 #include "error.h"
 
-/* LOW: gets what others leave, and a tenth of a core that it shares. LEAST: a seventieth. NORMAL:
- * for what is short, or pauses by itself. */
+/* Nice values. On a busy core LOW gets a tenth of the time, and LEAST a seventieth. Use NORMAL for
+ * work that is short or pauses by itself. */
 enum background_priority { BACKGROUND_NORMAL = 0, BACKGROUND_LOW = 10, BACKGROUND_LEAST = 19 };
 
-/* Starts a thread that takes no signal: these are for the program's own. ONWARD_ERR_MEMORY. */
+/* Starts a thread with all signals blocked, so that they reach the program's own threads. Returns
+ * ONWARD_ERR_MEMORY on failure. */
 int background_start(pthread_t *thread, void *(*work)(void *argument), void *argument,
                      struct error *error);
 
-/* Of the thread that calls it, for good. */
+/* Lowers the priority of the calling thread permanently. */
 void background_lower_priority(enum background_priority priority);
 
-/* One piece of work, done by a thread. Zeros until it is begun. */
+/* One function call that runs in a thread of its own. */
 struct background_task {
     pthread_t thread;
     enum background_priority priority;
@@ -31,6 +32,6 @@ int background_begin(struct background_task *task, enum background_priority prio
                      void (*work)(void *argument), void *argument, struct error *error);
 /* Whether background_end would return at once. */
 bool background_is_done(const struct background_task *task);
-void background_end(struct background_task *task); /* waits */
+void background_end(struct background_task *task); /* waits for the thread */
 
 #endif

@@ -1,5 +1,5 @@
-/* beat.c - heartbeats and notices in bytes, and their target in text. Bytes come from a socket that
- * anybody can write to: every field is checked before any of it counts. */
+/* beat.c - see beat.h. Anybody can send to the launcher's socket, so a datagram is accepted only
+ * after every field is checked. */
 #include "beat.h"
 
 #include <inttypes.h>
@@ -48,7 +48,7 @@ void beat_encode(const struct beat *beat, unsigned char bytes[BEAT_BYTES])
     memcpy(at, beat->host, strnlen(beat->host, BEAT_HOST_BYTES - 1));
 }
 
-/* A name of graphic characters, and nothing but zeros behind it. */
+/* A valid host field is a name of graphic characters, padded with zeros. */
 static bool take_host(const unsigned char *at, char host[BEAT_HOST_BYTES])
 {
     size_t length = 0;
@@ -144,7 +144,7 @@ void beat_target_text(const struct beat_target *target, char text[BEAT_TARGET_BY
     snprintf(text + used, BEAT_TARGET_BYTES - used, ":%u:%016" PRIx64, target->port, target->token);
 }
 
-/* Cuts the text at its last colon; NULL where there is none. */
+/* Ends the text at its last colon and returns the rest. Returns NULL if there is no colon. */
 static char *cut_last(char *text)
 {
     char *colon = strrchr(text, ':');

@@ -20,13 +20,13 @@ enum {
 
 /* Where the main thread is. */
 enum beat_place {
-    BEAT_INSIDE, /* of the library: it waits for others, writes, or has nothing to do */
+    BEAT_INSIDE, /* in the library: waiting, writing or idle */
     BEAT_STEP,   /* in the program, between the beginning of a step and its end */
     BEAT_FINAL   /* in the program, at its final work */
 };
 
 struct beat {
-    uint64_t token;        /* of the launcher that this is meant for */
+    uint64_t token;        /* identifies the receiving launcher */
     int64_t incarnation;   /* 0 and up */
     uint64_t sequence;     /* grows by one with each beat of a process */
     int64_t epoch;         /* 0: none yet */
@@ -35,9 +35,9 @@ struct beat {
     uint32_t member;       /* 0: not registered */
     int32_t pid;
     int32_t rank;        /* in the lineup; -1: none */
-    uint32_t longest_ms; /* that the main thread stayed in the program at once */
-    uint32_t tellings;   /* grows whenever it told, as the controller, how the task stands */
-    int32_t disk_errno;  /* why that could not be written into the run directory; 0: it was */
+    uint32_t longest_ms; /* the main thread's longest stay in the program so far */
+    uint32_t tellings;   /* counts the status updates that this member made as controller */
+    int32_t disk_errno;  /* errno of writing the status to the run directory, or 0 */
     uint8_t place;       /* enum beat_place */
     bool ends;           /* the last beat: this process leaves */
     char host[BEAT_HOST_BYTES];
@@ -51,7 +51,7 @@ struct notice {
     int32_t pid;
     bool ended;
     int32_t exit_status; /* 0 to 255; exit_status and signal are valid once ended is set */
-    int32_t signal;      /* that ended it; 0: none */
+    int32_t signal;      /* the signal that ended the process, or 0 */
     char host[BEAT_HOST_BYTES];
 };
 
@@ -63,10 +63,11 @@ struct beat_target {
     uint64_t token;
 };
 
-/* Network byte order. beat->host is a name of 1 to 63 graphic characters. */
+/* Encodes a heartbeat in network byte order. beat->host must have 1 to 63 graphic characters. */
 void beat_encode(const struct beat *beat, unsigned char bytes[BEAT_BYTES]);
 
-/* True when the bytes are a beat; else *beat is unchanged. One beat has one encoding. */
+/* Returns false, and leaves *beat unchanged, unless the bytes are exactly what beat_encode
+ * writes. */
 bool beat_decode(const void *bytes, size_t size, struct beat *beat);
 
 /* These encode and decode a notice, as the functions above do a heartbeat. */
@@ -80,7 +81,7 @@ void notice_describe_end(int32_t exit_status, int32_t signal, char *text, size_t
 /* "ADDRESS[,ADDRESS...]:PORT:TOKEN", the token in 16 hexadecimal digits. */
 void beat_target_text(const struct beat_target *target, char text[BEAT_TARGET_BYTES]);
 
-/* False when text is none; then *target is unchanged. */
+/* Returns false, and leaves *target unchanged, if the text is malformed. */
 bool beat_target_parse(const char *text, struct beat_target *target);
 
 #endif

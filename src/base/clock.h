@@ -1,4 +1,4 @@
-/* clock.h - what time it is, and a sleep. Thread-safe. */
+/* clock.h - clocks and sleeping. Thread-safe. */
 #ifndef BASE_CLOCK_H
 #define BASE_CLOCK_H
 
@@ -7,7 +7,7 @@
 /* Seconds since 1970: the time that hosts share, as far as their clocks agree. */
 double clock_since_1970_s(void);
 
-/* Monotonic nanoseconds, and a bounded sleep. */
+/* clock_ns is monotonic. A signal may end sleep_ns early. */
 int64_t clock_ns(void);
 void sleep_ns(int64_t ns);
 

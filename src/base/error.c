@@ -61,7 +61,7 @@ static void set_text(struct error *error, int code, const char *format, va_list 
     error->code = code;
     error->errno_value = 0;
     vsnprintf(error->text, sizeof error->text, format, arguments);
-    for (char *c = error->text; *c; c++) /* a value or a path that is quoted may have any */
+    for (char *c = error->text; *c; c++) /* quoted paths may hold control characters */
         if (iscntrl((unsigned char)*c))
             *c = '?';
 }

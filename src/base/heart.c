@@ -1,5 +1,5 @@
-/* heart.c - the thread that sends heartbeats. A datagram that does not go out is not sent again:
- * the next beat follows soon, and one in eight is enough. */
+/* heart.c - the thread that sends heartbeats. A lost datagram is not sent again, since the launcher
+ * needs only one heartbeat per detection time. */
 #include "heart.h"
 
 #include <errno.h>
@@ -23,11 +23,11 @@ static const double min_interval_s = 0.2, max_interval_s = 1;
 
 struct heart {
     const struct heart_marks *marks;
-    struct beat beat; /* the newest */
+    struct beat beat; /* the last heartbeat sent */
     struct beat_sender sender;
     double interval_s;
-    uint32_t stay_ms; /* of the main thread in the program, so far */
-    uint32_t told;    /* by this thread, for a controller that spawns */
+    uint32_t stay_ms; /* how long the main thread has been in the program since its last move */
+    uint32_t told;    /* status updates counted on behalf of a spawning controller */
     uint64_t moved;   /* moves counted on behalf of a busy main thread */
     pthread_t thread;
     pthread_mutex_t mutex;
@@ -35,8 +35,8 @@ struct heart {
     bool ended;
 };
 
-/* How long the main thread has been in its step is counted in beats: then a time in which the whole
- * process was stopped does not make it long. */
+/* The main thread's time in a step is counted in heartbeats, not by the clock. Time during which
+ * the whole process was stopped therefore does not count. */
 static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place)
 {
     bool stays = place == BEAT_STEP && heart->beat.place == place && heart->beat.moves == moves;
@@ -45,8 +45,8 @@ static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place)
         heart->beat.longest_ms = heart->stay_ms;
 }
 
-/* A controller that spawns cannot tell anything, and must not be taken for one that is silent: its
- * watchdog ends it alone, where the launcher would end the whole job. */
+/* A controller that is blocked in a spawn makes no status updates, so extra ones are counted.
+ * Otherwise the launcher would end the whole job, where the watchdog ends only the controller. */
 static uint32_t count_tellings(struct heart *heart)
 {
     const struct heart_marks *marks = heart->marks;

@@ -1,8 +1,8 @@
-/* heart.h - tells the launcher that this member lives, and where its main thread is.
+/* heart.h - tells the launcher that this member is alive, and where its main thread is.
  *
- * A thread sends a heartbeat (src/base/beat.h) several times in each detect_s, whatever the main
- * thread does, and without MPI. What it tells are marks that the main thread leaves as it passes;
- * to leave them costs a few nanoseconds. Without a launcher there is no thread. */
+ * A thread sends several heartbeats (beat.h) per detection time, without MPI. Each heartbeat
+ * reports the struct heart_marks, which the main thread updates in a few nanoseconds. Without a
+ * launcher there is no thread. */
 #ifndef RUNTIME_HEART_H
 #define RUNTIME_HEART_H
 
@@ -13,23 +13,24 @@
 #include "beat.h"
 #include "error.h"
 
-/* Written by the main thread alone. They are read one by one: a beat may mix two moments. */
+/* Only the main thread writes these fields. They are read one by one, so a heartbeat may mix old
+ * and new values. */
 struct heart_marks {
     _Atomic int64_t epoch, complete_step;
     _Atomic uint64_t moves;
     _Atomic uint32_t member;
     _Atomic int32_t rank;
-    _Atomic uint32_t tellings; /* of the controller: how the task stands */
+    _Atomic uint32_t tellings; /* counts the controller's status updates */
     _Atomic int32_t disk_errno;
     _Atomic uint8_t place; /* enum beat_place */
-    _Atomic bool spawns;   /* the controller is held up by a spawn, which is bounded elsewhere */
+    _Atomic bool spawns;   /* the controller is blocked in a spawn, which has its own time limit */
     _Atomic int64_t busy_until_ns; /* until then, a main thread without progress is not hung */
 };
 
 struct heart;
 
-/* Begins to beat as ONWARD_BEAT and ONWARD_DETECT_S say; *heart is NULL where there is no launcher.
- * marks must outlive it. */
+/* Starts the heartbeats that ONWARD_BEAT and ONWARD_DETECT_S configure. *heart is NULL if there is
+ * no launcher. `marks` must outlive *heart. */
 int heart_start(const struct heart_marks *marks, const char *host, int64_t incarnation,
                 struct heart **heart, struct error *error);
 
@@ -37,7 +38,7 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
  * NULL. */
 void heart_tell_exit(const struct heart *heart, int exit_status);
 
-/* Says that this process leaves, and ends the thread. NULL is allowed. */
+/* Sends a last heartbeat that announces the exit, and ends the thread. NULL is allowed. */
 void heart_stop(struct heart *heart);
 
 #endif

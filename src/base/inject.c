@@ -19,7 +19,7 @@ static bool take_number(const char *text, int64_t limit, int64_t *number)
     return true;
 }
 
-/* The text behind `prefix`, or NULL. */
+/* Returns the rest of a text that starts with `prefix`, or NULL. */
 static const char *after(const char *text, const char *prefix)
 {
     size_t length = strlen(prefix);

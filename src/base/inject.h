@@ -29,15 +29,15 @@ enum inject_phase {
     INJECT_PHASE_SUM = 1,
     INJECT_PHASE_CHECKPOINT,
     INJECT_PHASE_FINISH,
-    /* of a change of the lineup, in this order */
+    /* These phases belong to an epoch change, in this order. */
     INJECT_PHASE_SHRINK, /* the survivors have found each other */
     INJECT_PHASE_JOIN,   /* newcomers and members are about to merge */
-    INJECT_PHASE_REFORM, /* all have reported */
-    INJECT_PHASE_OPEN,   /* all know the lineup */
-    INJECT_PHASE_SPLIT,  /* the team is there */
-    INJECT_PHASE_STATE,  /* the state is about to come */
-    INJECT_PHASE_AGREE,  /* it is there, and all are about to agree */
-    INJECT_PHASE_COMMIT, /* all have agreed */
+    INJECT_PHASE_REFORM, /* all members have reported */
+    INJECT_PHASE_OPEN,   /* all members know the lineup */
+    INJECT_PHASE_SPLIT,  /* the workers' communicator exists */
+    INJECT_PHASE_STATE,  /* the state is about to be restored */
+    INJECT_PHASE_AGREE,  /* the state is restored, and the members are about to agree */
+    INJECT_PHASE_COMMIT, /* all members have agreed */
     INJECT_PHASE_SPAWN,  /* the controller is inside of a spawn */
     /* These phases belong to the verification of steps. */
     INJECT_PHASE_COMPARE, /* the workers are about to compare their states */
@@ -56,8 +56,8 @@ struct inject_fault {
     char host[64];           /* INJECT_HOST */
 };
 
-/* Parses text into faults (room for max) and sets *count. ONWARD_ERR_INPUT with the faulty part and
- * what was expected; then *count is 0. */
+/* Parses up to `max` faults and sets *count. On ONWARD_ERR_INPUT, *count is 0 and the message
+ * quotes the invalid fault. */
 int inject_parse(const char *text, struct inject_fault *faults, int max, int *count,
                  struct error *error);
 

@@ -24,8 +24,8 @@ size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room)
     return size;
 }
 
-/* State and parent are the first words behind the command's name, which stands in parentheses and
- * may hold anything. */
+/* In /proc/PID/stat, state and parent follow the command name in parentheses. The name may itself
+ * contain ")", so the last one counts. */
 bool process_read(pid_t pid, struct process *process)
 {
     char text[STAT_BYTES];

@@ -19,8 +19,8 @@
 #define RANK_PROGRAM "onward-rank"
 #define RANK_SPAWNED "--spawned"
 
-/* Writes the environment of this process, without what MPI set for it alone. Only its user can read
- * the file. Forgets the process of an earlier spawn. */
+/* Writes this process's environment to a private file, without MPI's per-process variables. Removes
+ * the PID file of an earlier spawn. */
 int spawned_write(const char *path, struct error *error);
 
 /* Removes the environment file and the PID file. Call this once the process has started or failed

@@ -1,4 +1,4 @@
-/* told.h - who says how a task ended. */
+/* told.h - keeps a program and its launcher from both reporting the same error. */
 #ifndef BASE_TOLD_H
 #define BASE_TOLD_H
 
@@ -7,8 +7,8 @@
 
 #include "onward.h"
 
-/* Whether the launcher says it, so that a program need not: of these codes the controller has told
- * it why. */
+/* Returns whether the launcher reports this error, so that the program need not. For these codes
+ * the controller has given the launcher the reason. */
 static inline bool end_is_told(int code)
 {
     return getenv("ONWARD_INCARNATION") &&

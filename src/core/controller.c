@@ -1,8 +1,7 @@
 /* controller.c - events in, actions out.
  *
- * One handler for each type of event; a handler first looks whether the event can be, and only then
- * changes the state. After the handler the things that wait for time or for counters are looked at,
- * in a fixed order: the end of the task, checkpoints, the next spawn. */
+ * Each type of event has a handler, which validates the event before it changes the state.
+ * Afterwards settle() checks, in this order, whether the end, a checkpoint or a spawn is due. */
 #include "controller_state.h"
 
 #include <assert.h>
@@ -65,14 +64,14 @@ void controller_give_up(struct controller *state, uint8_t reason,
     state->plain.ended = 1;
 }
 
-/* A worker's message that was on its way when the lineup changed. */
+/* Detects a worker's message that was in transit while the lineup changed. */
 static bool is_of_another_epoch(const struct controller_plain *plain,
                                 const struct controller_event *event)
 {
     return event->epoch != 0 && event->epoch != plain->epoch_opened;
 }
 
-/* Outside of a change a report counts only when it is of this epoch and goes forward. */
+/* Outside a change, a report is ignored if it is from another epoch or its step goes backwards. */
 static bool report_is_late(const struct controller_plain *plain, const struct core_member *member,
                            const struct controller_event *event)
 {
@@ -146,7 +145,7 @@ static bool held_is_valid(const struct held_copy *copy)
            copy->level >= LEVEL_MEMORY && copy->level <= LEVEL_SHARED;
 }
 
-/* What holds for every event, whatever the state. */
+/* Checks the ranges that apply to every type of event. */
 static bool event_is_valid(const struct controller_event *event)
 {
     if (event->type < EVENT_START || event->type > EVENT_TICK)

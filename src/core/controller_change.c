@@ -1,9 +1,8 @@
-/* controller_change.c - the course of an epoch change: what begins it, what is gathered, what
- * opens.
+/* controller_change.c - the course of an epoch change.
  *
- * A join, a drain and a crash take the same way: change_begin, then the reports, then the decision
- * (controller_decide.c), then OPENED. What comes up between decision and OPENED makes another
- * change follow, unless the pass fails and is decided anew anyway. */
+ * A join, a drain and a crash take the same path: change_begin, the members' reports, the decision
+ * (controller_decide.c), and EVENT_OPENED. An event between the decision and EVENT_OPENED causes
+ * another change afterwards. If the pass fails, the next decision covers that event instead. */
 #include "controller_state.h"
 
 static void forget_epoch_work(struct controller *state)
@@ -51,12 +50,12 @@ void change_want(struct controller *state, bool planned, struct controller_actio
         plain->change.reform_wanted = wanted;
 }
 
-/* The clock of the controller before is gone, and so is what it had under way. */
+/* A successor resets the timers and pending work, which belonged to the dead controller. */
 static void take_over(struct controller *state, struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
     plain->checkpoint.flight = (struct checkpoint_flight){0};
-    plain->checkpoint.committed.count = 0; /* what is in the run directory now is what counts */
+    plain->checkpoint.committed.count = 0; /* the adapter reports the checkpoints anew */
     plain->checkpoint.last_us = plain->checkpoint.front_us = plain->now_us;
     plain->checkpoint.not_before_us = plain->now_us;
     plain->budget.not_before_us = plain->now_us;
@@ -66,7 +65,7 @@ static void take_over(struct controller *state, struct controller_actions *actio
         change_begin(state, false, actions);
         return;
     }
-    mark_unplanned(plain); /* the change goes on, and what it has used up of its bounds counts */
+    mark_unplanned(plain); /* the running change continues, with its count of passes */
     forget_epoch_work(state);
     controller_act(actions, ACTION_REFORM);
 }
@@ -97,12 +96,13 @@ int change_start(struct controller *state, const struct controller_event *event,
     return 0;
 }
 
-/* A spare may still be at a step from which the others went back. */
+/* Advances known_step. Once an epoch has opened only workers count, because a spare may hold a step
+ * that was rolled back. */
 void change_note_step(struct controller *state, const struct roster_member *member, int64_t step)
 {
     struct controller_plain *plain = &state->plain;
     bool is_first_pass =
-        !plain->in_change || plain->change.passes == 0; /* another has other ranks */
+        !plain->in_change || plain->change.passes == 0; /* later passes have new ranks */
     bool counts = !plain->has_worked || (is_first_pass && member->shown.rank != CONTROLLER_NO_RANK);
     if (counts && step > plain->known_step)
         plain->known_step = step;
@@ -137,7 +137,8 @@ int change_lost(struct controller *state, const struct controller_event *event,
     return 0;
 }
 
-/* Those who came were not all that were ordered: the others are next, in this change too. */
+/* The adapter attempted only some of the ordered processes. Allow another spawn for the rest, even
+ * within this change. */
 static void order_others_again(struct controller_plain *plain)
 {
     plain->spawn.tried = 0;
@@ -166,8 +167,8 @@ int change_spawn_result(struct controller *state, const struct controller_event 
     return 0;
 }
 
-/* Those who came and died before they had a role were no success: a back-off keeps that from going
- * round and round. */
+/* A spawn counts as failed if its newcomers died before they got a role. The back-off then prevents
+ * a tight loop of spawns. */
 static void judge_spawn(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
@@ -213,7 +214,7 @@ int change_opened(struct controller *state, const struct controller_event *event
     plain->known_step = plain->resume_step;
     plain->has_worked = 1;
     if (state->lineup_size >= plain->desired)
-        plain->spawn.is_free = 0; /* grown by those who were there */
+        plain->spawn.is_free = 0; /* the lineup reached its size without a spawn */
     judge_spawn(state);
     enter_epoch(state);
     checkpoint_epoch_opened(state);
@@ -223,7 +224,8 @@ int change_opened(struct controller *state, const struct controller_event *event
     return 0;
 }
 
-/* The next pass of this change has fewer workers; a change that follows tries all of them again. */
+/* Makes the next pass of this change try one worker fewer. Later changes try the full size
+ * again. */
 int change_size_refused(struct controller *state, const struct controller_event *event,
                         struct controller_actions *actions)
 {

@@ -1,15 +1,14 @@
-/* controller_check.c - every invariant of the controller, walked one after the other.
+/* controller_check.c - checks every invariant of the controller.
  *
- * Used after each event in tests and the simulator, and by controller_load to judge bytes from
- * another process: so it must be safe for any values in the members, and it recounts every counter.
- */
+ * Tests and the simulator run the check after each event. controller_load runs it on bytes from
+ * another process, so it must be safe for arbitrary field values. */
 #include "controller_state.h"
 
 #include "lineup.h"
 
 typedef const char *check(const struct controller *state);
 
-/* Values that are counts of steps or microseconds, from `lowest` up. */
+/* Checks a number of steps or microseconds. */
 static bool in_range(int64_t value, int64_t lowest)
 {
     return value >= lowest && value <= 8 * POLICY_MAX_US;
@@ -151,7 +150,8 @@ static const char *check_roster(const struct controller *state)
     return controllers > 1 ? "there is more than one controller" : NULL;
 }
 
-/* No lost member and, once it opened, no draining one; a dedicated controller never. */
+/* A lineup holds lost or draining members only during a change. It never holds a dedicated
+ * controller. */
 static const char *check_lineup(const struct controller *state)
 {
     const struct controller_plain *plain = &state->plain;

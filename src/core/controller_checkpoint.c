@@ -1,9 +1,11 @@
-/* controller_checkpoint.c - when a checkpoint is taken, and what becomes of it.
+/* controller_checkpoint.c - decides when to take a checkpoint, and tracks it until its commit.
  *
- * At most one is in flight. It is ordered for a step that no worker has reached yet: the newest
- * reported step, plus what is likely done since that report, plus a margin of about 50 ms of steps,
- * which doubles whenever the order came too late at some worker. One by steps is ordered as soon as
- * the one before is settled, however far ahead, and gives way to one that is due at once. */
+ * At most one checkpoint is in flight. It is ordered for a step that no worker has reached: the
+ * estimated current step plus a margin of about 50 ms. The margin doubles whenever an order reaches
+ * a worker too late.
+ *
+ * With checkpoints every N steps, the next one is ordered as soon as the previous one ends. That
+ * order is withdrawn if another checkpoint becomes due earlier. */
 #include "controller_state.h"
 
 #include <assert.h>
@@ -21,14 +23,14 @@ static int64_t limited(int64_t value, int64_t limit)
     return value < limit ? value : limit;
 }
 
-/* Of so many times margin_us. */
+/* Converts `margins` times margin_us to a number of steps. */
 static int64_t margin_steps(const struct checkpoint_planner *planner, int64_t margins)
 {
     int64_t steps = planner->step_us > 0 ? margins * margin_us / planner->step_us : 0;
     return limited(steps, max_margin_steps) + FIRST_MARGIN_STEPS;
 }
 
-/* The step that the first of the workers is likely at. */
+/* Estimates the step that the fastest worker is at now. */
 static int64_t front_now(const struct controller_plain *plain)
 {
     const struct checkpoint_planner *planner = &plain->checkpoint;
@@ -36,7 +38,7 @@ static int64_t front_now(const struct controller_plain *plain)
     return planner->front_step + (planner->step_us > 0 ? since_us / planner->step_us : 0);
 }
 
-/* The first step that an order given now should reach all workers in time for. */
+/* Returns the earliest step for which an order sent now should reach all workers in time. */
 static int64_t next_step(const struct controller_plain *plain)
 {
     const struct checkpoint_planner *planner = &plain->checkpoint;
@@ -46,7 +48,7 @@ static int64_t next_step(const struct controller_plain *plain)
     return step > committed ? step : committed + 1;
 }
 
-/* In a change the front stands still, and what is reported is in known_step. */
+/* During a change, reports advance known_step but not front_step, so the larger one counts. */
 static int64_t ahead_of_known(const struct controller_plain *plain, int64_t front)
 {
     return front > plain->known_step ? front : plain->known_step;
@@ -70,7 +72,7 @@ static int64_t next_multiple(const struct controller_plain *plain)
     return (first + every - 1) / every * every;
 }
 
-/* How long an order may go without an advance before it is given up. */
+/* Returns how long a checkpoint may make no progress before it is abandoned. */
 static int64_t patience_us(const struct checkpoint_planner *planner)
 {
     return grace_us + limited(4 * planner->step_us, POLICY_MAX_US) +
@@ -173,7 +175,7 @@ int checkpoint_shard(struct controller *state, const struct controller_event *ev
     return 0;
 }
 
-/* The one in flight is committed. */
+/* Records the timings of the checkpoint that was just committed. */
 static void settle_flight(struct controller *state)
 {
     struct checkpoint_planner *planner = &state->plain.checkpoint;
@@ -204,7 +206,8 @@ int checkpoint_committed(struct controller *state, const struct controller_event
     return 0;
 }
 
-/* A failure that is nobody's lateness: disk full, commit refused, or the deadline. */
+/* Counts a checkpoint that failed by a full disk, a refused commit or a timeout. The pause before
+ * the next attempt doubles. */
 static void count_failure(struct controller *state, int64_t step,
                           struct controller_actions *actions)
 {
@@ -278,7 +281,7 @@ static void end_when_overdue(struct controller *state, struct controller_actions
     count_failure(state, step, actions);
 }
 
-/* Whether the one in flight is in the way of one that is due at `step`. */
+/* Returns whether the checkpoint in flight should be withdrawn for an earlier one at `step`. */
 static bool gives_way(const struct checkpoint_flight *flight, int64_t step)
 {
     return flight->ahead && flight->shard_count == 0 && flight->step > step;
@@ -289,7 +292,7 @@ static void order_due(struct controller *state, struct controller_actions *actio
     struct controller_plain *plain = &state->plain;
     int64_t step = plain->holds ? plain->checkpoint.front_step : next_step(plain);
     if (step >= plain->policy.step_count)
-        return;       /* the one at step_count is near */
+        return;       /* the final checkpoint is near */
     plain->holds = 0; /* if a worker is already past the step, a later step is ordered next */
     if (gives_way(&plain->checkpoint.flight, step))
         checkpoint_leave(state, actions);

@@ -1,13 +1,13 @@
-/* controller_decide.c - the decision of an epoch change: who works, on what state, or the end.
+/* controller_decide.c - the decision in an epoch change, once all living members have reported.
  *
- * Everybody who lives has reported. The order of the questions: may it go on at all, is somebody to
- * be spawned first, what state is there to resume from, who takes which role. */
+ * change_gathered gives up, orders a spawn, or opens an epoch. An opening names the workers and the
+ * state that they resume from. */
 #include "controller_state.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-enum { SPARE_PASSES = 64 }; /* passes in one change beyond two for each member */
+enum { SPARE_PASSES = 64 }; /* a change may take this many passes, plus two per member */
 
 bool change_may_spawn(const struct controller_plain *plain)
 {
@@ -39,7 +39,8 @@ static struct policy_supply take_stock(const struct controller *state)
     return supply;
 }
 
-/* A change without a new complete step counts once, if something was lost in it. */
+/* Returns false after too many losses in a row without a new complete step. Each change counts at
+ * most once. */
 static bool progress_is_made(struct controller_plain *plain)
 {
     if (plain->best_step > plain->change.step) {
@@ -51,9 +52,9 @@ static bool progress_is_made(struct controller_plain *plain)
     return plain->stalled < plain->policy.no_progress_limit;
 }
 
-/* Did the newest state die with those who worked? Nobody who is left, and nobody who could be
- * spawned, has it, but those of the next start can have it from what the hosts still hold. How new
- * it was is not known: workers report at times, not each step. */
+/* Returns whether the newest state died with the workers. Neither survivors nor spawned processes
+ * can restore it, but a relaunch can read the hosts' local copies. The step of those copies is
+ * unknown here, because workers do not report every step. */
 static bool is_better_relaunched(const struct controller_plain *plain,
                                  const struct restore_choice *choice)
 {
@@ -62,8 +63,8 @@ static bool is_better_relaunched(const struct controller_plain *plain,
            is_far_back && choice->step < plain->policy.step_count;
 }
 
-/* How many to spawn before a lineup can be formed at all; 0: go on with those who are there, and
- * spawn while they work. */
+/* Returns how many processes to spawn before a lineup can be formed. With min_workers left this is
+ * 0: replacements are spawned later, while the others work. */
 static uint32_t spawn_count(const struct controller_plain *plain,
                             const struct policy_supply *supply)
 {
@@ -109,7 +110,7 @@ static uint32_t next_in_pool(const struct roster *roster, uint32_t *next)
     }
 }
 
-/* Survivors keep their order; others take the places of those who are gone, then come behind. */
+/* Survivors keep their order. Other members fill the gaps first, and are then appended. */
 static void choose_workers(const struct controller *state, uint32_t survivors, uint32_t size,
                            uint32_t *chosen)
 {
@@ -210,8 +211,8 @@ static int decide_lineup(struct controller *state, const struct policy_supply *s
     return 0;
 }
 
-/* A pass that was cut before the result of its spawn came, or one that cannot go on without another
- * spawn. Else those who were ordered while the others worked may still come. */
+/* Counts a pending spawn as failed if an interrupted pass ordered it, or if this pass needs another
+ * spawn. Otherwise its newcomers may still arrive. */
 static void close_open_spawn(struct controller *state, bool too_few,
                              struct controller_actions *actions)
 {

@@ -1,13 +1,14 @@
-/* controller_end.c - how a task ends well: finish, or stop because it was asked to.
+/* controller_end.c - the two orderly ends of a task: finish and stop.
  *
- * Finish: every worker of the epoch completed step_count; the last checkpoint (a few attempts,
- * since a full disk must not throw the result away); the final work of every worker; complete. A
- * change in between starts this over with the new lineup. Stop: a checkpoint that is not older than
- * the request, or a few attempts at one, then the end. The time of the job that is nearly over is a
- * request to stop, early enough for the checkpoint. */
+ * A task finishes when every worker has completed step_count. The final checkpoint and the workers'
+ * final work follow. The checkpoint is skipped after a few failures, so that a full disk does not
+ * cost the result. An epoch change restarts this sequence.
+ *
+ * A task stops on request, or shortly before the job's time limit. It first makes a few attempts at
+ * a checkpoint that is no older than the request. */
 #include "controller_state.h"
 
-static const int64_t end_reserve_us = 10000000; /* for what comes behind the checkpoint */
+static const int64_t end_reserve_us = 10000000; /* time to shut down after the checkpoint */
 
 bool end_all_at_end(const struct controller *state)
 {
@@ -28,7 +29,8 @@ int end_final_work(struct controller *state, const struct controller_event *even
     return 0;
 }
 
-/* Orders the checkpoint at step_count; true when it is there, not wanted, or cannot be had. */
+/* Orders the final checkpoint if needed. Returns true once it is committed, unwanted, or has failed
+ * too often. */
 static bool final_checkpoint_is_settled(struct controller *state,
                                         struct controller_actions *actions)
 {
@@ -36,7 +38,7 @@ static bool final_checkpoint_is_settled(struct controller *state,
     struct checkpoint_planner *planner = &plain->checkpoint;
     int64_t step_count = plain->policy.step_count;
     if (planner->flight.active)
-        return false; /* its end, or its deadline, comes first */
+        return false; /* wait until the checkpoint in flight ends or times out */
     if (!plain->policy.finish_checkpoint || restore_newest(&planner->committed) >= step_count)
         return true;
     if (planner->final_failures < FAILURE_LIMIT) {

@@ -1,8 +1,7 @@
-/* controller_request.c - what the operator asks for: checkpoint, stop, scale, drain, undrain.
+/* controller_request.c - the operator's requests: checkpoint, stop, scale, drain, undrain.
  *
- * A request is judged first, and changes something only where it fits: a scale below the minimum,
- * say, is refused. What would change the lineup comes too late once the task does its final work
- * or was asked to stop: it would only hold up the end. */
+ * A request is judged before it changes anything. Changes of the lineup are refused once the task
+ * is finishing or stopping, since they would only delay the end. */
 #include "controller_state.h"
 
 static void request_checkpoint(struct controller_plain *plain)
@@ -42,7 +41,8 @@ static uint32_t meant_count(const struct controller *state, const struct control
     return count;
 }
 
-/* Spares take over; nobody is spawned in place of who was asked to leave. */
+/* Lowers the desired size, so that drained workers are replaced by spares but not by spawns. The
+ * size never falls below min_workers. */
 static void expect_fewer(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
@@ -71,7 +71,7 @@ static void request_undrain(struct controller *state, const struct controller_ev
         if (!is_meant(member, event))
             continue;
         member->shown.state = MEMBER_READY;
-        member->waited = 0; /* they come back as if they joined */
+        member->waited = 0; /* an undrained member counts as newly joined */
     }
     change_want(state, true, actions);
 }
@@ -83,7 +83,7 @@ static enum request_verdict judge_scale(const struct controller_policy *policy, 
     return count > CONTROLLER_MAX_MEMBERS ? REQUEST_BEYOND_LIMIT : REQUEST_FITS;
 }
 
-/* Of those who are there without those who leave, and those who can come in their place. */
+/* Counts the workers available after a drain, including those that could be spawned. */
 static uint64_t workers_after(const struct controller *state, const struct controller_event *drain,
                               uint32_t leaving)
 {

@@ -1,9 +1,8 @@
-/* controller_save.c - the state of the controller as bytes, and back.
+/* controller_save.c - serialises the state of the controller.
  *
- * Layout: header, struct controller_plain, the members, the member IDs of the lineup; each as it
- * lies in memory, since both sides are the same build. Loading believes nothing: sizes must fit to
- * the byte, bytes that become bool must be 0 or 1, and the loaded state must pass controller_check.
- */
+ * The bytes are a header, struct controller_plain, the members, and the lineup's member IDs.
+ * Structs are copied as they lie in memory, since both sides run the same build. Loading checks the
+ * exact size, that each bool is 0 or 1, and all invariants. */
 #include "controller_state.h"
 
 #include <stdlib.h>
@@ -11,7 +10,7 @@
 
 struct header {
     char magic[8];
-    uint32_t plain_bytes, member_bytes; /* sizes of the structs: a fence against another build */
+    uint32_t plain_bytes, member_bytes; /* struct sizes, to detect another build */
     uint32_t member_count, lineup_size, next_id, zero;
 };
 
@@ -23,7 +22,6 @@ static size_t total_bytes(uint32_t member_count, uint32_t lineup_size)
            member_count * sizeof(struct roster_member) + lineup_size * sizeof(uint32_t);
 }
 
-/* Copies size bytes to or from a place that then moves on. */
 static void put(unsigned char **at, const void *bytes, size_t size)
 {
     if (size > 0)

@@ -1,9 +1,7 @@
-/* controller_state.h - the state of the controller, shared by the files that make it up.
+/* controller_state.h - the state that the files controller*.c share.
  *
- * controller.c takes events in, controller_change.c forms lineups, controller_checkpoint.c plans
- * checkpoints, controller_end.c ends the task, controller_check.c walks the invariants and
- * controller_save.c turns it all into bytes and back. Flags are uint8_t with 0 or 1, so that bytes
- * from outside can be looked at before they are trusted. */
+ * Flags are uint8_t instead of bool, so that loaded bytes can be checked for 0 or 1 without
+ * undefined behaviour. */
 #ifndef CORE_CONTROLLER_STATE_H
 #define CORE_CONTROLLER_STATE_H
 
@@ -14,23 +12,23 @@
 #include "roster.h"
 
 enum {
-    FAILURE_LIMIT = 3, /* checkpoint failures in a row after which nobody waits for one */
-    MISS_LIMIT = 16,   /* the same for those that came too late at some worker */
+    FAILURE_LIMIT = 3, /* after this many failures in a row, nothing waits for a checkpoint */
+    MISS_LIMIT = 16,   /* a stop is not delayed by more orders in a row that came too late */
     MAX_MISS_FACTOR = 1 << 16
 };
 
-/* Something came up while an epoch was opening: another change follows. */
+/* Whether another change must follow the epoch that is opening. */
 enum reform_wanted { REFORM_NO, REFORM_PLANNED, REFORM_UNPLANNED };
 
 /* The one checkpoint that may be under way. */
 struct checkpoint_flight {
     uint8_t active;
     uint8_t committing;   /* ACTION_COMMIT_CHECKPOINT was given */
-    uint8_t ahead;        /* ordered well ahead by steps: gives way to one that is due at once */
-    uint32_t shard_count; /* how many arrived */
+    uint8_t ahead;        /* ordered in advance for a multiple of checkpoint_steps */
+    uint32_t shard_count; /* shards written so far */
     int64_t step, ordered_us, deadline_us;
-    int64_t cost_us;  /* of the slowest shard */
-    int64_t begun_us; /* when the first shard that arrived was begun; 0: none arrived */
+    int64_t cost_us;  /* the longest time that a shard blocked its worker */
+    int64_t begun_us; /* when the earliest shard was begun; 0: none is written yet */
 };
 
 struct checkpoint_planner {
@@ -39,15 +37,15 @@ struct checkpoint_planner {
     struct interval interval;
     uint8_t requested;
     int64_t requested_step;    /* a checkpoint of this step or a later one answers the request */
-    int64_t last_us;           /* when the newest that was committed was ordered */
+    int64_t last_us;           /* when the last committed checkpoint was ordered */
     int64_t not_before_us;     /* back-off after failures */
-    uint32_t failures, misses; /* in a row */
-    uint32_t final_failures;   /* of the one at step_count */
-    uint32_t miss_factor;      /* margin grows by it */
+    uint32_t failures, misses; /* consecutive failed checkpoints, and orders that came too late */
+    uint32_t final_failures;   /* failed attempts at the final checkpoint */
+    uint32_t miss_factor;      /* multiplies the margin of an order */
     int64_t front_step;        /* newest complete step of this epoch */
-    int64_t front_us;          /* when it was reported */
+    int64_t front_us;          /* when front_step was reported */
     int64_t step_us;           /* moving average of a step's time; 0: unknown */
-    int64_t duration_us;       /* the same from a first write to the commit; 0: unknown */
+    int64_t duration_us;       /* moving average from first write to commit; 0: unknown */
 };
 
 /* The change of the lineup that is under way. */
@@ -113,12 +111,12 @@ struct controller_plain {
 struct controller {
     struct controller_plain plain;
     struct roster roster;
-    uint32_t *lineup; /* member IDs by rank, of epoch_given; some may be lost since */
+    uint32_t *lineup; /* member IDs by rank in epoch_given; may include lost members */
     uint32_t lineup_size;
-    bool waits_for_start; /* loaded, and its new controller is not known yet: orders nothing */
+    bool waits_for_start; /* a loaded state orders nothing until the successor's EVENT_START */
 };
 
-/* Appends an action of this type, zeroed else, and returns it to be filled in. */
+/* Appends a zeroed action of this type, and returns it to be filled in. */
 struct controller_action *controller_act(struct controller_actions *actions, uint8_t type);
 void controller_note(struct controller_actions *actions, uint8_t note, uint32_t member,
                      int64_t step, uint32_t count);
@@ -126,7 +124,7 @@ void controller_give_up(struct controller *state, uint8_t reason,
                         struct controller_actions *actions);
 
 /* controller_change.c */
-/* Begins a change and, where an epoch is opening already, has another one follow it. */
+/* Begins a change. If an epoch is already opening, another change follows it. */
 void change_want(struct controller *state, bool planned, struct controller_actions *actions);
 /* Begins a change, or marks the one under way as unplanned; O(members). */
 void change_begin(struct controller *state, bool planned, struct controller_actions *actions);
@@ -143,7 +141,7 @@ int change_opened(struct controller *state, const struct controller_event *event
                   struct controller_actions *actions);
 int change_size_refused(struct controller *state, const struct controller_event *event,
                         struct controller_actions *actions);
-/* Outside of a change: gets lost workers replaced, or new ones, when the back-off is over. */
+/* Orders a spawn if workers are missing, no change is running, and the back-off is over. */
 void change_advance_spawn(struct controller *state, struct controller_actions *actions);
 
 /* controller_decide.c */
@@ -161,7 +159,7 @@ int request_take(struct controller *state, const struct controller_event *event,
 /* controller_checkpoint.c */
 void checkpoint_epoch_opened(struct controller *state);
 void checkpoint_step_complete(struct controller *state, int64_t step);
-/* Forgets the one in flight, with an action unless its commit was asked for already. */
+/* Abandons the checkpoint in flight, unless its commit is already ordered. */
 void checkpoint_leave(struct controller *state, struct controller_actions *actions);
 int checkpoint_shard(struct controller *state, const struct controller_event *event,
                      struct controller_actions *actions);
@@ -173,10 +171,10 @@ int checkpoint_bad(struct controller *state, const struct controller_event *even
                    struct controller_actions *actions);
 void checkpoint_order(struct controller *state, int64_t step, bool ahead,
                       struct controller_actions *actions);
-/* Orders the next one when it is due, and ends the wait for one that is overdue. */
+/* Abandons an overdue checkpoint, and orders the next one if it is due. */
 void checkpoint_advance(struct controller *state, struct controller_actions *actions);
 int64_t checkpoint_interval_us(const struct controller_plain *plain);
-/* From here on until it is committed, with room to spare. */
+/* Returns a generous estimate of the time from ordering a checkpoint to its commit. */
 int64_t checkpoint_lead_us(const struct checkpoint_planner *planner);
 
 /* controller_check.c */
@@ -186,12 +184,12 @@ const char *controller_check_plain(const struct controller *state);
 int end_final_work(struct controller *state, const struct controller_event *event,
                    struct controller_actions *actions);
 bool end_all_at_end(const struct controller *state);
-/* A checkpoint, and then the end, resumable. */
+/* Makes the task stop after a checkpoint. */
 void end_ask_stop(struct controller_plain *plain);
 /* Call this when an epoch opens. A stopping task stops with the state that the epoch opened
  * with. */
 void end_epoch_opened(struct controller_plain *plain);
-/* When the time of the job makes the task stop; 0: never. */
+/* Returns when the task must begin to stop for the job's time limit; 0: never. */
 int64_t end_stop_us(const struct controller_plain *plain);
 /* Finishes or stops the task when it is time. */
 void end_advance(struct controller *state, struct controller_actions *actions);

@@ -28,8 +28,8 @@ static int compare_entries(const void *left, const void *right)
     return order == 0 ? compare(a->holder, b->holder) : order;
 }
 
-/* Moves the first entry of each shard of the set that begins at `set` to its front. True: it is
- * whole. *length: how many entries the set has. */
+/* A set is a run of entries of one state. Moves one entry per shard to the front of the set, and
+ * returns whether all shards are present. *length is the length of the run. */
 static bool gather_set(struct copyset_entry *set, uint32_t count, uint32_t *length)
 {
     uint32_t next = 0, i = 0;

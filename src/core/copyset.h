@@ -1,8 +1,8 @@
-/* copyset.h - which state can be put together from copies of shards that several hosts hold.
+/* copyset.h - finds the newest state that can be assembled from copies of shards.
  *
- * A state is whole when every shard of one (incarnation, epoch, step) is held by somebody: shards
- * of two epochs are laid out differently and never mix. The newest incarnation that has a whole
- * state comes first, then the newest step, then the newest epoch. */
+ * A state is whole if every shard of one (incarnation, epoch, step) has a copy. Shards of different
+ * epochs never mix, because their layouts differ. States are ranked by incarnation, then step, then
+ * epoch. */
 #ifndef CORE_COPYSET_H
 #define CORE_COPYSET_H
 
@@ -12,12 +12,12 @@
 struct copyset_entry {
     int64_t incarnation, epoch, step;
     uint32_t shard, shard_count;
-    uint32_t holder; /* the caller's number for who holds it */
+    uint32_t holder; /* the caller's number for the holder of this copy */
 };
 
-/* Sorts entries. True: entries[*first .. *first + shard_count) are then one of each shard of the
- * newest whole state whose incarnation is at least `min_incarnation`, in order of shard; the holder
- * of each is the one with the lowest number. */
+/* Reorders the entries, and returns whether a whole state of min_incarnation or later exists. The
+ * newest such state then starts at entries[*first], with one entry per shard in order. Of several
+ * holders of a shard, the lowest number is chosen. */
 bool copyset_choose(struct copyset_entry *entries, uint32_t count, int64_t min_incarnation,
                     uint32_t *first);
 

@@ -1,6 +1,4 @@
-/* interval.c - how often to take a checkpoint, from what it costs and how often things fail.
- *
- * Integers throughout, in milliseconds under the root, so that every machine decides the same. */
+/* interval.c - see interval.h. Only integers are used, so that every machine decides the same. */
 #include "interval.h"
 
 static const int64_t second_us = 1000000;

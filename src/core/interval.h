@@ -1,9 +1,9 @@
-/* interval.h - how often to take a checkpoint, from what it costs and how often things fail.
+/* interval.h - derives the checkpoint interval from a checkpoint's cost and the rate of failures.
  *
- * The first-order optimum sqrt(2 C M), C the cost of a checkpoint and M the mean time between
- * failures (J. W. Young, CACM 17, 1974; J. T. Daly, Future Generation Computer Systems 22, 2006,
- * eq. 37 without the higher orders). C and M are measured; before anything was, a prior stands in:
- * one second, and one failure a day, the latter with the weight of an eighth of a failure. */
+ * The interval is sqrt(2 C M), where C is the cost and M the mean time between failures. See J. W.
+ * Young, CACM 17, 1974, and J. T. Daly, Future Generation Computer Systems 22, 2006 (eq. 37, first
+ * order). Until it is measured, C is one second. M starts at one day, a prior that weighs as much
+ * as an eighth of a failure. */
 #ifndef CORE_INTERVAL_H
 #define CORE_INTERVAL_H
 
@@ -11,11 +11,11 @@
 
 struct interval {
     int64_t cost_us;     /* moving average; 0: none was measured */
-    int64_t observed_us; /* time that was watched */
-    int64_t failures;    /* in that time */
+    int64_t observed_us; /* total running time */
+    int64_t failures;    /* failures during observed_us */
 };
 
-/* What an earlier incarnation measured; cost_us 0: nothing. */
+/* Takes over the measurements of an earlier incarnation. A cost_us of 0 means unknown. */
 void interval_remember(struct interval *interval, int64_t cost_us, int64_t observed_us,
                        int64_t failures);
 void interval_observe_cost(struct interval *interval, int64_t cost_us);
@@ -25,7 +25,8 @@ void interval_observe_failure(struct interval *interval);
 /* Mean time between failures, prior included. */
 int64_t interval_mtbf_us(const struct interval *interval);
 
-/* The interval, within [min_us, max_us]; max_us 0 stands for an hour, at least min_us. */
+/* Returns the interval, clamped to [min_us, max_us]. A max_us of 0 means one hour, or min_us if
+ * that is longer. */
 int64_t interval_us(const struct interval *interval, int64_t min_us, int64_t max_us);
 
 #endif

@@ -36,13 +36,13 @@ uint32_t policy_ceiling(const struct controller_policy *policy, uint32_t max_wor
     return min_u32(min_u32(max_workers, policy->subtask_count), CONTROLLER_MAX_MEMBERS);
 }
 
-/* Members beyond the spares that are to be kept. */
+/* Returns how many members remain after the wanted spares are set aside. */
 static uint32_t beyond_spares(const struct controller_policy *policy, uint32_t members)
 {
     return members > policy->spare_count ? members - policy->spare_count : 0;
 }
 
-/* Without replacement a lineup shrinks with its losses; only who joins makes it grow. */
+/* Without replacement, a lineup shrinks with each loss. Only newly joined members make it grow. */
 static uint32_t size_without_replacement(const struct controller_policy *policy,
                                          const struct policy_supply *supply)
 {

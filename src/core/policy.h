@@ -10,16 +10,15 @@ enum { POLICY_MAX_BACKOFF_DOUBLINGS = 6 };
 #define POLICY_MAX_STEP ((int64_t)1 << 53)
 #define POLICY_MAX_US ((int64_t)1 << 53)
 
-/* Whether all values are in range. */
 bool policy_is_valid(const struct controller_policy *policy);
 
 /* What the size of the next lineup depends on. */
 struct policy_supply {
     uint32_t usable;      /* members that may be workers */
-    uint32_t survivors;   /* of these: in the lineup before */
-    uint32_t joiners;     /* of these: not in the lineup before, and never were spare */
+    uint32_t survivors;   /* usable members of the previous lineup */
+    uint32_t joiners;     /* usable members that were neither workers nor spares before */
     uint32_t desired;     /* size that was reached or asked for; 0: there was no lineup yet */
-    uint32_t max_workers; /* the operator may have changed the policy's */
+    uint32_t max_workers; /* the current maximum, which `scale` may have changed */
     bool scaled;          /* the operator asked for `desired` in this change */
 };
 
@@ -32,7 +31,7 @@ uint32_t policy_size(const struct controller_policy *policy, const struct policy
 /* How often lost workers were replaced, and when the next attempt may be. */
 struct policy_budget {
     uint32_t used;            /* spawns that answered a failure */
-    uint32_t failures_in_row; /* spawns that brought fewer than asked for */
+    uint32_t failures_in_row; /* consecutive failed spawns */
     int64_t not_before_us;    /* back-off */
 };
 

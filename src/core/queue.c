@@ -1,9 +1,8 @@
-/* queue.c - independent subtasks of a farm.
+/* queue.c - see queue.h.
  *
- * What was never given out is a cursor over the numbers. What came back is one of two lists through
- * `next`, suspects apart; what the cursor has not reached yet is in neither. What a slot has is a
- * ring through `next` and `previous`, so that any of it leaves in O(1). A subtask is in at most one
- * of these at a time, so they share the links. */
+ * A cursor runs over the subtasks that were never given out. Returned subtasks below the cursor are
+ * in one of two linked lists: suspects and others. Each slot's subtasks form a doubly linked ring,
+ * for removal in O(1). A subtask is in at most one list or ring, so all share the same links. */
 #include "queue.h"
 
 #include <stdlib.h>
@@ -22,7 +21,7 @@ struct slot {
 struct queue {
     struct queue_limits limits;
     uint32_t cursor;             /* subtasks from here on were never given out */
-    uint32_t returned, suspects; /* lists of those that came back */
+    uint32_t returned, suspects; /* heads of the two lists of returned subtasks */
     uint32_t counts[QUEUE_POISON + 1];
     struct entry *entries;
     struct slot *slots;
@@ -112,7 +111,8 @@ static bool take_first(struct queue *queue, uint32_t *list, uint32_t *subtask)
     return true;
 }
 
-/* Those that were settled before the start are skipped; each is skipped once. */
+/* Advances the cursor to the next open subtask. Suspects are put aside unless they would run
+ * alone. */
 static bool take_at_cursor(struct queue *queue, bool alone, uint32_t *subtask)
 {
     while (queue->cursor < queue->limits.subtasks) {
@@ -166,7 +166,8 @@ bool queue_done(struct queue *queue, uint32_t slot, uint32_t subtask)
     return true;
 }
 
-/* Settled by its counts, or open again: for the cursor where that has not come so far. */
+/* Settles a subtask that has reached a limit, or reopens it. A subtask ahead of the cursor needs no
+ * list, since the cursor will reach it. */
 static void come_back(struct queue *queue, uint32_t subtask)
 {
     const struct entry *entry = &queue->entries[subtask];
@@ -186,7 +187,7 @@ bool queue_failed(struct queue *queue, uint32_t slot, uint32_t subtask)
     if (!has(queue, slot, subtask))
         return false;
     queue->entries[subtask].tries++;
-    queue->entries[subtask].suspect = 0; /* it ended, and its worker is there */
+    queue->entries[subtask].suspect = 0; /* the worker survived this attempt */
     return queue_return(queue, slot, subtask);
 }
 

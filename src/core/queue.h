@@ -1,13 +1,12 @@
-/* queue.h - independent subtasks of a farm: given out, done exactly once, given again after a loss.
+/* queue.h - hands out a farm's independent subtasks, and hands them out again after a loss.
  *
- * A subtask is open, given to one worker, or settled: done, failed (as often as is allowed), or
- * poison (it took its worker down as often as is allowed). A worker that is lost takes down all
- * that it had, and only one of these may be to blame. So what comes back from a loss is a suspect:
- * it is given only to a worker that has nothing else, and a worker that has a suspect gets nothing
- * beside it. A loss is counted against a subtask that its worker had alone.
+ * A subtask is open, given to one worker, or settled. A settled subtask is done, failed too often,
+ * or poison: it killed its worker too often. Any subtask of a lost worker may have caused the loss,
+ * so all of them become suspects. A suspect runs alone on its worker. A loss counts against a
+ * subtask only if it ran alone.
  *
- * Every operation is O(1), but for the loss of a worker, which is O(its subtasks); 12 bytes a
- * subtask. Workers are numbered slots, chosen by the caller. */
+ * The caller numbers its workers, which are called slots here. Operations are O(1), except that a
+ * loss takes O(subtasks of the worker). A subtask takes 12 bytes. */
 #ifndef CORE_QUEUE_H
 #define CORE_QUEUE_H
 
@@ -27,48 +26,48 @@ enum queue_state { QUEUE_OPEN, QUEUE_GIVEN, QUEUE_DONE, QUEUE_FAILED, QUEUE_POIS
 
 struct queue; /* opaque */
 
-/* All at least 1. */
+/* Every limit except `subtasks` must be at least 1. */
 struct queue_limits {
     uint32_t subtasks, slots;
     uint32_t give;   /* subtasks that a slot may have at a time */
     uint32_t tries;  /* failed attempts before a subtask has failed */
-    uint32_t losses; /* losses of a worker that had it alone before it is poison */
+    uint32_t losses; /* losses counted against a subtask before it is poison */
 };
 
 /* NULL when something is out of range or memory is short. */
 struct queue *queue_create(const struct queue_limits *limits);
 void queue_destroy(struct queue *queue);
 
-/* Gives the next subtask to the slot: those that came back first. False when there is none that
- * this slot may have now. */
+/* Gives the next subtask to the slot, preferring returned subtasks. Returns false if the slot may
+ * have none now. */
 bool queue_give(struct queue *queue, uint32_t slot, uint32_t *subtask);
 
-/* The slot did the subtask. False, and nothing changes, unless it has the subtask now: the late
- * result of a worker that was given up does not count, since somebody else has the subtask. */
+/* Marks the subtask as done. Returns false and changes nothing if the slot no longer has it, as
+ * with a late result of a lost worker. */
 bool queue_done(struct queue *queue, uint32_t slot, uint32_t subtask);
 
 /* The attempt failed. Returns as queue_done. */
 bool queue_failed(struct queue *queue, uint32_t slot, uint32_t subtask);
 
-/* The subtask comes back as it was, to nobody's blame. Returns as queue_done. */
+/* Takes the subtask back without counting an attempt. Returns as queue_done. */
 bool queue_return(struct queue *queue, uint32_t slot, uint32_t subtask);
 
-/* All that the slot has comes back. Returns how many; *blamed (if not NULL) is the one that was
- * alone, or QUEUE_NONE. */
+/* Takes back all subtasks of a lost worker, and returns their number. *blamed (may be NULL) is the
+ * subtask if there was exactly one, else QUEUE_NONE. */
 uint32_t queue_lost(struct queue *queue, uint32_t slot, uint32_t *blamed);
 
-/* The slot turns out to have an open subtask, of which a controller that took over does not know.
- * False when it is not open, was given and came back, or the slot has as many as it may. */
+/* Records that the slot already runs a subtask, which a previous controller gave it. Returns false
+ * if the slot is full, or the subtask is not open or was given out by this queue. */
 bool queue_hold(struct queue *queue, uint32_t slot, uint32_t subtask);
 
-/* Before anything is given: what a journal says of an open subtask, in one call or several that add
- * up. It is settled when settled says so, or its tries or losses reach their limit. False when it
- * is not open, or too late. */
+/* Applies a journal record to an open subtask. The tries and losses of several calls add up, and
+ * settle the subtask at their limits. Returns false if the subtask is not open, or the queue has
+ * begun to give out subtasks. */
 bool queue_restore(struct queue *queue, uint32_t subtask, enum queue_state settled, uint32_t tries,
                    uint32_t losses);
 
-/* What the slot has: the first, and the one behind; QUEUE_NONE at the end. A subtask may leave the
- * slot once its follower was asked for. */
+/* These iterate over a slot's subtasks, ending with QUEUE_NONE. Call queue_next before removing the
+ * current subtask. */
 uint32_t queue_first(const struct queue *queue, uint32_t slot);
 uint32_t queue_next(const struct queue *queue, uint32_t slot, uint32_t subtask);
 uint32_t queue_slot_count(const struct queue *queue, uint32_t slot);
@@ -77,10 +76,10 @@ enum queue_state queue_state(const struct queue *queue, uint32_t subtask);
 /* Attempts that ended in a failure or in the loss of the worker. */
 uint32_t queue_attempts(const struct queue *queue, uint32_t subtask);
 uint32_t queue_count(const struct queue *queue, enum queue_state state);
-/* Nothing is open or given any more. */
+/* Returns whether every subtask is settled. */
 bool queue_is_settled(const struct queue *queue);
 
-/* Walks every invariant; returns NULL, or a text that names the one that does not hold. */
+/* Returns NULL if all invariants hold, or a text that names the broken one. */
 const char *queue_check(const struct queue *queue);
 
 #endif

@@ -90,13 +90,14 @@ static uint32_t held_total(const struct roster *roster)
     return total;
 }
 
-/* Of the most advanced clean members the lowest rank, else the first registered. */
+/* Chooses the clean member with the newest step. Ties go to the lowest rank, then to the earliest
+ * registered. */
 static void choose_member(const struct roster *roster, struct restore_choice *choice)
 {
     uint32_t best_rank = UINT32_MAX;
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct core_member *member = &roster->members[i]->shown;
-        uint32_t rank = (uint32_t)member->rank; /* no rank comes last */
+        uint32_t rank = (uint32_t)member->rank; /* CONTROLLER_NO_RANK becomes the largest */
         bool better = member->complete_step > choice->step ||
                       (member->complete_step == choice->step && rank < best_rank);
         if (!member->reported || !member->clean || member->complete_step < 0 || !better)

@@ -1,9 +1,8 @@
-/* restore.h - the newest step that can be restored, and from where.
+/* restore.h - chooses the step to resume from, and the source of its state.
  *
- * Replicated state: the most advanced member whose memory is clean, else a whole copy that somebody
- * holds, else the newest shared checkpoint. Sharded state: the newest step of which every shard is
- * held at LEVEL_LOCAL or LEVEL_PARTNER, else the newest shared checkpoint. The newest step wins; of
- * equals the source that costs least. */
+ * The source with the newest step wins. For equal steps, a member's memory comes first, then local
+ * or partner copies, then a checkpoint. Sharded state is never taken from a member's memory, and
+ * its copies count only if every shard has one. */
 #ifndef CORE_RESTORE_H
 #define CORE_RESTORE_H
 
@@ -17,14 +16,14 @@ struct restore_checkpoints {
 
 /* Newest step, -1 for none. */
 int64_t restore_newest(const struct restore_checkpoints *checkpoints);
-/* Adds a step; the oldest makes room. Adding one that is there changes nothing. */
+/* Adds a step unless it is listed already. A full list drops its oldest step. */
 void restore_add(struct restore_checkpoints *checkpoints, int64_t step);
 /* Returns false when there is no such step. */
 bool restore_remove(struct restore_checkpoints *checkpoints, int64_t step);
 
 struct restore_choice {
     uint8_t source;  /* enum state_source */
-    uint32_t member; /* SOURCE_MEMBER; SOURCE_HELD of one shard: who holds it; else 0 */
+    uint32_t member; /* the member that holds the whole state, or 0 */
     int64_t step;    /* 0 for SOURCE_FRESH */
 };
 

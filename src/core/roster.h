@@ -7,21 +7,21 @@
 
 #include "controller.h"
 
-/* What the controller knows of a member beyond what it shows. Flags are 0 or 1. */
+/* A member's public record, with the controller's private flags (0 or 1). */
 struct roster_member {
     struct core_member shown;
     uint8_t is_worker;     /* registered as a worker: stays one when it takes over control */
-    uint8_t passed_over;   /* could have had a role in the epoch that was given out last */
+    uint8_t passed_over;   /* usable, but has no role in the last epoch given out */
     uint8_t waited;        /* was passed over in an epoch that opened */
     uint8_t at_end;        /* worker of this epoch that completed step_count */
-    uint8_t shard_written; /* its shard of the checkpoint in flight is there */
+    uint8_t shard_written; /* has written its shard of the checkpoint in flight */
     uint8_t final_done;    /* its final work in this epoch is done */
 };
 
 struct roster {
-    struct roster_member **members; /* count of them, IDs ascending */
+    struct roster_member **members; /* sorted by ID */
     uint32_t count, capacity;
-    uint32_t next_id; /* every ID below was used, or is of no use any more */
+    uint32_t next_id; /* the lowest ID that may still be registered */
 };
 
 void roster_start(struct roster *roster);
@@ -31,10 +31,10 @@ void roster_clear(struct roster *roster);
  * used already, the roster is full, or memory is short. */
 struct roster_member *roster_add(struct roster *roster, uint32_t id);
 
-/* Returns false when there is none of this ID. */
+/* Returns false if no member has this ID. */
 bool roster_remove(struct roster *roster, uint32_t id);
 
-/* NULL when there is none of this ID. O(log count). */
+/* Returns NULL if no member has this ID. O(log count). */
 struct roster_member *roster_find(const struct roster *roster, uint32_t id);
 
 /* Whether the member may be a worker of the next epoch. */

@@ -34,7 +34,7 @@ enum verdict_kind {
     VERDICT_AGAIN,      /* another pass has to confirm or to decide */
     VERDICT_WORKER,     /* `worker` computed `subtask`, or its own state, wrongly */
     VERDICT_SOMEBODY,   /* an unknown worker was wrong once; all agreed on repetition */
-    VERDICT_UNCLEAR,    /* two workers contradict each other, and each of them repeats itself */
+    VERDICT_UNCLEAR,    /* two workers disagree, and each gives its own result every time */
     VERDICT_PROGRAM     /* the values follow the rank, the number of workers, the time, or something
                            that is not restored between the passes */
 };
