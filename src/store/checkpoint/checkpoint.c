@@ -1,5 +1,5 @@
-/* checkpoint.c - names of checkpoint files, what arrays can be checkpointed, and the shard that one
- * worker writes. */
+/* checkpoint.c - builds the paths of checkpoint files, validates arrays, and writes a worker's
+ * shard. */
 #include "checkpoint.h"
 
 #include <inttypes.h>
@@ -53,7 +53,7 @@ int checkpoint_shard_path(char *path, const char *run, int64_t step, const char 
 void checkpoint_rows(uint64_t rows, uint32_t size, uint32_t rank, uint64_t *first, uint64_t *count)
 {
     uint64_t each = rows / size;
-    uint64_t larger = rows % size; /* so many workers have one row more */
+    uint64_t larger = rows % size; /* this many workers get one extra row */
     *first = rank * each + (rank < larger ? rank : larger);
     *count = each + (rank < larger ? 1 : 0);
 }
@@ -88,8 +88,8 @@ uint64_t checkpoint_row_bytes(const struct checkpoint_array *array)
     return bytes > 0 ? bytes / array->dims[0] : 0;
 }
 
-/* A name is a path of groups and a dataset: parts between single slashes, none of them "." or "..",
- * no control characters. '%' means something to virtual datasets. */
+/* A name is an HDF5 path without empty, "." or ".." parts, and without control characters. '%' is
+ * refused because virtual datasets treat it as a pattern. */
 static bool is_array_name(const char *name)
 {
     size_t length = strnlen(name, CHECKPOINT_NAME_BYTES);
@@ -109,7 +109,7 @@ static bool is_array_name(const char *name)
     }
 }
 
-/* "a" cannot be a dataset and, for "a/b", a group. */
+/* "a" collides with itself and with "a/b", which needs "a" to be a group. */
 static bool names_collide(const char *a, const char *b)
 {
     size_t length = strlen(a);
@@ -163,7 +163,7 @@ void checkpoint_slab_lists(const struct onward_slab *slab,
     lists[3] = (struct checkpoint_slab_list){"block", slab->block};
 }
 
-/* One hyperslab of a sharded array, with what it is of the whole. */
+/* Adds one hyperslab as a dataset, with attributes that locate it in the whole array. */
 static int add_slab(struct image *image, const struct checkpoint_array *array, uint32_t index,
                     const char *data, struct error *error)
 {
@@ -202,7 +202,7 @@ static int add_slabs(struct image *image, const struct checkpoint_array *array, 
     return code;
 }
 
-/* The part of one array that this worker writes, and which part of the whole it is. */
+/* Adds this worker's part of an array, with attributes that locate it in the whole array. */
 static int add_part(struct image *image, const struct checkpoint_array *array, uint32_t rank,
                     uint32_t size, struct error *error)
 {
@@ -256,7 +256,7 @@ struct checkpoint_staged {
     struct checkpoint_shard shard;
 };
 
-/* What both ways of writing a shard begin with. On failure there is nothing to close. */
+/* Validates the arguments and builds the shard's image. On failure there is nothing to close. */
 static int lay_out_shard(struct checkpoint_staged *staged, const char *directory,
                          const struct checkpoint_id *id, const struct checkpoint_array *arrays,
                          uint32_t array_count, uint32_t rank, uint32_t size, struct error *error)

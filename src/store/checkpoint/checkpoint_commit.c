@@ -1,5 +1,5 @@
-/* checkpoint_commit.c - the master of a checkpoint: virtual datasets that show whole arrays over
- * the shards, and the attributes by which a checkpoint is found whole. */
+/* checkpoint_commit.c - commits a checkpoint by writing its master. The master's virtual datasets
+ * show whole arrays, and its attributes list the shards with their checksums. */
 #ifdef HAVE_CONFIG_H
 #include "config.h"
 #endif
@@ -23,11 +23,11 @@ struct mapping {
     const struct checkpoint_commit *commit;
     const struct checkpoint_array *array;
     hid_t creation, whole;
-    uint64_t elements; /* that are mapped */
-    uint64_t weight;   /* of them; see slab.h */
+    uint64_t elements; /* elements mapped so far */
+    uint64_t weight;   /* the slab_weight of those elements */
 };
 
-/* A box of a shard's dense dataset `part`, onto a hyperslab without cut blocks. */
+/* Maps one piece from slab_split to its box in the shard's dataset, which begins at `start`. */
 static int map_piece(struct mapping *mapping, const struct onward_slab *piece, hid_t part,
                      const uint64_t *start, const char *source, const char *name)
 {
@@ -107,7 +107,7 @@ static int map_slabs(struct mapping *mapping)
     return 0;
 }
 
-/* What other programs show beside the numbers: the names are as H5DSset_label writes them. */
+/* Writes the dimension labels, in the format of H5DSset_label, and the unit. */
 static int put_description(hid_t dataset, const struct checkpoint_array *array, struct error *error)
 {
     char labels[CHECKPOINT_LABELS_BYTES], *rest = labels;
@@ -125,7 +125,7 @@ static int put_description(hid_t dataset, const struct checkpoint_array *array, 
                                                : code;
 }
 
-/* Each element has to be in one part. */
+/* Every element of the array must be in exactly one part. */
 static int check_cover(const struct mapping *mapping, struct error *error)
 {
     const struct checkpoint_array *array = mapping->array;
@@ -177,7 +177,7 @@ static int add_array(struct image *image, const struct checkpoint_commit *commit
                        error);
 }
 
-/* The shard table as three attributes of `size` elements each. */
+/* Writes the shards' names, sizes and checksums as three attributes. */
 static int put_shards(hid_t file, const struct checkpoint_shard *shards, uint32_t size,
                       struct error *error)
 {
@@ -204,8 +204,8 @@ static int put_shards(hid_t file, const struct checkpoint_shard *shards, uint32_
     return code;
 }
 
-/* Names and shapes of the arrays, for our own reading: a mapping of a virtual dataset is one of the
- * few things in an HDF5 file that carry no checksum, and costs time where there are many shards. */
+/* Writes the arrays' names and shapes as attributes. onward reads these instead of the virtual
+ * datasets, whose mappings have no HDF5 checksum and open slowly with many shards. */
 static int put_arrays(hid_t file, const struct checkpoint_array *arrays, uint32_t array_count,
                       struct error *error)
 {
@@ -232,7 +232,7 @@ static int put_arrays(hid_t file, const struct checkpoint_array *arrays, uint32_
     return code;
 }
 
-/* Where the parts of sharded arrays are, for our own reading. */
+/* Writes slab_table, which tells onward's readers which shard holds each hyperslab. */
 static int put_slabs(hid_t file, const struct checkpoint_slab *slabs, uint32_t slab_count,
                      struct error *error)
 {
@@ -280,7 +280,7 @@ static int put_metric(hid_t file, const struct checkpoint_metric *metric, struct
     return code == ONWARD_OK ? h5_put_double(file, "metric_value", metric->value, error) : code;
 }
 
-/* Each shard must be there, with its size, and be named once. */
+/* Checks that each shard exists with its reported size. */
 static int check_shards(const char *run, const struct checkpoint_id *id,
                         const struct checkpoint_shard *shards, uint32_t size, struct error *error)
 {

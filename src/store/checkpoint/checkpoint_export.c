@@ -30,7 +30,7 @@ static bool is_of_master_alone(const char *name)
            strcmp(name, "format_version") == 0;
 }
 
-/* Reads an attribute as it is stored, and writes it so. */
+/* Copies an attribute's value without converting it. */
 static herr_t copy_value(hid_t from, hid_t to, const char *name, hid_t type, hid_t space)
 {
     hssize_t count = H5Sget_simple_extent_npoints(space);
@@ -117,7 +117,7 @@ static int fill_arrays(const char *run, int64_t step, struct checkpoint_array *a
         return code;
     for (uint32_t i = 0; i < array_count; i++) {
         arrays[i].data = bytes + offsets[i];
-        arrays[i].sharded = false; /* all of it */
+        arrays[i].sharded = false; /* read the whole array */
     }
     code = checkpoint_read(run, step, arrays, array_count, error);
     munmap(bytes, size);
@@ -168,8 +168,8 @@ static int export_arrays(const char *run, int64_t step, struct checkpoint_array 
     return code;
 }
 
-/* Of what is there, only a plain file may be replaced: the rename would take the place of a device,
- * and fail on a directory after all was written. */
+/* Only a regular file may be replaced. The final rename would replace a device too, and would fail
+ * on a directory only after all the work. */
 static int check_there(const char *path, const struct stat *status, bool replace,
                        struct error *error)
 {
@@ -181,7 +181,7 @@ static int check_there(const char *path, const struct stat *status, bool replace
     return ONWARD_OK;
 }
 
-/* A name that is free, in a directory that is there. */
+/* Resolves a path that does not exist yet. Its directory must exist. */
 static int resolve_free(char *place, const char *path, struct error *error)
 {
     char parent[PATH_MAX], directory[PATH_MAX];
@@ -201,8 +201,8 @@ static int resolve_free(char *place, const char *path, struct error *error)
     return file_join(place, PATH_MAX, strcmp(directory, "/") == 0 ? "" : directory, name, error);
 }
 
-/* The directory has to be one that can be written, and in no run directory, where a name may be
- * that of a file which a task lives on. */
+/* The directory must be writable and outside any run directory, where an export could overwrite a
+ * task's files. */
 static int check_directory(const char *place, struct error *error)
 {
     char directory[PATH_MAX], parent[PATH_MAX];

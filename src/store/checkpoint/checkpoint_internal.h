@@ -1,5 +1,4 @@
-/* checkpoint_internal.h - what the parts of checkpoint share: names of files, and the master as it
- * is read back. */
+/* checkpoint_internal.h - declarations shared within src/store/checkpoint. */
 #ifndef STORE_CHECKPOINT_INTERNAL_H
 #define STORE_CHECKPOINT_INTERNAL_H
 
@@ -8,7 +7,7 @@
 #include "checkpoint.h"
 #include "summed_file.h"
 
-/* One element of the attribute array_shapes: type, number of dimensions, extents (0 beyond). */
+/* The _NUMBERS are the lengths of a row of array_shapes and of slab_table; see checkpoint.h. */
 enum {
     CHECKPOINT_FORMAT_VERSION = 2,
     CHECKPOINT_SHAPE_NUMBERS = 2 + CHECKPOINT_MAX_DIMS,
@@ -24,43 +23,42 @@ int checkpoint_shards_path(char *path, const char *run, int64_t step, struct err
 int checkpoint_shard_path(char *path, const char *run, int64_t step, const char *file,
                           struct error *error);
 
-/* Whether a mark that is there surely means no checkpoint: what cannot be read may. */
+/* Returns whether a mark certainly bars no checkpoint. An unreadable mark gives false. */
 bool checkpoint_mark_is_void(const char *run, int64_t step);
 
 struct step_list {
     int64_t *steps; /* newest first */
     size_t count, capacity;
 };
-/* Steps of the entries of RUN/ckpt with this ending; none when there is no such directory.
- * list->steps is the caller's to free. */
+/* Lists the steps N for which RUN/ckpt has a file "step-N" + ending. A missing directory gives an
+ * empty list. The caller frees list->steps. */
 int checkpoint_scan(const char *run, const char *ending, struct step_list *list,
                     struct error *error);
-/* As checkpoint_list, with what the master of each entry says of its shards. */
+/* Three parallel arrays, with one element per checkpoint. */
 struct checkpoint_listing {
     struct checkpoint_entry *entries;
-    struct checkpoint_shard **shards; /* of each entry shard_count; NULL: it cannot be read */
-    struct stat *masters;             /* the file of each entry, as it was when it was read */
+    struct checkpoint_shard **shards; /* NULL for an unreadable master */
+    struct stat *masters;             /* taken before the read, to detect a replaced master */
     size_t count;
 };
-/* known: of the same run, made before; a master that is the same file still is not read again, and
- * what it says is taken out of there. NULL: none is known. *listing is the caller's to free. */
+/* Lists a run's checkpoints; the caller frees *listing. Data on unchanged masters is moved out of
+ * the earlier listing `known` (may be NULL) instead of being read again. */
 int checkpoint_listing_make(const char *run, const char *task, struct checkpoint_listing *known,
                             struct checkpoint_listing **listing, struct error *error);
-/* Whether name is "step-N" + ending, as it would be written here; ending NULL: any. */
+/* Parses a name of exactly the form "step-%08d" + ending. A NULL ending matches any. */
 bool checkpoint_parse_name(const char *name, const char *ending, int64_t *step);
 
-/* ONWARD_ERR_ARGUMENT when arrays cannot be those of one checkpoint, or the task or numbers of an
- * ID are out of range. */
+/* These return ONWARD_ERR_ARGUMENT for arrays or an ID that a checkpoint cannot have. */
 int checkpoint_check_arrays(const struct checkpoint_array *arrays, uint32_t array_count,
                             struct error *error);
 int checkpoint_check_id(const struct checkpoint_id *id, struct error *error);
 
-/* As checkpoint_verify; *id: whose it is. Without every_block the blocks of the arrays are left to
- * who reads them, and the time depends on the number of shards, not on their size. */
+/* Like checkpoint_verify, and sets *id. Without every_block the array data is skipped, so the time
+ * depends only on the number of shards. */
 int checkpoint_look(const char *run, int64_t step, const char *task, bool every_block,
                     struct checkpoint_id *id, struct error *error);
 
-/* Puts this worker's parts into an image, with what they are. */
+/* Adds a shard's attributes and this worker's parts of the arrays to an image. */
 struct image;
 int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
                           const struct checkpoint_array *arrays, uint32_t array_count,
@@ -70,22 +68,22 @@ int checkpoint_fill_shard(struct image *image, const struct checkpoint_id *id,
  * The master must already hold its arrays. Tensors that cannot be shown are left out. */
 void checkpoint_show_tensors(const struct image *image, const struct checkpoint_commit *commit);
 
-/* ONWARD_ERR_INPUT, with `where` and both shapes, when an array that is stored has not the type and
- * shape that are asked for. */
+/* Returns ONWARD_ERR_INPUT if the two arrays differ in type or shape. The message begins with
+ * `where` and gives both shapes. */
 int checkpoint_check_shape(const char *where, const struct checkpoint_array *stored,
                            const struct checkpoint_array *asked, struct error *error);
 
-/* Attributes of a hyperslab's dataset in a shard: what it is of the whole, whose extents are in one
- * more, whole_shape. */
+/* The attributes start, stride, count and block, which locate a shard's dataset in the whole
+ * array. */
 enum { CHECKPOINT_SLAB_LISTS = 4 };
 struct checkpoint_slab_list {
     const char *name;
-    const uint64_t *values; /* one a dimension */
+    const uint64_t *values; /* one per dimension */
 };
 void checkpoint_slab_lists(const struct onward_slab *slab,
                            struct checkpoint_slab_list lists[CHECKPOINT_SLAB_LISTS]);
 
-/* Bytes of one row of dimension 0; 0 when there are none. */
+/* Returns the size of one row of dimension 0, or 0 for an empty array. */
 uint64_t checkpoint_row_bytes(const struct checkpoint_array *array);
 
 /* A master, read and checked. */
@@ -103,49 +101,49 @@ struct checkpoint_master {
 
 /* A part of an array that one shard holds as a dense dataset. */
 struct checkpoint_part {
-    uint32_t index; /* sharded: of its dataset */
+    uint32_t index; /* the N of the dataset NAME/N, if the array is sharded */
     struct onward_slab slab;
 };
 
-/* Part number `index` (from 0) of the array that this shard holds; false: there is none. */
+/* Looks up the shard's part number `index` of an array. Returns false after the last part. */
 bool checkpoint_part_of(const struct checkpoint_master *master, uint32_t array, uint32_t shard,
                         uint32_t index, struct checkpoint_part *part);
-/* Name of its dataset in the shard, CHECKPOINT_NAME_BYTES + 16. */
+/* Writes the name of a part's dataset. `name` needs CHECKPOINT_NAME_BYTES + 16 bytes. */
 void checkpoint_part_name(char *name, const struct checkpoint_array *array, uint32_t index);
 
 /* A shard that is open for reading; every byte that comes from it was verified. */
 struct checkpoint_source {
     char path[4096];
     struct summed_file summed;
-    bool is_alone;            /* no master says what it holds: its own attributes do */
+    bool is_alone;            /* the shard has no master, so its own attributes are checked */
     int64_t file;             /* hid_t */
-    struct error block_error; /* of a block that HDF5 asked for */
+    struct error block_error; /* set if a block that HDF5 requested could not be read */
 };
-/* expected: what the master says of the file; NULL: there is none. On failure there is nothing to
- * close. */
+/* `expected` is the master's record of the shard, or NULL without a master. On failure there is
+ * nothing to close. */
 int checkpoint_source_open(struct checkpoint_source *source, const char *path,
                            const struct checkpoint_shard *expected, struct error *error);
 void checkpoint_source_close(struct checkpoint_source *source);
-/* Of a shard without a master, which was found by its name: ONWARD_ERR_CORRUPT when it is the shard
- * of another state, or another one of this. */
+/* Checks the attributes of a shard without a master. Returns ONWARD_ERR_CORRUPT if its ID, rank or
+ * size differ. */
 int checkpoint_source_check_id(struct checkpoint_source *source, const struct checkpoint_id *id,
                                uint32_t rank, uint32_t size, struct error *error);
-/* ONWARD_ERR_INPUT when a shard without a master is of another number of arrays. */
+/* Returns ONWARD_ERR_INPUT if a shard without a master holds a different number of arrays. */
 int checkpoint_source_check_count(struct checkpoint_source *source, uint32_t array_count,
                                   struct error *error);
-/* Where in the file a part lies; the dataset must have the part's shape. ONWARD_ERR_INPUT when a
- * shard without a master holds no such array, or another part of it. */
+/* Finds a part's offset in the file, and checks its shape. Returns ONWARD_ERR_INPUT if a shard
+ * without a master lacks the array or holds a different part. */
 int checkpoint_source_locate(struct checkpoint_source *source, const struct checkpoint_array *array,
                              const struct checkpoint_part *part, uint64_t *offset,
                              struct error *error);
-/* What the part shares with `wanted`, to its place in data, which is the dense part `wanted`.
- * *elements grows by how many those are. */
+/* Reads the elements that `part` and `wanted` share into `data`, which stores `wanted` densely.
+ * Adds their number to *elements. */
 int checkpoint_source_read(struct checkpoint_source *source, const struct checkpoint_array *array,
                            const struct checkpoint_part *part, const struct onward_slab *wanted,
                            void *data, uint64_t *elements, struct error *error);
 
-/* Checks the seal before HDF5 sees the file. ONWARD_ERR_INPUT: it is of another format version. On
- * failure there is nothing to clear. */
+/* Reads a master, checking its seal before HDF5 sees the file. Another format version gives
+ * ONWARD_ERR_INPUT. On failure there is nothing to clear. */
 int checkpoint_master_load(const char *run, int64_t step, struct checkpoint_master *master,
                            struct error *error);
 void checkpoint_master_clear(struct checkpoint_master *master);

@@ -82,7 +82,8 @@ int checkpoint_scan(const char *run, const char *ending, struct step_list *list,
     return code;
 }
 
-/* A quick look: is every shard there with its size? False with *unsure: that cannot be told. */
+/* Returns whether every shard exists with the right size. Sets *unsure if a shard is
+ * inaccessible. */
 static bool sizes_fit(const char *run, const struct checkpoint_entry *entry,
                       const struct checkpoint_shard *shards, bool *unsure)
 {
@@ -118,7 +119,8 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
            a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
 }
 
-/* What the master says; false: it is not known, or has been replaced since. */
+/* Takes a master's data from the cache. Returns false if it is not cached or the file was
+ * replaced. */
 static bool recall(struct checkpoint_listing *known, int64_t step, const struct stat *master,
                    struct checkpoint_entry *entry, struct checkpoint_shard **shards)
 {
@@ -126,7 +128,7 @@ static bool recall(struct checkpoint_listing *known, int64_t step, const struct 
         const struct checkpoint_entry *old = &known->entries[i];
         if (old->id.step != step || !known->shards[i] || !is_same_file(&known->masters[i], master))
             continue;
-        *entry = *old; /* what it says of the shards is judged anew */
+        *entry = *old; /* judge_files checks the shards again */
         entry->unsure = false;
         entry->problem[0] = '\0';
         *shards = known->shards[i];
@@ -136,8 +138,8 @@ static bool recall(struct checkpoint_listing *known, int64_t step, const struct 
     return false;
 }
 
-/* The file is looked at before it is read: one that takes its place meanwhile is not taken for it
- * by who recalls it. */
+/* Fills entry i from the cache or the master. stat comes before the read, so that a master replaced
+ * in between fails the next cache look-up. */
 static int learn(const char *run, int64_t step, struct checkpoint_listing *known,
                  struct checkpoint_listing *listing, size_t i, struct error *problem)
 {
@@ -235,7 +237,7 @@ void checkpoint_listing_free(struct checkpoint_listing *listing)
     free(listing);
 }
 
-/* With the facts of the others in it: they are of no use in *known any more. */
+/* Returns a listing with room for one more entry. The shard tables move out of `known`. */
 static struct checkpoint_listing *grow_listing(struct checkpoint_listing *known)
 {
     size_t count = known ? known->count : 0;
@@ -285,12 +287,12 @@ int checkpoint_list(const char *run, const char *task, struct checkpoint_entry *
         return code;
     *entries = listing->entries;
     *count = listing->count;
-    listing->entries = NULL; /* they are the caller's */
+    listing->entries = NULL; /* the caller owns the entries now */
     checkpoint_listing_free(listing);
     return ONWARD_OK;
 }
 
-/* Shards without a master are what is left of a checkpoint that was not finished. */
+/* Warns about shards without a master, which an unfinished checkpoint left. */
 static int warn_unfinished(const char *run, int64_t newest, const struct checkpoint_wanted *wanted,
                            struct error *error)
 {
@@ -310,8 +312,8 @@ static int warn_unfinished(const char *run, int64_t newest, const struct checkpo
     return ONWARD_OK;
 }
 
-/* Whether the checkpoint can be used: OK, or why not. One that is marked is not even read. The
- * owner of the task, who marks, has workers that verify what they read. */
+/* Returns ONWARD_OK if the checkpoint is usable; a marked one is not read. With `marks`, damage is
+ * marked, and the array data is left for the workers to verify. */
 static int judge(const char *run, int64_t step, const char *task, bool marks,
                  struct checkpoint_id *id, struct error *problem)
 {
@@ -323,12 +325,12 @@ static int judge(const char *run, int64_t step, const char *task, bool marks,
                          why);
     if (code == ONWARD_OK)
         code = checkpoint_look(run, step, task, !marks, id, problem);
-    if (code == ONWARD_ERR_CORRUPT && marks) /* where it cannot be marked it is read again */
+    if (code == ONWARD_ERR_CORRUPT && marks) /* if marking fails, the next start checks again */
         checkpoint_mark_failed(run, step, problem->text, NULL);
     return code;
 }
 
-/* A file server that stumbled gets a second chance: to go on to an older one costs steps. */
+/* Retries once after an I/O error, because falling back to an older checkpoint loses steps. */
 static int judge_twice(const char *run, int64_t step, const struct checkpoint_wanted *wanted,
                        bool marks, struct checkpoint_id *id, struct error *problem)
 {

@@ -1,14 +1,12 @@
-/* checkpoint_mark.c - checkpoints that failed to be restored are not tried for ever.
+/* checkpoint_mark.c - marks checkpoints that failed to be restored, so that later starts skip them.
  *
  *     RUN/ckpt/step-00000120.failed     {"time": ..., "head": ..., "text": why}
  *
- * head is the XXH3 of the first bytes of the master that failed, its seal: when another master is
- * committed for the same step, the mark means it no more. A mark is only ever a reason to pass a
- * checkpoint over; it is taken away by who finds the checkpoint whole after all, and with the
- * checkpoint.
+ * "head" is the XXH3 of the master's seal, so a mark does not apply to a new master of the same
+ * step. A mark is removed with its checkpoint, or when verification finds the checkpoint whole.
  *
- * Who dies of what it reads cannot say so. So a restore is counted before it begins: with "tries"
- * the mark holds once there were MAX_TRIES of which nobody saw the end. */
+ * A process that crashes while reading cannot write a mark. So the field "tries" counts each
+ * restore before it begins, and such a mark takes effect at MAX_TRIES. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -27,7 +25,7 @@
 
 enum { HEAD_TEXT_BYTES = 17, MAX_MARK_BYTES = 4096, MAX_TRIES = 3 };
 
-/* As much of a small file as there is room for. */
+/* Reads up to `room` bytes from the start of a file. */
 static int read_begin(const char *path, void *bytes, size_t room, size_t *got)
 {
     uint64_t size = 0;
@@ -41,7 +39,7 @@ static int read_begin(const char *path, void *bytes, size_t room, size_t *got)
     return code;
 }
 
-/* What tells this master from any other of the same step. */
+/* Hashes the master's seal, which distinguishes it from other masters of the same step. */
 static int read_head(const char *run, int64_t step, char head[HEAD_TEXT_BYTES])
 {
     char path[PATH_MAX], bytes[IMAGE_SEAL_BYTES];
@@ -54,7 +52,7 @@ static int read_head(const char *run, int64_t step, char head[HEAD_TEXT_BYTES])
     return code;
 }
 
-/* tries 0: it holds from now on. */
+/* With `tries` 0, the mark takes effect at once. */
 static int write_mark(const char *path, const char *head, const char *text, json_int_t tries,
                       struct error *error)
 {
@@ -70,7 +68,7 @@ static int write_mark(const char *path, const char *head, const char *text, json
     json_decref(root);
     if (!bytes)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to write it", path);
-    /* No start waits for the disk to count. */
+    /* Counting a try skips the sync, so that it does not delay the start. */
     int code = tries > 0 ? file_replace_unsynced(path, bytes, strlen(bytes), NULL, error)
                          : file_replace(path, bytes, strlen(bytes), error);
     free(bytes);
@@ -84,11 +82,11 @@ int checkpoint_mark_failed(const char *run, int64_t step, const char *text, stru
     if (code != ONWARD_OK)
         return code;
     if (read_head(run, step, head) != ONWARD_OK)
-        return ONWARD_OK; /* it is gone, and nobody will try it, or it cannot be read just now */
+        return ONWARD_OK; /* a missing or unreadable master cannot be marked */
     return write_mark(path, head, text, 0, error);
 }
 
-/* *mark is NULL where there is none, or what is there is none. */
+/* Sets *mark to NULL if the file is missing or is not JSON. */
 static int read_mark(const char *run, int64_t step, json_t **mark)
 {
     char path[PATH_MAX], bytes[MAX_MARK_BYTES];
@@ -121,8 +119,8 @@ int checkpoint_mark_tried(const char *run, int64_t step, struct error *error)
     return write_mark(path, head, text, tries, error);
 }
 
-/* Whether the mark means the master that is there, and why it was set; any error: that cannot be
- * told. */
+/* Sets *holds if the mark bars the current master, and writes the reason to `text`. After an error
+ * the answer is unknown. */
 static int look_at_mark(const char *run, int64_t step, bool *holds, char *text, size_t text_bytes)
 {
     char head[HEAD_TEXT_BYTES] = "";

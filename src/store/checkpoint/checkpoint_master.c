@@ -1,5 +1,4 @@
-/* checkpoint_master.c - reading a master back: its seal first, then what it says about the
- * checkpoint, with a bound on every size. */
+/* checkpoint_master.c - reads a master. The seal is checked first, and every size is bounded. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -12,7 +11,7 @@
 #include "image.h"
 #include "slab.h"
 
-/* A master of another version is whole, and no damage: that version can use it. */
+/* Another format version is not damage: the onward that wrote the master can still use it. */
 static int check_version(hid_t file, const char *path, struct error *error)
 {
     int64_t version = 0;
@@ -56,7 +55,7 @@ static int load_texts(hid_t file, const char *name, const char *path, size_t tex
     return h5_get_list(file, name, path, type, count, texts, error);
 }
 
-/* The three attributes of the table, into shards; the buffers have room for count elements. */
+/* Fills master->shards from three attributes. names, sums and bytes are scratch buffers. */
 static int load_table(hid_t file, const char *path, struct checkpoint_master *master,
                       char (*names)[CHECKPOINT_SHARD_BYTES], char (*sums)[CHECKPOINT_SUM_BYTES],
                       uint64_t *bytes, struct error *error)
@@ -106,7 +105,7 @@ static int load_shards(hid_t file, const char *path, struct checkpoint_master *m
     return code;
 }
 
-/* The two attributes of the table, into arrays; the buffers have room for all of them. */
+/* Fills master->arrays from two attributes. names and shapes are scratch buffers. */
 static int load_array_table(hid_t file, const char *path, struct checkpoint_master *master,
                             char (*names)[CHECKPOINT_NAME_BYTES],
                             uint64_t (*shapes)[CHECKPOINT_SHAPE_NUMBERS], struct error *error)
@@ -119,7 +118,7 @@ static int load_array_table(hid_t file, const char *path, struct checkpoint_mast
     for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
         struct checkpoint_array *array = &master->arrays[i];
         memcpy(array->name, names[i], sizeof array->name);
-        /* Beyond their range they become 0, which checkpoint_check_arrays refuses. */
+        /* Values out of range become 0, which checkpoint_check_arrays refuses. */
         array->type = shapes[i][0] <= ONWARD_BYTE ? (int)shapes[i][0] : 0;
         array->ndims = shapes[i][1] <= CHECKPOINT_MAX_DIMS ? (int)shapes[i][1] : 0;
         memcpy(array->dims, &shapes[i][2], sizeof array->dims);
@@ -127,7 +126,7 @@ static int load_array_table(hid_t file, const char *path, struct checkpoint_mast
     return code;
 }
 
-/* Row `row` of slab_table. False: it cannot be. */
+/* Decodes one row of slab_table. Returns false if the row is invalid. */
 static bool take_slab(const struct checkpoint_master *master, const uint64_t *numbers,
                       struct checkpoint_slab *slab)
 {
@@ -143,7 +142,8 @@ static bool take_slab(const struct checkpoint_master *master, const uint64_t *nu
            slab_elements(&same, array->ndims, array->dims) > 0;
 }
 
-/* The hyperslabs of one array, behind those of the arrays before; each element has to be in one. */
+/* Appends one array's hyperslabs to master->slabs. Returns false if one is invalid, or their sizes
+ * do not add up to the array's. */
 static bool take_slabs_of(struct checkpoint_master *master, uint32_t index, uint64_t count,
                           uint64_t (*numbers)[CHECKPOINT_SLAB_NUMBERS])
 {
@@ -198,7 +198,7 @@ static int load_slabs(hid_t file, const char *path, struct checkpoint_master *ma
     return code;
 }
 
-/* Where each array comes once they are in the order of names. */
+/* Sets places[i] to the index that array i will have after sorting by name. */
 static void find_places(const struct checkpoint_master *master, uint32_t *places)
 {
     for (uint32_t i = 0; i < master->array_count; i++) {
@@ -214,7 +214,8 @@ static int compare_names(const void *left, const void *right)
     return strcmp(a->name, b->name);
 }
 
-/* places: room for CHECKPOINT_MAX_ARRAYS. */
+/* Loads the arrays and sorts them by name. `places` (CHECKPOINT_MAX_ARRAYS) receives their new
+ * indices. */
 static int load_arrays(hid_t file, const char *path, struct checkpoint_master *master,
                        uint32_t *places, struct error *error)
 {

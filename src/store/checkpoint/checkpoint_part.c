@@ -1,12 +1,11 @@
-/* checkpoint_part.c - the parts of arrays that a shard holds, and reading what is wanted of them.
+/* checkpoint_part.c - reads the parts of arrays that a shard holds.
  *
- * A part is a dense, contiguous dataset, so once HDF5 has said where it begins, its elements are
- * read without it, straight to where they belong. Whatever is read, by HDF5 or here, comes from
- * blocks that fit their checksum (summed_file.h).
+ * A part is a contiguous dataset. HDF5 supplies only its offset; the elements are read straight to
+ * their destination. Every block read is verified (summed_file.h).
  *
- * Which part it is says the master; of a shard without one, a copy on a host, who reads it says
- * what he takes it for, and the attributes of the file whether it is that. Where it is not, the
- * program is another one than wrote it: the file is whole, and stays for that one. */
+ * A master says which parts its shards hold. A node-local copy has no master, so the caller's
+ * expectation is compared with the file's attributes. A mismatch means that another program wrote
+ * the file. That is bad input, not damage, so the file is kept. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -18,7 +17,7 @@
 #include "h5_driver.h"
 #include "slab.h"
 
-/* The first slab of the array and shard, or of what comes behind them. */
+/* Returns the index of the first slab that does not sort before (array, shard). */
 static uint32_t first_slab(const struct checkpoint_master *master, uint32_t array, uint32_t shard)
 {
     uint32_t low = 0, high = master->slab_count;
@@ -54,7 +53,7 @@ bool checkpoint_part_of(const struct checkpoint_master *master, uint32_t array, 
     return true;
 }
 
-/* What HDF5 came to: a block that it asked for says more than it does. */
+/* If HDF5 failed because a block was unreadable, reports the block's more precise error instead. */
 static int prefer_block_error(const struct checkpoint_source *source, int code, struct error *error)
 {
     const struct error *cause = &source->block_error;
@@ -96,7 +95,8 @@ void checkpoint_source_close(struct checkpoint_source *source)
     summed_file_close(&source->summed);
 }
 
-/* Every byte that HDF5 saw fits its checksum: what it did not find in them was never there. */
+/* For a shard without a master, turns a missing dataset or attribute into ONWARD_ERR_INPUT. HDF5
+ * sees only verified blocks, so damage cannot be the reason. */
 static int judge_description(const struct checkpoint_source *source,
                              const struct checkpoint_array *array, int code, struct error *error)
 {
@@ -143,7 +143,7 @@ int checkpoint_source_check_count(struct checkpoint_source *source, uint32_t arr
     int64_t count = 0;
     source->block_error.code = ONWARD_OK;
     if (H5Aexists(source->file, "array_count") == 0)
-        return ONWARD_OK; /* shards did not always say it */
+        return ONWARD_OK; /* older shards lack this attribute */
     int code = h5_get_int(source->file, "array_count", source->path, &count, error);
     if (code == ONWARD_OK && count != array_count)
         return error_set(error, ONWARD_ERR_INPUT,
@@ -170,7 +170,7 @@ static int check_whole(const struct checkpoint_source *source, hid_t dataset,
     return code == ONWARD_OK ? checkpoint_check_shape(source->path, &stored, array, error) : code;
 }
 
-/* *is_same: whether the dataset says that it is this part. */
+/* Sets *is_same if the dataset's attributes place it at `slab`. */
 static int compare_place(const struct checkpoint_source *source, hid_t dataset,
                          const struct checkpoint_array *array, const struct onward_slab *slab,
                          bool *is_same, struct error *error)
@@ -194,7 +194,8 @@ static int compare_place(const struct checkpoint_source *source, hid_t dataset,
     return code;
 }
 
-/* Parts of other layouts may have the same extents. */
+/* Checks the part's position as well as its shape, since parts of different layouts can have equal
+ * extents. */
 static int check_description(const struct checkpoint_source *source, hid_t dataset,
                              const struct checkpoint_array *array,
                              const struct checkpoint_part *part, struct error *error)
@@ -241,10 +242,9 @@ int checkpoint_source_locate(struct checkpoint_source *source, const struct chec
     return ONWARD_OK;
 }
 
-/* One reading of a part. */
 struct reading {
     struct summed_file *summed;
-    uint64_t offset, type_bytes; /* of the part in the file */
+    uint64_t offset, type_bytes; /* `offset` is where the part begins in the file */
     char *data;
     struct error *error;
 };

@@ -1,8 +1,8 @@
-/* checkpoint_read.c - verifying a checkpoint, reading whole arrays or some rows, and its sum.
+/* checkpoint_read.c - verifies, reads and hashes checkpoints.
  *
- * What is read comes from the shards directly, not through the master's virtual datasets, since
- * HDF5 gives fill values in silence where a shard cannot be read. The master vouches for a shard's
- * table of checksums, the table for each block that is read. */
+ * Data comes directly from the shards. The master's virtual datasets are not used, because HDF5
+ * silently returns fill values for an unreadable shard. The master's checksum protects a shard's
+ * table, and the table protects each block. */
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -102,7 +102,7 @@ int checkpoint_describe(const char *run, int64_t step, struct checkpoint_array *
     return ONWARD_OK;
 }
 
-/* *index: which of the master's arrays it is. */
+/* Finds the array in the master by name, sets *index, and checks its type and shape. */
 static int check_fits(const struct checkpoint_master *master, const struct checkpoint_array *array,
                       uint32_t *index, struct error *error)
 {
@@ -120,13 +120,13 @@ static int check_fits(const struct checkpoint_master *master, const struct check
     return checkpoint_check_shape(where, found, array, error);
 }
 
-/* The slabs of an array that are wanted: its own, or the whole of it. */
+/* A request for one array: its slabs if it is sharded, or else all of it. */
 struct wanted {
-    const struct checkpoint_array *array; /* of the caller */
-    uint32_t index;                       /* in the master */
+    const struct checkpoint_array *array; /* the caller's description and buffer */
+    uint32_t index;                       /* the array's index in the master */
     uint32_t slab_count;
     const struct onward_slab *slabs;
-    struct onward_slab whole; /* what slabs are where the array is not sharded */
+    struct onward_slab whole; /* the only slab of an array that is not sharded */
     uint64_t elements, found;
 };
 
@@ -166,7 +166,7 @@ static int want_all(const struct checkpoint_master *master, const struct checkpo
     return code;
 }
 
-/* A shard, opened when something of it is needed. */
+/* A shard that is opened only when data is needed from it. */
 struct shard {
     const char *run;
     const struct checkpoint_master *master;
@@ -194,7 +194,7 @@ static int shares(const struct onward_slab *a, const struct onward_slab *b,
     return code;
 }
 
-/* What this shard has of the slabs that are wanted. */
+/* Reads this shard's share of one requested array. */
 static int read_wanted(struct shard *shard, struct wanted *wanted, struct error *error)
 {
     const struct checkpoint_array *array = wanted->array;
@@ -231,7 +231,7 @@ static int read_shard(struct shard *shard, struct wanted *wanted, uint32_t count
     return code;
 }
 
-/* From every shard that has some of what is wanted; all of it has to be found. */
+/* Reads the requested slabs from all shards, and checks that no element is missing. */
 static int read_shards(const char *run, const struct checkpoint_master *master,
                        struct wanted *wanted, uint32_t count, struct error *error)
 {
@@ -288,7 +288,7 @@ int checkpoint_read_rows(const char *run, int64_t step, const struct checkpoint_
     struct onward_slab slab = slab_rows(array->ndims, array->dims, first, count);
     slab_normalise(&slab, array->ndims, array->dims);
     struct wanted wanted;
-    rows.sharded = true; /* as the caller sees it */
+    rows.sharded = true; /* request the rows as a single slab */
     rows.slab_count = 1;
     rows.slabs = &slab;
     rows.data = data;
@@ -341,8 +341,7 @@ static int hash_array(const char *run, const struct checkpoint_master *master, u
     return code;
 }
 
-/* The sum over all covers, for each array in the order of names, its name and its sum, both with
- * their NUL. */
+/* The total hashes each array's name and checksum text, including their NULs, in order of name. */
 static int hash_all(const char *run, const struct checkpoint_master *master,
                     XXH3_state_t *const hashes[2],
                     void (*line)(void *context, const char *sum, const char *name), void *context,

@@ -1,5 +1,4 @@
-/* checkpoint_retain.c - removing checkpoints, and keeping no more than asked for; and what the
- * controller does, a commit with the removal behind it. */
+/* checkpoint_retain.c - removes old checkpoints and the leftovers of unfinished ones. */
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -15,7 +14,7 @@
 #include "checkpoint_internal.h"
 #include "file.h"
 
-/* The shards that a master names; NULL: there is none. */
+/* The shards that a master names. */
 struct named {
     const struct checkpoint_shard *shards;
     uint32_t count;
@@ -29,15 +28,15 @@ static bool is_needed(const struct named *named, const char *file)
     return false;
 }
 
-/* The incarnation that wrote a shard, or its temporary file; 0: the name does not say. */
+/* Returns the incarnation in the name of a shard or its temporary file, or 0. */
 static int64_t written_by(const char *file)
 {
     int64_t incarnation = 0;
     return sscanf(file, "r%*u-of-%*u.i%" SCNd64, &incarnation) == 1 ? incarnation : 0;
 }
 
-/* Removes the files of a directory of shards that no master needs and that no later incarnation
- * wrote, and, where there is no master, the directory itself once it is empty. */
+/* Empties a directory of shards, except for the `named` ones and those of later incarnations. If
+ * `named` is NULL, the empty directory is removed too. */
 static int sweep_shards(const char *path, const struct named *named, int64_t incarnation,
                         struct error *error)
 {
@@ -86,7 +85,7 @@ int checkpoint_check_removal(const char *run, int64_t step, struct error *error)
     return code;
 }
 
-/* The master goes first, and for good, so that no master is ever without its shards. */
+/* The master's removal is synced first, so that a crash never leaves a master without shards. */
 int checkpoint_remove(const char *run, int64_t step, struct error *error)
 {
     char path[PATH_MAX];
@@ -106,8 +105,8 @@ int checkpoint_remove(const char *run, int64_t step, struct error *error)
     return code != ONWARD_OK ? code : sweep_shards(path, NULL, INT64_MAX, error);
 }
 
-/* The shards of a step up to the one that was committed: all of them when it has no master, else
- * those that the master does not name. A master that cannot be read says nothing: all stay. */
+/* Removes the shards of a step that no master names. If the master exists but is unreadable, all
+ * shards stay. */
 static int sweep_step(const char *run, int64_t step, const struct checkpoint_listing *listing,
                       int64_t incarnation, struct error *error)
 {
@@ -125,8 +124,8 @@ static int sweep_step(const char *run, int64_t step, const struct checkpoint_lis
                              : code;
 }
 
-/* Whether a file of RUN/ckpt serves nobody any more: a temporary file of a step below `newest`,
- * whose writer is gone, or a mark that means no checkpoint. */
+/* Leftovers in RUN/ckpt are temporary files of steps below `newest`, and marks that bar no
+ * checkpoint. */
 static bool is_left_over(const char *run, const char *name, int64_t newest)
 {
     int64_t step = 0;
@@ -172,7 +171,7 @@ static int sweep(const char *run, const struct checkpoint_id *committed,
     return code == ONWARD_OK ? sweep_left_over(run, committed->step, error) : code;
 }
 
-/* Of one step, if it has no master. */
+/* Removes the shards of a step that has no master. */
 static int sweep_unfinished(const char *run, int64_t step, int64_t incarnation, struct error *error)
 {
     char path[PATH_MAX];
@@ -209,13 +208,14 @@ bool checkpoint_parse_best(const char *text, struct checkpoint_best *best)
     return best->highest || strcmp(colon, ":min") == 0;
 }
 
-/* What is newer than the one that was committed: the task went back before it. It takes no part. */
+/* Checkpoints beyond the committed step date from before a rollback. They do not count towards
+ * those to keep. */
 static bool counts(const struct checkpoint_entry *entry, const struct checkpoint_id *committed)
 {
     return entry->usable && entry->id.step <= committed->step;
 }
 
-/* NULL when none that counts has the metric. Of equals the newest. */
+/* Returns the entry with the best metric, or NULL. The newest wins a tie. */
 static const struct checkpoint_entry *find_best(const struct checkpoint_entry *entries,
                                                 size_t count, const struct checkpoint_id *committed,
                                                 const struct checkpoint_best *best)
@@ -232,8 +232,8 @@ static const struct checkpoint_entry *find_best(const struct checkpoint_entry *e
     return found;
 }
 
-/* newer: how many that count are newer; none for the one that was committed. A damaged one, or one
- * of another task, must not push out the last good one. */
+/* `newer` counts only the usable checkpoints newer than `entry`, so that a damaged or foreign one
+ * never displaces a good one. */
 static bool is_kept(const struct checkpoint_entry *entry, const struct checkpoint_keep *keep,
                     const struct checkpoint_entry *best, uint32_t newer)
 {

@@ -64,7 +64,7 @@ int copy_path(const struct copy_place *place, const struct copy_id *id, char *pa
     return code == ONWARD_OK ? file_join(path, COPY_PATH_BYTES, directory, name, error) : code;
 }
 
-/* Under its name once it is whole. */
+/* Writes the image under a temporary name and renames it, without a sync. */
 static int save(struct image *image, const char *path, uint64_t *bytes, struct error *error)
 {
     char temporary[PATH_MAX];
@@ -83,7 +83,7 @@ static int save(struct image *image, const char *path, uint64_t *bytes, struct e
     return code;
 }
 
-/* What a copy is of, as it says itself. */
+/* Returns the ID that a copy stores in its attributes. */
 static struct checkpoint_id state_of(const struct copy_place *place, const struct copy_id *id)
 {
     struct checkpoint_id state = {"", id->incarnation, id->epoch, id->step};
@@ -198,7 +198,7 @@ struct sweeping {
     void *context;
 };
 
-/* A temporary file is as old as what it was to become. */
+/* A temporary file is judged by the name that it would get when finished. */
 static bool sweep(void *context, const char *path)
 {
     const struct sweeping *sweeping = context;

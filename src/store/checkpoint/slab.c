@@ -43,7 +43,7 @@ struct onward_slab slab_rows(int ndims, const uint64_t *dims, uint64_t first, ui
     return slab;
 }
 
-/* One dimension; the extent of the array there. False: out of range. */
+/* Returns false if the blocks along dimension d overlap. */
 static bool normalise_dimension(struct onward_slab *slab, int d, uint64_t extent)
 {
     uint64_t start = slab->start[d], stride = slab->stride[d];
@@ -85,7 +85,7 @@ bool slab_normalise(struct onward_slab *slab, int ndims, const uint64_t *dims)
     return true;
 }
 
-/* Block `i` along a dimension: its length, cut at the end of the array. */
+/* Returns the length of block i along dimension d, clipped to the array. */
 static uint64_t block_length(const struct onward_slab *slab, int d, uint64_t extent, uint64_t i)
 {
     uint64_t begin = slab->start[d] + i * slab->stride[d];
@@ -108,8 +108,8 @@ uint64_t slab_elements(const struct onward_slab *slab, int ndims, const uint64_t
     return elements;
 }
 
-/* Blocks from `first` up to `end` are all that can reach from `from` to `to`: of many blocks a
- * small piece meets few, and the others are not looked at. */
+/* The blocks [first, end) of a slab that lie within another slab's span. Skipping the rest keeps
+ * small overlaps cheap. */
 struct block_range {
     uint64_t first, end;
 };
@@ -127,7 +127,8 @@ static struct block_range reaching(const struct onward_slab *slab, int d,
     return (struct block_range){first < end ? first : end, end};
 }
 
-/* The runs along one dimension, ascending; runs that touch on both sides become one. */
+/* Lists the shared runs along one dimension in ascending order. Runs that are adjacent in both
+ * parts merge. */
 static int meet_dimension(const struct onward_slab *a, const struct onward_slab *b, int d,
                           uint64_t extent, struct slab_overlap *overlap)
 {
@@ -159,7 +160,8 @@ static int meet_dimension(const struct onward_slab *a, const struct onward_slab 
     return ONWARD_OK;
 }
 
-/* Dimensions behind the first that both parts hold whole make longer pieces. */
+/* Merges trailing dimensions that both parts share entirely, which makes the contiguous pieces
+ * longer. */
 static void fold(struct slab_overlap *overlap, const uint64_t *from_extent,
                  const uint64_t *to_extent)
 {
@@ -232,7 +234,8 @@ int slab_walk(const struct slab_overlap *overlap, slab_visit *visit, void *conte
     return overlap->elements > 0 ? walk(overlap, 0, 0, 0, visit, context) : ONWARD_OK;
 }
 
-/* Along one dimension: the whole blocks (which 0) or the cut one (which 1). False: none. */
+/* Selects the whole blocks (which = 0) or the cut block (which = 1) along dimension d. Returns
+ * false if there is no such block. */
 static bool take_piece(const struct onward_slab *slab, int d, uint64_t extent, int which,
                        struct onward_slab *piece, uint64_t *part_start)
 {
@@ -270,7 +273,7 @@ int slab_split(const struct onward_slab *slab, int ndims, const uint64_t *dims,
     return count;
 }
 
-/* Between two blocks where there are several, else in the middle of the one. */
+/* Splits between blocks if there are several, and otherwise in the middle of the only block. */
 static void halve(const struct onward_slab *slab, int d, struct onward_slab halves[2])
 {
     halves[0] = halves[1] = *slab;

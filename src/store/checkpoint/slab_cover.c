@@ -1,10 +1,9 @@
-/* slab_cover.c - whether parts are each element of an array once; see slab.h.
+/* slab_cover.c - weights, which test whether parts cover an array exactly once; see slab.h.
  *
- * An element (i, j, ...) weighs a^i b^j ... modulo a prime, so that a block, and blocks at a
- * stride, are geometric series, and a part is a product of few of them: no element is visited, and
- * no part is compared with another. Parts that share elements and leave out as many weigh what the
- * array does only where a, b, ... are a root of the polynomial that their difference is. They are
- * fixed numbers that no layout knows of, and it has as many roots as the array is long, of 2^61. */
+ * Element (i, j, ...) weighs a^i b^j ... modulo the prime 2^61 - 1, for fixed arbitrary bases a, b,
+ * ... A slab's weight is then a product of geometric series, so no element is visited. A wrong
+ * cover passes only if the bases are a root of its error polynomial. The chance of that is about
+ * the sum of the array's extents over 2^61. */
 #include "slab.h"
 
 #define PRIME (((uint64_t)1 << 61) - 1)
@@ -36,10 +35,10 @@ static uint64_t power(uint64_t base, uint64_t exponent)
     return result;
 }
 
-/* 1 + ratio + ... of so many terms: those of half as many twice, and perhaps one more. */
+/* Computes 1 + ratio + ... + ratio^(terms - 1) by repeated doubling. */
 static uint64_t series(uint64_t ratio, uint64_t terms)
 {
-    uint64_t sum = 0, next = 1; /* of no term yet; what the next one is */
+    uint64_t sum = 0, next = 1; /* the sum so far, and the next term */
     for (int bit = 63; bit >= 0; bit--) {
         sum = times(sum, plus(next, 1));
         next = times(next, next);
@@ -51,7 +50,7 @@ static uint64_t series(uint64_t ratio, uint64_t terms)
     return sum;
 }
 
-/* The indices of a slab along one dimension: whole blocks, and perhaps a cut one. */
+/* Returns a slab's weight along one dimension: its whole blocks plus any cut block. */
 static uint64_t line_weight(const struct onward_slab *slab, int d, const uint64_t *dims)
 {
     uint64_t base = bases[d], count = slab->count[d], block = slab->block[d];

@@ -21,13 +21,13 @@ struct local {
     struct local_header header;
     struct local_control *control; /* in the mapping */
     unsigned char *base;           /* the mapping */
-    struct local_record newest;    /* as in the mapping, once something was committed */
+    struct local_record newest;    /* a copy of the last commit record */
     uint64_t written[LOCAL_WORDS];
-    uint64_t offsets[ONWARD_MAX_ARRAYS][2]; /* of the slots */
-    bool is_begun;                          /* control->begun says so */
+    uint64_t offsets[ONWARD_MAX_ARRAYS][2]; /* where each array's two slots begin */
+    bool is_begun;                          /* control->begun was updated since the last commit */
     bool is_given_up;                       /* the file was removed and could not be replaced */
     int fd;                                 /* holds the lock; -1: no file */
-    char path[PATH_MAX];                    /* of the file */
+    char path[PATH_MAX];
 };
 
 static uint64_t slot_bytes(uint64_t bytes)
@@ -125,8 +125,8 @@ int local_directory(const struct local_id *id, bool make, char *path, size_t pat
     return code;
 }
 
-/* A file with a name of its own, locked. Between its making and its lock a neighbour may take it
- * for one that is left over, and remove it: then another is made. */
+/* Creates and locks a file with a unique name. Another member may remove it as a leftover before it
+ * is locked; then the creation is retried. */
 static int make_file(const struct local_id *id, char *path, int *fd, struct error *error)
 {
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -140,7 +140,7 @@ static int make_file(const struct local_id *id, char *path, int *fd, struct erro
             return code;
         *fd = mkostemps(path, (int)strlen(LOCAL_SUFFIX), O_CLOEXEC);
         if (*fd < 0 && errno == ENOENT)
-            continue; /* a neighbour that ended removed the directory */
+            continue; /* an exiting member removed the empty directory */
         if (*fd < 0)
             return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot make a file",
                                    directory);
@@ -183,7 +183,7 @@ static int map(struct local *local, struct error *error)
     return ONWARD_OK;
 }
 
-/* The handle, with its header and, where there is a directory, its file. */
+/* Allocates the handle, fills in its header, and creates its file if id->directory is set. */
 static int begin(const struct local_id *id, struct local **result, struct error *error)
 {
     struct local *local = calloc(1, sizeof *local);
@@ -257,7 +257,7 @@ int local_renew(struct local *local, const struct local_id *id, struct error *er
     return code;
 }
 
-/* The first slots, and a commit of them; the second ones stay a hole. */
+/* Writes and commits the first slot of each array. The second slots remain holes in the file. */
 static int write_once(const struct local *local, const void *const *data, int64_t epoch,
                       int64_t step, struct error *error)
 {
@@ -326,7 +326,7 @@ void *local_next(struct local *local, uint32_t array)
         control->begun = local->newest.sequence;
         control->not_begun = ~local->newest.sequence;
         local->is_begun = true;
-        __atomic_thread_fence(__ATOMIC_RELEASE); /* before anything in the slots */
+        __atomic_thread_fence(__ATOMIC_RELEASE); /* store `begun` before any slot changes */
     }
     local->written[array / 64] |= (uint64_t)1 << array % 64;
     return slot(local, array, !local_bit(local->newest.second, array));
@@ -341,9 +341,9 @@ void local_commit(struct local *local, int64_t epoch, int64_t step)
     for (int i = 0; i < LOCAL_WORDS; i++)
         record->second[i] ^= local->written[i];
     record->sum = local_record_sum(record);
-    __atomic_thread_fence(__ATOMIC_RELEASE); /* the slots come first */
+    __atomic_thread_fence(__ATOMIC_RELEASE); /* store the slots before the record */
     local->control->records[record->sequence % 2] = *record;
-    __atomic_thread_fence(__ATOMIC_RELEASE); /* and the next step's writes behind it */
+    __atomic_thread_fence(__ATOMIC_RELEASE); /* store the record before the next step */
     local_discard(local);
     local->is_begun = false;
 }

@@ -1,27 +1,26 @@
-/* local.h - the local level: the state after the newest complete step, in memory that outlives the
- * process. No HDF5, no MPI.
+/* local.h - local copies: the state after the newest complete step, in a mapped file that outlives
+ * the process.
  *
  *     LOCALDIR/onward-UID/TASK.RUN/iINCARNATION.XXXXXX.state      one file a member
  *
- * RUN is the number of the run directory in hexadecimal, so that two tasks of one name do not meet.
- * The directories are for their owner alone (0700). A file has a header, two commit records, and
- * two slots for each array. A step reads the current slots and writes the others; local_commit
- * makes these current by writing the older of the two records. Nothing is copied, and a SIGKILL at
- * any instant leaves the newest committed step whole:
- *   - in the middle of a step: the newest record names slots that the step does not touch;
- *   - in the middle of a commit: the record that is being written does not fit its checksum, and
- *     the other one still names whole slots, since the next step has not begun.
- * `begun` is the number of the newest commit after which slots were written again: a record that is
- * older names slots that may be overwritten, and is never used. So a damaged record is not
- * mistaken for one that was cut.
+ * RUN is the run directory's number in hexadecimal, which keeps two tasks of one name apart. The
+ * directories have mode 0700. A member holds an flock on its file while it lives. Files from an
+ * earlier boot of the host are ignored.
  *
- * The header says which boot of the host the file is of; one of an earlier boot is not trusted. The
- * owner holds a lock (flock) on its file as long as it lives. The bits of the slots have no
- * checksum, which would be one more pass over the state at each step: they are as good as the
- * memory they are in. But mostly several members have the same step, and what two of them have is
- * right. On a disk they may have left the memory, and the disk may not have taken them: so a file
- * there is synced before it is loaded, which is when the kernel says that it lost some; it is never
- * loaded then. Functions return enum onward_error; one thread a handle. */
+ * A file has a header, two commit records, and two slots for each array. A step reads the current
+ * slots and writes the others. local_commit swaps their roles by overwriting the older record, so
+ * nothing is copied. SIGKILL at any instant leaves the newest committed step whole:
+ *   - During a step, the newest record names slots that the step does not touch.
+ *   - During a commit, the half-written record fails its checksum. The other record's slots are
+ *     intact, since the next step has not begun.
+ * The field `begun` numbers the last commit after which slots were written again. Older records are
+ * never used, even if the newest one is damaged.
+ *
+ * The slots have no checksum, which would cost a pass over the state in each step. Instead, loading
+ * compares the files of several members. A file on a disk is synced first, and rejected if the
+ * kernel reports lost writes.
+ *
+ * Functions return enum onward_error. A handle belongs to one thread. */
 #ifndef STORE_LOCAL_H
 #define STORE_LOCAL_H
 
@@ -33,21 +32,21 @@
 enum { LOCAL_TASK_BYTES = 64 };
 
 struct local;      /* the slots of this member */
-struct local_copy; /* a file that was found, with those of other members that have its step */
+struct local_copy; /* up to three files that hold the same step */
 
 struct local_id {
     const char *directory; /* node-local: memory, or a disk of this host; NULL: no file */
     const char *task;
     uint64_t run;        /* number of the run directory */
-    uint64_t signature;  /* of names, types and shapes of the arrays */
-    int64_t incarnation; /* the present one, from 1 */
+    uint64_t signature;  /* a hash of the arrays' names, types and shapes */
+    int64_t incarnation; /* the current incarnation, from 1 */
     uint32_t array_count;
-    const uint64_t *bytes; /* of each array */
+    const uint64_t *bytes; /* the size of each array */
 };
 
-/* Makes the slots, filled with zeros, with all room taken at once: a full disk is ERR_NO_SPACE
- * here, never a signal later. With id->directory NULL they are in memory that ends with the
- * process. On failure *local is NULL and nothing is left behind. */
+/* Creates zeroed slots. All space is reserved now, so a full disk gives ONWARD_ERR_NO_SPACE here
+ * instead of SIGBUS later. Without id->directory the slots are private memory. On failure *local is
+ * NULL and no file remains. */
 int local_create(const struct local_id *id, struct local **local, struct error *error);
 /* Returns whether the file was removed while in use. For example, systemd-logind removes a user's
  * files in /dev/shm when the last session ends. */
@@ -59,52 +58,51 @@ int local_renew(struct local *local, const struct local_id *id, struct error *er
 /* Frees the handle; the file stays. NULL is allowed. */
 void local_close(struct local *local);
 
-/* A file with the state after `step`, for an incarnation that follows: data[i] is the whole of
- * array i, and there is room for one slot of each. The handle holds its lock, and is for
- * local_close or local_remove alone. On failure *local is NULL and nothing is left behind. */
+/* Writes the state after `step` once, for a later incarnation; data[i] is array i. The handle holds
+ * the file's lock, and supports only local_close and local_remove. On failure *local is NULL and no
+ * file remains. */
 int local_leave(const struct local_id *id, const void *const *data, int64_t epoch, int64_t step,
                 struct local **local, struct error *error);
-void local_remove(struct local *local); /* the file and the handle; NULL is allowed */
+void local_remove(struct local *local); /* like local_close, but removes the file */
 
-/* The slot that is current, at a multiple of 4096 bytes. Valid until the next commit. */
+/* Returns the array's current slot, aligned to 4096 bytes. It is valid until the next commit. */
 void *local_current(const struct local *local, uint32_t array);
-/* The other slot, which becomes current with the next commit; until then it holds anything. */
+/* Returns the array's other slot, which the next commit makes current. Its contents are
+ * undefined. */
 void *local_next(struct local *local, uint32_t array);
-/* The state after `step` complete steps is whole: what local_next gave is current from now on. */
+/* Commits the state after `step`: the slots that local_next returned become current. */
 void local_commit(struct local *local, int64_t epoch, int64_t step);
 /* Forgets what was written since the last commit. */
 void local_discard(struct local *local);
 
-/* The newest whole state of an earlier incarnation of this task on this host: the one of the newest
- * incarnation, then step, then epoch; *copy is NULL where there is none. Files that are damaged are
- * skipped, with what is wrong to `warn` (may be NULL). So are those that hold a state of other
- * arrays (ONWARD_ERR_INPUT), and those that cannot be read (ONWARD_ERR_IO), which says nothing of
- * what they hold. */
+/* Finds the newest state that an earlier incarnation left on this host, or sets *copy to NULL.
+ * States are ranked by incarnation, then step, then epoch. Skipped files are reported to `warn`
+ * (may be NULL): CORRUPT if damaged, INPUT if they hold other arrays, IO if unreadable. */
 int local_find(const struct local_id *id, void (*warn)(void *context, const struct error *problem),
                void *context, struct local_copy **copy, struct error *error);
 int64_t local_copy_incarnation(const struct local_copy *copy);
 int64_t local_copy_step(const struct local_copy *copy);
 int64_t local_copy_epoch(const struct local_copy *copy);
-const char *local_copy_path(const struct local_copy *copy); /* of the first file */
-uint32_t local_copy_count(const struct local_copy *copy);   /* 3 at most */
+const char *local_copy_path(const struct local_copy *copy); /* the first file's path */
+uint32_t local_copy_count(const struct local_copy *copy);   /* the number of files */
 
-/* What the copies of a step say of some bits, each of them that can be read: that it has the same,
- * or others. */
+/* Flags that result from comparing a state with files of the same step. EQUAL: some file matches.
+ * DIFFERS: some file does not. ALONE: no file could be compared. */
 enum local_verdict { LOCAL_ALONE = 0, LOCAL_EQUAL = 1, LOCAL_DIFFERS = 2 };
 
-/* Reads each array to data[i]; *verdict, of enum local_verdict, is what the other files say of it.
- * With LOCAL_DIFFERS alone no two of them are the same. ERR_CORRUPT where the file changed
- * meanwhile: its owner lives; ERR_IO where a disk did not take all of it, or does not give it. */
+/* Reads array i into data[i], and sets *verdict by comparison with the other files. LOCAL_DIFFERS
+ * alone means that no two files match. Returns ONWARD_ERR_CORRUPT if a living owner changed the
+ * file meanwhile, and ONWARD_ERR_IO if the disk failed. */
 int local_load(const struct local_copy *copy, void *const *data, unsigned *verdict,
                struct error *error);
-/* What they say of data; none is asked once one has the same. */
+/* Compares `data` with the files until one matches. Returns flags of enum local_verdict. */
 unsigned local_compare(const struct local_copy *copy, void *const *data);
 void local_forget(struct local_copy *copy); /* frees the handle; NULL is allowed */
 
 /* Returns the memory that the task's copies take on this host, including other hosts' shards. */
 uint64_t local_bytes(const struct local_id *id);
 
-/* Removes the files of earlier incarnations, and of members of this one that died. */
+/* Removes the files of earlier incarnations, and those of this incarnation's dead members. */
 void local_remove_older(const struct local_id *id);
 /* Removes every file of the task on this host, and the directories that are empty then. */
 void local_remove_all(const struct local_id *id);

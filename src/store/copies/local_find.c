@@ -1,5 +1,4 @@
-/* local_find.c - files that earlier members left behind: the search for the newest state, its
- * reading, and their removal; see local.h. */
+/* local_find.c - finds, reads and removes the files that earlier members left; see local.h. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +20,7 @@ enum { MAX_FILES = 65536, MAX_COPIES = 3, COMPARED_BYTES = 1 << 20 };
 struct local_copy {
     struct local_header header;
     struct local_record record;
-    struct local_copy *next; /* of another member, with the same step */
+    struct local_copy *next; /* another member's file with the same step */
     int fd;
     char path[PATH_MAX];
 };
@@ -39,8 +38,8 @@ const struct local_record *local_newest(const struct local_control *control, boo
         if (!newest || record->sequence > newest->sequence)
             newest = record;
     }
-    /* An owner killed between the two stores of the mark leaves them one step apart. The later of
-     * the two is safe to go by: it refuses a record whose slots may have been overwritten. */
+    /* `begun` and `not_begun` disagree if the owner was killed between the two stores. The larger
+     * value is the safe one: it rejects any record whose slots may be overwritten. */
     uint64_t begun = control->begun, other = ~control->not_begun;
     if (newest && (newest->sequence < begun || newest->sequence < other))
         newest = NULL;
@@ -71,7 +70,7 @@ int local_walk(const struct local_id *id, const char *suffix,
     return failed;
 }
 
-/* A plain file of this user; -1 for anything else, with errno. */
+/* Opens a regular file that this user owns. For anything else, returns -1 and sets errno. */
 static int open_own(const char *path, struct stat *status)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
@@ -115,7 +114,8 @@ static int read_control(const struct local_copy *copy, struct local_record *reco
     return ONWARD_OK;
 }
 
-/* A whole header of this task, which is not what it would have to be for the program's arrays. */
+/* Call this for an intact header that differs from the expected one. If format, run and task match,
+ * the arrays must be the difference. */
 static bool is_of_other_arrays(const struct local_header *found,
                                const struct local_header *expected)
 {
@@ -123,7 +123,7 @@ static bool is_of_other_arrays(const struct local_header *found,
            memcmp(found->task, expected->task, LOCAL_TASK_BYTES) == 0;
 }
 
-/* Whether the file holds a state that could be taken; *problem is set where that is worth a
+/* Returns whether the file holds a usable state. Sets *problem if the reason against it deserves a
  * warning. */
 static bool examine(const struct search *search, struct local_copy *copy, const struct stat *status,
                     struct error *problem)
@@ -132,11 +132,11 @@ static bool examine(const struct search *search, struct local_copy *copy, const 
     if (file_read_at(copy->fd, found, sizeof *found, 0, copy->path, problem) != ONWARD_OK ||
         local_expect(search->id, found->incarnation, &expected, problem) != ONWARD_OK)
         return false;
-    /* Only a head that is whole says whose the file is. */
+    /* The header's fields can be trusted only if its checksum matches. */
     bool is_ours = memcmp(found->magic, expected.magic, sizeof found->magic) == 0 &&
                    found->sum == local_header_sum(found);
     if (is_ours && memcmp(found->boot, expected.boot, sizeof found->boot) != 0)
-        return false; /* of an earlier boot */
+        return false;
     if (is_ours && found->incarnation >= search->id->incarnation)
         return false;
     bool fits = memcmp(found, &expected, sizeof expected) == 0;
@@ -153,8 +153,8 @@ static bool examine(const struct search *search, struct local_copy *copy, const 
     return read_control(copy, &copy->record, problem) == ONWARD_OK;
 }
 
-/* Below 0, 0 or above, as a is older than b, of the same step, or newer. A step that was done again
- * in a later epoch counts as newer. */
+/* Returns 1 if a is newer than b, -1 if it is older, and otherwise 0. A step repeated in a later
+ * epoch counts as newer. */
 static int compare_age(const struct local_copy *a, const struct local_copy *b)
 {
     const int64_t ages[][2] = {{a->header.incarnation, b->header.incarnation},
@@ -166,7 +166,7 @@ static int compare_age(const struct local_copy *a, const struct local_copy *b)
     return 0;
 }
 
-/* The newest one, and a few more of the same step behind it. */
+/* Keeps up to MAX_COPIES files of the newest state, and closes all others. */
 static void keep(struct search *search, struct local_copy *copy)
 {
     int age = search->best ? compare_age(copy, search->best) : 1;
@@ -244,8 +244,8 @@ int64_t local_copy_step(const struct local_copy *copy)
     return copy->record.step;
 }
 
-/* That a disk did not take all of a file the kernel says once, to who asks first. From then on the
- * file says it itself: its owner may not write it any more. */
+/* Syncs the file. The kernel reports lost writes only once, so such a file is made read-only as a
+ * mark for later readers. */
 static int settle(const struct local_copy *copy, struct error *error)
 {
     struct stat status;
@@ -265,7 +265,8 @@ static uint64_t offset_of(const struct local_copy *copy, uint32_t array)
     return local_offset(copy->header.bytes, array, local_bit(copy->record.second, array));
 }
 
-/* Whether what was read since the record was looked at is of one step. */
+/* Checks that no step was committed since the file was found. Otherwise the data read could mix two
+ * steps. */
 static int check_unchanged(const struct local_copy *copy, struct error *error)
 {
     struct local_record record;
@@ -276,7 +277,7 @@ static int check_unchanged(const struct local_copy *copy, struct error *error)
     return error_set(error, ONWARD_ERR_CORRUPT, "%s: was changed while it was read", copy->path);
 }
 
-/* Sets *verdict when an array in the file is not `data`. */
+/* Sets *verdict to LOCAL_DIFFERS if the file's array differs from `data`. */
 static int compare_array(const struct local_copy *copy, uint32_t array, const char *data,
                          char *buffer, unsigned *verdict)
 {
@@ -323,7 +324,7 @@ static int load_one(const struct local_copy *copy, void *const *data, struct err
     return code == ONWARD_OK ? check_unchanged(copy, error) : code;
 }
 
-/* Each is compared with those behind it, until two are the same. */
+/* Loads each file in turn and compares it with the later ones, until two match. */
 int local_load(const struct local_copy *copy, void *const *data, unsigned *verdict,
                struct error *error)
 {
@@ -332,8 +333,8 @@ int local_load(const struct local_copy *copy, void *const *data, unsigned *verdi
     *verdict = LOCAL_ALONE;
     for (const struct local_copy *each = copy; each; each = each->next) {
         if (*verdict == LOCAL_DIFFERS && !each->next)
-            break;                              /* it was compared with all others */
-        bool is_told = failed == ONWARD_ERR_IO; /* which says nothing of what the files hold */
+            break;                              /* the last file was compared with all others */
+        bool is_told = failed == ONWARD_ERR_IO; /* an I/O error outranks later errors */
         int code = load_one(each, data, is_told ? NULL : error);
         if (code != ONWARD_OK) {
             failed = is_told ? failed : code;
@@ -375,7 +376,7 @@ void local_forget(struct local_copy *copy)
     free(copy);
 }
 
-/* Whether nobody will want this file: it is older than this incarnation, or its owner died. */
+/* A file is a leftover if it is from an earlier incarnation, or from a dead member of this one. */
 static bool is_left_over(const struct local_id *id, int fd)
 {
     struct local_header header;
@@ -432,7 +433,7 @@ static bool remove_one(void *context, const char *path)
 static bool remove_older_trace(void *context, const char *path)
 {
     const struct local_id *id = context;
-    if (strtoll(strrchr(path, '/') + 2, NULL, 10) < id->incarnation) /* behind the i */
+    if (strtoll(strrchr(path, '/') + 2, NULL, 10) < id->incarnation) /* skip "/i" */
         unlink(path);
     return true;
 }
@@ -448,7 +449,7 @@ void local_remove_empty(const char *path)
     snprintf(directory, sizeof directory, "%s", path);
     *strrchr(directory, '/') = '\0';
     if (rmdir(directory) != 0)
-        return; /* what is not empty stays */
+        return;
     strcat(directory, LOCAL_HOME_SUFFIX);
     unlink(directory);
     *strrchr(directory, '/') = '\0';

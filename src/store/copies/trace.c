@@ -1,5 +1,4 @@
-/* trace.c - see trace.h. Another process reads the file, mostly after its owner's death: what it
- * finds there is looked at before it is believed. */
+/* trace.c - see trace.h. */
 #include "trace.h"
 
 #include <errno.h>
@@ -35,7 +34,7 @@ static int trace_path(const struct local_id *id, bool make, int32_t pid, char *p
     return code == ONWARD_OK ? file_join(path, PATH_MAX, directory, name, error) : code;
 }
 
-/* With its room taken at once: a full disk is an error here, never a signal later. */
+/* The space is reserved first, so that a full disk is an error here and not SIGBUS later. */
 static int map(struct trace *trace, struct error *error)
 {
     int fd = open(trace->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);

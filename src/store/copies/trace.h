@@ -1,10 +1,9 @@
-/* trace.h - where a worker is, in memory that outlives it: who dies leaves behind which subtask of
- * which step it was in.
+/* trace.h - records a worker's current step and subtask in a file that survives its death.
  *
  *     LOCALDIR/onward-UID/TASK.RUN/iINCARNATION.PID.trace
  *
- * One small file a worker, mapped; a mark is a store into memory. Functions return enum
- * onward_error; one thread a handle. */
+ * The file is mapped, so an update is a single store. Functions return enum onward_error. A handle
+ * belongs to one thread. */
 #ifndef STORE_TRACE_H
 #define STORE_TRACE_H
 
@@ -16,21 +15,21 @@ struct trace;
 
 struct trace_point {
     int64_t step;
-    int64_t subtask; /* TRACE_NO_SUBTASK: in none, or it is not known */
+    int64_t subtask; /* TRACE_NO_SUBTASK if none or unknown */
 };
 
-/* Makes the file of this process, and removes those of earlier incarnations. Of id the directory,
- * task, run and incarnation count. On failure *trace is NULL. */
+/* Creates this process's trace, and removes those of earlier incarnations. The arrays of `id` are
+ * ignored. On failure *trace is NULL. */
 int trace_open(const struct local_id *id, struct trace **trace, struct error *error);
 /* Removes the file, and the directories that are empty then. NULL is allowed. */
 void trace_close(struct trace *trace);
 
-/* This process has begun that step, and is in no subtask yet; and: it is in that one. NULL is
- * allowed. */
+/* These record the start of a step or a subtask. trace_step also clears the subtask. `trace` may be
+ * NULL. */
 void trace_step(struct trace *trace, int64_t step);
 void trace_subtask(struct trace *trace, int64_t subtask);
 
-/* Where the process with this number on this host is, or was; ONWARD_ERR_NOT_FOUND. */
+/* Reads the last recorded position of a process of this host, or returns ONWARD_ERR_NOT_FOUND. */
 int trace_read(const struct local_id *id, int32_t pid, struct trace_point *point);
 
 #endif

@@ -1,4 +1,4 @@
-/* result.h - writing result.h5: what a task came to, for people and other programs.
+/* result.h - writing result.h5: the outcome of a task, for people and other programs.
  *
  * A result is built in memory and put in place at once by result_save: a reader sees the old file
  * or the new one. The writer is general (arrays, tables, attributes); what `mlp` puts there:
@@ -49,11 +49,11 @@ struct result_column {
     const void *data; /* one element a row; borrowed until result_save or result_close */
 };
 
-/* For this task; config is the text of what it ran. */
+/* Begins the result of a task. `config` is the text of its configuration. */
 int result_open(const char *task, const char *config, struct result **result, struct error *error);
 void result_close(struct result *result); /* NULL is allowed */
 
-/* Attributes of the file. */
+/* These add an attribute to the file. */
 int result_put_text(struct result *result, const char *name, const char *text, struct error *error);
 int result_put_integer(struct result *result, const char *name, int64_t value, struct error *error);
 int result_put_number(struct result *result, const char *name, double value, struct error *error);
@@ -64,7 +64,7 @@ int result_put_array(struct result *result, const struct result_array *array, st
 int result_put_names(struct result *result, const char *name, const char *dim_name,
                      const char *texts, size_t text_bytes, uint64_t count, struct error *error);
 
-/* A group `name` with one dataset for each column. */
+/* Adds a group `name` with one dataset per column. */
 int result_put_table(struct result *result, const char *name, const struct result_column *columns,
                      uint32_t column_count, uint64_t rows, struct error *error);
 

@@ -20,7 +20,7 @@ bool stored_result_has(const struct stored_result *result, const char *name);
 int stored_result_text(const struct stored_result *result, const char *name, char *text,
                        size_t text_bytes, struct error *error);
 
-/* Reads an integer of the result by its name. */
+/* These read a numeric attribute of the file. */
 int stored_result_integer(const struct stored_result *result, const char *name, int64_t *value,
                           struct error *error);
 int stored_result_number(const struct stored_result *result, const char *name, double *value,

@@ -67,7 +67,7 @@ int import_check_splits(const struct import_split *splits, uint32_t split_count,
 int import_check_target(const struct import_split *splits, uint32_t split_count, const char *output,
                         struct error *error);
 
-/* Lays the output out under a temporary name. On success finish or abandon it. */
+/* Lays the output out under a temporary name. After success, call import_finish. */
 int import_create(struct import_output *output, const char *path,
                   const struct import_content *content, struct error *error);
 /* Writes rows first .. first+rows-1 of x and y, given in their stored types. A NULL x or y is

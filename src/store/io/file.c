@@ -51,7 +51,7 @@ int file_sync_directory(const char *path, struct error *error)
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot open the directory", path);
-    /* Some file systems cannot sync a directory and need not: they say EINVAL. */
+    /* EINVAL comes from file systems that neither can nor need to sync a directory. */
     int failed = fsync(fd) != 0 && errno != EINVAL ? errno : 0;
     close(fd);
     if (failed)
@@ -102,7 +102,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
     (void)status;
     (void)type;
     (void)place;
-    remove(path); /* what cannot be removed stays */
+    remove(path);
     return 0;
 }
 
@@ -167,20 +167,20 @@ bool file_is_in_memory(int fd)
 
 int file_reserve(int fd, uint64_t size, const char *path, struct error *error)
 {
-    /* Where files are memory this would fill it with zeros first, for nothing. */
+    /* On tmpfs, fallocate would only waste time on zeroing pages. */
     if (size < RESERVE_MIN_BYTES || file_is_in_memory(fd) || fallocate(fd, 0, 0, (off_t)size) == 0)
         return ONWARD_OK;
     if (errno == ENOSPC || errno == EDQUOT)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
-    return ONWARD_OK; /* it cannot: the writes will tell */
+    return ONWARD_OK; /* without preallocation, the writes report any error */
 }
 
 int file_settle(int fd, const char *path, struct error *error)
 {
-    if (file_is_in_memory(fd) || fsync(fd) == 0 || errno == EINVAL) /* it cannot, and need not */
+    if (file_is_in_memory(fd) || fsync(fd) == 0 || errno == EINVAL) /* EINVAL: no sync is needed */
         return ONWARD_OK;
     error_set_errno(error, ONWARD_ERR_IO, errno, "%s: was not written to the disk", path);
-    if (error) /* also where it was for want of room */
+    if (error) /* lost data is an I/O error, even after ENOSPC */
         error->code = ONWARD_ERR_IO;
     return ONWARD_ERR_IO;
 }
@@ -239,7 +239,7 @@ int file_open(const char *path, int *fd, struct error *error)
 int file_open_plain(const char *path, int *fd, uint64_t *size, struct error *error)
 {
     struct stat status;
-    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a fifo must not hold us up */
+    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* opening a FIFO must not block */
     if (*fd < 0)
         return tell_unopened(path, error);
     int failed = fstat(*fd, &status) != 0 ? errno : 0;
@@ -253,7 +253,7 @@ int file_open_plain(const char *path, int *fd, uint64_t *size, struct error *err
     return error_set(error, ONWARD_ERR_CORRUPT, "%s: expected a plain file", path);
 }
 
-/* Some file systems report a full disk only here. */
+/* Some file systems report a full disk only at fsync or close. */
 static int close_written(int fd, bool synced, const char *path, struct error *error)
 {
     int failed = synced && fsync(fd) != 0 ? errno : 0;

@@ -1,8 +1,7 @@
-/* file.h - what all of store needs of the file system: paths, whole writes, atomic replacement.
+/* file.h - file system helpers: paths, complete reads and writes, atomic replacement.
  *
- * A file that must never be seen half-written is written under a temporary name in the same
- * directory, synced, renamed, and its directory synced: file_temporary, write, file_publish. ENOSPC
- * and EDQUOT come back as ONWARD_ERR_NO_SPACE, anything else as ONWARD_ERR_IO. */
+ * To write a file atomically, call file_temporary, write, and call file_publish or file_finish.
+ * ENOSPC and EDQUOT give ONWARD_ERR_NO_SPACE. Other system errors give ONWARD_ERR_IO. */
 #ifndef STORE_FILE_H
 #define STORE_FILE_H
 
@@ -20,26 +19,27 @@ int file_join(char *path, size_t path_bytes, const char *directory, const char *
 
 /* Replaces (or makes) a whole file atomically, with sync of file and directory. */
 int file_replace(const char *path, const void *bytes, size_t size, struct error *error);
-/* The same, as file_publish_fenced. */
+/* Like file_replace, but checks the fence right before the rename. */
 int file_replace_fenced(const char *path, const void *bytes, size_t size, const struct fence *fence,
                         struct error *error);
 
-/* The same without a sync: readers never see half of it, and a crash of the machine may lose it. */
+/* Like file_replace_fenced, without syncing. Readers never see a partial file, but a crash of the
+ * machine may lose it. */
 int file_replace_unsynced(const char *path, const void *bytes, size_t size,
                           const struct fence *fence, struct error *error);
 
-/* Makes a rename or removal in this directory last. */
+/* Makes earlier renames and removals in this directory durable. */
 int file_sync_directory(const char *path, struct error *error);
 
-/* mkdir -p, with sync of each parent in which one was made. */
+/* Works like mkdir -p, and syncs the parent of each new directory. */
 int file_make_directories(const char *path, struct error *error);
-/* A directory with all that is in it; what cannot be removed stays. */
+/* Works like rm -r, and ignores errors. */
 void file_remove_tree(const char *path);
 
 /* Returns the disk space that a directory tree takes, or 0 if it does not exist. */
 uint64_t file_tree_bytes(const char *path);
 
-/* readdir, with errno: NULL and 0 where no entry is left, else NULL is a failure. */
+/* Clears errno and calls readdir. After a NULL result, errno is 0 at the end of the directory. */
 const struct dirent *file_next_entry(DIR *directory);
 
 /* Opens a new file beside `path` for writing, under a name that no other process uses:
@@ -48,30 +48,28 @@ const struct dirent *file_next_entry(DIR *directory);
 int file_temporary(const char *path, char *temporary, size_t temporary_bytes, int *fd,
                    struct error *error);
 
-/* Whether what is written there goes to memory (tmpfs, ramfs), not to a disk. */
+/* Returns whether the file is on tmpfs or ramfs. */
 bool file_is_in_memory(int fd);
 
-/* Takes the room of a file of so many bytes before they are written, where the file system can and
- * it helps: a full disk shows early, and blocks that are there need not be reserved one by one at
- * each write. ONWARD_ERR_NO_SPACE where there is none. */
+/* Preallocates a large file on a disk, if the file system can. Writes are then faster, and a full
+ * disk shows early, as ONWARD_ERR_NO_SPACE. */
 int file_reserve(int fd, uint64_t size, const char *path, struct error *error);
-/* Waits until all that was written to a file is on its disk, whoever wrote it. ONWARD_ERR_IO where
- * the disk did not take some of it, which the kernel says once. Where files are memory that is as
- * good as any. */
+/* Syncs a file that any process may have written. Returns ONWARD_ERR_IO if some write-back failed,
+ * which the kernel reports only once. A file in memory always succeeds. */
 int file_settle(int fd, const char *path, struct error *error);
 
-/* All of bytes at offset. path is for the text of a failure. */
+/* Writes all bytes at `offset`. `path` is used only in error messages. */
 int file_write_at(int fd, const void *bytes, size_t size, uint64_t offset, const char *path,
                   struct error *error);
 
-/* Exactly size bytes at offset; a file that ends before is ONWARD_ERR_CORRUPT. */
+/* Reads exactly `size` bytes at `offset`. A file that is too short gives ONWARD_ERR_CORRUPT. */
 int file_read_at(int fd, void *bytes, size_t size, uint64_t offset, const char *path,
                  struct error *error);
 
-/* Opens for reading; ONWARD_ERR_NOT_FOUND when there is none. */
+/* Opens a file for reading. A missing file gives ONWARD_ERR_NOT_FOUND. */
 int file_open(const char *path, int *fd, struct error *error);
 
-/* The same for what has to be a plain file, else ONWARD_ERR_CORRUPT. *size: bytes that it has. */
+/* Like file_open, and sets *size. Anything but a regular file gives ONWARD_ERR_CORRUPT. */
 int file_open_plain(const char *path, int *fd, uint64_t *size, struct error *error);
 
 /* Syncs and closes fd (always), renames temporary to path, syncs the directory. When it fails
@@ -85,7 +83,7 @@ int file_finish(int code, int fd, const char *temporary, const char *path,
 /* The directory part of path, "." when it has none. */
 int file_parent(char *directory, size_t directory_bytes, const char *path, struct error *error);
 
-/* RFC 3339 UTC with microseconds of the present time, into text (at least 40 bytes). */
+/* Writes the current UTC time in RFC 3339 form, with microseconds. `text` needs 40 bytes. */
 void time_text(char *text, size_t text_bytes);
 
 /* Maps a whole file for writing; the caller unmaps it. The disk space is reserved first, so that a

@@ -21,7 +21,7 @@ void h5_quiet_end(struct h5_quiet *quiet)
     H5Eset_auto2(H5E_DEFAULT, quiet->function, quiet->data);
 }
 
-/* Any call of HDF5 forgets why the one before failed, which h5_fail is still to tell. */
+/* Every HDF5 call clears the error stack. Preserve the stack, since h5_fail may still need it. */
 void h5_close(hid_t *id)
 {
     if (*id < 0)
@@ -29,17 +29,17 @@ void h5_close(hid_t *id)
     hid_t errors = H5Eget_num(H5E_DEFAULT) > 0 ? H5Eget_current_stack() : H5I_INVALID_HID;
     H5Idec_ref(*id);
     if (errors >= 0)
-        H5Eset_current_stack(errors); /* and closes it */
+        H5Eset_current_stack(errors); /* also closes `errors` */
     *id = H5I_INVALID_HID;
 }
 
 struct cause {
-    int code; /* what the system is to blame for; ONWARD_OK: what HDF5 was given is */
+    int code; /* the result of blame() */
     char text[ERROR_TEXT_BYTES];
 };
 
-/* HDF5 asked the system for memory, an open file or its bytes, and did not get them. Where a file
- * names a place that no file has, it did not ask. */
+/* Returns an error code if the system failed to allocate, open or read. Returns ONWARD_OK if the
+ * file's contents are at fault, as with an address out of range. */
 static int blame(const H5E_error2_t *entry)
 {
     if (entry->maj_num == H5E_RESOURCE)
@@ -50,7 +50,7 @@ static int blame(const H5E_error2_t *entry)
     return ONWARD_OK;
 }
 
-/* The innermost entry of the error stack is the cause; the others say who called whom. */
+/* The innermost entry of the error stack is the cause; the other entries are its callers. */
 static herr_t take_cause(unsigned depth, const H5E_error2_t *entry, void *context)
 {
     struct cause *cause = context;
@@ -110,7 +110,7 @@ hid_t h5_open_file(const char *path)
     return H5Fopen(path, H5F_ACC_RDONLY, access);
 }
 
-/* Groups that are there already are left alone. */
+/* Creates the missing parent groups of a dataset. */
 static int create_groups(hid_t file, const char *name, hid_t links)
 {
     char path[NAME_MAX];

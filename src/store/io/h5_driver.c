@@ -161,7 +161,7 @@ static hid_t register_driver(H5FD_class_t *description, int number)
     return H5FDregister(description);
 }
 
-/* HDF5 takes no alignment that is larger than the user block. */
+/* HDF5 refuses an alignment larger than the user block, so sealed images are not aligned. */
 static herr_t align_large(hid_t access, hid_t creation)
 {
     hsize_t user_block = 0;

@@ -1,5 +1,5 @@
-/* hash.h - xxHash as store uses it: with the vector unit that the processor has, where the library
- * can choose at run time. The sums are the same either way. */
+/* hash.h - includes xxHash, with run-time choice of vector instructions if the library offers it.
+ * The checksums are the same either way. */
 #ifndef STORE_HASH_H
 #define STORE_HASH_H
 

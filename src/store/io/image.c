@@ -21,17 +21,15 @@
 #include "hash.h"
 #include "summed_file.h"
 
-/* Small enough that the bytes which were written are still in a near cache when they are hashed. A
- * disk's file system is quicker with larger writes, for which it makes larger folios. */
+/* A piece is small enough to be still in the CPU cache when it is hashed. Disks get larger pieces,
+ * which the page cache handles faster. */
 enum { PIECE_BYTES = 1 << 18, DISK_PIECE_BYTES = 1 << 20 };
 
-/* What is saved behind the steps gets a fiftieth of a core, for a step waits for the slowest
- * worker, whose core, caches or other hardware thread it may take. Its pauses add up to no more
- * than this, spread over the file, so that a large state is not held up.
+/* A background save uses a fiftieth of a core, because slowing one worker slows every step. Its
+ * pauses add up to at most max_pauses_ns, so that a large state is still saved promptly.
  *
- * Where there is time for it each pause ends with a slot of the clock, so that the workers of a
- * host, and of hosts whose clocks agree, are held up together: a step that waits for one of them
- * and the next step for another one would pay twice. */
+ * If time allows, each pause ends on a slot: a multiple of SLOT_NS on the wall clock. All workers
+ * are then disturbed during the same step, instead of each delaying another step. */
 enum { PAUSES_PER_WORK = 49, SLOT_NS = 10000000 };
 static const int64_t max_pauses_ns = 2000000000;
 
@@ -133,7 +131,7 @@ static int compare_offsets(const void *left, const void *right)
     return a->offset < b->offset ? -1 : a->offset > b->offset;
 }
 
-/* After this the memfd holds the file, holes where the datasets are. */
+/* Closes the HDF5 file. The memfd then holds all metadata, with holes for the datasets. */
 static int lay_out(struct image *image, uint64_t *bytes, struct error *error)
 {
     struct stat status;
@@ -168,16 +166,16 @@ int image_take_in(struct image *image, struct error *error)
     return code;
 }
 
-/* What one pass over the file carries along. */
+/* The state of the one pass that writes an image to its file. */
 struct pass {
     int fd;
     const char *path;
-    XXH3_state_t *hash;      /* of a sealed image, else NULL */
-    struct block_sums *sums; /* of one with blocks, else NULL */
+    XXH3_state_t *hash;      /* only for IMAGE_SEALED */
+    struct block_sums *sums; /* only for IMAGE_BLOCKS */
     uint8_t *buffer;         /* PIECE_BYTES */
-    uint64_t piece_bytes;    /* of what is not read to the buffer before */
-    const atomic_bool *stop; /* of the image */
-    double pauses_per_byte;  /* in ns, at most */
+    uint64_t piece_bytes;    /* the most bytes in one write */
+    const atomic_bool *stop;
+    double pauses_per_byte; /* the longest pause per byte written, in nanoseconds */
     bool has_slots;
 };
 
@@ -188,7 +186,7 @@ static int64_t worked_ns(void)
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-static double longest_pauses(uint64_t bytes) /* in ns, after each byte of so many */
+static double longest_pauses(uint64_t bytes) /* in nanoseconds per byte */
 {
     return (double)max_pauses_ns / (double)bytes;
 }
@@ -199,7 +197,7 @@ bool image_has_slots(const struct image *image)
            longest_pauses(image->taken_bytes) * PIECE_BYTES >= 2 * SLOT_NS;
 }
 
-/* For so long, and to the end of the slot in which that ends. */
+/* Sleeps for pause_ns. With slots, the sleep is extended to the next slot. */
 static void pause_to_slot(int64_t pause_ns, bool has_slots)
 {
     struct timespec now;
@@ -220,11 +218,11 @@ static void pause_after(const struct pass *pass, int64_t work_ns, uint64_t bytes
 {
     int64_t pause_ns = PAUSES_PER_WORK * work_ns;
     int64_t most_ns = (int64_t)(pass->pauses_per_byte * (double)bytes);
-    most_ns -= pass->has_slots && most_ns > SLOT_NS ? SLOT_NS : 0; /* that the slot may add */
+    most_ns -= pass->has_slots && most_ns > SLOT_NS ? SLOT_NS : 0; /* a slot may add this much */
     pause_to_slot(pause_ns < most_ns ? pause_ns : most_ns, pass->has_slots);
 }
 
-/* Writing comes first: where memory is slow, what it reads comes beside what it writes. */
+/* Each piece is written before it is hashed, so that the hash reads it from the CPU cache. */
 static int pass_bytes(struct pass *pass, const uint8_t *data, uint64_t bytes, uint64_t offset,
                       struct error *error)
 {
@@ -243,7 +241,7 @@ static int pass_bytes(struct pass *pass, const uint8_t *data, uint64_t bytes, ui
     return ONWARD_OK;
 }
 
-/* Between the datasets lies what HDF5 wrote. */
+/* Copies a range of the memfd to the file: HDF5's metadata, or everything after image_take_in. */
 static int pass_gap(struct pass *pass, int memory_fd, uint64_t begin, uint64_t end,
                     struct error *error)
 {
@@ -288,7 +286,6 @@ void image_sum_text(const struct XXH3_state_s *hash, char *sum)
              (uint64_t)digest.low64);
 }
 
-/* Text, then NULs up to IMAGE_SEAL_BYTES. */
 static void make_seal(char seal[IMAGE_SEAL_BYTES], uint64_t bytes, const char *sum)
 {
     memset(seal, 0, IMAGE_SEAL_BYTES);
@@ -307,7 +304,7 @@ static int write_seal(const struct pass *pass, uint64_t bytes, struct error *err
     return file_write_at(pass->fd, seal, sizeof seal, 0, pass->path, error);
 }
 
-/* *bytes and sum (SUMMED_SUM_BYTES): of an image with blocks. */
+/* Sets *bytes to the file's length. `sum` is set only for IMAGE_BLOCKS. */
 static int write_all(struct image *image, struct pass *pass, uint64_t *bytes, char *sum,
                      struct error *error)
 {
@@ -325,7 +322,7 @@ static int write_all(struct image *image, struct pass *pass, uint64_t *bytes, ch
         code = write_seal(pass, *bytes, error);
     if (code == ONWARD_OK && pass->sums)
         return block_sums_write(pass->sums, pass->fd, pass->path, bytes, sum, error);
-    /* A file that ends in a region without data has its whole length all the same. */
+    /* Extend the file, in case it ends in a dataset that the caller fills later. */
     if (code == ONWARD_OK && ftruncate(pass->fd, (off_t)*bytes) != 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", pass->path);
     return code;

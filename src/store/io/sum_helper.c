@@ -16,8 +16,8 @@ struct sum_helper {
     block_sum *sums;
     pthread_t thread;
     pthread_mutex_t mutex;
-    uint64_t next; /* of the writer: what is before it is not the helper's */
-    uint64_t end;  /* this block and all behind it are the helper's */
+    uint64_t next; /* blocks below this one belong to the writer */
+    uint64_t end;  /* blocks from this one on belong to the helper */
 };
 
 static bool is_of_use(uint64_t block_count)

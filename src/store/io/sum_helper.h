@@ -13,14 +13,14 @@
 
 struct sum_helper;
 
-/* bytes: block_count blocks of SUMMED_BLOCK_BYTES, borrowed until the end. sums: of as many, of
- * which the helper writes those that it takes. NULL where one is of no use or cannot be had: few
- * blocks, one core, no thread, no memory. */
+/* Starts the helper on block_count blocks of SUMMED_BLOCK_BYTES; `sums` has an entry for each. Both
+ * arrays are borrowed until sum_helper_end. Returns NULL if there are few blocks, only one core, or
+ * no resources. */
 struct sum_helper *sum_helper_begin(const void *bytes, uint64_t block_count, block_sum *sums);
-/* The writer is at this block, each time behind the one before. False: it is the helper's, as all
- * behind it are. */
+/* Claims a block for the writer; blocks must be claimed in ascending order. Returns false if the
+ * helper has taken this block, and so all later ones. */
 bool sum_helper_leaves(struct sum_helper *helper, uint64_t block);
-/* Waits until all that it took is summed. NULL is allowed. */
+/* Waits for the helper to finish, and frees it. NULL is allowed. */
 void sum_helper_end(struct sum_helper *helper);
 
 #endif

@@ -14,14 +14,14 @@
 #include "sum_helper.h"
 
 struct block_sums {
-    XXH3_state_t *hash; /* of the block that is not full */
-    uint64_t bytes;     /* that were added */
-    block_sum *table;   /* of the blocks that are */
+    XXH3_state_t *hash; /* the running checksum of the current block */
+    uint64_t bytes;     /* bytes added so far */
+    block_sum *table;   /* checksums of the finished blocks */
     uint64_t count, room;
     struct sum_helper *helper; /* writes into the table as well; NULL: none */
-    uint64_t helped;           /* the first block of those that it may take */
+    uint64_t helped;           /* the first block offered to the helper */
     uint64_t helped_count;
-    bool is_left; /* the block that is not full: to the helper */
+    bool is_left; /* the current block is left to the helper */
 };
 
 static uint64_t block_count(uint64_t bytes)
@@ -48,7 +48,6 @@ void block_sum_make(const void *bytes, size_t size, block_sum sum)
     store_sum(sum, XXH3_128bits(bytes, size));
 }
 
-/* Text, then NULs. */
 static void make_foot(char foot[SUMMED_FOOT_BYTES], uint64_t bytes, const char *sum)
 {
     memset(foot, 0, SUMMED_FOOT_BYTES);
@@ -82,7 +81,8 @@ void block_sums_end(struct block_sums *sums)
     free(sums);
 }
 
-/* Room for so many more. A helper is done by then: it was begun with room for all that it takes. */
+/* Grows the table for `more` checksums. The helper writes into the table, so it must end before the
+ * table moves. */
 static bool make_room(struct block_sums *sums, uint64_t more)
 {
     if (sums->room - sums->count >= more)
@@ -103,14 +103,14 @@ void block_sums_expect(struct block_sums *sums, const void *bytes, uint64_t size
     skipped = skipped > 0 ? SUMMED_BLOCK_BYTES - skipped : 0; /* to the end of a block */
     end_helper(sums);
     if (size <= skipped || !make_room(sums, (size - skipped) / SUMMED_BLOCK_BYTES + 1))
-        return; /* who adds them sees whether there is room */
+        return; /* block_sums_add reports a lack of memory */
     sums->helped = sums->count + (skipped > 0);
     sums->helped_count = (size - skipped) / SUMMED_BLOCK_BYTES;
     sums->helper = sum_helper_begin((const unsigned char *)bytes + skipped, sums->helped_count,
                                     sums->table + sums->helped);
 }
 
-/* The block that is not full becomes the last one of the table. */
+/* Appends the current block's checksum to the table, unless the helper computes it. */
 static int end_block(struct block_sums *sums, struct error *error)
 {
     if (!sums->is_left) {
@@ -123,7 +123,6 @@ static int end_block(struct block_sums *sums, struct error *error)
     return ONWARD_OK;
 }
 
-/* Is the block that begins now the helper's? */
 static bool is_for_helper(struct block_sums *sums)
 {
     uint64_t block = sums->count - sums->helped;
@@ -168,7 +167,7 @@ int block_sums_write(struct block_sums *sums, int fd, const char *path, uint64_t
     return file_write_at(fd, foot, sizeof foot, sums->bytes + table_bytes, path, error);
 }
 
-/* How many bytes are protected, as the foot says; whatever it says else is looked at later. */
+/* Reads the foot and takes the protected length from it. read_table checks the rest of the foot. */
 static int read_foot(struct summed_file *file, uint64_t size, char foot[SUMMED_FOOT_BYTES],
                      struct error *error)
 {
@@ -190,7 +189,7 @@ static int read_foot(struct summed_file *file, uint64_t size, char foot[SUMMED_F
     return ONWARD_OK;
 }
 
-/* The foot has to be the one that belongs to the table, every byte of it. */
+/* Reads the table, and checks that it yields exactly the stored foot. */
 static int read_table(struct summed_file *file, const char foot[SUMMED_FOOT_BYTES],
                       const char *expected_sum, struct error *error)
 {
@@ -244,7 +243,7 @@ void summed_file_close(struct summed_file *file)
     file->window = NULL;
 }
 
-/* A whole block to where it belongs; hashed while it is in the cache. */
+/* Reads one whole block into `data`, and verifies it. */
 static int read_block(const struct summed_file *file, uint64_t block, void *data, uint64_t size,
                       struct error *error)
 {
