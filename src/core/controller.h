@@ -153,9 +153,7 @@ struct controller_event {
     int64_t end_us;  /* START: when the time of the job is over; 0: never */
     int64_t observed_us; /* START: time in which the failures were seen */
     bool clean, is_controller, in_change;
-    bool
-        /* REPORT in a change: the program has sharded state, and can initialise it again. */
-        sharded;
+    bool sharded; /* REPORT in a change: the program has sharded state, which it can initialise */
     uint8_t request; /* enum request_type */
     uint32_t held_count;
     struct held_copy held[CONTROLLER_MAX_HELD];

@@ -101,8 +101,8 @@ int change_start(struct controller *state, const struct controller_event *event,
 void change_note_step(struct controller *state, const struct roster_member *member, int64_t step)
 {
     struct controller_plain *plain = &state->plain;
-    bool is_first_pass =
-        !plain->in_change || plain->change.passes == 0; /* later passes have new ranks */
+    /* Only the first pass of a change still has the ranks of the previous epoch. */
+    bool is_first_pass = !plain->in_change || plain->change.passes == 0;
     bool counts = !plain->has_worked || (is_first_pass && member->shown.rank != CONTROLLER_NO_RANK);
     if (counts && step > plain->known_step)
         plain->known_step = step;

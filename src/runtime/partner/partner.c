@@ -1,5 +1,4 @@
-/* partner.c - the handle of the partner level: its address, its threads, and the order that the
- * sender carries out; see partner.h. */
+/* partner.c - starts and stops the two threads, and passes orders to the sender; see partner.h. */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE 1 /* pthread_timedjoin_np */
 #endif
@@ -22,7 +21,7 @@
 
 enum { BACKLOG = 1024, STOP_LIMIT_S = 2 };
 
-/* This host's addresses that another one may reach. */
+/* Collects this host's IPv4 addresses that other hosts may reach. */
 static void find_addresses(struct partner_address *address)
 {
     struct ifaddrs *list = NULL;
@@ -37,7 +36,7 @@ static void find_addresses(struct partner_address *address)
         memcpy(&in, entry->ifa_addr, sizeof in);
         address->hosts[address->count++] = in.sin_addr.s_addr;
     }
-    if (address->count == 0) /* members of one machine only */
+    if (address->count == 0) /* without a network, all members are on this machine */
         address->hosts[address->count++] = htonl(INADDR_LOOPBACK);
     freeifaddrs(list);
 }
@@ -159,7 +158,7 @@ void partner_own_address(const struct partner *partner, struct partner_address *
     *address = partner ? partner->address : (struct partner_address){0};
 }
 
-/* With the mutex held: what is under way ends with an error. */
+/* Aborts the transfer in progress. The caller holds the mutex. */
 static void give_up(struct partner *partner)
 {
     partner->order.number++;

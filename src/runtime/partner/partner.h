@@ -1,12 +1,12 @@
-/* partner.h - the partner level: a copy of this worker's shard in the node-local directory of
- * another host, sent while training goes on.
+/* partner.h - copies this worker's shard to the node-local directory of another host, while
+ * training goes on.
  *
- * Each member listens on a TCP port; the address and a random token are in its seat. A thread takes
- * in what others send, one copy at a time, under its name once its checksums fit; another thread
- * sends this worker's copy, one at a time, out of the file of the local level: no memory but a
- * window. Both run at a lower priority. The token keeps out whoever is not of this task, and finds
- * the right process where several hosts have the same address on some inner network. Neither thread
- * calls MPI or HDF5. */
+ * Each member listens on a TCP port, and publishes its address and a random token in its seat. One
+ * thread receives copies, and another sends this worker's local copy straight from its file. Both
+ * handle one copy at a time, at low priority, without MPI or HDF5.
+ *
+ * The token keeps out processes of other tasks. It also identifies the right receiver when several
+ * hosts share a private address. */
 #ifndef RUNTIME_PARTNER_H
 #define RUNTIME_PARTNER_H
 
@@ -18,7 +18,7 @@
 
 enum { PARTNER_MAX_ADDRESSES = 4 };
 
-/* Where a member takes copies; count 0: it takes none. */
+/* Where a member receives copies. A `count` of 0 means that it receives none. */
 struct partner_address {
     uint64_t token;
     uint32_t hosts[PARTNER_MAX_ADDRESSES]; /* IPv4, in network order */
@@ -27,33 +27,36 @@ struct partner_address {
 
 struct partner;
 
-/* Begins to listen. place's strings are copied. incarnation: copies of no other one are taken. */
+/* Starts listening for copies of this incarnation. The strings of `place` are copied. */
 int partner_start(const struct copy_place *place, int64_t incarnation, struct partner **partner,
                   struct error *error);
-/* No copy gets its name here any more, and none is sent. Does not wait for the threads. For this
- * and the next two NULL is allowed. */
+/* Stops sending and publishing copies, without waiting for the threads. This function and the next
+ * two accept NULL. */
 void partner_end(struct partner *partner);
-/* The same, and waits for the threads for a few seconds: those that a disk or a long check holds up
- * then end with the process. */
+/* Calls partner_end, waits up to two seconds for the threads, and frees the handle. If a thread is
+ * still blocked, the handle stays until the process exits. */
 void partner_stop(struct partner *partner);
-/* An opening named this epoch, which the others may be in from now on. */
+/* Accepts copies up to this epoch. Call this when the epoch is announced, since other members may
+ * enter it first. */
 void partner_see_epoch(struct partner *partner, int64_t epoch);
 void partner_own_address(const struct partner *partner, struct partner_address *address);
 
-/* Others that may send there at the same time, and come before this one. */
+/* The copies that may be queued ahead of this one at the receiver. They determine the sender's
+ * timeout. */
 struct partner_turn {
     uint32_t count;
-    uint64_t bytes; /* of the largest */
+    uint64_t bytes; /* the size of the largest copy */
 };
 
 enum partner_state { PARTNER_IDLE, PARTNER_SENDS, PARTNER_FAILED };
 
-/* Sends a copy; the one that is under way is given up. drop_below: of that step all copies of the
- * epoch have arrived, so that the receiver removes older ones of the same shard, and any of epochs
- * before; -1: of none. */
+/* Starts sending a copy, and cancels any transfer in progress. drop_below is the newest step of
+ * this epoch whose copies have all arrived, or -1. The receiver keeps that step and removes the
+ * shard's other old copies. Unless drop_below is -1, copies of earlier epochs go too. */
 void partner_send(struct partner *partner, const struct partner_address *to,
                   const struct copy_id *id, int64_t drop_below, struct partner_turn turn);
-/* IDLE: the newest has arrived, or none was sent. text (256 bytes): why one failed. */
+/* Returns the state of the last transfer; PARTNER_IDLE if it succeeded or there was none. `text`
+ * (256 bytes) receives the reason for a failure. */
 enum partner_state partner_look(struct partner *partner, char *text);
 void partner_cancel(struct partner *partner);
 

@@ -1,10 +1,8 @@
-/* partner_receive.c - the thread that takes in the copies of workers of other hosts; see partner.h.
+/* partner_receive.c - the thread that receives copies from other hosts; see partner.h.
  *
- * A copy goes to a temporary file, and gets its name once its checksums fit. One comes at a time,
- * also where many workers of a large host send to the only member of a small one: in turn they take
- * no longer than side by side over the same network, and use up less of the cores, which are the
- * program's. Each has a bound, so that one that comes to nothing does not keep the others waiting
- * for longer than they do. */
+ * A copy goes to a temporary file, which is renamed once its checksums match. Senders are served
+ * one at a time: parallel transfers would share the same link and take more CPU from the program.
+ * Each transfer has a time limit, so a stalled sender cannot block the others for long. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -22,7 +20,8 @@ enum { POLL_MS = 100 };
 
 static const int64_t HEAD_LIMIT_NS = 2000000000, ACCEPT_PAUSE_NS = 10000000;
 
-/* What there is, once there is some. 0: nothing more comes, or not by then, or the task ended. */
+/* Waits for data and returns the bytes received. Returns 0 on end of stream, error, timeout or
+ * partner_end. */
 static size_t receive_some(const struct partner *partner, int fd, void *bytes, size_t size,
                            int64_t until_ns)
 {
@@ -54,9 +53,9 @@ static bool take_bytes(const struct partner *partner, int fd, int file, uint64_t
     return is_fine;
 }
 
-/* On a host without a worker nobody else removes what was sent there in epochs before. Of the same
- * shard the newest and the one of the newest set that is whole are enough: where no set is ever
- * whole, too. */
+/* Selects the copies that an arriving one makes obsolete. A shard needs only its newest copy and
+ * that of step drop_below. Earlier epochs are removed here too, because a host without a worker has
+ * nobody else to do it. */
 static bool is_older(void *context, const struct copy_id *id)
 {
     const struct partner_head *head = context;
@@ -75,7 +74,7 @@ static bool put_in_place(struct partner *partner, const char *temporary, const c
     return is_done;
 }
 
-/* One connection: a head, a file. */
+/* Receives, verifies and publishes the file that `head` announces. */
 static bool take_copy(struct partner *partner, int fd, struct partner_head *head)
 {
     struct copy_id id = head->id;
@@ -84,10 +83,9 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
     if (copy_directory(&partner->place, directory, NULL) != ONWARD_OK ||
         copy_path(&partner->place, &id, path, NULL) != ONWARD_OK)
         return false;
-    copy_sweep(&partner->place, is_older, head); /* first, so that there is room */
-    if (!copy_has_room(&partner->place,
-                       head->bytes)) /* the workers of this host need what there is */
-        return false;
+    copy_sweep(&partner->place, is_older, head); /* make room first */
+    if (!copy_has_room(&partner->place, head->bytes))
+        return false; /* a doomed write would take space from this host's workers */
     snprintf(temporary, sizeof temporary, "%s.tmp-%ld-partner", path, (long)getpid());
     int file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (file < 0)
@@ -101,8 +99,8 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
     return is_whole;
 }
 
-/* It is there where the connection is of a member: whoever says nothing must not keep others out.
- */
+/* Members send the head at once. The short time limit keeps a silent connection from blocking
+ * them. */
 static bool read_head(const struct partner *partner, int fd, struct partner_head *head)
 {
     char *next = (char *)head, *end = next + sizeof *head;
@@ -148,7 +146,7 @@ void *partner_receive(void *argument)
         if (poll(&poll_fd, 1, POLL_MS) <= 0)
             continue;
         int fd = accept(partner->listen_fd, NULL, NULL);
-        if (fd < 0) { /* gone again, or no descriptor to be had: not at once again */
+        if (fd < 0) { /* the peer left or descriptors ran out: do not spin */
             sleep_ns(ACCEPT_PAUSE_NS);
             continue;
         }

@@ -41,7 +41,8 @@ static int connect_to(const struct partner_address *to, int index)
     return -1;
 }
 
-/* Whether the order is still the newest; the connection can be cut from now on. */
+/* Publishes fd so that a cancellation can shut it down. Returns false if the order is cancelled
+ * already. */
 static bool register_connection(struct partner *partner, uint64_t number, int fd)
 {
     pthread_mutex_lock(&partner->mutex);
@@ -87,7 +88,7 @@ static bool send_whole(int fd, int file, uint64_t bytes)
     return send_file(fd, file, bytes) && hear_yes(fd, partner_copy_limit_s(bytes));
 }
 
-/* By whichever address leads to the process with the token. */
+/* Tries the receiver's addresses until a process accepts the token. */
 static bool deliver(struct partner *partner, const struct partner_order *order,
                     struct partner_head *head, int file)
 {
@@ -128,7 +129,7 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
     return is_done;
 }
 
-/* With the mutex held: waits for an order, and for an end of waiting that no signal tells. */
+/* Waits for an order, and returns false once the partner has ended. The caller holds the mutex. */
 static bool take_order(struct partner *partner)
 {
     while (!partner->has_order && !atomic_load(&partner->ended)) {
@@ -152,7 +153,7 @@ void *partner_deliver(void *argument)
         bool is_done = send_copy(partner, &order);
         pthread_mutex_lock(&partner->mutex);
         if (partner->order.number != order.number)
-            continue; /* given up */
+            continue; /* the order was cancelled or replaced */
         partner->sends = false;
         partner->has_failed = !is_done;
         if (!is_done)

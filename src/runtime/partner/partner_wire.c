@@ -1,5 +1,4 @@
-/* partner_wire.c - bytes of the partner level: what of them is taken for the head of a copy, and
- * how long either side waits for the other; see partner_wire.h. */
+/* partner_wire.c - validates heads and computes timeouts; see partner_wire.h. */
 #include "partner_wire.h"
 
 #include <errno.h>
@@ -35,14 +34,13 @@ int64_t partner_copy_limit_s(uint64_t bytes)
     return PARTNER_LIMIT_S + (int64_t)(bytes / PARTNER_BYTES_PER_S);
 }
 
-/* Parts may differ in size, so what counts is the largest of those before; and each of them may be
- * one that the receiver waits for in vain. */
+/* In the worst case, every copy ahead has the largest size and runs into its time limit. */
 int64_t partner_turn_limit_s(const struct partner_turn *turn)
 {
     return PARTNER_LIMIT_S + turn->count * partner_copy_limit_s(turn->bytes);
 }
 
-/* A worker's own copy, in an epoch that was agreed to here, or before. */
+/* A sender may offer only its own copy, from an epoch that this member has seen. */
 static bool id_fits(const struct partner *partner, const struct copy_id *id)
 {
     char name[COPY_NAME_BYTES];

@@ -1,4 +1,4 @@
-/* partner_wire.h - what the two sides of the partner level say to each other; see partner.h. */
+/* partner_wire.h - the protocol and the state that sender and receiver share; see partner.h. */
 #ifndef RUNTIME_PARTNER_WIRE_H
 #define RUNTIME_PARTNER_WIRE_H
 
@@ -12,11 +12,12 @@
 
 enum { PARTNER_NO = 'n', PARTNER_YES = 'y', PARTNER_LIMIT_S = 60, PARTNER_WINDOW_BYTES = 1 << 18 };
 
-/* A receiver takes one copy at a time, and reads it once more: what the slowest network and disk
- * that are put up with do of both, where all workers of a host send over one link. */
+/* Timeouts assume this lowest rate for receiving and verifying a copy. It allows for all workers of
+ * a host sharing one slow link. */
 enum { PARTNER_BYTES_PER_S = 128 << 10 };
 
-/* Then the bytes of the file come; one byte answers the head, and one the file. */
+/* A sender transmits this head and then the file. The receiver answers each with PARTNER_YES or
+ * PARTNER_NO. */
 struct partner_head {
     char magic[8];
     uint64_t token, bytes;
@@ -34,41 +35,41 @@ struct partner_order {
 
 struct partner {
     struct copy_place place;
-    char *directory, *task; /* of place */
+    char *directory, *task; /* own the strings of `place` */
     int64_t incarnation;
-    atomic_int_fast64_t newest_epoch; /* that an opening named here */
+    atomic_int_fast64_t newest_epoch; /* set by partner_see_epoch */
     struct partner_address address;
     int listen_fd;
-    pthread_mutex_t placing; /* held while a copy gets its name */
+    pthread_mutex_t placing; /* held while a received copy is renamed */
     atomic_bool ended;
     pthread_t receiver, sender;
 
-    pthread_mutex_t mutex; /* of what follows */
+    pthread_mutex_t mutex; /* guards the fields below */
     pthread_cond_t changed;
     bool has_order, sends, has_failed;
-    struct partner_order order; /* the newest: an older one is given up */
-    int fd;                     /* the connection that is under way; -1: none */
-    int receive_fd;             /* the same, of the receiver */
+    struct partner_order order; /* the newest order, which cancels older ones */
+    int fd;                     /* the sender's connection, or -1 */
+    int receive_fd;             /* the receiver's connection, or -1 */
     char text[256];
 };
 
-/* The threads. */
+/* The main functions of the two threads. */
 void *partner_receive(void *partner);
 void *partner_deliver(void *partner);
 
-/* partner_receive.c: deals with all that one connection says, whatever that is. */
+/* Handles one incoming connection, whose bytes are untrusted. */
 void partner_serve(struct partner *partner, int fd);
 
-/* Whether a head is of a copy that a member of this task and start may send to this process; of any
- * other one nothing follows. */
+/* Returns whether a head has this process's token and describes a valid copy of this
+ * incarnation. */
 bool partner_head_fits(const struct partner *partner, const struct partner_head *head);
-/* All of it, or false. */
+/* Sends all bytes, or returns false. */
 bool partner_write(int fd, const void *bytes, size_t size);
-/* No call waits longer. */
+/* Sets the socket's send and receive timeouts. */
 void partner_limit(int fd, int64_t limit_s);
-/* So long a copy may take, from the answer to its head on. */
+/* Returns the time allowed for a transfer after its head is accepted. */
 int64_t partner_copy_limit_s(uint64_t bytes);
-/* So long one waits for its turn. */
+/* Returns how long a sender waits for the receiver to accept its head. */
 int64_t partner_turn_limit_s(const struct partner_turn *turn);
 
 #endif

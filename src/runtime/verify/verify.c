@@ -26,8 +26,8 @@ enum {
     HEAD_COUNT
 };
 
-/* Between two comparisons the workers meet briefly, since steps become faster or slower. For the
- * first time they do so after a few steps, which give the first measure. */
+/* Between comparisons the workers meet briefly to measure the duration of a step again. The first
+ * meeting comes after FIRST_TALK_STEPS steps. */
 static const int64_t talk_pause_ns = 500000000;
 enum { FIRST_TALK_STEPS = 4, MEETING_NS = 30000 };
 
@@ -141,7 +141,7 @@ void verify_go_on(struct onward *ow)
     plan(ow);
 }
 
-/* All workers hold the same state, and it is right as far as anybody can tell. */
+/* Keeps the agreed state as the verified one, and starts a doubled step if one is due. */
 static void end_agreed(struct onward *ow, int64_t sum_ns)
 {
     struct verify *verify = ow->verify;
@@ -289,8 +289,8 @@ static enum verify_way compare(struct onward *ow)
     trial->values[trial->pass] = values;
     trial->core.sums[trial->pass] = (const uint64_t *)(values + HEAD_COUNT);
     trial->core.pass_count = trial->pass + 1;
-    int64_t sum_ns =
-        clock_ns() - begin_ns; /* the others would be waited for in the next step, too */
+    /* Waiting for other workers is not counted, since the next step would wait for them anyway. */
+    int64_t sum_ns = clock_ns() - begin_ns;
     if (transport_max(ow->transport, values, (int)count) != ONWARD_OK) {
         transport_note_loss(ow->transport);
         return VERIFY_WAIT;

@@ -31,7 +31,7 @@ void verify_release(struct onward *ow);
 /* Allocates the copy of the verified state early. Otherwise the first comparison allocates it. */
 void verify_prepare(struct onward *ow);
 
-/* An epoch opened, and this member has its role. */
+/* Call this when an epoch has opened and this member has its role. */
 void verify_opened(struct onward *ow);
 /* Adds the findings of verification to this member's report in an epoch change. */
 void verify_report(const struct onward *ow, struct change_report *report);
@@ -45,16 +45,17 @@ enum verify_way {
 /* Call this between two steps. It is collective over the team when a comparison is due. */
 enum verify_way verify_between_steps(struct onward *ow);
 
-/* The checksum of the state after the newest complete step; 0: nothing is verified. Local. */
+/* Returns the checksum of this worker's current state, or 0 if verification is off. The call is not
+ * collective. */
 uint64_t verify_sum_of_state(const struct onward *ow);
-/* The workers are to compare their states when they meet next, which is soon. */
+/* Asks the workers to compare their states at their next meeting. */
 void verify_want_comparison(struct onward *ow);
 
-/* A contribution, before it is added to a sum: notes its checksum where the step is doubled.
- * Returns the contribution, or one with a wrong bit where --inject asks for that. */
+/* Call this before a contribution is added to a sum; in a doubled step it records the checksum.
+ * Returns the contribution, or a corrupted one if --inject asks for a flip. */
 const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t subtask,
                                 const void *contribution);
-/* All contributions of this worker are in the sum, which is about to end. */
+/* Call this after this worker's last contribution to a sum. */
 void verify_sum(struct onward *ow, const struct sum *sum);
 
 #endif

@@ -84,11 +84,11 @@ static void name_steps(const struct onward *ow, int64_t step, char *text, size_t
 
 static void warn(struct onward *ow, const char *text)
 {
-    if (ow->verify->home.rank == 0) /* once is enough */
+    if (ow->verify->home.rank == 0) /* one warning for all workers */
         onward_warn(ow, text);
 }
 
-/* No later start is to take the state of a processor that computes wrong bits. */
+/* The local copy is disowned first, so that no later start restores this worker's faulty state. */
 static void end_myself(struct onward *ow)
 {
     slots_disown(ow);
@@ -157,7 +157,7 @@ static enum verify_way blame_program(struct onward *ow, const struct verdict *ve
     return give_up(ow, text);
 }
 
-/* Libraries choose their code by what a processor can do, and round differently in each. */
+/* Math libraries pick different code for different processors, and so round differently. */
 static enum verify_way blame_processors(struct onward *ow, const char *steps, const char *item)
 {
     char text[TEXT_BYTES];
@@ -204,7 +204,7 @@ static enum verify_way settle(struct onward *ow, const struct verdict *verdict, 
     }
 }
 
-/* The state that the task has from here on is the verified one. */
+/* Rolls back to the verified state and returns to the usual lineup. */
 static void leave_trial(struct onward *ow)
 {
     struct verify *verify = ow->verify;

@@ -9,16 +9,15 @@
 
 /* The verified state, in memory of this process. */
 struct verify_copy {
-    unsigned char *bytes; /* NULL: no room was taken yet */
+    unsigned char *bytes; /* NULL until verify_reserve succeeds */
     uint64_t size;
     int64_t sum;   /* result of verify_state_sum */
     int64_t step;  /* -1: there is none */
     int64_t epoch; /* the epoch in which all workers had this state */
 };
 
-/* Checksums of what this worker adds to the sums since the verified state, in the order of the
- * sums; each covers those before it. One list for the first time that the steps are done, and one
- * for the second time. */
+/* Running checksums of this worker's contributions to each sum since the verified state. sums[0] is
+ * from the first pass, and sums[1] from the repetition. */
 struct verify_log {
     uint64_t *sums[2];
     int64_t *steps; /* the step of each sum in the first pass */
@@ -91,7 +90,7 @@ struct verify {
 bool verify_is_on(const struct onward *ow);
 /* Continues from the verified state in the usual lineup. */
 void verify_go_on(struct onward *ow);
-/* This worker cannot take part: a new epoch begins, in which all start anew. */
+/* Forces an epoch change, because this worker cannot continue the trial. */
 enum verify_way verify_fail(struct onward *ow);
 
 /* verify_trial.c */
@@ -110,7 +109,7 @@ void verify_trial_leave(struct onward *ow);
 bool verify_reserve(struct onward *ow);
 /* Keeps the current state as the verified one. sum is its verify_state_sum. */
 void verify_keep(struct onward *ow, int64_t sum);
-/* The copy becomes the state again. */
+/* Restores the state from the verified copy. */
 void verify_go_back(struct onward *ow);
 /* Fills in a checksum for each array. Returns a combined checksum from 1 to 2^63 - 1. */
 int64_t verify_state_sum(const struct onward *ow, uint64_t *arrays);

@@ -46,7 +46,8 @@ void verify_trial_double(struct onward *ow)
     trial->end_step = ow->complete_step + 1;
 }
 
-/* Each lineup has its communicator, which is made once an epoch. Collective. */
+/* Switches to the lineup's communicator, which is created at its first use in an epoch. The call is
+ * collective. */
 static int use_lineup(struct onward *ow, const struct verdict_lineup *lineup, int32_t rank)
 {
     struct verify *verify = ow->verify;
