@@ -111,25 +111,20 @@ static void *beat(void *argument)
     return NULL;
 }
 
-static bool read_interval(struct heart *heart, const char *text)
+static int read_interval(struct heart *heart, struct error *error)
 {
+    const char *text = getenv("ONWARD_DETECT_S");
     char *end = (char *)"";
     double detect_s = text && *text ? strtod(text, &end) : default_detect_s;
+    if (*end != '\0' || !isfinite(detect_s) || detect_s <= 0)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "environment variable ONWARD_DETECT_S is '%s', expected a number of "
+                         "seconds above 0",
+                         text);
     double interval_s = detect_s / beats_per_detection;
     heart->interval_s = interval_s < min_interval_s   ? min_interval_s
                         : interval_s > max_interval_s ? max_interval_s
                                                       : interval_s;
-    return *end == '\0' && isfinite(detect_s) && detect_s > 0;
-}
-
-static int read_environment(struct heart *heart, struct error *error)
-{
-    const char *detect = getenv("ONWARD_DETECT_S");
-    if (!read_interval(heart, detect))
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "environment variable ONWARD_DETECT_S is '%s', expected a number of "
-                         "seconds above 0",
-                         detect);
     return ONWARD_OK;
 }
 
@@ -167,7 +162,7 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
     int code = beat_sender_open(&heart->sender, target, error);
     heart->beat.token = heart->sender.token;
     if (code == ONWARD_OK)
-        code = read_environment(heart, error);
+        code = read_interval(heart, error);
     /* Announce the process now, because it may end before the thread first runs. */
     if (code == ONWARD_OK)
         send_beat(heart, false);

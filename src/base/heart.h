@@ -3,8 +3,8 @@
  * A thread sends several heartbeats (beat.h) per detection time, without MPI. Each heartbeat
  * reports the struct heart_marks, which the main thread updates in a few nanoseconds. Without a
  * launcher there is no thread. */
-#ifndef RUNTIME_HEART_H
-#define RUNTIME_HEART_H
+#ifndef BASE_HEART_H
+#define BASE_HEART_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -26,20 +26,25 @@ static const char *after(const char *text, const char *prefix)
     return strncmp(text, prefix, length) == 0 ? text + length : NULL;
 }
 
+/* Returns the index of `text` in names[1] to names[last], or 0. */
+static unsigned find_name(const char *text, const char *const *names, unsigned last)
+{
+    for (unsigned i = 1; i <= last; i++)
+        if (names[i] && strcmp(text, names[i]) == 0)
+            return i;
+    return 0;
+}
+
 static bool parse_target(const char *text, struct inject_fault *fault)
 {
-    static const struct {
-        const char *name;
-        enum inject_target target;
-    } named[] = {
-        {"controller", INJECT_CONTROLLER}, {"spare", INJECT_SPARE}, {"newcomer", INJECT_NEWCOMER}};
+    static const char *const names[] = {[INJECT_CONTROLLER] = "controller",
+                                        [INJECT_SPARE] = "spare",
+                                        [INJECT_NEWCOMER] = "newcomer"};
     const char *value;
     int64_t number;
-    for (size_t i = 0; i < sizeof named / sizeof *named; i++)
-        if (strcmp(text, named[i].name) == 0) {
-            fault->target = named[i].target;
-            return true;
-        }
+    fault->target = find_name(text, names, INJECT_NEWCOMER);
+    if (fault->target)
+        return true;
     if ((value = after(text, "worker=")) && take_number(value, INT32_MAX, &number)) {
         fault->target = INJECT_WORKER;
         fault->index = (int32_t)number;
@@ -65,13 +70,9 @@ static bool parse_phase(const char *text, struct inject_fault *fault)
         [INJECT_PHASE_COMPARE] = "compare", [INJECT_PHASE_REPEAT] = "repeat",
         [INJECT_PHASE_VERDICT] = "verdict",
     };
-    for (int phase = INJECT_PHASE_SUM; phase <= INJECT_PHASE_LAST; phase++)
-        if (strcmp(text, names[phase]) == 0) {
-            fault->trigger = INJECT_AT_PHASE;
-            fault->phase = (enum inject_phase)phase;
-            return true;
-        }
-    return false;
+    fault->trigger = INJECT_AT_PHASE;
+    fault->phase = find_name(text, names, INJECT_PHASE_LAST);
+    return fault->phase != 0;
 }
 
 static bool parse_trigger(const char *text, struct inject_fault *fault)
@@ -88,12 +89,8 @@ static bool parse_kind(const char *text, struct inject_fault *fault)
 {
     static const char *const names[] = {
         [INJECT_KILL] = "kill", [INJECT_STOP] = "stop", [INJECT_FLIP] = "flip"};
-    for (int kind = INJECT_KILL; kind <= INJECT_FLIP; kind++)
-        if (strcmp(text, names[kind]) == 0) {
-            fault->kind = (enum inject_kind)kind;
-            return true;
-        }
-    return false;
+    fault->kind = find_name(text, names, INJECT_FLIP);
+    return fault->kind != 0;
 }
 
 /* Only workers compute, so only a worker can have a bit flipped. */

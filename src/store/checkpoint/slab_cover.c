@@ -12,7 +12,7 @@ static const uint64_t bases[ONWARD_MAX_DIMS] = {
     0x0a3b195354a39b70, 0x1b03738712fad5c8, 0x13198a2e03707344, 0x04093822299f31d0,
     0x082efa98ec4e6c89, 0x052821e638d01377, 0x1e5466cf34e90c6c, 0x00ac29b7c97c50dd};
 
-static uint64_t plus(uint64_t a, uint64_t b)
+uint64_t slab_weight_sum(uint64_t a, uint64_t b)
 {
     uint64_t sum = a + b;
     return sum >= PRIME ? sum - PRIME : sum;
@@ -21,7 +21,7 @@ static uint64_t plus(uint64_t a, uint64_t b)
 static uint64_t times(uint64_t a, uint64_t b)
 {
     unsigned __int128 product = (unsigned __int128)a * b;
-    return plus((uint64_t)product & PRIME, (uint64_t)(product >> 61));
+    return slab_weight_sum((uint64_t)product & PRIME, (uint64_t)(product >> 61));
 }
 
 static uint64_t power(uint64_t base, uint64_t exponent)
@@ -40,10 +40,10 @@ static uint64_t series(uint64_t ratio, uint64_t terms)
 {
     uint64_t sum = 0, next = 1; /* the sum so far, and the next term */
     for (int bit = 63; bit >= 0; bit--) {
-        sum = times(sum, plus(next, 1));
+        sum = times(sum, slab_weight_sum(next, 1));
         next = times(next, next);
         if (terms >> bit & 1) {
-            sum = plus(times(sum, ratio), 1);
+            sum = slab_weight_sum(times(sum, ratio), 1);
             next = times(next, ratio);
         }
     }
@@ -58,7 +58,7 @@ static uint64_t line_weight(const struct onward_slab *slab, int d, const uint64_
     uint64_t whole = rest > 0 ? count - 1 : count;
     uint64_t blocks = times(series(power(base, slab->stride[d]), whole), series(base, block));
     uint64_t cut = times(power(base, whole * slab->stride[d]), series(base, rest));
-    return times(power(base, slab->start[d]), plus(blocks, cut));
+    return times(power(base, slab->start[d]), slab_weight_sum(blocks, cut));
 }
 
 uint64_t slab_weight(const struct onward_slab *slab, int ndims, const uint64_t *dims)
@@ -67,9 +67,4 @@ uint64_t slab_weight(const struct onward_slab *slab, int ndims, const uint64_t *
     for (int d = 0; d < ndims; d++)
         weight = times(weight, line_weight(slab, d, dims));
     return weight;
-}
-
-uint64_t slab_weight_sum(uint64_t a, uint64_t b)
-{
-    return plus(a, b);
 }

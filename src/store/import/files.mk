@@ -10,8 +10,6 @@ libimport_la_SOURCES = \
 	src/store/import/import_classes.h \
 	src/store/import/import_columns.c \
 	src/store/import/import_csv.c \
-	src/store/import/import_element.c \
-	src/store/import/import_element.h \
 	src/store/import/import_field.c \
 	src/store/import/import_field.h \
 	src/store/import/import_idx.c \

@@ -11,10 +11,47 @@
 #include <zlib.h>
 
 #include "import.h"
-#include "import_element.h"
 #include "import_internal.h"
 
 enum { GZIP_BUFFER_BYTES = 1 << 17 };
+
+/* The types of elements, which are all big-endian. */
+enum { IDX_UNSIGNED_BYTE = 8, IDX_BYTE = 9, IDX_INT16 = 11, IDX_INT32, IDX_FLOAT, IDX_DOUBLE };
+
+/* The size of one element of a type; 0 for an unknown type. */
+static size_t element_bytes(int type)
+{
+    static const size_t bytes[] = {[IDX_UNSIGNED_BYTE] = 1, [IDX_BYTE] = 1,  [IDX_INT16] = 2,
+                                   [IDX_INT32] = 4,         [IDX_FLOAT] = 4, [IDX_DOUBLE] = 8};
+    return type >= 0 && (size_t)type < sizeof bytes / sizeof bytes[0] ? bytes[type] : 0;
+}
+
+static double element_value(int type, const uint8_t *bytes)
+{
+    uint64_t bits = 0;
+    uint32_t half;
+    float single;
+    double number;
+    for (size_t i = 0; i < element_bytes(type); i++)
+        bits = bits << 8 | bytes[i];
+    half = (uint32_t)bits;
+    memcpy(&single, &half, sizeof single);
+    memcpy(&number, &bits, sizeof number);
+    switch (type) {
+    case IDX_BYTE:
+        return (int8_t)bits;
+    case IDX_INT16:
+        return (int16_t)bits;
+    case IDX_INT32:
+        return (int32_t)bits;
+    case IDX_FLOAT:
+        return (double)single;
+    case IDX_DOUBLE:
+        return number;
+    default:
+        return (double)bits;
+    }
+}
 
 struct idx_file {
     const char *path;
