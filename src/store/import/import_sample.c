@@ -127,7 +127,7 @@ static void count_decimals(const struct sample_line *line, char separator,
         bool has_comma = field_number(&comma, &field, &by_comma);
         decimals->points += has_point && !has_comma;
         decimals->commas += has_comma && !has_point;
-        if (has_point && has_comma && by_point > by_comma) {
+        if (has_point && has_comma && fabs(by_point) > fabs(by_comma)) {
             decimals->unclear_commas++;
             field_shown(&field, decimals->unclear);
         }

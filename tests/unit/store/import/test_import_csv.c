@@ -269,6 +269,16 @@ static const struct {
     struct import_options options;
     const char *text, *rows, *line, *warning;
 } decided[] = {
+    {{.label_column = IMPORT_LABEL_AUTO},
+     "a;class\n-1.234;0\n2.345;1\n",
+     "-1.234 0;2.345 1;",
+     "",
+     ""},
+    {{.label_column = IMPORT_LABEL_AUTO},
+     "a;class\n-1,234;0\n-2,345;1\n",
+     "-1.234 0;-2.345 1;",
+     "",
+     ""},
     {{.label_column = IMPORT_LABEL_AUTO, .label_name = "width"},
      "length,width,class\n4.7,1,7\n6,0,8\n",
      "4.7 7 1;6 8 0;",
