@@ -55,7 +55,7 @@ void verify_want_comparison(struct onward *ow);
  * Returns the contribution, or a corrupted one if --inject asks for a flip. */
 const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t subtask,
                                 const void *contribution);
-/* Call this after this worker's last contribution to a sum. */
+/* All contributions of this worker are in the sum, which is about to end. */
 void verify_sum(struct onward *ow, const struct sum *sum);
 
 #endif
