@@ -1,5 +1,5 @@
-/* heart.c - the thread that sends heartbeats. A datagram that does not go out is not sent again:
- * the next beat follows soon, and one in eight is enough. */
+/* heart.c - the thread that sends heartbeats. A lost datagram is not sent again, since the launcher
+ * needs only one heartbeat per detection time. */
 #include "heart.h"
 
 #include <errno.h>
@@ -23,11 +23,11 @@ static const double min_interval_s = 0.2, max_interval_s = 1;
 
 struct heart {
     const struct heart_marks *marks;
-    struct beat beat; /* the newest */
+    struct beat beat; /* the last heartbeat sent */
     struct beat_sender sender;
     double interval_s;
-    uint32_t stay_ms; /* of the main thread in the program, so far */
-    uint32_t told;    /* by this thread, for a controller that spawns */
+    uint32_t stay_ms; /* how long the main thread has been in the program since its last move */
+    uint32_t told;    /* status updates counted on behalf of a spawning controller */
     uint64_t moved;   /* moves counted on behalf of a busy main thread */
     pthread_t thread;
     pthread_mutex_t mutex;
@@ -35,8 +35,8 @@ struct heart {
     bool ended;
 };
 
-/* How long the main thread has been in its step is counted in beats: then a time in which the whole
- * process was stopped does not make it long. */
+/* The main thread's time in a step is counted in heartbeats, not by the clock. Time during which
+ * the whole process was stopped therefore does not count. */
 static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place)
 {
     bool stays = place == BEAT_STEP && heart->beat.place == place && heart->beat.moves == moves;
@@ -45,8 +45,8 @@ static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place)
         heart->beat.longest_ms = heart->stay_ms;
 }
 
-/* A controller that spawns cannot tell anything, and must not be taken for one that is silent: its
- * watchdog ends it alone, where the launcher would end the whole job. */
+/* A controller that is blocked in a spawn makes no status updates, so extra ones are counted.
+ * Otherwise the launcher would end the whole job, where the watchdog ends only the controller. */
 static uint32_t count_tellings(struct heart *heart)
 {
     const struct heart_marks *marks = heart->marks;
@@ -111,25 +111,20 @@ static void *beat(void *argument)
     return NULL;
 }
 
-static bool read_interval(struct heart *heart, const char *text)
+static int read_interval(struct heart *heart, struct error *error)
 {
+    const char *text = getenv("ONWARD_DETECT_S");
     char *end = (char *)"";
     double detect_s = text && *text ? strtod(text, &end) : default_detect_s;
+    if (*end != '\0' || !isfinite(detect_s) || detect_s <= 0)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "environment variable ONWARD_DETECT_S is '%s', expected a number of "
+                         "seconds above 0",
+                         text);
     double interval_s = detect_s / beats_per_detection;
     heart->interval_s = interval_s < min_interval_s   ? min_interval_s
                         : interval_s > max_interval_s ? max_interval_s
                                                       : interval_s;
-    return *end == '\0' && isfinite(detect_s) && detect_s > 0;
-}
-
-static int read_environment(struct heart *heart, struct error *error)
-{
-    const char *detect = getenv("ONWARD_DETECT_S");
-    if (!read_interval(heart, detect))
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "environment variable ONWARD_DETECT_S is '%s', expected a number of "
-                         "seconds above 0",
-                         detect);
     return ONWARD_OK;
 }
 
@@ -167,7 +162,7 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
     int code = beat_sender_open(&heart->sender, target, error);
     heart->beat.token = heart->sender.token;
     if (code == ONWARD_OK)
-        code = read_environment(heart, error);
+        code = read_interval(heart, error);
     /* Announce the process now, because it may end before the thread first runs. */
     if (code == ONWARD_OK)
         send_beat(heart, false);

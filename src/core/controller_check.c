@@ -1,15 +1,14 @@
-/* controller_check.c - every invariant of the controller, walked one after the other.
+/* controller_check.c - checks every invariant of the controller.
  *
- * Used after each event in tests and the simulator, and by controller_load to judge bytes from
- * another process: so it must be safe for any values in the members, and it recounts every counter.
- */
+ * Tests and the simulator run the check after each event. controller_load runs it on bytes from
+ * another process, so it must be safe for arbitrary field values. */
 #include "controller_state.h"
 
 #include "lineup.h"
 
 typedef const char *check(const struct controller *state);
 
-/* Values that are counts of steps or microseconds, from `lowest` up. */
+/* Checks a number of steps or microseconds. */
 static bool in_range(int64_t value, int64_t lowest)
 {
     return value >= lowest && value <= 8 * POLICY_MAX_US;
@@ -80,8 +79,9 @@ static const char *check_planner(const struct checkpoint_planner *planner)
     return NULL;
 }
 
-const char *controller_check_plain(const struct controller_plain *plain)
+const char *controller_check_plain(const struct controller *state)
 {
+    const struct controller_plain *plain = &state->plain;
     if (!policy_is_valid(&plain->policy))
         return "the policy is out of range";
     if (!flags_are_valid(plain))
@@ -107,11 +107,6 @@ const char *controller_check_plain(const struct controller_plain *plain)
     if (plain->desired > policy_ceiling(&plain->policy, plain->max_workers))
         return "more workers are desired than there may be";
     return check_planner(&plain->checkpoint);
-}
-
-static const char *check_plain(const struct controller *state)
-{
-    return controller_check_plain(&state->plain);
 }
 
 static const char *check_member(const struct roster_member *member)
@@ -155,7 +150,8 @@ static const char *check_roster(const struct controller *state)
     return controllers > 1 ? "there is more than one controller" : NULL;
 }
 
-/* No lost member and, once it opened, no draining one; a dedicated controller never. */
+/* A lineup holds lost or draining members only during a change. It never holds a dedicated
+ * controller. */
 static const char *check_lineup(const struct controller *state)
 {
     const struct controller_plain *plain = &state->plain;
@@ -240,8 +236,8 @@ static const char *check_steps(const struct controller *state)
 
 const char *controller_check(const struct controller *state)
 {
-    static check *const checks[] = {check_plain,    check_roster,   check_lineup,
-                                    check_subtasks, check_counters, check_steps};
+    static check *const checks[] = {controller_check_plain, check_roster,   check_lineup,
+                                    check_subtasks,         check_counters, check_steps};
     for (uint32_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         const char *wrong = checks[i](state);
         if (wrong != NULL)

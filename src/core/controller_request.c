@@ -1,25 +1,17 @@
-/* controller_request.c - what the operator asks for: checkpoint, stop, scale, drain, undrain.
+/* controller_request.c - the operator's requests: checkpoint, stop, scale, drain, undrain.
  *
- * A request is judged first, and changes something only where it fits: a scale below the minimum,
- * say, is refused. What would change the lineup comes too late once the task does its final work
- * or was asked to stop: it would only hold up the end. */
+ * A request is judged before it changes anything. Changes of the lineup are refused once the task
+ * is finishing or stopping, since they would only delay the end. */
 #include "controller_state.h"
 
-static int request_checkpoint(struct controller_plain *plain)
+static void request_checkpoint(struct controller_plain *plain)
 {
     plain->checkpoint.requested = 1;
     plain->checkpoint.requested_step = plain->checkpoint.front_step;
-    return 0;
 }
 
-static int request_stop(struct controller_plain *plain)
-{
-    end_ask_stop(plain);
-    return 0;
-}
-
-static int request_scale(struct controller *state, uint32_t count,
-                         struct controller_actions *actions)
+static void request_scale(struct controller *state, uint32_t count,
+                          struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;
     plain->max_workers = count;
@@ -29,7 +21,6 @@ static int request_scale(struct controller *state, uint32_t count,
     if (plain->desired < state->lineup_size ||
         (plain->desired > state->lineup_size && controller_spare_count(state) > 0))
         change_want(state, true, actions);
-    return 0;
 }
 
 static bool is_meant(const struct roster_member *member, const struct controller_event *event)
@@ -50,7 +41,8 @@ static uint32_t meant_count(const struct controller *state, const struct control
     return count;
 }
 
-/* Spares take over; nobody is spawned in place of who was asked to leave. */
+/* Lowers the desired size, so that drained workers are replaced by spares but not by spawns. The
+ * size never falls below min_workers. */
 static void expect_fewer(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
@@ -61,29 +53,27 @@ static void expect_fewer(struct controller *state)
         plain->desired = usable;
 }
 
-static int request_drain(struct controller *state, const struct controller_event *event,
-                         struct controller_actions *actions)
+static void request_drain(struct controller *state, const struct controller_event *event,
+                          struct controller_actions *actions)
 {
     for (uint32_t i = 0; i < state->roster.count; i++)
         if (is_meant(state->roster.members[i], event))
             state->roster.members[i]->shown.state = MEMBER_DRAINING;
     expect_fewer(state);
     change_want(state, true, actions);
-    return 0;
 }
 
-static int request_undrain(struct controller *state, const struct controller_event *event,
-                           struct controller_actions *actions)
+static void request_undrain(struct controller *state, const struct controller_event *event,
+                            struct controller_actions *actions)
 {
     for (uint32_t i = 0; i < state->roster.count; i++) {
         struct roster_member *member = state->roster.members[i];
         if (!is_meant(member, event))
             continue;
         member->shown.state = MEMBER_READY;
-        member->waited = 0; /* they come back as if they joined */
+        member->waited = 0; /* an undrained member counts as newly joined */
     }
     change_want(state, true, actions);
-    return 0;
 }
 
 static enum request_verdict judge_scale(const struct controller_policy *policy, uint32_t count)
@@ -93,7 +83,7 @@ static enum request_verdict judge_scale(const struct controller_policy *policy, 
     return count > CONTROLLER_MAX_MEMBERS ? REQUEST_BEYOND_LIMIT : REQUEST_FITS;
 }
 
-/* Of those who are there without those who leave, and those who can come in their place. */
+/* Counts the workers available after a drain, including those that could be spawned. */
 static uint64_t workers_after(const struct controller *state, const struct controller_event *drain,
                               uint32_t leaving)
 {
@@ -135,16 +125,15 @@ int request_take(struct controller *state, const struct controller_event *event,
 {
     if (controller_judge_request(state, event) != REQUEST_FITS)
         return -1;
-    switch (event->request) {
-    case REQUEST_CHECKPOINT:
-        return request_checkpoint(&state->plain);
-    case REQUEST_STOP:
-        return request_stop(&state->plain);
-    case REQUEST_SCALE:
-        return request_scale(state, event->count, actions);
-    case REQUEST_DRAIN:
-        return request_drain(state, event, actions);
-    default:
-        return request_undrain(state, event, actions);
-    }
+    if (event->request == REQUEST_CHECKPOINT)
+        request_checkpoint(&state->plain);
+    else if (event->request == REQUEST_STOP)
+        end_ask_stop(&state->plain);
+    else if (event->request == REQUEST_SCALE)
+        request_scale(state, event->count, actions);
+    else if (event->request == REQUEST_DRAIN)
+        request_drain(state, event, actions);
+    else
+        request_undrain(state, event, actions);
+    return 0;
 }

@@ -11,10 +11,47 @@
 #include <zlib.h>
 
 #include "import.h"
-#include "import_element.h"
 #include "import_internal.h"
 
 enum { GZIP_BUFFER_BYTES = 1 << 17 };
+
+/* The types of elements, which are all big-endian. */
+enum { IDX_UNSIGNED_BYTE = 8, IDX_BYTE = 9, IDX_INT16 = 11, IDX_INT32, IDX_FLOAT, IDX_DOUBLE };
+
+/* The size of one element of a type; 0 for an unknown type. */
+static size_t element_bytes(int type)
+{
+    static const size_t bytes[] = {[IDX_UNSIGNED_BYTE] = 1, [IDX_BYTE] = 1,  [IDX_INT16] = 2,
+                                   [IDX_INT32] = 4,         [IDX_FLOAT] = 4, [IDX_DOUBLE] = 8};
+    return type >= 0 && (size_t)type < sizeof bytes / sizeof bytes[0] ? bytes[type] : 0;
+}
+
+static double element_value(int type, const uint8_t *bytes)
+{
+    uint64_t bits = 0;
+    uint32_t half;
+    float single;
+    double number;
+    for (size_t i = 0; i < element_bytes(type); i++)
+        bits = bits << 8 | bytes[i];
+    half = (uint32_t)bits;
+    memcpy(&single, &half, sizeof single);
+    memcpy(&number, &bits, sizeof number);
+    switch (type) {
+    case IDX_BYTE:
+        return (int8_t)bits;
+    case IDX_INT16:
+        return (int16_t)bits;
+    case IDX_INT32:
+        return (int32_t)bits;
+    case IDX_FLOAT:
+        return (double)single;
+    case IDX_DOUBLE:
+        return number;
+    default:
+        return (double)bits;
+    }
+}
 
 struct idx_file {
     const char *path;
@@ -124,11 +161,6 @@ static int idx_read_head(struct idx_file *idx, int min_ndims, int max_ndims, str
     return ONWARD_OK;
 }
 
-static void idx_close(struct idx_file *idx)
-{
-    gzclose_r(idx->file);
-}
-
 static int idx_open(struct idx_file *idx, const char *path, int min_ndims, int max_ndims,
                     struct error *error)
 {
@@ -141,7 +173,7 @@ static int idx_open(struct idx_file *idx, const char *path, int min_ndims, int m
     gzbuffer(idx->file, GZIP_BUFFER_BYTES);
     int code = idx_read_head(idx, min_ndims, max_ndims, error);
     if (code != ONWARD_OK)
-        idx_close(idx);
+        gzclose_r(idx->file);
     return code;
 }
 
@@ -231,7 +263,7 @@ static int read_labels(const struct import_split *split, const struct import_lay
                          split->labels, labels.dims[0], layout->rows, split->features);
     if (code == ONWARD_OK)
         code = stream_labels(&labels, layout, known, output, error);
-    idx_close(&labels);
+    gzclose_r(labels.file);
     return code;
 }
 
@@ -243,7 +275,7 @@ static int survey(const struct import_split *split, struct import_layout *layout
     int code = idx_open(&features, split->features, 2, IMPORT_MAX_DIMS, error);
     if (code != ONWARD_OK)
         return code;
-    idx_close(&features);
+    gzclose_r(features.file);
     *layout = (struct import_layout){.name = split->name,
                                      .x_type = features.type == IDX_UNSIGNED_BYTE ? ONWARD_BYTE
                                                                                   : ONWARD_FLOAT,
@@ -334,7 +366,7 @@ static int copy_split(const struct import_split *split, const struct import_layo
         code = error_set(error, ONWARD_ERR_INPUT, "%s: changed while it was read", split->features);
     else
         code = copy_samples(&features, layout, output, options, error);
-    idx_close(&features);
+    gzclose_r(features.file);
     return code;
 }
 
@@ -367,10 +399,7 @@ static int write_output(const struct import_split *splits, uint32_t split_count,
         return code;
     for (uint32_t i = 0; i < split_count && code == ONWARD_OK; i++)
         code = copy_split(&splits[i], &layouts[i], known, file, options, error);
-    if (code == ONWARD_OK)
-        return import_finish(file, error);
-    import_abandon(file);
-    return code;
+    return import_finish(file, code, error);
 }
 
 /* Reports the sizes and classes that the first pass found, and writes the output. */

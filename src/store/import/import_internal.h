@@ -67,15 +67,15 @@ int import_check_splits(const struct import_split *splits, uint32_t split_count,
 int import_check_target(const struct import_split *splits, uint32_t split_count, const char *output,
                         struct error *error);
 
-/* Lays the output out under a temporary name. On success finish or abandon it. */
+/* Lays the output out under a temporary name. After success, call import_finish. */
 int import_create(struct import_output *output, const char *path,
                   const struct import_content *content, struct error *error);
 /* Writes rows first .. first+rows-1 of x and y, given in their stored types. A NULL x or y is
  * skipped. */
 int import_write(struct import_output *output, const struct import_layout *layout, uint64_t first,
                  uint64_t rows, const void *x, const void *y, struct error *error);
-int import_finish(struct import_output *output, struct error *error);
-void import_abandon(struct import_output *output);
+/* Publishes the output if `code` is ONWARD_OK, and removes it otherwise. */
+int import_finish(struct import_output *output, int code, struct error *error);
 
 /* Hands a line to options->tell. */
 void import_tell(const struct import_options *options, bool is_warning, const char *format, ...)
