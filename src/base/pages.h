@@ -4,8 +4,9 @@
 
 #include <stddef.h>
 
-/* Allocates memory aligned to 64 bytes, or returns NULL. Release it with free(). Large allocations
- * ask for huge pages: the first use of 100 MB then takes 12 ms instead of 70. */
+/* Allocates memory aligned to 64 bytes, or returns NULL. Release it with free(). From 2 MiB on it
+ * is aligned to huge pages and asks for them: the first use of 100 MB then takes 12 ms instead
+ * of 70. */
 void *pages_allocate(size_t bytes);
 
 #endif

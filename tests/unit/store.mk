@@ -2,6 +2,7 @@ unit_tests += \
 	tests/unit/store/rundir/test_rundir_files \
 	tests/unit/store/rundir/test_rundir \
 	tests/unit/store/rundir/test_rundir_life \
+	tests/unit/store/io/test_read_queue \
 	tests/unit/store/io/test_summed \
 	tests/unit/store/checkpoint/test_checkpoint \
 	tests/unit/store/checkpoint/test_copy \
@@ -119,3 +120,5 @@ tests_unit_store_checkpoint_test_fence_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_retain_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_retain_LDADD = $(store_test_ldadd)
 script_tests += tests/unit/store/checkpoint/ckpt.sh tests/unit/store/import/import.sh
+tests_unit_store_io_test_read_queue_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_io_test_read_queue_LDADD = $(store_test_ldadd)

@@ -37,13 +37,29 @@ bool reader_reads_ahead(const struct reader *reader)
     return reader->uncached.x != NULL;
 }
 
-void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count)
+void reader_bypass_cache(struct reader *reader, uint64_t most_rows)
+{
+    if (reader->uncached.x)
+        direct_bypass_cache(reader->uncached.x, most_rows);
+}
+
+/* The classes are small, so they always go through the page cache. */
+void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
+                   bool is_in_order)
 {
     struct uncached *uncached = &reader->uncached;
+    size_t queued = 0;
     if (uncached->x && !uncached->ahead)
-        uncached->ahead = ahead_start(uncached->x, uncached->y);
-    if (uncached->ahead && count > 0)
-        ahead_add(uncached->ahead, runs, count);
+        uncached->ahead = ahead_start();
+    if (!uncached->ahead || count == 0)
+        return;
+    while (is_in_order && queued < count &&
+           direct_queue(uncached->x, runs[queued].first, runs[queued].count))
+        queued++;
+    if (queued < count)
+        ahead_add(uncached->ahead, uncached->x, runs + queued, count - queued);
+    if (uncached->y)
+        ahead_add(uncached->ahead, uncached->y, runs, count);
 }
 
 uint32_t reader_classes(const struct reader *reader)

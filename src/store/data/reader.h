@@ -70,8 +70,12 @@ bool reader_lacks_scale(struct reader *reader);
 bool reader_use_units(struct reader *reader);
 
 /* Announces rows that will be read soon, and returns at once. The disk fetches them meanwhile. From
- * the first call on, the kernel no longer guesses which rows come next. */
-void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count);
+ * the first call on, the kernel no longer guesses which rows come next. `is_in_order` promises that
+ * each run is read whole, after all earlier runs with that promise. */
+void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
+                   bool is_in_order);
+/* Lets runs of up to most_rows rows bypass the page cache, if they are announced in order. */
+void reader_bypass_cache(struct reader *reader, uint64_t most_rows);
 /* Returns whether reader_expect has an effect: the split is contiguous, and it is not cached. */
 bool reader_reads_ahead(const struct reader *reader);
 

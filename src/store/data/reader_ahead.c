@@ -7,25 +7,29 @@
 
 enum { QUEUE_RUNS = 1 << 16 };
 
+struct request {
+    const struct direct *dataset;
+    struct reader_run run;
+};
+
 struct ahead {
-    const struct direct *x, *y;
     pthread_t thread;
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t changed;
     bool is_stopped;
     uint64_t added, taken; /* counts of runs since the start */
-    struct reader_run queue[QUEUE_RUNS];
+    struct request queue[QUEUE_RUNS];
 };
 
 /* Waits for the next run. Returns false once the thread is to end. */
-static bool take_run(struct ahead *ahead, struct reader_run *run)
+static bool take_run(struct ahead *ahead, struct request *request)
 {
     pthread_mutex_lock(&ahead->lock);
     while (!ahead->is_stopped && ahead->taken == ahead->added)
         pthread_cond_wait(&ahead->changed, &ahead->lock);
     bool has_run = !ahead->is_stopped;
     if (has_run)
-        *run = ahead->queue[ahead->taken++ % QUEUE_RUNS];
+        *request = ahead->queue[ahead->taken++ % QUEUE_RUNS];
     pthread_mutex_unlock(&ahead->lock);
     return has_run;
 }
@@ -33,22 +37,17 @@ static bool take_run(struct ahead *ahead, struct reader_run *run)
 static void *fetch_runs(void *argument)
 {
     struct ahead *ahead = argument;
-    struct reader_run run;
-    while (take_run(ahead, &run)) {
-        direct_fetch(ahead->x, run.first, run.count);
-        if (ahead->y)
-            direct_fetch(ahead->y, run.first, run.count);
-    }
+    struct request request;
+    while (take_run(ahead, &request))
+        direct_fetch(request.dataset, request.run.first, request.run.count);
     return NULL;
 }
 
-struct ahead *ahead_start(const struct direct *x, const struct direct *y)
+struct ahead *ahead_start(void)
 {
     struct ahead *ahead = calloc(1, sizeof *ahead);
     if (!ahead)
         return NULL;
-    ahead->x = x;
-    ahead->y = y;
     if (pthread_mutex_init(&ahead->lock, NULL) == 0 &&
         pthread_cond_init(&ahead->changed, NULL) == 0 &&
         background_start(&ahead->thread, fetch_runs, ahead, NULL) == ONWARD_OK)
@@ -69,11 +68,12 @@ void ahead_stop(struct ahead *ahead)
     free(ahead);
 }
 
-void ahead_add(struct ahead *ahead, const struct reader_run *runs, size_t count)
+void ahead_add(struct ahead *ahead, const struct direct *dataset, const struct reader_run *runs,
+               size_t count)
 {
     pthread_mutex_lock(&ahead->lock);
     for (size_t i = 0; i < count && ahead->added - ahead->taken < QUEUE_RUNS; i++)
-        ahead->queue[ahead->added++ % QUEUE_RUNS] = runs[i];
+        ahead->queue[ahead->added++ % QUEUE_RUNS] = (struct request){dataset, runs[i]};
     pthread_mutex_unlock(&ahead->lock);
     pthread_cond_signal(&ahead->changed);
 }

@@ -7,11 +7,13 @@
 
 struct ahead;
 
-/* Starts the thread, or returns NULL. y may be NULL. Both datasets must outlive the thread. */
-struct ahead *ahead_start(const struct direct *x, const struct direct *y);
+/* Starts the thread, or returns NULL. */
+struct ahead *ahead_start(void);
 void ahead_stop(struct ahead *ahead);
 
-/* Queues runs of rows and never waits for the disk. Runs that find the queue full are dropped. */
-void ahead_add(struct ahead *ahead, const struct reader_run *runs, size_t count);
+/* Queues runs of rows and never waits for the disk. Runs that find the queue full are dropped. The
+ * dataset must outlive the thread. */
+void ahead_add(struct ahead *ahead, const struct direct *dataset, const struct reader_run *runs,
+               size_t count);
 
 #endif

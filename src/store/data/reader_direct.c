@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "read_queue.h"
+
 /* Linux cuts a longer request to the disk's read-ahead size, which is 128 KiB by default. */
 enum { FETCH_BYTES = 128 << 10 };
 
@@ -15,6 +17,7 @@ struct direct {
     hid_t stored; /* the type of the elements in the file */
     int type;     /* the same as an enum onward_type, or -1 if the bytes need a conversion */
     uint64_t offset, row_length, row_bytes;
+    struct read_queue *queue; /* NULL unless the page cache is bypassed */
 };
 
 /* Opens the dataset's file again, so that advice to the kernel leaves HDF5's own reads alone. The
@@ -68,6 +71,7 @@ void direct_close(struct direct *direct)
         return;
     if (direct->descriptor >= 0)
         close(direct->descriptor);
+    read_queue_close(direct->queue);
     h5_close(&direct->stored);
     free(direct);
 }
@@ -76,6 +80,8 @@ static bool read_stored(const struct direct *direct, uint64_t first, uint64_t co
 {
     size_t bytes = count * direct->row_bytes;
     off_t offset = (off_t)(direct->offset + first * direct->row_bytes);
+    if (direct->queue && read_queue_take(direct->queue, (uint64_t)offset, bytes, rows))
+        return true;
     return pread(direct->descriptor, rows, bytes, offset) == (ssize_t)bytes;
 }
 
@@ -102,4 +108,17 @@ void direct_fetch(const struct direct *direct, uint64_t first, uint64_t count)
         (void)posix_fadvise(direct->descriptor, (off_t)at, (off_t)(next - at), POSIX_FADV_WILLNEED);
         at = next;
     }
+}
+
+void direct_bypass_cache(struct direct *direct, uint64_t most_rows)
+{
+    if (!direct->queue)
+        direct->queue = read_queue_open(direct->descriptor, most_rows * direct->row_bytes);
+}
+
+bool direct_queue(const struct direct *direct, uint64_t first, uint64_t count)
+{
+    return direct->queue &&
+           read_queue_add(direct->queue, direct->offset + first * direct->row_bytes,
+                          count * direct->row_bytes);
 }

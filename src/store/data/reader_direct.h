@@ -21,4 +21,10 @@ bool direct_read(const struct direct *direct, uint64_t first, uint64_t count, in
  * disk's queue is full. */
 void direct_fetch(const struct direct *direct, uint64_t first, uint64_t count);
 
+/* Prepares direct_queue for up to most_rows rows at a time, if the file system allows it. */
+void direct_bypass_cache(struct direct *direct, uint64_t most_rows);
+/* Announces one later direct_read, which then bypasses the page cache. The reads must come in the
+ * order of these calls. Returns false if the page cache is not bypassed. */
+bool direct_queue(const struct direct *direct, uint64_t first, uint64_t count);
+
 #endif

@@ -12,6 +12,8 @@ libstore_la_SOURCES += \
 	src/store/io/hash.h \
 	src/store/io/image.c \
 	src/store/io/image.h \
+	src/store/io/read_queue.c \
+	src/store/io/read_queue.h \
 	src/store/io/sum_helper.c \
 	src/store/io/sum_helper.h \
 	src/store/io/summed_file.c \

@@ -79,6 +79,9 @@ struct samples *samples_create(const struct config *config, struct reader *reade
     samples->runs = calloc(max_rows, sizeof *samples->runs);
     if (has_streams)
         samples->streams = streams_create(reader, plan.stream_count, plan.block_rows);
+    /* The page cache would have fewer than a quarter of the rows when they come round again. */
+    if (plan.rows * reader_row_bytes(reader) / 4 > memory_available_bytes(""))
+        reader_bypass_cache(reader, plan.block_rows);
     divide(samples);
     if (samples->rows && samples->numbers && samples->runs && (samples->streams || !has_streams))
         return samples;
@@ -133,9 +136,9 @@ static uint32_t choose(struct samples *samples, int64_t step, uint32_t subtask)
     return (uint32_t)count;
 }
 
-/* Fetches each block that begins at one of the chosen rows. With `is_midway` the rest of every
- * chosen row's block is fetched, because the worker has not read that stream before. */
-static void fetch_chosen(struct samples *samples, uint32_t count, bool is_midway)
+/* Lists in `runs` each block that begins at one of the chosen rows. With `is_midway` the rest of
+ * every chosen row's block is listed, because the worker has not read that stream before. */
+static size_t list_runs(struct samples *samples, uint32_t count, bool is_midway)
 {
     uint64_t block_rows = samples->plan.block_rows;
     size_t run_count = 0;
@@ -144,7 +147,7 @@ static void fetch_chosen(struct samples *samples, uint32_t count, bool is_midway
         if (passed == 0 || is_midway)
             samples->runs[run_count++] = (struct reader_run){row, block_rows - passed};
     }
-    reader_expect(samples->reader, samples->runs, run_count);
+    return run_count;
 }
 
 /* The disk works one window ahead of the step. */
@@ -175,7 +178,8 @@ void samples_read_ahead(struct samples *samples, const struct onward_role *role)
     for (int64_t step = role->changed ? role->step : samples->fetched_step; step < end; step++) {
         bool is_midway = (role->changed && step < entered) || begins_streams(samples, step);
         for (uint32_t k = role->first; k < role->first + role->count; k++)
-            fetch_chosen(samples, choose(samples, step, k), is_midway);
+            reader_expect(samples->reader, samples->runs,
+                          list_runs(samples, choose(samples, step, k), is_midway), true);
     }
     samples->fetched_step = end;
 }
@@ -196,7 +200,8 @@ int samples_read_held(struct samples *samples, uint64_t first, uint32_t count,
 {
     for (uint32_t i = 0; i < count; i++)
         samples->rows[i] = shuffle_at(&samples->division, samples->first_held + first + i);
-    fetch_chosen(samples, count, false); /* the disk serves many requests faster than one by one */
+    /* A disk serves many requests at once faster than one after the other. */
+    reader_expect(samples->reader, samples->runs, list_runs(samples, count, false), false);
     return reader_rows_at(samples->reader, samples->rows, count, network_input(network),
                           network_labels(network), error);
 }

@@ -189,7 +189,7 @@ static void read_ahead(const struct ridge *ridge)
         return;
     ridge_samples(ridge, ridge->role.step + 1, ridge->role.first, ridge->role.count, &run.first,
                   &run.count);
-    reader_expect(ridge->dataset->train, &run, 1);
+    reader_expect(ridge->dataset->train, &run, 1, false);
 }
 
 int ridge_accumulate(struct ridge *ridge, struct error *error)

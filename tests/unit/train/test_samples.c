@@ -125,6 +125,10 @@ START_TEST(the_file_gives_each_row_once_as_the_cache_does)
     list_rows(open_data(FLOATS, FILE_BYTES), cached);
     list_rows(open_data((enum layout)(_i / 2), 0), read);
     ck_assert_mem_eq(cached, read, sizeof read);
+    struct reader *bypassing = open_data((enum layout)(_i / 2), 0);
+    reader_bypass_cache(bypassing, BATCH);
+    list_rows(bypassing, read);
+    ck_assert_mem_eq(cached, read, sizeof read);
     for (int i = 0; i < ROWS; i++) {
         is_seen[read[i]] = true;
         order = order * 31 + (uint32_t)read[i];

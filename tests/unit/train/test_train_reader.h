@@ -34,9 +34,15 @@ bool reader_reads_ahead(const struct reader *reader)
     return !reader_is_cached(reader);
 }
 
-void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count)
+void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
+                   bool is_in_order)
 {
-    (void)reader, (void)runs, (void)count;
+    (void)reader, (void)runs, (void)count, (void)is_in_order;
+}
+
+void reader_bypass_cache(struct reader *reader, uint64_t most_rows)
+{
+    (void)reader, (void)most_rows;
 }
 
 struct streams *streams_create(struct reader *reader, uint64_t stream_count, uint64_t block_rows)
