@@ -30,7 +30,8 @@ static const char *const line_words[] = {"PRTE",
                                          "PML ob1",
                                          "revoke",
                                          "plm:ssh:",
-                                         "Calling MPI_Cancel"};
+                                         "Calling MPI_Cancel",
+                                         "pmix_ptl_base:"};
 static const char *const line_beginnings[] = {"PRTE has lost communication",
                                               "[warn] Epoll ",
                                               "prterun:",

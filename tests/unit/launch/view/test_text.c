@@ -216,6 +216,7 @@ static const struct {
     {"NBC_Progress: an error 77 was found during schedule 0x5 at row-offset 0\n\nb\n\n", "b\n\n"},
     {"1 more process has sent help message help-errmgr-base.txt / node-died\n", ""},
     {"[vm:7] WARNING: Calling MPI_Cancel for a request is deprecated.\n", ""},
+    {"[vm:123] pmix_ptl_base: send_msg: write failed: Broken pipe (32) [sd = 21]\n", ""},
     {"mpirun: Forwarding signal 18 to job\nloss 0.3\n", "loss 0.3\n"},
 };
 
