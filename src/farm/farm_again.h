@@ -1,6 +1,6 @@
 /* farm_again.h - makes the failed commands of a farm run again, for `onward resume --failed'. */
-#ifndef LAUNCH_FARM_AGAIN_H
-#define LAUNCH_FARM_AGAIN_H
+#ifndef FARM_FARM_AGAIN_H
+#define FARM_FARM_AGAIN_H
 
 #include "error.h"
 #include "rundir.h"

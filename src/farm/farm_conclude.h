@@ -1,6 +1,6 @@
 /* farm_conclude.h - the end of `onward farm': what it came to, from the run directory. */
-#ifndef LAUNCH_FARM_CONCLUDE_H
-#define LAUNCH_FARM_CONCLUDE_H
+#ifndef FARM_FARM_CONCLUDE_H
+#define FARM_FARM_CONCLUDE_H
 
 #include "launch_options.h"
 #include "rundir.h"

@@ -1,6 +1,6 @@
 /* farm_options.h - the options and arguments of onward farm. */
-#ifndef LAUNCH_FARM_OPTIONS_H
-#define LAUNCH_FARM_OPTIONS_H
+#ifndef FARM_FARM_OPTIONS_H
+#define FARM_FARM_OPTIONS_H
 
 #include <stdbool.h>
 #include <stdint.h>

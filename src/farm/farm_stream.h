@@ -1,6 +1,6 @@
 /* farm_stream.h - follows the journal of a running farm, to show outputs and write result rows. */
-#ifndef LAUNCH_FARM_STREAM_H
-#define LAUNCH_FARM_STREAM_H
+#ifndef FARM_FARM_STREAM_H
+#define FARM_FARM_STREAM_H
 
 #include <limits.h>
 #include <stdbool.h>

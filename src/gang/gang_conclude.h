@@ -1,6 +1,6 @@
 /* gang_conclude.h - the end of `onward gang': what it came to, from the run directory. */
-#ifndef LAUNCH_GANG_CONCLUDE_H
-#define LAUNCH_GANG_CONCLUDE_H
+#ifndef GANG_GANG_CONCLUDE_H
+#define GANG_GANG_CONCLUDE_H
 
 #include "launch_options.h"
 #include "rundir.h"

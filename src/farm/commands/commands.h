@@ -6,8 +6,8 @@
  *
  * A command holds any bytes but NUL (newlines too). Subtask k, from 0, is the command behind k
  * NULs. Readers find it by its offset, so that only short messages pass between them. */
-#ifndef STORE_COMMANDS_H
-#define STORE_COMMANDS_H
+#ifndef FARM_COMMANDS_H
+#define FARM_COMMANDS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* farm_input.h - builds the commands of a farm from a file of commands, or from a template and
  * values. Values come from the command line, the lines of files, or the rows of a table. */
-#ifndef LAUNCH_FARM_INPUT_H
-#define LAUNCH_FARM_INPUT_H
+#ifndef FARM_FARM_INPUT_H
+#define FARM_FARM_INPUT_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* farm_place.h - parses a placeholder ("place") of a template; see farm_template.h. */
-#ifndef LAUNCH_FARM_PLACE_H
-#define LAUNCH_FARM_PLACE_H
+#ifndef FARM_FARM_PLACE_H
+#define FARM_FARM_PLACE_H
 
 #include <stddef.h>
 #include <stdint.h>

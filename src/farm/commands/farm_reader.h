@@ -2,8 +2,8 @@
  *
  * Rows follow RFC 4180: a value in double quotes may hold the separator, newlines and doubled
  * quotes. Empty lines are skipped, and so is a byte-order mark. */
-#ifndef LAUNCH_FARM_READER_H
-#define LAUNCH_FARM_READER_H
+#ifndef FARM_FARM_READER_H
+#define FARM_FARM_READER_H
 
 #include <stdbool.h>
 #include <stdint.h>

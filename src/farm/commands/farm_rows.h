@@ -1,6 +1,6 @@
 /* farm_rows.h - turns rows of values into commands, using a template. */
-#ifndef LAUNCH_FARM_ROWS_H
-#define LAUNCH_FARM_ROWS_H
+#ifndef FARM_FARM_ROWS_H
+#define FARM_FARM_ROWS_H
 
 #include "farm_input.h"
 

@@ -9,8 +9,8 @@
  * These placeholders follow GNU parallel. Any other {WORD} is refused, except ${WORD}, {{WORD}}
  * and statements of awk and sed. Other text in braces is left unchanged. A template without a
  * placeholder gets {} at its end. Values are shell-quoted as needed, so that each is one word. */
-#ifndef LAUNCH_FARM_TEMPLATE_H
-#define LAUNCH_FARM_TEMPLATE_H
+#ifndef FARM_FARM_TEMPLATE_H
+#define FARM_FARM_TEMPLATE_H
 
 #include <stdbool.h>
 #include <stddef.h>

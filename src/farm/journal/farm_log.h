@@ -1,7 +1,7 @@
 /* farm_log.h - writes a row for each command as it ends, to the run directory's results.tsv and to
  * the --joblog file. At its end, the task rewrites results.tsv in command order. */
-#ifndef LAUNCH_FARM_LOG_H
-#define LAUNCH_FARM_LOG_H
+#ifndef FARM_FARM_LOG_H
+#define FARM_FARM_LOG_H
 
 #include <stdbool.h>
 

@@ -1,8 +1,8 @@
 /* farm_print.h - prints each byte of a farm's output once, either as commands end or in command
  * order. Before each write, the position is saved in the run directory's file `printed'. If the
  * launcher is killed, the next launcher continues from that position. */
-#ifndef LAUNCH_FARM_PRINT_H
-#define LAUNCH_FARM_PRINT_H
+#ifndef FARM_FARM_PRINT_H
+#define FARM_FARM_PRINT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -5,8 +5,8 @@
  * does not fit its checksum (torn by a kill, or by a full disk) is passed over, and the next one
  * begins at the next multiple of 64. Numbers are as they are in memory: the file belongs to one
  * kind of machine. Subtasks are numbered from 0 here. */
-#ifndef STORE_JOURNAL_H
-#define STORE_JOURNAL_H
+#ifndef FARM_JOURNAL_H
+#define FARM_JOURNAL_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* journal_again.h - removes failed commands from a farm's journal, so that they run again. */
-#ifndef STORE_JOURNAL_AGAIN_H
-#define STORE_JOURNAL_AGAIN_H
+#ifndef FARM_JOURNAL_AGAIN_H
+#define FARM_JOURNAL_AGAIN_H
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* journal_row.h - formats a command's outcome as a line of text, and keeps the names of hosts. */
-#ifndef STORE_JOURNAL_ROW_H
-#define STORE_JOURNAL_ROW_H
+#ifndef FARM_JOURNAL_ROW_H
+#define FARM_JOURNAL_ROW_H
 
 #include <stdint.h>
 #include <stdio.h>
