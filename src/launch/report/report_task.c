@@ -51,20 +51,14 @@ static json_t *settings_json(const struct task_record *record)
 
 static json_t *status_json(const struct run_status *status)
 {
-    json_t *metrics = json_object();
-    for (uint32_t i = 0; i < status->metric_count; i++)
-        json_object_set_new(metrics, status->metrics[i].name,
-                            status->metrics[i].value == status->metrics[i].value
-                                ? json_real(status->metrics[i].value)
-                                : json_null());
     return json_pack(
         "{s:I, s:I, s:I, s:I, s:I, s:f, s:f, s:f, s:I, s:f, s:o, s:o}", "time_ms",
         (json_int_t)report_time_ms(status->time), "step", (json_int_t)status->step, "step_count",
         (json_int_t)status->step_count, "workers", (json_int_t)status->workers, "spares",
-        (json_int_t)status->spares, "steps_per_s", status->steps_per_s, "eta_s", status->eta_s,
-        "checkpoint_cost_s", status->checkpoint_cost_s, "checkpoint_step",
-        (json_int_t)status->checkpoint_step, "checkpoint_interval_s", status->checkpoint_interval_s,
-        "text", report_text(status->text, WORDS_BYTES), "metrics", metrics);
+        (json_int_t)status->spares, "steps_per_s", status->pace.steps_per_s, "eta_s",
+        status->pace.eta_s, "checkpoint_cost_s", status->interval.cost_s, "checkpoint_step",
+        (json_int_t)status->checkpoint_step, "checkpoint_interval_s", status->interval.seconds,
+        "text", report_text(status->text, WORDS_BYTES), "metrics", rundir_encode_metrics(status));
 }
 
 static json_t *events_json(const struct report_events *events)

@@ -42,10 +42,9 @@ void settings_export(const struct launch_options *options, const char *base,
     export_number("ONWARD_MIN_WORKERS", record->min_workers, true);
     export_number("ONWARD_MAX_WORKERS", record->max_workers, record->max_workers > 0);
     export_text("ONWARD_CHECKPOINT", record->checkpoint);
-    export_number("ONWARD_CHECKPOINT_KEEP", record->checkpoint_keep, true);
-    export_number("ONWARD_CHECKPOINT_KEEP_EVERY", record->checkpoint_keep_every,
-                  record->checkpoint_keep_every > 0);
-    export_text("ONWARD_CHECKPOINT_KEEP_BEST", record->checkpoint_keep_best);
+    export_number("ONWARD_CHECKPOINT_KEEP", record->keep.newest, true);
+    export_number("ONWARD_CHECKPOINT_KEEP_EVERY", record->keep.every, record->keep.every > 0);
+    export_text("ONWARD_CHECKPOINT_KEEP_BEST", record->keep.best);
     export_number("ONWARD_END_TIME", (int64_t)options->job.end_time_s, options->job.end_time_s > 0);
     export_number("ONWARD_STEPS", record->step_count, record->step_count >= 0);
     export_text("ONWARD_INJECT", options->inject);

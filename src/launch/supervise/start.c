@@ -96,19 +96,19 @@ void start_override(const struct launch_options *options, struct task_record *re
     if (options->checkpoints.interval)
         record->checkpoint = (char *)options->checkpoints.interval;
     if (options->checkpoints.keep)
-        record->checkpoint_keep = options->checkpoints.keep;
+        record->keep.newest = options->checkpoints.keep;
     if (options->checkpoints.keep_every >= 0)
-        record->checkpoint_keep_every = options->checkpoints.keep_every;
-    override_text(&record->checkpoint_keep_best, options->checkpoints.keep_best, "");
+        record->keep.every = options->checkpoints.keep_every;
+    override_text(&record->keep.best, options->checkpoints.keep_best, "");
     override_text(&record->hosts, options->hosts.list, "");
     override_text(&record->agent, options->hosts.agent, "ssh");
     override_text(&record->local_dir, options->local_directory, "/dev/shm");
     override_text(&record->replace, options->replace, "spawn");
     override_text(&record->recovery, options->recovery, "in-place");
     override_text(&record->verify, options->verify, "auto");
-    override_text(&record->restart_command, NULL, "");
-    override_text(&record->restart_file, NULL, "");
-    override_text(&record->done_file, NULL, "");
+    override_text(&record->plain.restart_command, NULL, "");
+    override_text(&record->plain.restart_file, NULL, "");
+    override_text(&record->plain.done_file, NULL, "");
     if (options->hosts.wait_s >= 0)
         record->wait_s = options->hosts.wait_s;
 }
@@ -260,9 +260,9 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.give_back = options->job.give_back;
     settings.look = options->hooks.look;
     settings.look_context = options->hooks.look_context;
-    struct plain_settings plain = {.restart_command = record->restart_command,
-                                   .restart_file = record->restart_file,
-                                   .done_file = record->done_file,
+    struct plain_settings plain = {.restart_command = record->plain.restart_command,
+                                   .restart_file = record->plain.restart_file,
+                                   .done_file = record->plain.done_file,
                                    .end_time_s = options->job.end_time_s};
     if (allotment->command.is_plain)
         settings.plain = &plain;

@@ -81,10 +81,10 @@ static void draw_one(const struct listed_task *task, struct screen *screen, int 
         return;
     bool has_steps = status->step_count < RUNDIR_ENDLESS_STEPS;
     if (is_wide && has_steps)
-        plot_progress(screen, row, column, BAR_COLUMNS, status->progress);
+        plot_progress(screen, row, column, BAR_COLUMNS, status->pace.progress);
     column += is_wide ? BAR_COLUMNS + 1 : 0;
     if (has_steps)
-        screen_print(screen, row, column, STYLE_PLAIN, "%3.0f %%", 100 * status->progress);
+        screen_print(screen, row, column, STYLE_PLAIN, "%3.0f %%", 100 * status->pace.progress);
     column += 6;
     if (task->standing.owned)
         screen_print(screen, row, column, STYLE_PLAIN, "%7u", status->workers);

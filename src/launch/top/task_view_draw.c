@@ -37,16 +37,16 @@ static void draw_progress(const struct task_view *view, struct screen *screen, i
     column = screen_print(screen, row, 1, STYLE_STRONG, "step %lld of %lld",
                           (long long)status->step, (long long)status->step_count);
     int bar = screen->columns / 4;
-    plot_progress(screen, row, column + 2, bar, status->progress);
+    plot_progress(screen, row, column + 2, bar, status->pace.progress);
     column = screen_print(screen, row, column + bar + 3, STYLE_STRONG, "%.0f %%",
-                          100 * status->progress);
+                          100 * status->pace.progress);
     if (!view->standing.owned)
         return;
-    if (status->steps_per_s > 0)
-        column =
-            screen_print(screen, row, column, STYLE_PLAIN, "  %.3g steps/s", status->steps_per_s);
-    if (status->eta_s >= 0) {
-        progress_duration(status->eta_s, left, sizeof left);
+    if (status->pace.steps_per_s > 0)
+        column = screen_print(screen, row, column, STYLE_PLAIN, "  %.3g steps/s",
+                              status->pace.steps_per_s);
+    if (status->pace.eta_s >= 0) {
+        progress_duration(status->pace.eta_s, left, sizeof left);
         screen_print(screen, row, column, STYLE_PLAIN, "  %s left", left);
     }
 }
@@ -66,7 +66,7 @@ static void draw_workers(const struct task_view *view, struct screen *screen, in
         words_add(&words, ", %u drained", status->draining);
     if (status->losses)
         words_add(&words, ", %u lost", status->losses);
-    if (status->checkpoint_reason[0] && status->checkpoint_step >= 0)
+    if (status->interval.reason[0] && status->checkpoint_step >= 0)
         words_add(&words, "  checkpoint of step %lld", (long long)status->checkpoint_step);
     screen_text(screen, row, 1, 0, STYLE_PLAIN, text);
 }
@@ -129,10 +129,7 @@ static int draw_hosts(const struct task_view *view, struct screen *screen, int r
         char text[PROGRESS_LINE_BYTES];
         struct words words = words_start(text, sizeof text);
         const char *host = members->list[i].host;
-        bool seen = false;
-        for (uint32_t k = 0; k < i && !seen; k++)
-            seen = !strcmp(members->list[k].host, host);
-        if (seen || (shown >= room && ++more))
+        if (!run_members_is_first_on_host(members, i) || (shown >= room && ++more))
             continue;
         describe_host(members, host, &words);
         int column = screen_text(screen, row + shown, 1, screen->columns / 3, STYLE_STRONG, host);

@@ -49,13 +49,9 @@ static void offer_members(const char *base, const char *task, const char *kept, 
     struct run_members members = {.list = NULL};
     if (rundir_open(base, task, NULL, &rundir, NULL) == ONWARD_OK &&
         rundir_read_members(rundir, &members, NULL) == ONWARD_OK)
-        for (uint32_t i = 0; i < members.count; i++) {
-            bool seen = false;
-            for (uint32_t k = 0; k < i && !seen; k++)
-                seen = !strcmp(members.list[k].host, members.list[i].host);
-            if (!seen)
+        for (uint32_t i = 0; i < members.count; i++)
+            if (run_members_is_first_on_host(&members, i))
                 offer(kept, begun, members.list[i].host, "");
-        }
     run_members_clear(&members);
     rundir_close(rundir);
 }

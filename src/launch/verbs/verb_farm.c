@@ -43,7 +43,7 @@ static int start_farm(struct farm_options *options)
                                  .subtask_count = count,
                                  .step_count = count,
                                  .checkpoint = (char *)"auto",
-                                 .checkpoint_keep = 3,
+                                 .keep.newest = 3,
                                  .version = (char *)PACKAGE_VERSION};
     options->launch.hooks.prepare = publish;
     options->launch.hooks.prepare_context = options;

@@ -122,7 +122,7 @@ int verb_gang(int argc, char **argv)
                                  .min_workers = 1,
                                  .step_count = -1,
                                  .checkpoint = (char *)"auto",
-                                 .checkpoint_keep = 3,
+                                 .keep.newest = 3,
                                  .version = (char *)PACKAGE_VERSION};
     start_override(&options.launch, &record);
     int exit_code = start_task(&options.launch, &record, false);

@@ -131,8 +131,7 @@ static int look_at_task(struct gc *gc, const char *task, struct error *error)
         code = rundir_read_task(rundir, &record, error);
     if (code == ONWARD_OK)
         code = standing_read(rundir, &standing, error);
-    bool keeps = record.checkpoint_keep_every > 0 ||
-                 (record.checkpoint_keep_best && *record.checkpoint_keep_best);
+    bool keeps = record.keep.every > 0 || (record.keep.best && *record.keep.best);
     if (code == ONWARD_OK && standing.complete && (gc->removes || !standing.owned) && !keeps)
         code = look_at_checkpoints(gc, rundir_path(rundir), task, error);
     if (record.local_dir && *record.local_dir)

@@ -91,7 +91,7 @@ static void take_event(void *context, const json_t *event)
 /* The job is to end so soon that the task has just time for a checkpoint without it. */
 static bool is_nearly_over(const struct join *join)
 {
-    double end_s = batch_now()->end_time_s(), cost_s = join->now.status.checkpoint_cost_s;
+    double end_s = batch_now()->end_time_s(), cost_s = join->now.status.interval.cost_s;
     return end_s > 0 && (double)time(NULL) > end_s - reserve_s - 2 * cost_s;
 }
 

@@ -119,13 +119,9 @@ static bool can_work(const struct run_member *member)
 static void name_hosts(struct words *words, const struct run_members *members)
 {
     uint32_t shown = 0;
-    for (uint32_t i = 0; i < members->count && shown < HOSTS_SHOWN; i++) {
-        bool seen = false;
-        for (uint32_t k = 0; k < i && !seen; k++)
-            seen = !strcmp(members->list[k].host, members->list[i].host);
-        if (!seen && shown++ < HOSTS_SHOWN)
-            words_add(words, "%s%s", shown > 1 ? ", " : "", members->list[i].host);
-    }
+    for (uint32_t i = 0; i < members->count && shown < HOSTS_SHOWN; i++)
+        if (run_members_is_first_on_host(members, i))
+            words_add(words, "%s%s", shown++ ? ", " : "", members->list[i].host);
 }
 
 static void name_members(struct words *words, const struct run_members *members)

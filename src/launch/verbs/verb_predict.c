@@ -226,7 +226,7 @@ static int predict_together(struct predict_input *input)
                                  .min_workers = 1,
                                  .step_count = -1,
                                  .checkpoint = (char *)"auto",
-                                 .checkpoint_keep = 3,
+                                 .keep.newest = 3,
                                  .version = (char *)PACKAGE_VERSION};
     input->launch.hooks.prepare = prepare_rows;
     input->launch.hooks.prepare_context = input;

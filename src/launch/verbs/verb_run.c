@@ -158,10 +158,10 @@ int verb_run(int argc, char **argv)
                                  .min_workers = 1,
                                  .step_count = -1,
                                  .checkpoint = (char *)"auto",
-                                 .checkpoint_keep = 3,
-                                 .restart_command = (char *)input.restart_command,
-                                 .restart_file = (char *)input.restart_file,
-                                 .done_file = (char *)input.done_file,
+                                 .keep.newest = 3,
+                                 .plain.restart_command = (char *)input.restart_command,
+                                 .plain.restart_file = (char *)input.restart_file,
+                                 .plain.done_file = (char *)input.done_file,
                                  .version = (char *)PACKAGE_VERSION};
     start_override(&input.launch, &record);
     int exit_code = start_task(&input.launch, &record, false);

@@ -75,16 +75,16 @@ static void print_metrics(const struct run_status *status)
 static void print_checkpoints(const struct run_status *status, bool owned)
 {
     char text[64];
-    if (status->checkpoint_interval_s > 0)
-        progress_duration(status->checkpoint_interval_s, text, sizeof text);
+    if (status->interval.seconds > 0)
+        progress_duration(status->interval.seconds, text, sizeof text);
     else
         snprintf(text, sizeof text, "not by time");
-    if (status->checkpoint_reason[0] && status->checkpoint_step >= 0)
+    if (status->interval.reason[0] && status->checkpoint_step >= 0)
         number_row("checkpoint", status->checkpoint_step);
-    else if (status->checkpoint_reason[0])
+    else if (status->interval.reason[0])
         row("checkpoint", "none");
-    if (status->checkpoint_reason[0])
-        printf("%-12s %s (%s)\n", "interval", text, status->checkpoint_reason);
+    if (status->interval.reason[0])
+        printf("%-12s %s (%s)\n", "interval", text, status->interval.reason);
     if (!owned || !(status->stop_in_s >= 0))
         return;
     progress_duration(status->stop_in_s, text, sizeof text);
@@ -108,11 +108,11 @@ static void print_running(const struct run_status *status)
         printf("%u drained, ", status->draining);
     printf("%u lost\n", status->losses);
     printf("%-12s ", "in flight");
-    print_flight("partner", &status->partner_flight, "; ");
-    print_flight("shared", &status->shared_flight, "\n");
+    print_flight("partner", &status->in_flight.partner, "; ");
+    print_flight("shared", &status->in_flight.shared, "\n");
     printf("%-12s process %lld on %s\n", "controller", (long long)status->pid, status->host);
-    if (status->eta_s >= 0) {
-        progress_duration(status->eta_s, text, sizeof text);
+    if (status->pace.eta_s >= 0) {
+        progress_duration(status->pace.eta_s, text, sizeof text);
         row("time left", text);
     }
 }
@@ -147,58 +147,30 @@ static int print_table(const struct rundir *rundir, const char *task,
     return finish_output(0);
 }
 
-static json_t *number_json(double value)
+/* Copies the fields of status.json that --json shows. */
+static void add_status(json_t *root, const struct run_status *status)
 {
-    return value == value ? json_real(value) : json_null();
+    char keys[] = "time incarnation epoch step step_count checkpoint_step workers spares draining "
+                  "losses progress eta_s steps_per_s exit_code text metrics host pid "
+                  "checkpoint_interval_s checkpoint_reason checkpoint_cost_s failures observed_s "
+                  "stop_in_s in_flight";
+    json_t *all = rundir_encode_status(status);
+    for (char *rest = keys, *key; (key = strsep(&rest, " ")) != NULL;)
+        json_object_set(root, key, json_object_get(all, key));
+    json_decref(all);
 }
 
 static json_t *standing_json(const struct rundir *rundir, const char *task,
                              const struct standing *standing)
 {
-    const struct run_status *status = &standing->status;
     json_t *root =
         json_pack("{s:s, s:s, s:b, s:b, s:s, s:I, s:I}", "task", task, "state", standing->state,
                   "owned", standing->owned, "complete", standing->complete, "directory",
                   rundir_path(rundir), "disk_bytes", (json_int_t)standing->disk_bytes,
                   "memory_bytes", (json_int_t)standing->memory_bytes);
-    if (!root || !standing->has_status)
-        return root;
-    json_t *metrics = json_object();
-    for (uint32_t i = 0; i < status->metric_count; i++)
-        json_object_set_new(metrics, status->metrics[i].name,
-                            number_json(status->metrics[i].value));
-    json_t *more = json_pack(
-        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:I, s:s, s:o, s:s, "
-        "s:I, s:o, s:s, s:o, s:I, s:o, s:o, s:o}",
-        "time", status->time, "incarnation", (json_int_t)status->incarnation, "epoch",
-        (json_int_t)status->epoch, "step", (json_int_t)status->step, "step_count",
-        (json_int_t)status->step_count, "checkpoint_step", (json_int_t)status->checkpoint_step,
-        "workers", (json_int_t)status->workers, "spares", (json_int_t)status->spares, "draining",
-        (json_int_t)status->draining, "losses", (json_int_t)status->losses, "progress",
-        number_json(status->progress), "eta_s", number_json(status->eta_s), "steps_per_s",
-        number_json(status->steps_per_s), "exit_code", (json_int_t)status->exit_code, "text",
-        status->text, "metrics", metrics, "host", status->host, "pid", (json_int_t)status->pid,
-        "checkpoint_interval_s", number_json(status->checkpoint_interval_s), "checkpoint_reason",
-        status->checkpoint_reason, "checkpoint_cost_s", number_json(status->checkpoint_cost_s),
-        "failures", (json_int_t)status->failures, "observed_s", number_json(status->observed_s),
-        "stop_in_s", number_json(status->stop_in_s), "in_flight", rundir_encode_flights(status));
-    json_object_update(root, more);
-    json_decref(more);
+    if (root && standing->has_status)
+        add_status(root, &standing->status);
     return root;
-}
-
-static json_t *members_json(const struct run_members *members)
-{
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < members->count; i++) {
-        const struct run_member *one = &members->list[i];
-        json_array_append_new(list, json_pack("{s:I, s:i, s:s, s:b, s:s, s:I, s:I}", "member",
-                                              (json_int_t)one->member, "rank", (int)one->rank,
-                                              "role", one->role, "controller", one->is_controller,
-                                              "host", one->host, "pid", (json_int_t)one->pid,
-                                              "epoch", (json_int_t)one->epoch));
-    }
-    return list;
 }
 
 static int print_members(const struct run_members *members)
@@ -229,7 +201,7 @@ static int show_standing(const struct status_input *input, const struct rundir *
                               : print_table(rundir, input->task.task, standing);
     json_t *root = standing_json(rundir, input->task.task, standing);
     if (input->members)
-        json_object_set_new(root, "members", members_json(members));
+        json_object_set_new(root, "members", run_members_encode(members));
     return print_json(root);
 }
 

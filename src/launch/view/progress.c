@@ -54,12 +54,12 @@ static double metric_of(const struct run_status *status, const char *name)
 static void add_rate(struct words *words, const struct run_status *status)
 {
     double samples = metric_of(status, "samples_per_step");
-    if (!(status->steps_per_s > 0))
+    if (!(status->pace.steps_per_s > 0))
         return;
     if (samples > 0)
-        words_add(words, "  %.0f samples/s", samples * status->steps_per_s);
+        words_add(words, "  %.0f samples/s", samples * status->pace.steps_per_s);
     else
-        words_add(words, "  %.3g steps/s", status->steps_per_s);
+        words_add(words, "  %.3g steps/s", status->pace.steps_per_s);
 }
 
 void progress_status(const struct run_status *status, char *text, size_t text_bytes)
@@ -81,9 +81,9 @@ void progress_status(const struct run_status *status, char *text, size_t text_by
     words_add(&words, "  epoch %lld", (long long)status->epoch);
     if (has_steps)
         add_rate(&words, status);
-    if (has_steps && status->eta_s >= 0) {
+    if (has_steps && status->pace.eta_s >= 0) {
         char left[32];
-        progress_duration(status->eta_s, left, sizeof left);
+        progress_duration(status->pace.eta_s, left, sizeof left);
         words_add(&words, "  %s left", left);
     }
 }

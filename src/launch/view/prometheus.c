@@ -79,11 +79,11 @@ static void write_numbers(FILE *file, const struct run_status *status)
         {"planned_steps", "gauge", "Steps that the task has.",
          known(has_end, (double)status->step_count)},
         {"progress_ratio", "gauge", "Part of the task that is done, from 0 to 1.",
-         known(has_end, status->progress)},
+         known(has_end, status->pace.progress)},
         {"steps_per_second", "gauge", "Recent rate of steps.",
-         known(has_steps, status->steps_per_s)},
+         known(has_steps, status->pace.steps_per_s)},
         {"remaining_seconds", "gauge", "Estimated time until the task is complete.",
-         known(has_steps && status->eta_s >= 0, status->eta_s)},
+         known(has_steps && status->pace.eta_s >= 0, status->pace.eta_s)},
         {"workers", "gauge", "Processes that work.", status->workers},
         {"spares", "gauge", "Processes that wait to replace a lost one.", status->spares},
         {"lost_members_total", "counter", "Processes that were lost.", status->losses},
@@ -91,7 +91,7 @@ static void write_numbers(FILE *file, const struct run_status *status)
         {"checkpoint_step", "gauge", "Step of the newest checkpoint.",
          known(status->checkpoint_step >= 0, (double)status->checkpoint_step)},
         {"checkpoint_cost_seconds", "gauge", "How long a checkpoint holds up the steps.",
-         known(status->checkpoint_cost_s > 0, status->checkpoint_cost_s)},
+         known(status->interval.cost_s > 0, status->interval.cost_s)},
         {"updated_timestamp_seconds", "gauge", "When the task last told how it stands.",
          time_of(status->time)}};
     for (size_t i = 0; i < sizeof families / sizeof *families; i++) {

@@ -45,8 +45,8 @@ void control_fill_flights(const struct onward *ow, struct run_status *status)
 {
     const struct attempt *attempt = &ow->control->attempt;
     for (uint32_t i = 0; i < attempt->shard_count; i++) {
-        add_flight(&status->partner_flight, &attempt->shards[i].partner);
-        add_flight(&status->shared_flight, &attempt->shards[i].shared);
+        add_flight(&status->in_flight.partner, &attempt->shards[i].partner);
+        add_flight(&status->in_flight.shared, &attempt->shards[i].shared);
     }
 }
 

@@ -25,7 +25,7 @@ static int open_run_directory(struct onward *ow, bool create, struct rundir **ru
                                  .spares = (uint32_t)ow->options.spare_count,
                                  .subtask_count = ow->options.subtask_count,
                                  .step_count = -1, /* --steps may differ from run to run */
-                                 .checkpoint_keep = (uint32_t)ow->options.checkpoint_keep};
+                                 .keep.newest = (uint32_t)ow->options.checkpoint_keep};
     int code = rundir_base(ow->options.directory, base, sizeof base, &ow->error);
     if (code == ONWARD_OK)
         code = rundir_open(base, ow->options.task, create ? &record : NULL, rundir, &ow->error);

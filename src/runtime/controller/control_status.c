@@ -38,9 +38,9 @@ void control_fill_start(const struct onward *ow, struct controller_event *start)
     if (before->task[0] == '\0')
         return;
     start->step = before->step > 0 ? before->step : 0;
-    start->cost_us = us_of(before->checkpoint_cost_s);
-    start->observed_us = us_of(before->observed_s);
-    start->count = before->failures + (before->exit_code < 0);
+    start->cost_us = us_of(before->interval.cost_s);
+    start->observed_us = us_of(before->interval.observed_s);
+    start->count = before->interval.failures + (before->exit_code < 0);
 }
 
 static const char *bound_of(const struct controller_interval *interval)
@@ -55,12 +55,13 @@ static void fill_interval(const struct onward *ow, struct run_status *status)
 {
     const struct onward_options *options = &ow->options;
     struct controller_interval interval = controller_get_interval(ow->control->core);
-    char *text = status->checkpoint_reason;
-    size_t room = sizeof status->checkpoint_reason;
-    status->checkpoint_interval_s = (double)interval.interval_us / 1e6;
-    status->checkpoint_cost_s = (double)interval.cost_us / 1e6;
-    status->failures = (uint32_t)(interval.failures < UINT32_MAX ? interval.failures : UINT32_MAX);
-    status->observed_s = (double)interval.observed_us / 1e6;
+    char *text = status->interval.reason;
+    size_t room = sizeof status->interval.reason;
+    status->interval.seconds = (double)interval.interval_us / 1e6;
+    status->interval.cost_s = (double)interval.cost_us / 1e6;
+    status->interval.failures =
+        (uint32_t)(interval.failures < UINT32_MAX ? interval.failures : UINT32_MAX);
+    status->interval.observed_s = (double)interval.observed_us / 1e6;
     status->stop_in_s =
         interval.stop_us > 0 ? (double)(interval.stop_us - clock_ns() / 1000) / 1e6 : -1;
     if (ow->control->array_count == 0)
@@ -68,9 +69,9 @@ static void fill_interval(const struct onward *ow, struct run_status *status)
     else if (options->checkpoint_auto)
         snprintf(text, room,
                  "auto: root of 2 x %.3g s cost (%s) x %.3g s between failures (%u seen)%s",
-                 interval.cost_us > 0 ? status->checkpoint_cost_s : 1,
+                 interval.cost_us > 0 ? status->interval.cost_s : 1,
                  interval.cost_us > 0 ? "measured" : "assumed", (double)interval.mtbf_us / 1e6,
-                 status->failures, bound_of(&interval));
+                 status->interval.failures, bound_of(&interval));
     else if (options->checkpoint_s > 0)
         snprintf(text, room, "as asked for: every %g s", options->checkpoint_s);
     else if (options->checkpoint_steps > 0)
@@ -95,18 +96,19 @@ static void fill_status(struct onward *ow, struct run_status *status)
     status->members = controller_member_count(core);
     status->losses = ow->control->told.lost_ever;
     status->spawns_barred = control_is_barred(ow);
-    status->progress =
+    status->pace.progress =
         status->step_count > 0 ? (double)status->step / (double)status->step_count : 1;
-    status->eta_s = status->steps_per_s > 0 && status->step_count < RUNDIR_ENDLESS_STEPS
-                        ? (double)(status->step_count - status->step) / status->steps_per_s
-                        : -1;
+    status->pace.eta_s =
+        status->pace.steps_per_s > 0 && status->step_count < RUNDIR_ENDLESS_STEPS
+            ? (double)(status->step_count - status->step) / status->pace.steps_per_s
+            : -1;
 }
 
 void control_write_status(struct onward *ow, const char *state)
 {
     struct run_status *status = &ow->control->status.now;
     fill_status(ow, status);
-    status->partner_flight = status->shared_flight = (struct run_flight){0};
+    status->in_flight.partner = status->in_flight.shared = (struct run_flight){0};
     if (strcmp(state, "running") == 0)
         control_fill_flights(ow, status);
     snprintf(status->state, sizeof status->state, "%s", state);
@@ -160,7 +162,7 @@ void control_take_metrics(struct onward *ow, const struct message *message)
 
 double control_steps_per_s(const struct onward *ow)
 {
-    return ow->control->status.now.steps_per_s;
+    return ow->control->status.now.pace.steps_per_s;
 }
 
 static void measure_rate(struct onward *ow, int64_t now_ns)
@@ -173,8 +175,8 @@ static void measure_rate(struct onward *ow, int64_t now_ns)
     if (!is_new && (passed_s <= 1 || done == 0))
         return;
     if (!is_new) {
-        double rate = (double)done / passed_s, before = status->now.steps_per_s;
-        status->now.steps_per_s = before > 0 ? 0.7 * before + 0.3 * rate : rate;
+        double rate = (double)done / passed_s, before = status->now.pace.steps_per_s;
+        status->now.pace.steps_per_s = before > 0 ? 0.7 * before + 0.3 * rate : rate;
     }
     status->rate_epoch = epoch;
     status->rate_ns = now_ns;

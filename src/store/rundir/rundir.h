@@ -34,33 +34,42 @@ enum {
 
 struct rundir;
 
-/* What was started: enough for `onward resume` to start it again. */
+/* Which checkpoints are kept. */
+struct task_keep {
+    uint32_t newest; /* how many of the newest */
+    int64_t every;   /* also one for every so many steps, or 0 */
+    char *best;      /* also the best by a metric: NAME:min or NAME:max */
+};
+
+/* The options for a "plain" program, which does not use libonward. */
+struct task_plain {
+    char *restart_command, *restart_file, *done_file;
+};
+
+/* task.yaml: all that `onward resume` needs to start the task again. An unset text is "" or NULL.
+ */
 struct task_record {
     char *task;
-    char *program;    /* "train", "run" ... : the verb; "plain": run, without libonward; "mpirun"
-                         when started by hand */
-    char **arguments; /* of the program */
+    char *program; /* the verb, such as "train"; "plain"; or "mpirun" for a start by hand */
+    char **arguments;
     uint32_t argument_count;
-    char *config;    /* absolute path of the trainer's config, or "" */
-    char *directory; /* absolute working directory it was started in */
+    char *config;    /* the absolute path of the trainer's config */
+    char *directory; /* the absolute working directory of the first start */
     uint32_t workers, min_workers, max_workers, spares;
-    uint32_t subtask_count; /* 0 until the program said it */
-    int64_t step_count;     /* -1 until the program said it */
+    uint32_t subtask_count; /* 0 until the program reports it */
+    int64_t step_count;     /* -1 until the program reports it */
     char *checkpoint;       /* auto, N or Ts */
-    uint32_t checkpoint_keep;
-    int64_t checkpoint_keep_every;
-    char *checkpoint_keep_best; /* NAME:min or NAME:max; "" or NULL: none */
-    char *hosts;                /* NAME[:SLOTS],... ; empty: this machine */
-    char *agent;                /* what runs a command on another host */
-    char *local_dir;            /* absolute; where each host keeps its own copies */
-    char *replace;              /* none spare spawn */
-    char *recovery;             /* in-place or restart; "" or NULL: in place */
-    char *verify;               /* auto, off or N; "" or NULL: the default */
-    double wait_s;              /* how long to wait for hosts when there are too few */
-    /* Of a program that does not use libonward (program "plain"); "" or NULL: none. */
-    char *restart_command, *restart_file, *done_file;
+    struct task_keep keep;
+    char *hosts;     /* NAME[:SLOTS],...; unset means this machine */
+    char *agent;     /* the command that reaches another host, such as ssh */
+    char *local_dir; /* the absolute path where each host keeps its copies */
+    char *replace;   /* none, spare or spawn */
+    char *recovery;  /* in-place (the default) or restart */
+    char *verify;    /* auto (the default), off or N */
+    double wait_s;   /* how long to wait for hosts when there are too few */
+    struct task_plain plain;
     char *created; /* RFC 3339 */
-    char *version; /* of onward */
+    char *version; /* onward's version */
 };
 
 /* Is it a task ID? error says what is wrong and what was expected. */
@@ -128,39 +137,55 @@ int rundir_check_fence(const struct rundir *rundir, struct error *error);
 /* The same, for who writes; rundir is borrowed. */
 struct fence rundir_fence(const struct rundir *rundir);
 
-/* How a task stands: status.json. Strings are NUL-terminated. */
 struct run_metric {
     char name[RUNDIR_METRIC_NAME_BYTES];
     double value;
 };
-/* A checkpoint on its way to a level; bytes: that are held for it meanwhile, 0: there is none. */
+
+/* A checkpoint that is still being copied. */
 struct run_flight {
     int64_t step;
-    uint64_t bytes;
+    uint64_t bytes; /* the memory that all workers hold for it; 0 if nothing is being copied */
 };
 
+struct run_flights {
+    struct run_flight partner; /* to the memory of another host */
+    struct run_flight shared;  /* to the run directory */
+};
+
+struct run_pace {
+    double progress;    /* 0 to 1 */
+    double eta_s;       /* negative if unknown */
+    double steps_per_s; /* a recent average */
+};
+
+/* The time between checkpoints, and the measurements that determine it. */
+struct run_interval {
+    double seconds; /* 0 if checkpoints are not taken by time */
+    char reason[160];
+    double cost_s;     /* how long a checkpoint delays the steps; 0 until measured */
+    uint32_t failures; /* the failures that changed the lineup during observed_s */
+    double observed_s; /* the running time of all incarnations */
+};
+
+/* status.json: the current state of a task. */
 struct run_status {
     char task[RUNDIR_TASK_BYTES];
-    char state[16]; /* running complete stopped failed */
-    char time[40];  /* RFC 3339, microseconds; filled in by rundir_write_status */
-    int64_t incarnation, epoch, step, step_count, checkpoint_step; /* checkpoint_step -1: none */
+    char state[16]; /* such as running, complete, stopped or failed */
+    char time[40];  /* RFC 3339; rundir_write_status writes the current time instead */
+    int64_t incarnation, epoch, step, step_count;
+    int64_t checkpoint_step; /* -1 if there is no checkpoint */
     uint32_t workers, spares, draining, members, losses;
-    bool spawns_barred;           /* nobody can be spawned where a slot is free */
-    double progress;              /* 0 to 1 */
-    double eta_s;                 /* below 0: not known */
-    double steps_per_s;           /* recent */
-    double checkpoint_interval_s; /* 0: not by time */
-    char checkpoint_reason[160];  /* why that interval */
-    double checkpoint_cost_s;     /* what one holds up the training; 0: none was measured */
-    uint32_t failures;            /* that changed the lineup, in observed_s, all incarnations */
-    double observed_s;
-    struct run_flight partner_flight, shared_flight; /* of all workers */
-    double stop_in_s;             /* until the stop before the job's time is over; below 0: never */
-    double detect_s;              /* silence after which a member is lost; 0: nobody listens */
-    char host[RUNDIR_HOST_BYTES]; /* of the controller */
-    int64_t pid;                  /* of the controller */
-    int64_t exit_code;            /* -1 while it runs; else what the launcher is to exit with */
-    char text[256];               /* what it came to, when it ended */
+    bool spawns_barred; /* slots are free, but no member can be spawned there */
+    struct run_pace pace;
+    struct run_interval interval;
+    struct run_flights in_flight;
+    double stop_in_s; /* the time until the task stops for its time limit; negative: never */
+    double detect_s;  /* a member that is silent for so long is lost; 0: no detection */
+    char host[RUNDIR_HOST_BYTES]; /* the controller's host */
+    int64_t pid;                  /* the controller's process */
+    int64_t exit_code;            /* the launcher's exit status; -1 while the task runs */
+    char text[256];               /* why the task ended */
     uint32_t metric_count;
     struct run_metric metrics[RUNDIR_METRICS];
 };
@@ -170,8 +195,10 @@ int rundir_write_status(struct rundir *rundir, const struct run_status *status,
 int rundir_read_status(const struct rundir *rundir, struct run_status *status, struct error *error);
 /* Adds a line to history.jsonl if one is due. */
 void rundir_write_history(struct rundir *rundir, const struct run_status *status);
-/* {"partner": ..., "shared": ...}: each {"of_step", "bytes"}, or null. */
-json_t *rundir_encode_flights(const struct run_status *status);
+/* Returns the object of status.json. Returns NULL if memory runs out or a text is not UTF-8. */
+json_t *rundir_encode_status(const struct run_status *status);
+/* Returns the metrics as a JSON object {NAME: VALUE}. */
+json_t *rundir_encode_metrics(const struct run_status *status);
 
 /* Who the members are: members.json, replaced when an epoch opens. */
 struct run_member {
@@ -199,6 +226,10 @@ int rundir_write_members(struct rundir *rundir, const struct run_members *member
 int rundir_read_members(const struct rundir *rundir, struct run_members *members,
                         struct error *error);
 void run_members_clear(struct run_members *members);
+/* Returns the array "members" of members.json, or NULL on failure. */
+json_t *run_members_encode(const struct run_members *members);
+/* Returns whether no earlier member in the list is on the same host. */
+bool run_members_is_first_on_host(const struct run_members *members, uint32_t index);
 
 /* Appends one line to events.jsonl with one write: {"time","incarnation","epoch","step","event"}
  * and what `extra` holds (an object, borrowed; may be NULL). event is one of start registered epoch

@@ -39,9 +39,6 @@ bool rundir_owner_lives(const struct rundir *rundir, bool has_locks);
 /* Releases the lock, so that every host sees the task as free at once. */
 void rundir_let_go(struct rundir *rundir);
 
-/* Returns the metrics as a JSON object {NAME: VALUE}. */
-json_t *rundir_encode_metrics(const struct run_status *status);
-
 /* A run directory that this user may not write is bad input, and that is said. Returns the code. */
 int rundir_judge_access(int code, struct error *error);
 

@@ -13,22 +13,26 @@ static json_t *encode_member(const struct run_member *member)
                      "epoch", (json_int_t)member->epoch);
 }
 
+json_t *run_members_encode(const struct run_members *members)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < members->count; i++)
+        if (json_array_append_new(list, encode_member(&members->list[i])) != 0) {
+            json_decref(list);
+            return NULL;
+        }
+    return list;
+}
+
 int rundir_write_members(struct rundir *rundir, const struct run_members *members,
                          struct error *error)
 {
     char time[40];
-    json_t *list = json_array();
     struct fence fence = rundir_fence(rundir);
     time_text(time, sizeof time);
-    for (uint32_t i = 0; i < members->count; i++)
-        if (json_array_append_new(list, encode_member(&members->list[i])) != 0) {
-            json_decref(list);
-            list = NULL;
-            break;
-        }
     json_t *root = json_pack("{s:s, s:s, s:I, s:I, s:o}", "task", rundir->task, "time", time,
                              "incarnation", (json_int_t)rundir->incarnation, "epoch",
-                             (json_int_t)members->epoch, "members", list);
+                             (json_int_t)members->epoch, "members", run_members_encode(members));
     if (json_array_size(members->drained_hosts) > 0)
         json_object_set(root, "drained_hosts", members->drained_hosts);
     if (json_object_size(members->host_names) > 0)
@@ -103,4 +107,12 @@ void run_members_clear(struct run_members *members)
     json_decref(members->host_names);
     json_decref(members->drained_hosts);
     *members = (struct run_members){.list = NULL};
+}
+
+bool run_members_is_first_on_host(const struct run_members *members, uint32_t index)
+{
+    for (uint32_t i = 0; i < index; i++)
+        if (!strcmp(members->list[i].host, members->list[index].host))
+            return false;
+    return true;
 }

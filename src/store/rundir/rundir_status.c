@@ -3,11 +3,51 @@
  * It is not synced: it serves readers of the living task, and the controller, which answers
  * failures within milliseconds, must not wait for a disk. */
 #include <math.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "rundir_internal.h"
+
+/* The plain fields of status.json, in the order of the file. INT64 and COUNT fields must be there.
+ */
+static const struct field {
+    const char *key;
+    enum { TEXT, INT64, COUNT, OPTIONAL_COUNT, FLAG, REAL } type;
+    size_t offset, size;
+} fields[] = {
+#define AT(name) offsetof(struct run_status, name), sizeof((struct run_status *)0)->name
+    {"task", TEXT, AT(task)},
+    {"state", TEXT, AT(state)},
+    {"time", TEXT, AT(time)},
+    {"incarnation", INT64, AT(incarnation)},
+    {"epoch", INT64, AT(epoch)},
+    {"step", INT64, AT(step)},
+    {"step_count", INT64, AT(step_count)},
+    {"checkpoint_step", INT64, AT(checkpoint_step)},
+    {"workers", COUNT, AT(workers)},
+    {"spares", COUNT, AT(spares)},
+    {"draining", OPTIONAL_COUNT, AT(draining)},
+    {"members", COUNT, AT(members)},
+    {"losses", COUNT, AT(losses)},
+    {"spawns_barred", FLAG, AT(spawns_barred)},
+    {"progress", REAL, AT(pace.progress)},
+    {"eta_s", REAL, AT(pace.eta_s)},
+    {"steps_per_s", REAL, AT(pace.steps_per_s)},
+    {"checkpoint_interval_s", REAL, AT(interval.seconds)},
+    {"checkpoint_reason", TEXT, AT(interval.reason)},
+    {"checkpoint_cost_s", REAL, AT(interval.cost_s)},
+    {"failures", OPTIONAL_COUNT, AT(interval.failures)},
+    {"observed_s", REAL, AT(interval.observed_s)},
+    {"stop_in_s", REAL, AT(stop_in_s)},
+    {"detect_s", REAL, AT(detect_s)},
+    {"host", TEXT, AT(host)},
+    {"pid", INT64, AT(pid)},
+    {"exit_code", INT64, AT(exit_code)},
+    {"text", TEXT, AT(text)},
+};
+enum { FIELD_COUNT = sizeof fields / sizeof *fields };
 
 /* JSON has no infinity or NaN: such a number becomes null. */
 static json_t *json_number_or_null(double value)
@@ -31,50 +71,47 @@ static json_t *encode_flight(const struct run_flight *flight)
                              : json_null();
 }
 
-json_t *rundir_encode_flights(const struct run_status *status)
+static json_t *encode_field(const struct field *field, const struct run_status *status)
 {
-    return json_pack("{s:o, s:o}", "partner", encode_flight(&status->partner_flight), "shared",
-                     encode_flight(&status->shared_flight));
+    const void *value = (const char *)status + field->offset;
+    switch (field->type) {
+    case TEXT:
+        return json_string(value);
+    case INT64:
+        return json_integer(*(const int64_t *)value);
+    case FLAG:
+        return json_boolean(*(const bool *)value);
+    case REAL:
+        return json_number_or_null(*(const double *)value);
+    default:
+        return json_integer(*(const uint32_t *)value);
+    }
 }
 
-static json_t *encode_status(const struct run_status *status, const char *time)
+json_t *rundir_encode_status(const struct run_status *status)
 {
-    return json_pack(
-        "{s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:i, s:i, s:i, s:i, s:i, s:b, s:o, s:o, s:o, "
-        "s:o, "
-        "s:s, s:o, s:I, s:o, s:o, s:o, "
-        "s:s, s:I, s:I, s:s, s:o, s:o}",
-        "task", status->task, "state", status->state, "time", time, "incarnation",
-        (json_int_t)status->incarnation, "epoch", (json_int_t)status->epoch, "step",
-        (json_int_t)status->step, "step_count", (json_int_t)status->step_count, "checkpoint_step",
-        (json_int_t)status->checkpoint_step, "workers", (int)status->workers, "spares",
-        (int)status->spares, "draining", (int)status->draining, "members", (int)status->members,
-        "losses", (int)status->losses, "spawns_barred", status->spawns_barred, "progress",
-        json_number_or_null(status->progress), "eta_s", json_number_or_null(status->eta_s),
-        "steps_per_s", json_number_or_null(status->steps_per_s), "checkpoint_interval_s",
-        json_number_or_null(status->checkpoint_interval_s), "checkpoint_reason",
-        status->checkpoint_reason, "checkpoint_cost_s",
-        json_number_or_null(status->checkpoint_cost_s), "failures", (json_int_t)status->failures,
-        "observed_s", json_number_or_null(status->observed_s), "stop_in_s",
-        json_number_or_null(status->stop_in_s), "detect_s", json_number_or_null(status->detect_s),
-        "host", status->host, "pid", (json_int_t)status->pid, "exit_code",
-        (json_int_t)status->exit_code, "text", status->text, "metrics",
-        rundir_encode_metrics(status), "in_flight", rundir_encode_flights(status));
+    json_t *root = json_object();
+    json_t *flights = json_pack("{s:o, s:o}", "partner", encode_flight(&status->in_flight.partner),
+                                "shared", encode_flight(&status->in_flight.shared));
+    int failed = 0;
+    for (int i = 0; i < FIELD_COUNT; i++)
+        failed |= json_object_set_new(root, fields[i].key, encode_field(&fields[i], status));
+    failed |= json_object_set_new(root, "metrics", rundir_encode_metrics(status));
+    failed |= json_object_set_new(root, "in_flight", flights);
+    if (!failed)
+        return root;
+    json_decref(root);
+    return NULL;
 }
 
 int rundir_write_status(struct rundir *rundir, const struct run_status *status, struct error *error)
 {
-    char time[40];
+    struct run_status now = *status;
     struct fence fence = rundir_fence(rundir);
-    time_text(time, sizeof time);
+    time_text(now.time, sizeof now.time);
     int code =
-        rundir_write_unsynced(rundir, "status.json", encode_status(status, time), &fence, error);
+        rundir_write_unsynced(rundir, "status.json", rundir_encode_status(&now), &fence, error);
     return code == ONWARD_OK ? rundir_write_kept(rundir, error) : code;
-}
-
-static void copy_text(char *to, size_t to_bytes, const char *from)
-{
-    snprintf(to, to_bytes, "%s", from ? from : "");
 }
 
 static double number_or_nan(const json_t *value)
@@ -91,7 +128,7 @@ static void decode_metrics(json_t *metrics, struct run_status *status)
         if (status->metric_count == RUNDIR_METRICS)
             break;
         struct run_metric *metric = &status->metrics[status->metric_count++];
-        copy_text(metric->name, sizeof metric->name, name);
+        snprintf(metric->name, sizeof metric->name, "%s", name);
         metric->value = number_or_nan(value);
     }
 }
@@ -104,58 +141,40 @@ static void decode_flight(const json_t *flights, const char *level, struct run_f
     flight->bytes = bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-static void decode_texts(const json_t *root, struct run_status *status)
+static int decode_field(json_t *root, const struct field *field, struct run_status *status,
+                        json_error_t *problem)
 {
-#define COPY(field)                                                                                \
-    copy_text(status->field, sizeof status->field, json_string_value(json_object_get(root, #field)))
-    COPY(task);
-    COPY(state);
-    COPY(time);
-    COPY(checkpoint_reason);
-    COPY(host);
-    COPY(text);
-#undef COPY
+    const json_t *found = json_object_get(root, field->key);
+    void *value = (char *)status + field->offset;
+    json_int_t number = 0;
+    if (field->type == TEXT)
+        snprintf(value, field->size, "%s", json_is_string(found) ? json_string_value(found) : "");
+    else if (field->type == FLAG)
+        *(bool *)value = json_is_true(found);
+    else if (field->type == REAL)
+        *(double *)value = number_or_nan(found);
+    else if (json_unpack_ex(root, problem, 0, field->type == OPTIONAL_COUNT ? "{s?I}" : "{s:I}",
+                            field->key, &number) != 0)
+        return -1;
+    else if (field->type == INT64)
+        *(int64_t *)value = number;
+    else
+        *(uint32_t *)value = number > 0 ? (uint32_t)number : 0;
+    return 0;
 }
 
 static int decode_status(json_t *root, struct run_status *status, json_error_t *problem)
 {
-    json_int_t incarnation, epoch, step, step_count, checkpoint_step, pid, exit_code;
-    int workers, spares, draining = 0, members, losses, failures = 0;
-    if (json_unpack_ex(root, problem, 0,
-                       "{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:i, s:i, s?i, s:i, s:i, s?i}",
-                       "incarnation", &incarnation, "epoch", &epoch, "step", &step, "step_count",
-                       &step_count, "checkpoint_step", &checkpoint_step, "pid", &pid, "exit_code",
-                       &exit_code, "workers", &workers, "spares", &spares, "draining", &draining,
-                       "members", &members, "losses", &losses, "failures", &failures) != 0)
-        return -1;
-    *status = (struct run_status){
-        .incarnation = incarnation,
-        .epoch = epoch,
-        .step = step,
-        .step_count = step_count,
-        .checkpoint_step = checkpoint_step,
-        .pid = pid,
-        .exit_code = exit_code,
-        .workers = (uint32_t)workers,
-        .spares = (uint32_t)spares,
-        .draining = (uint32_t)draining,
-        .members = (uint32_t)members,
-        .losses = (uint32_t)losses,
-        .spawns_barred = json_is_true(json_object_get(root, "spawns_barred")),
-        .failures = failures > 0 ? (uint32_t)failures : 0,
-        .progress = number_or_nan(json_object_get(root, "progress")),
-        .eta_s = number_or_nan(json_object_get(root, "eta_s")),
-        .steps_per_s = number_or_nan(json_object_get(root, "steps_per_s")),
-        .checkpoint_interval_s = number_or_nan(json_object_get(root, "checkpoint_interval_s")),
-        .checkpoint_cost_s = number_or_nan(json_object_get(root, "checkpoint_cost_s")),
-        .observed_s = number_or_nan(json_object_get(root, "observed_s")),
-        .stop_in_s = number_or_nan(json_object_get(root, "stop_in_s")),
-        .detect_s = json_number_value(json_object_get(root, "detect_s")),
-    };
-    decode_texts(root, status);
-    decode_metrics(json_object_get(root, "metrics"), status);
-    decode_flight(json_object_get(root, "in_flight"), "partner", &status->partner_flight);
-    decode_flight(json_object_get(root, "in_flight"), "shared", &status->shared_flight);
+    struct run_status found = {.metric_count = 0};
+    for (int i = 0; i < FIELD_COUNT; i++)
+        if (decode_field(root, &fields[i], &found, problem) != 0)
+            return -1;
+    if (isnan(found.detect_s))
+        found.detect_s = 0;
+    decode_metrics(json_object_get(root, "metrics"), &found);
+    decode_flight(json_object_get(root, "in_flight"), "partner", &found.in_flight.partner);
+    decode_flight(json_object_get(root, "in_flight"), "shared", &found.in_flight.shared);
+    *status = found;
     return 0;
 }
 

@@ -15,9 +15,9 @@ static const cyaml_schema_value_t argument_schema = {
 
 #define TEXT(name)                                                                                 \
     CYAML_FIELD_STRING_PTR(#name, CYAML_FLAG_POINTER, struct task_record, name, 0, CYAML_UNLIMITED)
-/* What older records do not have; then it is NULL or 0. */
-#define LATER_TEXT(name)                                                                           \
-    CYAML_FIELD_STRING_PTR(#name, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct task_record,    \
+/* Records of older releases lack the optional fields, which are then NULL or 0. */
+#define OPTIONAL_TEXT(key, name)                                                                   \
+    CYAML_FIELD_STRING_PTR(key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct task_record,      \
                            name, 0, CYAML_UNLIMITED)
 #define COUNT(name) CYAML_FIELD_UINT(#name, CYAML_FLAG_DEFAULT, struct task_record, name)
 
@@ -35,20 +35,19 @@ static const cyaml_schema_field_t record_fields[] = {
     COUNT(subtask_count),
     CYAML_FIELD_INT("step_count", CYAML_FLAG_DEFAULT, struct task_record, step_count),
     TEXT(checkpoint),
-    COUNT(checkpoint_keep),
-    CYAML_FIELD_INT("checkpoint_keep_every", CYAML_FLAG_OPTIONAL, struct task_record,
-                    checkpoint_keep_every),
-    LATER_TEXT(checkpoint_keep_best),
-    LATER_TEXT(hosts),
-    LATER_TEXT(agent),
-    LATER_TEXT(local_dir),
-    LATER_TEXT(replace),
-    LATER_TEXT(recovery),
-    LATER_TEXT(verify),
+    CYAML_FIELD_UINT("checkpoint_keep", CYAML_FLAG_DEFAULT, struct task_record, keep.newest),
+    CYAML_FIELD_INT("checkpoint_keep_every", CYAML_FLAG_OPTIONAL, struct task_record, keep.every),
+    OPTIONAL_TEXT("checkpoint_keep_best", keep.best),
+    OPTIONAL_TEXT("hosts", hosts),
+    OPTIONAL_TEXT("agent", agent),
+    OPTIONAL_TEXT("local_dir", local_dir),
+    OPTIONAL_TEXT("replace", replace),
+    OPTIONAL_TEXT("recovery", recovery),
+    OPTIONAL_TEXT("verify", verify),
     CYAML_FIELD_FLOAT("wait_s", CYAML_FLAG_OPTIONAL, struct task_record, wait_s),
-    LATER_TEXT(restart_command),
-    LATER_TEXT(restart_file),
-    LATER_TEXT(done_file),
+    OPTIONAL_TEXT("restart_command", plain.restart_command),
+    OPTIONAL_TEXT("restart_file", plain.restart_file),
+    OPTIONAL_TEXT("done_file", plain.done_file),
     TEXT(created),
     TEXT(version),
     CYAML_FIELD_END};
@@ -56,6 +55,11 @@ static const cyaml_schema_field_t record_fields[] = {
 static const cyaml_schema_value_t record_schema = {
     CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct task_record, record_fields),
 };
+
+static char **text_of(struct task_record *record, const cyaml_schema_field_t *field)
+{
+    return (void *)((char *)record + field->data_offset);
+}
 
 /* Keeps the first message and the place that libcyaml names after it. */
 struct yaml_problem {
@@ -109,26 +113,9 @@ int rundir_save_task(const char *path, const struct task_record *record, struct 
 {
     struct task_record whole = *record;
     char empty[] = "";
-    char **const texts[] = {&whole.checkpoint_keep_best,
-                            &whole.task,
-                            &whole.program,
-                            &whole.config,
-                            &whole.directory,
-                            &whole.checkpoint,
-                            &whole.hosts,
-                            &whole.agent,
-                            &whole.local_dir,
-                            &whole.replace,
-                            &whole.recovery,
-                            &whole.verify,
-                            &whole.restart_command,
-                            &whole.restart_file,
-                            &whole.done_file,
-                            &whole.created,
-                            &whole.version};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        if (!*texts[i])
-            *texts[i] = empty;
+    for (const cyaml_schema_field_t *field = record_fields; field->key; field++)
+        if (field->value.type == CYAML_STRING && !*text_of(&whole, field))
+            *text_of(&whole, field) = empty;
     char *no_arguments[] = {NULL}; /* libcyaml refuses a sequence without an address */
     if (!whole.arguments)
         whole.arguments = no_arguments;
@@ -184,23 +171,9 @@ void task_record_clear(struct task_record *record)
     for (uint32_t i = 0; i < record->argument_count; i++)
         free(record->arguments[i]);
     free(record->arguments);
-    free(record->task);
-    free(record->program);
-    free(record->config);
-    free(record->directory);
-    free(record->checkpoint);
-    free(record->checkpoint_keep_best);
-    free(record->hosts);
-    free(record->agent);
-    free(record->local_dir);
-    free(record->replace);
-    free(record->recovery);
-    free(record->verify);
-    free(record->restart_command);
-    free(record->restart_file);
-    free(record->done_file);
-    free(record->created);
-    free(record->version);
+    for (const cyaml_schema_field_t *field = record_fields; field->key; field++)
+        if (field->value.type == CYAML_STRING)
+            free(*text_of(record, field));
     memset(record, 0, sizeof *record);
 }
 

@@ -14,7 +14,7 @@ static __attribute__((unused)) struct task_record plain_record(const char *task)
                                 .min_workers = 1,
                                 .step_count = -1,
                                 .checkpoint = (char *)"auto",
-                                .checkpoint_keep = 3,
+                                .keep.newest = 3,
                                 .version = (char *)"1"};
 }
 
