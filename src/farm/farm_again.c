@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdbool.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -17,30 +16,10 @@
 #include "farm_print.h"
 #include "file.h"
 #include "journal_again.h"
+#include "journal_tally.h"
 #include "say.h"
 
-enum { KINDS = 2, PIECE_BYTES = 1 << 18 };
-
-struct outputs {
-    uint64_t *bytes[KINDS]; /* each command's output sizes */
-    bool *settled;
-    uint32_t failed;
-};
-
-/* A command's first final record counts, as in the results. The newest attempt has the output. */
-static void take(void *context, const struct journal_record *record)
-{
-    struct outputs *outputs = context;
-    if (record->kind < JOURNAL_DONE || outputs->settled[record->subtask])
-        return;
-    bool failed = record->kind == JOURNAL_FAILED || record->kind == JOURNAL_POISON;
-    outputs->settled[record->subtask] = failed || record->kind == JOURNAL_DONE;
-    outputs->failed += failed;
-    if (record->kind == JOURNAL_LOST || record->kind == JOURNAL_POISON)
-        return;
-    outputs->bytes[0][record->subtask] = record->out_bytes;
-    outputs->bytes[1][record->subtask] = record->err_bytes;
-}
+enum { PIECE_BYTES = 1 << 18 };
 
 static int copy_piece(int from, uint64_t at, uint64_t size, const char *path, struct error *error)
 {
@@ -94,16 +73,16 @@ static int remove_named(const char *run, const char *name, struct error *error)
     return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
 }
 
-static int reopen(const char *run, const char *journal, const struct outputs *outputs,
+static int reopen(const char *run, const char *journal, const struct journal_tally *tally,
                   uint32_t count, struct error *error)
 {
     /* The completion record is removed first. Joined outputs are removed only after being split. */
     static const char *const ended[] = {"complete.json", "status.json", "summary.json", "stdout",
                                         "stderr"};
     uint32_t dropped, settled = 0;
-    int code = take_apart(run, "stdout", "out", outputs->bytes[0], count, error);
+    int code = take_apart(run, "stdout", "out", tally->sizes[0], count, error);
     if (code == ONWARD_OK)
-        code = take_apart(run, "stderr", "err", outputs->bytes[1], count, error);
+        code = take_apart(run, "stderr", "err", tally->sizes[1], count, error);
     for (size_t i = 0; i < sizeof ended / sizeof *ended && code == ONWARD_OK; i++)
         code = remove_named(run, ended[i], error);
     if (code == ONWARD_OK)
@@ -115,22 +94,15 @@ int farm_reopen_failed(void *task_record, const char *run, struct error *error)
 {
     const struct task_record *record = task_record;
     uint32_t count = record->subtask_count;
-    size_t room = count ? count : 1;
     char path[PATH_MAX];
-    struct outputs outputs = {
-        .bytes = {calloc(room, sizeof(uint64_t)), calloc(room, sizeof(uint64_t))},
-        .settled = calloc(room, sizeof(bool))};
-    int code = outputs.bytes[0] && outputs.bytes[1] && outputs.settled
-                   ? file_join(path, sizeof path, run, "journal", error)
-                   : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", run);
+    struct journal_tally tally = {.kinds = NULL};
+    int code = file_join(path, sizeof path, run, "journal", error);
     if (code == ONWARD_OK)
-        code = journal_read(path, count, take, &outputs, NULL, error);
-    if (code == ONWARD_OK && outputs.failed == 0)
+        code = journal_tally_read(&tally, path, count, error);
+    if (code == ONWARD_OK && tally.failed == 0)
         say("no command of task %s has failed", record->task);
     else if (code == ONWARD_OK)
-        code = reopen(run, path, &outputs, count, error);
-    free(outputs.bytes[0]);
-    free(outputs.bytes[1]);
-    free(outputs.settled);
+        code = reopen(run, path, &tally, count, error);
+    journal_tally_clear(&tally);
     return code;
 }

@@ -36,12 +36,10 @@ static int read_commands(struct farm_table *table, struct texts *texts, struct e
     if (!texts->bytes)
         return error_set(error, ONWARD_ERR_MEMORY, "result.h5: out of memory");
     int code = ONWARD_OK;
-    for (uint32_t row = 0; row < table->rows && code == ONWARD_OK; row++) {
-        code = commands_find(table->commands, row, &offset, &length, error);
-        if (code == ONWARD_OK) /* with its NUL, which the next one overwrites */
-            code = commands_read(table->commands, offset, length,
-                                 (char *)texts->bytes + texts->end[row] - length, error);
-    }
+    /* Each command overwrites the NUL of the previous one. */
+    for (uint32_t row = 0; row < table->rows && code == ONWARD_OK; row++)
+        code = commands_text(table->commands, row,
+                             (char *)texts->bytes + (row ? texts->end[row - 1] : 0), error);
     return code;
 }
 

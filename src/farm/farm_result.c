@@ -117,12 +117,8 @@ static int put_rows(struct farm_table *table, FILE *file, struct error *error)
     int code = text ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "results: out of memory");
     journal_put_title(file);
     for (uint32_t row = 0; row < table->rows && code == ONWARD_OK; row++) {
-        uint64_t offset;
-        uint32_t length;
         give_time(table, row);
-        code = commands_find(table->commands, row, &offset, &length, error);
-        if (code == ONWARD_OK)
-            code = commands_read(table->commands, offset, length, text, error);
+        code = commands_text(table->commands, row, text, error);
         if (code != ONWARD_OK)
             break;
         journal_put_row(file,

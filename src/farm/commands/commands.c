@@ -304,6 +304,18 @@ int commands_read(const struct commands *commands, uint64_t offset, uint32_t len
     return code;
 }
 
+int commands_text(struct commands *commands, uint32_t subtask, char *text, struct error *error)
+{
+    uint64_t offset = 0;
+    uint32_t length = 0;
+    int code = commands_find(commands, subtask, &offset, &length, error);
+    if (code == ONWARD_OK)
+        code = commands_read(commands, offset, length, text, error);
+    if (code != ONWARD_OK)
+        text[0] = '\0';
+    return code;
+}
+
 void commands_output_path(const char *run, uint32_t subtask, const char *kind, char *path,
                           size_t path_bytes)
 {

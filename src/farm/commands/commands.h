@@ -52,4 +52,8 @@ int commands_find(struct commands *commands, uint32_t subtask, uint64_t *offset,
 int commands_read(const struct commands *commands, uint64_t offset, uint32_t length, char *text,
                   struct error *error);
 
+/* Finds and reads a subtask's command. text needs room for the command and its NUL, and is "" after
+ * a failure. */
+int commands_text(struct commands *commands, uint32_t subtask, char *text, struct error *error);
+
 #endif

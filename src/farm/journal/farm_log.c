@@ -72,17 +72,12 @@ void farm_log_destroy(struct farm_log *log)
 
 void farm_log_take(struct farm_log *log, const struct journal_record *record)
 {
-    uint64_t offset;
-    uint32_t length;
-    struct error error;
     if (record->kind == JOURNAL_HOST)
         journal_hosts_add(&log->hosts, record->host, record->name);
     if (record->kind != JOURNAL_DONE && record->kind != JOURNAL_FAILED &&
         record->kind != JOURNAL_POISON)
         return;
-    if (commands_find(log->commands, record->subtask, &offset, &length, &error) != ONWARD_OK ||
-        commands_read(log->commands, offset, length, log->text, &error) != ONWARD_OK)
-        log->text[0] = '\0';
+    commands_text(log->commands, record->subtask, log->text, NULL);
     struct journal_row row = journal_row_of(record, &log->hosts, log->text);
     if (log->results)
         journal_put_row(log->results, &row, JOURNAL_ESCAPED);

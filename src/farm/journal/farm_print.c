@@ -17,9 +17,9 @@
 #include "commands.h"
 #include "farm_template.h"
 #include "file.h"
+#include "journal_tally.h"
 
 enum { KINDS = 2, PIECE_BYTES = 1 << 16, PIPE_BYTES = 4096, TAG_BYTES = 1024 };
-enum { MARK_SETTLED = 1, MARK_PRINTED = 2 };
 
 static const char *const endings[KINDS] = {"out", "err"};
 static const char *const joined_names[KINDS] = {"stdout", "stderr"};
@@ -41,10 +41,10 @@ struct farm_print {
     int file; /* the descriptor of the file `printed' */
     bool was_cut;
     struct position last; /* the position that an earlier launcher saved */
-    unsigned char *marks;
-    uint64_t *sizes[KINDS];
-    uint32_t *ended; /* the commands in the order they ended; unused with in_order */
-    uint32_t ended_count, ended_room, settled_count;
+    struct journal_tally tally;
+    bool *is_skipped; /* for each command: it was printed before `resume --failed` */
+    uint32_t *ended;  /* the commands in the order they ended; unused with in_order */
+    uint32_t ended_count, ended_room;
     uint64_t joined[KINDS]; /* where the outputs of the next command begin in the joined files */
     uint32_t place, kind;
     uint64_t from, landed; /* landed: bytes of the next piece that are printed already */
@@ -145,10 +145,8 @@ struct farm_print *farm_print_create(const struct farm_print_settings *settings)
     print->settings = *settings;
     print->piece = print->file = -1;
     snprintf(print->run, sizeof print->run, "%s", settings->run);
-    print->marks = calloc(count, 1);
-    print->sizes[0] = calloc(count, sizeof *print->sizes[0]);
-    print->sizes[1] = calloc(count, sizeof *print->sizes[1]);
-    if (!print->marks || !print->sizes[0] || !print->sizes[1]) {
+    print->is_skipped = calloc(count, sizeof *print->is_skipped);
+    if (!print->is_skipped || !journal_tally_start(&print->tally, settings->count)) {
         farm_print_destroy(print);
         return NULL;
     }
@@ -176,9 +174,8 @@ void farm_print_destroy(struct farm_print *print)
         close(print->file);
     commands_close(print->tags);
     farm_text_clear(&print->text);
-    free(print->marks);
-    free(print->sizes[0]);
-    free(print->sizes[1]);
+    journal_tally_clear(&print->tally);
+    free(print->is_skipped);
     free(print->ended);
     free(print);
 }
@@ -196,19 +193,12 @@ static void add_ended(struct farm_print *print, uint32_t subtask)
     print->ended[print->ended_count++] = subtask;
 }
 
-/* A command's first final record counts, as in the results. The newest attempt has the output. */
 void farm_print_take(struct farm_print *print, const struct journal_record *record)
 {
-    if (record->kind < JOURNAL_DONE || print->marks[record->subtask])
+    if (!journal_tally_take(&print->tally, record))
         return;
-    if (record->kind != JOURNAL_LOST && record->kind != JOURNAL_POISON) {
-        print->sizes[0][record->subtask] = record->out_bytes;
-        print->sizes[1][record->subtask] = record->err_bytes;
-    }
-    if (record->kind == JOURNAL_LOST || record->kind == JOURNAL_TRIED)
-        return;
-    bool is_skipped = print->settled_count++ < print->last.skipped;
-    print->marks[record->subtask] = MARK_SETTLED | (is_skipped ? MARK_PRINTED : 0);
+    bool is_skipped = print->tally.done + print->tally.failed <= print->last.skipped;
+    print->is_skipped[record->subtask] = is_skipped;
     if (!is_skipped && !print->settings.in_order)
         add_ended(print, record->subtask);
 }
@@ -216,7 +206,7 @@ void farm_print_take(struct farm_print *print, const struct journal_record *reco
 static void advance(struct farm_print *print, uint32_t subtask)
 {
     for (int kind = 0; kind < KINDS; kind++)
-        print->joined[kind] += print->sizes[kind][subtask];
+        print->joined[kind] += print->tally.sizes[kind][subtask];
     close_piece(print);
     print->place++;
     print->kind = 0;
@@ -230,9 +220,9 @@ static bool find_next(struct farm_print *print, uint32_t *subtask)
     uint32_t count = print->settings.in_order ? print->settings.count : print->ended_count;
     for (; print->place < count; advance(print, *subtask)) {
         *subtask = print->settings.in_order ? print->place : print->ended[print->place];
-        if (!(print->marks[*subtask] & MARK_SETTLED))
+        if (!print->tally.kinds[*subtask])
             return false;
-        if (!(print->marks[*subtask] & MARK_PRINTED) && print->place >= print->last.place)
+        if (!print->is_skipped[*subtask] && print->place >= print->last.place)
             return true;
     }
     return false;
@@ -267,16 +257,12 @@ static int add_tags(struct farm_print *print, uint32_t subtask, const char *byte
 {
     static char tag[COMMANDS_MAX_BYTES + 1];
     char before = '\n';
-    uint64_t offset;
-    uint32_t length = 0;
     struct error error;
-    int code = commands_find(print->tags, subtask, &offset, &length, &error);
-    if (code == ONWARD_OK)
-        code = commands_read(print->tags, offset, length, tag, &error);
+    int code = commands_text(print->tags, subtask, tag, &error);
     if (code == ONWARD_OK && print->from > 0 &&
         pread(print->piece, &before, 1, (off_t)(print->piece_begin + print->from - 1)) != 1)
         code = ONWARD_ERR_IO;
-    tag[length < TAG_BYTES ? length : TAG_BYTES] = '\0';
+    tag[TAG_BYTES] = '\0';
     for (size_t at = 0, end; at < count && code == ONWARD_OK; at = end) {
         const char *newline = memchr(bytes + at, '\n', count - at);
         end = newline ? (size_t)(newline - bytes) + 1 : count;
@@ -356,7 +342,7 @@ static bool is_ready(int fd, size_t *most)
 static enum farm_print_verdict print_piece(struct farm_print *print, uint32_t subtask, size_t *done)
 {
     static char bytes[PIECE_BYTES];
-    uint64_t left = print->sizes[print->kind][subtask] - print->from;
+    uint64_t left = print->tally.sizes[print->kind][subtask] - print->from;
     size_t most = sizeof bytes;
     if (!is_ready(print->kind == 0 ? STDOUT_FILENO : STDERR_FILENO, &most))
         return PRINT_WAITS;
@@ -384,7 +370,7 @@ enum farm_print_verdict farm_print_some(struct farm_print *print, size_t bytes)
     uint32_t subtask;
     size_t done = 0;
     while (verdict == PRINT_DONE && done < bytes && find_next(print, &subtask)) {
-        if (print->from < print->sizes[print->kind][subtask]) {
+        if (print->from < print->tally.sizes[print->kind][subtask]) {
             verdict = print_piece(print, subtask, &done);
         } else if (print->kind + 1 < KINDS) {
             close_piece(print);

@@ -5,7 +5,9 @@ libstore_la_SOURCES += \
 	src/farm/journal/journal_again.c \
 	src/farm/journal/journal_again.h \
 	src/farm/journal/journal_row.c \
-	src/farm/journal/journal_row.h
+	src/farm/journal/journal_row.h \
+	src/farm/journal/journal_tally.c \
+	src/farm/journal/journal_tally.h
 liblaunch_la_SOURCES += \
 	src/farm/journal/farm_log.c \
 	src/farm/journal/farm_log.h \

@@ -4,36 +4,23 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "file.h"
-#include "journal.h"
+#include "journal_tally.h"
 
 struct reopening {
-    unsigned char *kinds; /* the kind of each subtask's final record, or 0 */
-    uint32_t failed, settled;
+    struct journal_tally tally;
     struct journal *journal; /* the replacement journal */
     int code;
     struct error *error;
 };
 
-static void look(void *context, const struct journal_record *record)
-{
-    struct reopening *reopening = context;
-    bool failed = record->kind == JOURNAL_FAILED || record->kind == JOURNAL_POISON;
-    if ((!failed && record->kind != JOURNAL_DONE) || reopening->kinds[record->subtask])
-        return;
-    reopening->kinds[record->subtask] = record->kind;
-    reopening->failed += failed;
-    reopening->settled += !failed;
-}
-
 static void copy(void *context, const struct journal_record *record)
 {
     struct reopening *reopening = context;
     if (reopening->code != ONWARD_OK ||
-        (record->kind >= JOURNAL_DONE && reopening->kinds[record->subtask] > JOURNAL_DONE))
+        (record->kind >= JOURNAL_DONE && reopening->tally.kinds[record->subtask] > JOURNAL_DONE))
         return;
     if (journal_add(reopening->journal, record) == ONWARD_OK)
         return;
@@ -70,15 +57,12 @@ static int write_rest(struct reopening *reopening, const char *path, uint32_t su
 int journal_reopen_failed(const char *path, uint32_t subtask_count, uint32_t *dropped,
                           uint32_t *settled, struct error *error)
 {
-    struct reopening reopening = {.kinds = calloc(subtask_count ? subtask_count : 1, 1),
-                                  .error = error};
-    if (!reopening.kinds)
-        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    int code = journal_read(path, subtask_count, look, &reopening, NULL, error);
-    if (code == ONWARD_OK && reopening.failed > 0)
+    struct reopening reopening = {.error = error};
+    int code = journal_tally_read(&reopening.tally, path, subtask_count, error);
+    if (code == ONWARD_OK && reopening.tally.failed > 0)
         code = write_rest(&reopening, path, subtask_count);
-    *dropped = reopening.failed;
-    *settled = reopening.settled;
-    free(reopening.kinds);
+    *dropped = reopening.tally.failed;
+    *settled = reopening.tally.done;
+    journal_tally_clear(&reopening.tally);
     return code;
 }

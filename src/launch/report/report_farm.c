@@ -103,11 +103,7 @@ static json_t *rows_json(const struct farm_facts *facts, struct commands *comman
     json_t *list = json_array();
     char *text = malloc(COMMANDS_MAX_BYTES + 1);
     for (uint32_t i = 0; text && i < count; i++) {
-        uint64_t offset;
-        uint32_t length;
-        if (commands_find(commands, records[i].subtask, &offset, &length, NULL) != ONWARD_OK ||
-            commands_read(commands, offset, length, text, NULL) != ONWARD_OK)
-            text[0] = '\0';
+        commands_text(commands, records[i].subtask, text, NULL);
         struct journal_row row = journal_row_of(&records[i], &facts->hosts, text);
         json_array_append_new(
             list, json_pack("{s:I, s:o, s:o, s:f, s:i, s:i, s:b, s:b}", "number",
