@@ -36,7 +36,7 @@ struct farm_control *farm_control_create(const struct farm_settings *settings,
     control->settings = *settings;
     control->subtask_count = subtask_count;
     control->room_limit_ms = 1000 * (room && atoll(room) > 0 ? atoll(room) : ROOM_S);
-    control->start = start ? strtoll(start, NULL, 10) : 0;
+    control->start.id = start ? strtoll(start, NULL, 10) : 0;
     control->incarnation = incarnation ? strtoll(incarnation, NULL, 10) : 0;
     return control;
 }
@@ -80,8 +80,8 @@ static void restore(void *context, const struct journal_record *record)
                                : record->kind == JOURNAL_POISON ? QUEUE_POISON
                                                                 : QUEUE_OPEN;
     if (record->kind == JOURNAL_INCARNATION) {
-        control->reads_own = control->start ? record->run_us == control->start
-                                            : record->start_us == control->incarnation;
+        control->start.is_current = control->start.id ? record->run_us == control->start.id
+                                                      : record->start_us == control->incarnation;
     } else if (record->kind == JOURNAL_HOST) {
         journal_hosts_add(&control->hosts, record->host, record->name);
     } else if (queue_restore(control->queue, record->subtask, settled,
@@ -89,7 +89,7 @@ static void restore(void *context, const struct journal_record *record)
         if (settled > QUEUE_DONE)
             farm_count_failure(control);
         else if (settled == QUEUE_DONE)
-            control->done_now += control->reads_own;
+            control->start.done += control->start.is_current;
     }
 }
 
@@ -148,8 +148,8 @@ int64_t farm_lead(struct farm_control *control)
     if (code == ONWARD_OK) {
         struct journal_record begins = {.kind = JOURNAL_INCARNATION,
                                         .start_us = control->incarnation,
-                                        .run_us = control->start};
-        control->reads_own = true;
+                                        .run_us = control->start.id};
+        control->start.is_current = true;
         farm_add(control, &begins);
         code = journal_flush(control->journal, &control->error);
     }
@@ -161,15 +161,15 @@ int64_t farm_lead(struct farm_control *control)
         return code;
     }
     control->gathers = true;
-    control->settled = control->synced = settled_count(control);
-    return control->synced;
+    control->progress.settled = control->progress.synced = settled_count(control);
+    return control->progress.synced;
 }
 
 static bool is_halting(const struct farm_control *control)
 {
     const struct farm_settings *settings = &control->settings;
-    return (settings->max_fails > 0 && control->failed_now >= settings->max_fails) ||
-           halt_is_due(&settings->halt, control->done_now, control->failed_now,
+    return (settings->max_fails > 0 && control->start.failed >= settings->max_fails) ||
+           halt_is_due(&settings->halt, control->start.done, control->start.failed,
                        control->subtask_count);
 }
 
@@ -243,14 +243,15 @@ static void answer(struct farm_control *control, uint32_t slot)
 /* Syncs the journal at intervals, and at once when the task is about to end. */
 static int sync_settled(struct farm_control *control)
 {
-    control->settled = settled_count(control);
+    control->progress.settled = settled_count(control);
     bool may_end = queue_is_settled(control->queue) || is_halting(control);
-    if (control->synced == control->settled || (!may_end && now_ms() < control->sync_ms))
+    if (control->progress.synced == control->progress.settled ||
+        (!may_end && now_ms() < control->progress.sync_ms))
         return ONWARD_OK;
     int code = journal_sync(control->journal, &control->error);
-    control->sync_ms = now_ms() + SYNC_MS;
+    control->progress.sync_ms = now_ms() + SYNC_MS;
     if (code == ONWARD_OK)
-        control->synced = control->settled;
+        control->progress.synced = control->progress.settled;
     return code;
 }
 
@@ -285,11 +286,11 @@ static void halt(struct farm_control *control)
     char text[FARM_TEXT_BYTES];
     const struct halt *reason = &control->settings.halt;
     bool halts =
-        halt_is_due(reason, control->done_now, control->failed_now, control->subtask_count);
+        halt_is_due(reason, control->start.done, control->start.failed, control->subtask_count);
     bool failed = !halts || reason->cause == HALT_FAIL;
-    uint32_t count = failed                          ? control->failed_now
-                     : reason->cause == HALT_SUCCESS ? control->done_now
-                                                     : control->done_now + control->failed_now;
+    uint32_t count = failed                          ? control->start.failed
+                     : reason->cause == HALT_SUCCESS ? control->start.done
+                                                     : control->start.done + control->start.failed;
     snprintf(text, sizeof text, "%u subtask%s %s (%s)", count, count == 1 ? "" : "s",
              failed                          ? "failed"
              : reason->cause == HALT_SUCCESS ? "succeeded"
@@ -301,15 +302,15 @@ static void halt(struct farm_control *control)
 int64_t farm_serve(struct farm_control *control)
 {
     if (!keep(control))
-        return control->synced;
+        return control->progress.synced;
     for (uint32_t slot = 0; slot < control->member_count; slot++)
         if (control->members[slot].member)
             answer(control, slot);
     bool halts = is_halting(control) && !control->gathers && !queue_is_settled(control->queue) &&
                  queue_count(control->queue, QUEUE_GIVEN) == 0;
     /* The library must know the final count of settled subtasks before the task ends. */
-    if (halts && control->told == control->settled)
+    if (halts && control->progress.told == control->progress.settled)
         halt(control);
-    control->told = control->synced;
-    return control->synced;
+    control->progress.told = control->progress.synced;
+    return control->progress.synced;
 }

@@ -20,7 +20,21 @@ struct farm_member {
     uint32_t behind;  /* the last farm_report.behind that was announced */
 };
 
-/* The controller's side of the farm. */
+/* One start of the launcher, which may span several incarnations. --halt and --max-fails count only
+ * the subtasks that ended since that start. */
+struct farm_start {
+    int64_t id;      /* 0 if unknown */
+    bool is_current; /* the journal records being read or written belong to this start */
+    uint32_t failed, done;
+};
+
+/* Counts of settled subtasks. The library hears of a subtask only after the journal is synced. */
+struct farm_progress {
+    uint32_t settled, synced;
+    uint32_t told;   /* the last value of `synced` reported to the library */
+    int64_t sync_ms; /* the time of the next journal sync */
+};
+
 struct farm_control {
     struct farm_settings settings;
     struct onward *ow;
@@ -36,14 +50,9 @@ struct farm_control {
     bool gathers;
     struct journal_hosts hosts;
     int64_t incarnation;
-    /* Identifies this start of the launcher, which may span several incarnations; 0 if unknown. */
-    int64_t start;
-    bool reads_own;                /* the journal records being read belong to this start */
-    uint32_t failed;               /* failures over all starts */
-    uint32_t failed_now, done_now; /* counts for this start only */
-    uint32_t settled, synced;
-    uint32_t told;      /* the last value of `synced` reported to the library */
-    int64_t sync_ms;    /* the time of the next journal sync */
+    struct farm_start start;
+    struct farm_progress progress;
+    uint32_t failed;    /* failures over all starts */
     int64_t give_ms;    /* with --delay, the earliest start of the next subtask */
     int64_t no_room_ms; /* the time at which storing began to fail; 0 while it works */
     int64_t room_limit_ms;

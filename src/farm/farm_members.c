@@ -132,7 +132,7 @@ static void take_result(struct farm_control *control, uint32_t slot,
     } else if (result->exit_status == 0 && result->signal == 0 && !result->timed_out) {
         if (queue_done(queue, slot, result->name.id)) {
             record_result(control, slot, result, JOURNAL_DONE);
-            control->done_now++;
+            control->start.done++;
         }
     } else if (queue_failed(queue, slot, result->name.id)) {
         bool final = queue_state(queue, result->name.id) == QUEUE_FAILED;
@@ -251,7 +251,7 @@ void farm_add(struct farm_control *control, const struct journal_record *record)
 void farm_count_failure(struct farm_control *control)
 {
     control->failed++;
-    control->failed_now += control->reads_own;
+    control->start.failed += control->start.is_current;
 }
 
 /* A failed write may succeed later, so the task stops in a state that can be resumed. */
