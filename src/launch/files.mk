@@ -14,8 +14,9 @@ include src/launch/lsf/files.mk
 include src/launch/options/files.mk
 include src/launch/detect/files.mk
 include src/launch/supervise/files.mk
-include src/launch/drill/files.mk
 include src/launch/verbs/files.mk
+include src/launch/doctor/files.mk
+include src/launch/drill/files.mk
 include src/launch/report/files.mk
 include src/launch/top/files.mk
 # onward-host: what the launcher wants done on a host, run there through the agent.

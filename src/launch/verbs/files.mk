@@ -3,11 +3,6 @@ liblaunch_la_SOURCES += \
 	src/launch/verbs/checkpoint_change.c \
 	src/launch/verbs/checkpoint_verb.h \
 	src/launch/verbs/complete.c \
-	src/launch/verbs/doctor.h \
-	src/launch/verbs/doctor_hosts.c \
-	src/launch/verbs/doctor_mpi.c \
-	src/launch/verbs/drill_options.c \
-	src/launch/verbs/drill_options.h \
 	src/launch/verbs/join_check.c \
 	src/launch/verbs/join_check.h \
 	src/launch/verbs/standing.c \
@@ -17,8 +12,6 @@ liblaunch_la_SOURCES += \
 	src/launch/verbs/verb.h \
 	src/launch/verbs/verb_ask.c \
 	src/launch/verbs/verb_ckpt.c \
-	src/launch/verbs/verb_doctor.c \
-	src/launch/verbs/verb_drill.c \
 	src/launch/verbs/verb_farm.c \
 	src/launch/verbs/verb_gang.c \
 	src/launch/verbs/verb_help.c \
