@@ -33,6 +33,8 @@ struct doctor {
 /* One more in the list; advice says what to do about a no. */
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...) __attribute__((format(printf, 6, 7)));
+/* Prints all results, and returns the exit status. */
+int doctor_report(const struct doctor *doctor);
 
 /* doctor_mpi.c: each on this machine alone. */
 bool doctor_check_mpirun(struct doctor *doctor);

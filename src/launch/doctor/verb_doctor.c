@@ -2,7 +2,6 @@
  * or no, what was found, and for a no what to do about it. What MPI can do is tried (doctor_mpi.c),
  * and so are hosts where some are named (doctor_hosts.c). All of it is bounded. */
 #include <net/if.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +15,6 @@
 #include "network.h"
 #include "options.h"
 #include "rundir.h"
-#include "say.h"
 #include "start.h"
 #include "verb.h"
 
@@ -71,19 +69,6 @@ static const struct argp doctor_argp = {
            "does, else 1.",
 };
 
-void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
-                  const char *format, ...)
-{
-    if (doctor->count == DOCTOR_MAX_CHECKS)
-        return;
-    struct check *check = &doctor->checks[doctor->count++];
-    *check = (struct check){.name = name, .ok = ok, .needed = needed, .advice = advice};
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(check->found, sizeof check->found, format, arguments);
-    va_end(arguments);
-}
-
 static void check_directory(struct doctor *doctor, const char *name, const char *path,
                             const char *advice)
 {
@@ -117,10 +102,10 @@ static void check_network(struct doctor *doctor)
 {
     char devices[160];
     network_find("/sys/class", devices, sizeof devices);
-    bool is_used = !*devices || !doctor->recovers || network_survives(devices, doctor->mpirun);
+    const char *way = network_text(devices, doctor->mpirun, !doctor->recovers);
+    bool is_used = !*devices || strncmp(way, "TCP", 3) != 0;
     doctor_check(doctor, "network", false, is_used, "--recovery restart lets MPI use the fast one",
-                 "%s%smessages between hosts go over %s", devices, *devices ? "; " : "",
-                 network_text(devices, doctor->mpirun, !doctor->recovers));
+                 "%s%smessages between hosts go over %s", devices, *devices ? "; " : "", way);
 }
 
 static void check_machine(struct doctor *doctor)
@@ -154,32 +139,6 @@ static void check_rungs(struct doctor *doctor, bool has_mpirun, bool spawns)
                  "resume later from the newest checkpoint");
 }
 
-static int report(const struct doctor *doctor)
-{
-    bool all = true;
-    json_t *list = json_array();
-    for (uint32_t i = 0; i < doctor->count; i++) {
-        const struct check *check = &doctor->checks[i];
-        const char *advice = check->ok ? "" : check->advice;
-        all = all && (check->ok || !check->needed);
-        if (doctor->json)
-            json_array_append_new(list, json_pack("{s:s, s:b, s:b, s:s, s:s}", "name", check->name,
-                                                  "ok", check->ok, "needed", check->needed, "found",
-                                                  check->found, "advice", advice));
-        else
-            printf("%-3s %-10s %s%s%s\n", check->ok ? "ok" : "no", check->name, check->found,
-                   *advice ? ": " : "", advice);
-    }
-    if (doctor->json) {
-        int printed = print_json(json_pack("{s:b, s:o}", "ok", all, "checks", list));
-        return all ? printed : 1;
-    }
-    json_decref(list);
-    printf("training with recovery %s here%s\n", all ? "works" : "does not work",
-           all && !doctor->recovers ? ": a lost process costs a start of mpirun, and no step" : "");
-    return finish_output(all ? 0 : 1);
-}
-
 int verb_doctor(int argc, char **argv)
 {
     static struct doctor doctor = {.agent = "ssh"};
@@ -191,5 +150,5 @@ int verb_doctor(int argc, char **argv)
     if (doctor.host_list && has_mpirun)
         doctor_check_hosts(&doctor);
     check_rungs(&doctor, has_mpirun, spawns);
-    return report(&doctor);
+    return doctor_report(&doctor);
 }
