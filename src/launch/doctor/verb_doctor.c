@@ -139,7 +139,7 @@ static void check_rungs(struct doctor *doctor, bool has_mpirun, bool spawns)
                  "resume later from the newest checkpoint");
 }
 
-int verb_doctor(int argc, char **argv)
+static int doctor_main(int argc, char **argv)
 {
     static struct doctor doctor = {.agent = "ssh"};
     options_parse(&doctor_argp, "onward doctor", argc, argv, &doctor);
@@ -152,3 +152,6 @@ int verb_doctor(int argc, char **argv)
     check_rungs(&doctor, has_mpirun, spawns);
     return doctor_report(&doctor);
 }
+
+const struct verb verb_doctor = {"doctor", "check whether training with recovery works here",
+                                 doctor_main};

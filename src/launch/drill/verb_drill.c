@@ -427,7 +427,7 @@ static int run_drill(struct drill_run *run)
     return summarize(run);
 }
 
-int verb_drill(int argc, char **argv)
+static int drill_main(int argc, char **argv)
 {
     struct drill_input input;
     drill_options_parse(argc, argv, &input);
@@ -445,3 +445,5 @@ int verb_drill(int argc, char **argv)
     free(run);
     return exit_code;
 }
+
+const struct verb verb_drill = {"drill", "let random faults happen to a running task", drill_main};

@@ -129,7 +129,7 @@ static int write_page(const char *path, json_t *tasks, struct error *error)
     return code;
 }
 
-int verb_report(int argc, char **argv)
+static int report_main(int argc, char **argv)
 {
     struct error error;
     struct report_input input = {.output = "report.html",
@@ -147,3 +147,5 @@ int verb_report(int argc, char **argv)
     json_decref(tasks);
     return code == ONWARD_OK ? 0 : say_error(&error);
 }
+
+const struct verb verb_report = {"report", "write a page about tasks for the browser", report_main};

@@ -197,7 +197,7 @@ static int print_once(struct top *top)
     return finish_output(0);
 }
 
-int verb_top(int argc, char **argv)
+static int top_main(int argc, char **argv)
 {
     static struct top top;
     struct error error;
@@ -219,3 +219,5 @@ int verb_top(int argc, char **argv)
     free(top.screen.cells);
     return code == ONWARD_OK ? exit_code : say_error(&error);
 }
+
+const struct verb verb_top = {"top", "watch tasks in the terminal as they go on", top_main};

@@ -201,11 +201,12 @@ static int complete_verb(const struct argp *argp, const char *name)
     return finish_output(0);
 }
 
-int complete(const struct verb *verbs, int argc, char **argv)
+int complete(const struct verb *const *verbs, int argc, char **argv)
 {
     char help[] = "--help";
     bool is_verb = argc == 2 || (argc == 3 && !strcmp(argv[1], "help"));
-    for (const struct verb *verb = verbs; verb->name && argc > 1; verb++) {
+    for (; *verbs && argc > 1; verbs++) {
+        const struct verb *verb = *verbs;
         char *words[] = {(char *)verb->name, help, NULL};
         if (is_verb)
             offer("", argv[argc - 1], verb->name, verb->summary);

@@ -14,8 +14,8 @@ liblaunch_la_SOURCES += \
 	src/launch/verbs/verb_ckpt.c \
 	src/launch/verbs/verb_farm.c \
 	src/launch/verbs/verb_gang.c \
-	src/launch/verbs/verb_help.c \
 	src/launch/verbs/verb_gc.c \
+	src/launch/verbs/verb_help.c \
 	src/launch/verbs/verb_import.c \
 	src/launch/verbs/verb_join.c \
 	src/launch/verbs/verb_lineup.c \
@@ -25,4 +25,5 @@ liblaunch_la_SOURCES += \
 	src/launch/verbs/verb_run.c \
 	src/launch/verbs/verb_status.c \
 	src/launch/verbs/verb_submit.c \
-	src/launch/verbs/verb_train.c
+	src/launch/verbs/verb_train.c \
+	src/launch/verbs/verb_train.h

@@ -7,31 +7,17 @@
 #include "say.h"
 #include "verb.h"
 
-static const struct verb verbs[] = {
-    {"run", "run a program under supervision until its task is complete", verb_run},
-    {"train", "train a model that a configuration file describes", verb_train},
-    {"farm", "run independent commands, each exactly once, on all workers", verb_farm},
-    {"gang", "run a command once a rank, as torchrun does", verb_gang},
-    {"resume", "go on with a task that was stopped or died", verb_resume},
-    {"submit", "write and submit a job script for Slurm", verb_submit},
-    {"join", "lend the hosts of this job of Slurm to a running task", verb_join},
-    {"status", "show how a task stands, or list tasks", verb_status},
-    {"top", "watch tasks in the terminal as they go on", verb_top},
-    {"report", "write a page about tasks for the browser", verb_report},
-    {"stop", "ask a task to stop, resumable", verb_stop},
-    {"checkpoint", "ask a task for a checkpoint now", verb_checkpoint},
-    {"scale", "ask a task to go on with so many workers", verb_scale},
-    {"drain", "take a host or a member out of the lineup of a task", verb_drain},
-    {"undrain", "let a drained host or member work again", verb_undrain},
-    {"drill", "let random faults happen to a running task", verb_drill},
-    {"ckpt", "list, show, sum, verify, remove or export the checkpoints of a task", verb_ckpt},
-    {"rm", "remove tasks, with their results, outputs and checkpoints", verb_remove},
-    {"gc", "remove what no task needs any more", verb_gc},
-    {"import", "make a data file from IDX or CSV files", verb_import},
-    {"predict", "write what a trained model predicts for new rows", verb_predict},
-    {"doctor", "check whether training with recovery works here", verb_doctor},
-    {NULL, NULL, NULL},
-};
+extern const struct verb verb_run, verb_train, verb_farm, verb_gang, verb_resume, verb_submit,
+    verb_join, verb_status, verb_top, verb_report, verb_stop, verb_checkpoint, verb_scale,
+    verb_drain, verb_undrain, verb_drill, verb_ckpt, verb_remove, verb_gc, verb_import,
+    verb_predict, verb_doctor;
+
+/* `onward --help' lists the verbs in this order. */
+static const struct verb *const verbs[] = {
+    &verb_run,   &verb_train,  &verb_farm,    &verb_gang,   &verb_resume, &verb_submit,
+    &verb_join,  &verb_status, &verb_top,     &verb_report, &verb_stop,   &verb_checkpoint,
+    &verb_scale, &verb_drain,  &verb_undrain, &verb_drill,  &verb_ckpt,   &verb_remove,
+    &verb_gc,    &verb_import, &verb_predict, &verb_doctor, NULL};
 
 int main(int argc, char **argv)
 {

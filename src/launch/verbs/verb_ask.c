@@ -169,16 +169,20 @@ static int ask(const struct ask_input *input)
     return exit_code;
 }
 
-int verb_stop(int argc, char **argv)
+static int stop_main(int argc, char **argv)
 {
     struct ask_input input = {.verb = "stop", .wait = {default_wait_s}};
     options_parse(&stop_argp, "onward stop", argc, argv, &input);
     return ask(&input);
 }
 
-int verb_checkpoint(int argc, char **argv)
+static int checkpoint_main(int argc, char **argv)
 {
     struct ask_input input = {.verb = "checkpoint", .wait = {default_wait_s}};
     options_parse(&checkpoint_argp, "onward checkpoint", argc, argv, &input);
     return ask(&input);
 }
+
+const struct verb verb_stop = {"stop", "ask a task to stop, resumable", stop_main};
+const struct verb verb_checkpoint = {"checkpoint", "ask a task for a checkpoint now",
+                                     checkpoint_main};

@@ -380,7 +380,7 @@ static const struct subverb *find_subverb(const char *name)
     return NULL;
 }
 
-int verb_ckpt(int argc, char **argv)
+static int ckpt_main(int argc, char **argv)
 {
     struct ckpt_input input = {.subverb = ""};
     struct rundir *rundir;
@@ -406,3 +406,6 @@ int verb_ckpt(int argc, char **argv)
     free(input.steps);
     return exit_code;
 }
+
+const struct verb verb_ckpt = {
+    "ckpt", "list, show, sum, verify, remove or export the checkpoints of a task", ckpt_main};

@@ -51,7 +51,7 @@ static int start_farm(struct farm_options *options)
     return farm_start(&options->launch, &record, false);
 }
 
-int verb_farm(int argc, char **argv)
+static int farm_main(int argc, char **argv)
 {
     struct farm_options options = {.program_count = 0};
     struct error error;
@@ -71,3 +71,6 @@ int verb_farm(int argc, char **argv)
     farm_options_clear(&options);
     return exit_code;
 }
+
+const struct verb verb_farm = {
+    "farm", "run independent commands, each exactly once, on all workers", farm_main};

@@ -95,7 +95,7 @@ static const struct argp gang_argp = {
     .children = children,
 };
 
-int verb_gang(int argc, char **argv)
+static int gang_main(int argc, char **argv)
 {
     struct gang_options options = {.own_count = 0};
     char task[RUNDIR_TASK_BYTES], here[PATH_MAX], path[PATH_MAX];
@@ -131,3 +131,5 @@ int verb_gang(int argc, char **argv)
     free(arguments);
     return exit_code;
 }
+
+const struct verb verb_gang = {"gang", "run a command once a rank, as torchrun does", gang_main};

@@ -199,7 +199,7 @@ static bool is_wanted(const struct gc_input *input)
     return fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
-int verb_gc(int argc, char **argv)
+static int gc_main(int argc, char **argv)
 {
     struct gc_input input = {.directory = NULL};
     struct gc gc = {.local_count = 0};
@@ -221,3 +221,5 @@ int verb_gc(int argc, char **argv)
         free(gc.local_directories[i]);
     return finish_output(exit_code);
 }
+
+const struct verb verb_gc = {"gc", "remove what no task needs any more", gc_main};

@@ -9,12 +9,12 @@
 #include "say.h"
 #include "verb.h"
 
-static int list_verbs(const struct verb *verbs)
+static int list_verbs(const struct verb *const *verbs)
 {
     puts("Usage: onward VERB [OPTION...] [ARGUMENT...]\n"
          "Keeps MPI training going when processes fail.\n");
-    for (const struct verb *verb = verbs; verb->name; verb++)
-        printf("  %-11s %s\n", verb->name, verb->summary);
+    for (; *verbs; verbs++)
+        printf("  %-11s %s\n", (*verbs)->name, (*verbs)->summary);
     puts("\n  --help      this text; `onward VERB --help' shows the options of a verb, and\n"
          "              `onward help VERB' its manual\n"
          "  --version   the version\n\n"
@@ -23,10 +23,11 @@ static int list_verbs(const struct verb *verbs)
     return finish_output(0);
 }
 
-const struct verb *verb_find(const struct verb *verbs, const char *name)
+const struct verb *verb_find(const struct verb *const *verbs, const char *name)
 {
     struct nearest nearest = nearest_start(name);
-    for (const struct verb *verb = verbs; verb->name; verb++) {
+    for (; *verbs; verbs++) {
+        const struct verb *verb = *verbs;
         if (!strcmp(verb->name, name))
             return verb;
         nearest_look(&nearest, verb->name);
@@ -57,7 +58,7 @@ static int show_manual(const struct verb *verb)
     return verb->run(2, words);
 }
 
-int verb_help(const struct verb *verbs, int argc, char **argv)
+int verb_help(const struct verb *const *verbs, int argc, char **argv)
 {
     if (argc < 2)
         return list_verbs(verbs);

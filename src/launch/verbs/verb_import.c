@@ -343,7 +343,7 @@ static int run_import(const struct import_input *input)
     return finish_output(0);
 }
 
-int verb_import(int argc, char **argv)
+static int import_main(int argc, char **argv)
 {
     struct import_input input = {.output = NULL};
     import_options_init(&input.options);
@@ -368,3 +368,5 @@ int verb_import(int argc, char **argv)
     free(input.files);
     return status;
 }
+
+const struct verb verb_import = {"import", "make a data file from IDX or CSV files", import_main};

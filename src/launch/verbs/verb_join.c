@@ -168,7 +168,7 @@ static int list_hosts(struct join *join, struct error *error)
     return join->hosts ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "hosts: out of memory");
 }
 
-int verb_join(int argc, char **argv)
+static int join_main(int argc, char **argv)
 {
     struct task_options options = {.task = NULL};
     struct join join = {.task = &options};
@@ -195,3 +195,6 @@ int verb_join(int argc, char **argv)
     free(join.hosts);
     return code == ONWARD_OK ? exit_code : say_error(&error);
 }
+
+const struct verb verb_join = {"join", "lend the hosts of this job of Slurm to a running task",
+                               join_main};

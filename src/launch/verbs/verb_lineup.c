@@ -326,17 +326,23 @@ static int run_verb(const struct argp *argp, const char *name, int argc, char **
     return ask(&input);
 }
 
-int verb_scale(int argc, char **argv)
+static int scale_main(int argc, char **argv)
 {
     return run_verb(&scale_argp, "onward scale", argc, argv);
 }
 
-int verb_drain(int argc, char **argv)
+static int drain_main(int argc, char **argv)
 {
     return run_verb(&drain_argp, "onward drain", argc, argv);
 }
 
-int verb_undrain(int argc, char **argv)
+static int undrain_main(int argc, char **argv)
 {
     return run_verb(&undrain_argp, "onward undrain", argc, argv);
 }
+
+const struct verb verb_scale = {"scale", "ask a task to go on with so many workers", scale_main};
+const struct verb verb_drain = {"drain", "take a host or a member out of the lineup of a task",
+                                drain_main};
+const struct verb verb_undrain = {"undrain", "let a drained host or member work again",
+                                  undrain_main};

@@ -236,7 +236,7 @@ static int predict_together(struct predict_input *input)
     return exit_code == 0 ? conclude(input, run, output) : exit_code;
 }
 
-int verb_predict(int argc, char **argv)
+static int predict_main(int argc, char **argv)
 {
     struct predict_input input = {.model = NULL};
     struct error error;
@@ -254,3 +254,6 @@ int verb_predict(int argc, char **argv)
     free(input.own);
     return exit_code;
 }
+
+const struct verb verb_predict = {"predict", "write what a trained model predicts for new rows",
+                                  predict_main};

@@ -94,7 +94,7 @@ static int remove_task(const char *base, const char *task)
     return code == ONWARD_OK ? 0 : say_error(&error);
 }
 
-int verb_remove(int argc, char **argv)
+static int remove_main(int argc, char **argv)
 {
     char base[PATH_MAX];
     struct error error;
@@ -110,3 +110,6 @@ int verb_remove(int argc, char **argv)
     free(input.tasks);
     return exit_code;
 }
+
+const struct verb verb_remove = {"rm", "remove tasks, with their results, outputs and checkpoints",
+                                 remove_main};

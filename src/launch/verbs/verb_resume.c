@@ -16,6 +16,7 @@
 #include "start.h"
 #include "task_options.h"
 #include "verb.h"
+#include "verb_train.h"
 
 enum { KEY_FAILED = 1024 };
 
@@ -118,7 +119,7 @@ static int resume_recorded(struct launch_options *options, const char *base,
     return !strcmp(record->program, "gang") ? gang_conclude(options, &again, exit_code) : exit_code;
 }
 
-int verb_resume(int argc, char **argv)
+static int resume_main(int argc, char **argv)
 {
     struct launch_options options;
     struct task_record record;
@@ -133,3 +134,6 @@ int verb_resume(int argc, char **argv)
     launch_options_clear(&options);
     return exit_code;
 }
+
+const struct verb verb_resume = {"resume", "go on with a task that was stopped or died",
+                                 resume_main};

@@ -138,7 +138,7 @@ static int find_kind(struct run_input *input, struct error *error)
     return ONWARD_OK;
 }
 
-int verb_run(int argc, char **argv)
+static int run_main(int argc, char **argv)
 {
     struct run_input input = {.program = NULL};
     char task[RUNDIR_TASK_BYTES], here[PATH_MAX];
@@ -168,3 +168,6 @@ int verb_run(int argc, char **argv)
     launch_options_clear(&input.launch);
     return exit_code;
 }
+
+const struct verb verb_run = {"run", "run a program under supervision until its task is complete",
+                              run_main};

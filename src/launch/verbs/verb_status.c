@@ -294,9 +294,11 @@ static int list_tasks(const struct task_options *options)
     return finish_output(0);
 }
 
-int verb_status(int argc, char **argv)
+static int status_main(int argc, char **argv)
 {
     struct status_input input = {.members = false};
     options_parse(&status_argp, "onward status", argc, argv, &input);
     return input.task.task ? show_task(&input) : list_tasks(&input.task);
 }
+
+const struct verb verb_status = {"status", "show how a task stands, or list tasks", status_main};

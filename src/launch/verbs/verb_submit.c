@@ -313,7 +313,7 @@ static int check_join(struct submit_input *input, struct error *error)
     return code;
 }
 
-int verb_submit(int argc, char **argv)
+static int submit_main(int argc, char **argv)
 {
     static struct submit_input input;
     struct error error;
@@ -330,3 +330,5 @@ int verb_submit(int argc, char **argv)
     write_script(stdout, &input, onward);
     return finish_output(0);
 }
+
+const struct verb verb_submit = {"submit", "write and submit a job script for Slurm", submit_main};

@@ -14,6 +14,7 @@
 #include "say.h"
 #include "start.h"
 #include "verb.h"
+#include "verb_train.h"
 
 static const double check_limit_s = 600;
 
@@ -80,7 +81,7 @@ int train_check(const char *config, const char *run_directory)
     return result.exit_status == EXIT_USAGE ? EXIT_USAGE : 1;
 }
 
-int verb_train(int argc, char **argv)
+static int train_main(int argc, char **argv)
 {
     struct train_input input = {.config = NULL};
     char task[RUNDIR_TASK_BYTES], here[PATH_MAX], config[PATH_MAX];
@@ -108,3 +109,6 @@ int verb_train(int argc, char **argv)
     launch_options_clear(&input.launch);
     return exit_code;
 }
+
+const struct verb verb_train = {"train", "train a model that a configuration file describes",
+                                train_main};

@@ -8,6 +8,8 @@
 #include "rundir_fixture.h"
 #include "verb.h"
 
+extern const struct verb verb_drill;
+
 static const double exit_limit_s = 20;
 
 static struct rundir *rundir;
@@ -65,7 +67,8 @@ static void start_verb(const char *kinds, const char *option, const char *value,
         snprintf(text, sizeof text, "%s/said", base);
         if (!freopen(text, "w", stdout) || dup2(STDOUT_FILENO, STDERR_FILENO) < 0)
             _exit(127);
-        int code = verb_drill((int)(sizeof arguments / sizeof *arguments) - 1, (char **)arguments);
+        int code =
+            verb_drill.run((int)(sizeof arguments / sizeof *arguments) - 1, (char **)arguments);
         fflush(stdout);
         _exit(code);
     }
