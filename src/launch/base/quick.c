@@ -76,3 +76,14 @@ int quick_run(char *const *command, double limit_s, struct quick_result *result,
     keep_last_line(errors, result->error_line, sizeof result->error_line);
     return ONWARD_OK;
 }
+
+int quick_run_own(char *const *command, double limit_s, const char *fallback, struct error *error)
+{
+    static struct quick_result result;
+    int code = quick_run(command, limit_s, &result, error);
+    if (code != ONWARD_OK || result.exit_status == 0)
+        return code;
+    const char *colon = strstr(result.error_line, ": ");
+    return error_set(error, result.exit_status == EXIT_USAGE ? ONWARD_ERR_INPUT : ONWARD_ERR_IO,
+                     "%s", colon ? colon + 2 : fallback);
+}

@@ -19,4 +19,8 @@ struct quick_result {
 int quick_run(char *const *command, double limit_s, struct quick_result *result,
               struct error *error);
 
+/* Runs one of onward's own programs, and turns its failure into an error. The error's text is the
+ * program's last message, or `fallback` if there is none. */
+int quick_run_own(char *const *command, double limit_s, const char *fallback, struct error *error);
+
 #endif

@@ -47,7 +47,7 @@ static void parse_kinds(struct drill_input *input, const char *text)
     }
 }
 
-bool drill_wants(const struct drill_input *input, enum drill_kind kind)
+static bool wants(const struct drill_input *input, enum drill_kind kind)
 {
     for (uint32_t i = 0; i < input->kind_count; i++)
         if (input->kinds[i] == kind)
@@ -57,11 +57,9 @@ bool drill_wants(const struct drill_input *input, enum drill_kind kind)
 
 static void check_input(const struct drill_input *input)
 {
-    if (!input->task.task)
-        options_refuse("drill: expected a TASK; `onward status' lists them");
     if (!(input->mtbf_s > 0))
         options_refuse("drill: expected --mtbf SECONDS, the mean time between faults");
-    if (drill_wants(input, DRILL_CUT) && !input->strike.host_command)
+    if (wants(input, DRILL_CUT) && !input->strike.host_command)
         options_refuse(
             "drill: --kind cut: expected --host-command, which cuts a host's network and "
             "heals it");
@@ -71,9 +69,6 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
 {
     struct drill_input *input = state->input;
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &input->task;
-        return 0;
     case KEY_MTBF:
         input->mtbf_s = options_seconds("--mtbf", text, max_mtbf_s);
         return 0;
@@ -98,15 +93,8 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
     case 'y':
         input->yes = true;
         return 0;
-    case ARGP_KEY_ARG:
-        if (input->task.task)
-            options_refuse("drill: %s: expected one TASK, which is %s", text, input->task.task);
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
-    case ARGP_KEY_SUCCESS:
-        check_input(input);
-        return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return task_parse_one("drill", key, text, state, &input->task);
     }
 }
 
@@ -138,5 +126,6 @@ void drill_options_parse(int argc, char **argv, struct drill_input *input)
                                   .strike = {.agent = "ssh"},
                                   .seed = (uint64_t)time(NULL)};
     options_parse(&drill_argp, "onward drill", argc, argv, input);
+    check_input(input);
     input->strike.task = input->task.task;
 }

@@ -19,6 +19,5 @@ struct drill_input {
 
 /* Defaults, then the command line; ends the process with status 2 when that is bad. */
 void drill_options_parse(int argc, char **argv, struct drill_input *input);
-bool drill_wants(const struct drill_input *input, enum drill_kind kind);
 
 #endif

@@ -382,9 +382,7 @@ static int prepare(struct drill_run *run, struct error *error)
 {
     struct task_record record;
     const struct drill_input *input = run->input;
-    int code = standing_open(&input->task, &run->rundir, error);
-    if (code == ONWARD_OK)
-        code = standing_read(run->rundir, &run->standing, error);
+    int code = standing_look(&input->task, &run->rundir, &run->standing, error);
     if (code == ONWARD_OK && !run->standing.owned)
         code = error_set(error, ONWARD_ERR_ORDER, "task %s is %s", input->task.task,
                          run->standing.complete ? "complete" : "not running");

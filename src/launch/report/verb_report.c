@@ -62,9 +62,7 @@ static int add_task(const struct report_input *input, const char *name, json_t *
     struct rundir *rundir;
     struct standing standing;
     json_t *task = NULL;
-    int code = standing_open(&options, &rundir, error);
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &standing, error);
+    int code = standing_look(&options, &rundir, &standing, error);
     if (code == ONWARD_OK)
         code = report_task(rundir, &standing, &task, error);
     rundir_close(rundir);

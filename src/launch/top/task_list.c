@@ -9,7 +9,7 @@
 
 enum { WIDE_COLUMNS = 70, STATE_COLUMNS = 12, BAR_COLUMNS = 14 };
 
-enum screen_style task_state_style(const char *state)
+static enum screen_style task_state_style(const char *state)
 {
     if (!strcmp(state, "failed") || !strcmp(state, "interrupted"))
         return STYLE_BAD;
@@ -20,11 +20,8 @@ static bool read_one(const char *base, const char *name, struct listed_task *tas
 {
     struct task_options options = {.directory = base, .task = name};
     struct rundir *rundir;
-    if (rundir_check_task(name, NULL) != ONWARD_OK ||
-        standing_open(&options, &rundir, NULL) != ONWARD_OK)
-        return false;
     snprintf(task->name, sizeof task->name, "%.63s", name);
-    bool read = standing_read(rundir, &task->standing, NULL) == ONWARD_OK;
+    bool read = standing_look(&options, &rundir, &task->standing, NULL) == ONWARD_OK;
     rundir_close(rundir);
     return read;
 }

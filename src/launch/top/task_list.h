@@ -21,7 +21,4 @@ void task_list_clear(struct task_list *list);
 void task_list_draw(const struct task_list *list, struct screen *screen, int row, int end,
                     bool is_live);
 
-/* Returns the style in which a task's state is drawn. */
-enum screen_style task_state_style(const char *state);
-
 #endif

@@ -161,7 +161,6 @@ static bool is_onnx(const char *path)
 static int export_model(const struct ckpt_input *input, const char *run, const char *place,
                         struct error *error)
 {
-    static struct quick_result result;
     char program[PATH_MAX], model[PATH_MAX], name[64] = ".";
     if (input->step_count > 0)
         snprintf(name, sizeof name, "ckpt/step-%08" PRId64 ".h5", input->steps[0]);
@@ -170,12 +169,8 @@ static int export_model(const struct ckpt_input *input, const char *run, const c
         code = find_own("onward-predict", "ONWARD_PREDICT", program, sizeof program, error);
     char *command[] = {program, (char *)"--onnx", (char *)place, model, NULL};
     if (code == ONWARD_OK)
-        code = quick_run(command, export_limit_s, &result, error);
-    if (code != ONWARD_OK || result.exit_status == 0)
-        return code;
-    const char *colon = strstr(result.error_line, ": ");
-    return error_set(error, result.exit_status == EXIT_USAGE ? ONWARD_ERR_INPUT : ONWARD_ERR_IO,
-                     "%s", colon ? colon + 2 : "the model could not be exported");
+        code = quick_run_own(command, export_limit_s, "the model could not be exported", error);
+    return code;
 }
 
 static int export_step(const struct ckpt_input *input, const char *run, int64_t *step,

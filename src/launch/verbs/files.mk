@@ -5,6 +5,8 @@ liblaunch_la_SOURCES += \
 	src/launch/verbs/complete.c \
 	src/launch/verbs/join_check.c \
 	src/launch/verbs/join_check.h \
+	src/launch/verbs/new_task.c \
+	src/launch/verbs/new_task.h \
 	src/launch/verbs/standing.c \
 	src/launch/verbs/standing.h \
 	src/launch/verbs/task_options.c \

@@ -59,6 +59,13 @@ int standing_read(const struct rundir *rundir, struct standing *standing, struct
     return code;
 }
 
+int standing_look(const struct task_options *options, struct rundir **rundir,
+                  struct standing *standing, struct error *error)
+{
+    int code = standing_open(options, rundir, error);
+    return code == ONWARD_OK ? standing_read(*rundir, standing, error) : code;
+}
+
 void standing_measure(const struct rundir *rundir, struct standing *standing)
 {
     struct task_record record = {.task = NULL};

@@ -24,6 +24,9 @@ int standing_open(const struct task_options *options, struct rundir **rundir, st
 /* Looks once. */
 int standing_read(const struct rundir *rundir, struct standing *standing, struct error *error);
 
+/* Does both standing_open and standing_read. The caller closes *rundir, also after a failure. */
+int standing_look(const struct task_options *options, struct rundir **rundir,
+                  struct standing *standing, struct error *error);
 /* Measures the size of the run directory and of this host's copies, by visiting every file. */
 void standing_measure(const struct rundir *rundir, struct standing *standing);
 

@@ -41,6 +41,18 @@ static const struct argp_option task_option_table[] = {
 
 const struct argp task_argp = {.options = task_option_table, .parser = parse_task};
 
+error_t task_parse_one(const char *verb, int key, const char *text, struct argp_state *state,
+                       struct task_options *options)
+{
+    if (key == ARGP_KEY_INIT)
+        state->child_inputs[0] = options;
+    if (key == ARGP_KEY_ARG && options->task)
+        options_refuse("%s: %s: expected one TASK, which is %s", verb, text, options->task);
+    if (key == ARGP_KEY_SUCCESS && !options->task)
+        options_refuse("%s: expected a TASK; `onward status' lists them", verb);
+    return ARGP_ERR_UNKNOWN; /* argp then offers the first argument to task_argp */
+}
+
 static error_t parse_wait(int key, char *text, struct argp_state *state)
 {
     struct wait_options *options = state->input;

@@ -15,6 +15,11 @@ struct task_options {
  * as the task; the parent parser must refuse further arguments. */
 extern const struct argp task_argp;
 
+/* For a verb that takes exactly one TASK, and whose first child parser is task_argp. The verb's
+ * parser passes all keys here that it does not handle itself. */
+error_t task_parse_one(const char *verb, int key, const char *text, struct argp_state *state,
+                       struct task_options *options);
+
 /* wait_argp is the child parser for --wait, for verbs that wait for an answer. Set wait_s to the
  * default before parsing. */
 struct wait_options {

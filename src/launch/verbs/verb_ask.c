@@ -23,23 +23,9 @@ struct ask_input {
 static error_t parse_ask(int key, char *text, struct argp_state *state)
 {
     struct ask_input *input = state->input;
-    switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &input->task;
+    if (key == ARGP_KEY_INIT)
         state->child_inputs[1] = &input->wait;
-        return 0;
-    case ARGP_KEY_ARG:
-        if (input->task.task)
-            options_refuse("%s: %s: expected one TASK, which is %s", input->verb, text,
-                           input->task.task);
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
-    case ARGP_KEY_SUCCESS:
-        if (!input->task.task)
-            options_refuse("%s: expected a TASK; `onward status' lists them", input->verb);
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    return task_parse_one(input->verb, key, text, state, &input->task);
 }
 
 static const struct argp_child children[] = {
@@ -91,11 +77,6 @@ static bool is_answered(const struct ask_input *input, const struct answer *answ
             now->status.checkpoint_step >= now->status.step);
 }
 
-static void take_event(void *answer, const json_t *event)
-{
-    answer_event(answer, event);
-}
-
 static int ask_and_wait(const struct ask_input *input, struct rundir *rundir,
                         const struct standing *before, struct answer *answer, struct standing *now,
                         struct error *error)
@@ -110,7 +91,7 @@ static int ask_and_wait(const struct ask_input *input, struct rundir *rundir,
     bool answered = false;
     while (code == ONWARD_OK && !answered && clock_now_s() < deadline_s) {
         sleep_s(look_s);
-        watch_look(&watch, take_event, answer);
+        watch_look(&watch, answer_event, answer);
         code = standing_read(rundir, now, error);
         answered = code == ONWARD_OK && is_answered(input, answer, before, now);
     }
@@ -152,9 +133,7 @@ static int ask(const struct ask_input *input)
     struct standing before = {0}, now = {0};
     struct answer answer;
     struct error error;
-    int exit_code, code = standing_open(&input->task, &rundir, &error);
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &before, &error);
+    int exit_code, code = standing_look(&input->task, &rundir, &before, &error);
     if (code == ONWARD_OK && !before.owned) {
         bool fine = before.complete || !strcmp(input->verb, "stop");
         exit_code =

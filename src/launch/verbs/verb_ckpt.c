@@ -40,9 +40,6 @@ static error_t parse_ckpt(int key, char *text, struct argp_state *state)
 {
     struct ckpt_input *input = state->input;
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &input->task;
-        return 0;
     case KEY_STEP:
         add_step(input, "--step", text);
         return 0;
@@ -57,12 +54,8 @@ static error_t parse_ckpt(int key, char *text, struct argp_state *state)
             return ARGP_ERR_UNKNOWN; /* the child takes it */
         add_step(input, "STEP", text);
         return 0;
-    case ARGP_KEY_SUCCESS:
-        if (!input->task.task)
-            options_refuse("ckpt: expected a TASK; `onward status' lists them");
-        return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return task_parse_one("ckpt", key, text, state, &input->task);
     }
 }
 

@@ -6,13 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
-#include "config.h"
 #include "farm_conclude.h"
 #include "farm_options.h"
+#include "new_task.h"
 #include "say.h"
-#include "start.h"
 #include "verb.h"
 
 static int publish(void *farm_options, const char *run, struct error *error)
@@ -30,24 +28,12 @@ static int publish(void *farm_options, const char *run, struct error *error)
 
 static int start_farm(struct farm_options *options)
 {
-    char task[RUNDIR_TASK_BYTES], here[PATH_MAX];
-    uint32_t count = commands_added(options->commands);
-    start_make_task("farm", task, sizeof task);
-    struct task_record record = {.task = options->launch.task ? (char *)options->launch.task : task,
-                                 .program = (char *)"farm",
-                                 .arguments = options->program,
-                                 .argument_count = options->program_count,
-                                 .config = (char *)"",
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .subtask_count = count,
-                                 .step_count = count,
-                                 .checkpoint = (char *)"auto",
-                                 .keep.newest = 3,
-                                 .version = (char *)PACKAGE_VERSION};
+    struct task_record record = new_task(&options->launch, "farm", "farm");
+    record.arguments = options->program;
+    record.argument_count = options->program_count;
+    record.step_count = record.subtask_count = commands_added(options->commands);
     options->launch.hooks.prepare = publish;
     options->launch.hooks.prepare_context = options;
-    start_override(&options->launch, &record);
     return farm_start(&options->launch, &record, false);
 }
 

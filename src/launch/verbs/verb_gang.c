@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "config.h"
 #include "find.h"
 #include "gang_conclude.h"
 #include "launch_arguments.h"
+#include "new_task.h"
 #include "option_list.h"
 #include "options.h"
 #include "say.h"
@@ -98,7 +98,7 @@ static const struct argp gang_argp = {
 static int gang_main(int argc, char **argv)
 {
     struct gang_options options = {.own_count = 0};
-    char task[RUNDIR_TASK_BYTES], here[PATH_MAX], path[PATH_MAX];
+    char path[PATH_MAX];
     struct error error;
     launch_options_init(&options.launch);
     options_parse(&gang_argp, "onward gang", argc, argv, &options);
@@ -112,19 +112,9 @@ static int gang_main(int argc, char **argv)
     arguments[options.own_count] = (char *)"--";
     memcpy(arguments + options.own_count + 1, options.command,
            options.command_count * sizeof *arguments);
-    start_make_task(options.command[0], task, sizeof task);
-    struct task_record record = {.task = options.launch.task ? (char *)options.launch.task : task,
-                                 .program = (char *)"gang",
-                                 .arguments = arguments,
-                                 .argument_count = count,
-                                 .config = (char *)"",
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .step_count = -1,
-                                 .checkpoint = (char *)"auto",
-                                 .keep.newest = 3,
-                                 .version = (char *)PACKAGE_VERSION};
-    start_override(&options.launch, &record);
+    struct task_record record = new_task(&options.launch, "gang", options.command[0]);
+    record.arguments = arguments;
+    record.argument_count = count;
     int exit_code = start_task(&options.launch, &record, false);
     exit_code = gang_conclude(&options.launch, &record, exit_code);
     launch_options_clear(&options.launch);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "batch.h"
+#include "event.h"
 #include "join_check.h"
 #include "joins.h"
 #include "options.h"
@@ -42,22 +43,7 @@ static void take_signal(int number)
 
 static error_t parse_join(int key, char *text, struct argp_state *state)
 {
-    struct task_options *task = state->input;
-    switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = task;
-        return 0;
-    case ARGP_KEY_ARG:
-        if (task->task)
-            options_refuse("join: %s: expected one TASK, which is %s", text, task->task);
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
-    case ARGP_KEY_SUCCESS:
-        if (!task->task)
-            options_refuse("join: expected a TASK; `onward status' lists them");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    return task_parse_one("join", key, text, state, state->input);
 }
 
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
@@ -74,18 +60,16 @@ static const struct argp join_argp = {
 static void take_event(void *context, const json_t *event)
 {
     struct join *join = context;
-    const char *what = json_string_value(json_object_get(event, "event"));
-    const char *request = json_string_value(json_object_get(event, "request"));
-    const char *job = json_string_value(json_object_get(event, "job"));
-    const char *reason = json_string_value(json_object_get(event, "reason"));
-    if (!what || strcmp(what, "request") != 0 || !request || !job || strcmp(job, join->job) != 0)
+    const char *request = event_text(event, "request");
+    if (strcmp(event_text(event, "event"), "request") != 0 ||
+        strcmp(event_text(event, "job"), join->job) != 0)
         return;
     join->left = join->left || !strcmp(request, "leave");
     if (strcmp(request, "join") != 0)
         return;
     join->answered = true;
     join->accepted = json_is_true(json_object_get(event, "accepted"));
-    snprintf(join->reason, sizeof join->reason, "%s", reason ? reason : "");
+    snprintf(join->reason, sizeof join->reason, "%s", event_text(event, "reason"));
 }
 
 /* The job is to end so soon that the task has just time for a checkpoint without it. */

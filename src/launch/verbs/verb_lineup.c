@@ -229,11 +229,6 @@ static int make_request(const struct lineup_input *input, struct rundir *rundir,
     return input->host_list ? name_new_hosts(input->host_list, request, error) : ONWARD_OK;
 }
 
-static void take_event(void *context, const json_t *event)
-{
-    answer_event(context, event);
-}
-
 static int put_and_wait(const struct lineup_input *input, struct rundir *rundir,
                         struct answer *answer, struct standing *now, struct error *error)
 {
@@ -243,10 +238,10 @@ static int put_and_wait(const struct lineup_input *input, struct rundir *rundir,
     int code = rundir_put_request(rundir, &answer->request, error);
     while (code == ONWARD_OK && !answer->done && clock_now_s() < deadline_s) {
         sleep_s(look_s);
-        watch_look(&watch, take_event, answer);
+        watch_look(&watch, answer_event, answer);
         code = standing_read(rundir, now, error);
         if (code == ONWARD_OK && !now->owned && !answer->done) {
-            watch_look(&watch, take_event, answer); /* its last words */
+            watch_look(&watch, answer_event, answer); /* its last words */
             if (!answer->done)
                 answer_end(answer);
         }
@@ -299,9 +294,7 @@ static int ask(const struct lineup_input *input)
     struct standing now = {0};
     struct run_request request;
     struct error error;
-    int exit_code, code = standing_open(&input->task, &rundir, &error);
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &now, &error);
+    int exit_code, code = standing_look(&input->task, &rundir, &now, &error);
     if (code == ONWARD_OK && !now.owned) {
         exit_code = tell_not_running(input, &now);
         rundir_close(rundir);

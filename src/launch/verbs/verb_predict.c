@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "config.h"
 #include "file.h"
 #include "find.h"
 #include "launch_arguments.h"
+#include "new_task.h"
 #include "option_list.h"
 #include "options.h"
 #include "quick.h"
@@ -139,20 +139,15 @@ static int predict_alone(const struct predict_input *input)
  * them. */
 static int prepare_rows(void *context, const char *run, struct error *error)
 {
-    static struct quick_result result;
     char rows[PATH_MAX];
     uint32_t count;
     int code = file_join(rows, sizeof rows, run, "rows.h5", error);
     if (code != ONWARD_OK)
         return code;
     char **command = make_command(context, "--prepare", rows, NULL, &count);
-    code = quick_run(command, prepare_limit_s, &result, error);
+    code = quick_run_own(command, prepare_limit_s, "the rows could not be prepared", error);
     free(command);
-    if (code != ONWARD_OK || result.exit_status == 0)
-        return code;
-    const char *colon = strstr(result.error_line, ": ");
-    return error_set(error, result.exit_status == EXIT_USAGE ? ONWARD_ERR_INPUT : ONWARD_ERR_IO,
-                     "%s", colon ? colon + 2 : "the rows could not be prepared");
+    return code;
 }
 
 static int print_file(const char *path)
@@ -201,36 +196,22 @@ static int find_output(const struct predict_input *input, const char *run, char 
 
 static int predict_together(struct predict_input *input)
 {
-    char made[RUNDIR_TASK_BYTES], here[PATH_MAX], base[PATH_MAX], run[PATH_MAX], rows[PATH_MAX],
-        output[PATH_MAX];
+    char base[PATH_MAX], run[PATH_MAX], rows[PATH_MAX], output[PATH_MAX];
     struct error error;
-    start_make_task("predict", made, sizeof made);
-    const char *task = input->launch.task ? input->launch.task : made;
+    struct task_record record = new_task(&input->launch, "run", "predict");
     int code = rundir_base(input->launch.directory, base, sizeof base, &error);
     if (code == ONWARD_OK)
-        code = file_join(run, sizeof run, base, task, &error);
+        code = file_join(run, sizeof run, base, record.task, &error);
     if (code == ONWARD_OK)
         code = file_join(rows, sizeof rows, run, "rows.h5", &error);
     if (code == ONWARD_OK)
         code = find_output(input, run, output, &error);
     if (code != ONWARD_OK)
         return say_error(&error);
-    uint32_t count;
-    char **command = make_command(input, "--members", rows, output, &count);
-    struct task_record record = {.task = (char *)task,
-                                 .program = (char *)"run",
-                                 .arguments = command,
-                                 .argument_count = count,
-                                 .config = (char *)"",
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .step_count = -1,
-                                 .checkpoint = (char *)"auto",
-                                 .keep.newest = 3,
-                                 .version = (char *)PACKAGE_VERSION};
+    char **command = make_command(input, "--members", rows, output, &record.argument_count);
+    record.arguments = command;
     input->launch.hooks.prepare = prepare_rows;
     input->launch.hooks.prepare_context = input;
-    start_override(&input->launch, &record);
     int exit_code = start_task(&input->launch, &record, false);
     free(command);
     return exit_code == 0 ? conclude(input, run, output) : exit_code;

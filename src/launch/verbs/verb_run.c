@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "config.h"
 #include "find.h"
 #include "launch_arguments.h"
 #include "library_use.h"
+#include "new_task.h"
 #include "option_list.h"
 #include "options.h"
 #include "python_use.h"
@@ -21,12 +21,12 @@ enum { KEY_PLAIN = 1024, KEY_ELASTIC, KEY_RESTART_COMMAND, KEY_RESTART_FILE, KEY
 struct run_input {
     struct launch_options launch;
     bool is_plain, is_elastic; /* as it was said; neither: to be found out */
-    const char *restart_command, *restart_file, *done_file;
+    struct task_plain plain;   /* an option that was not given is "" */
     char **program;
     uint32_t program_count;
 };
 
-static const char *check_not_empty(const char *option, const char *text)
+static char *check_not_empty(const char *option, char *text)
 {
     if (!*text)
         options_refuse("run: %s: expected a text that is not empty", option);
@@ -47,13 +47,13 @@ static error_t parse_run(int key, char *text, struct argp_state *state)
         input->is_elastic = true;
         return 0;
     case KEY_RESTART_COMMAND:
-        input->restart_command = check_not_empty("--restart-cmd", text);
+        input->plain.restart_command = check_not_empty("--restart-cmd", text);
         return 0;
     case KEY_RESTART_FILE:
-        input->restart_file = check_not_empty("--restart-file", text);
+        input->plain.restart_file = check_not_empty("--restart-file", text);
         return 0;
     case KEY_DONE_FILE:
-        input->done_file = check_not_empty("--done-file", text);
+        input->plain.done_file = check_not_empty("--done-file", text);
         return 0;
     case ARGP_KEY_ARGS: /* all from the first that is no option of ours */
         input->program = state->argv + state->next;
@@ -113,9 +113,9 @@ static void check_plain(const struct run_input *input)
 static void check_elastic(const struct run_input *input)
 {
     static const char why[] = "PROGRAM uses libonward: expected --plain with it";
-    refuse_one(input->restart_command != NULL, "--restart-cmd", why);
-    refuse_one(input->restart_file != NULL, "--restart-file", why);
-    refuse_one(input->done_file != NULL, "--done-file", why);
+    refuse_one(*input->plain.restart_command, "--restart-cmd", why);
+    refuse_one(*input->plain.restart_file, "--restart-file", why);
+    refuse_one(*input->plain.done_file, "--done-file", why);
 }
 
 /* Finds the program and what it is. */
@@ -140,30 +140,18 @@ static int find_kind(struct run_input *input, struct error *error)
 
 static int run_main(int argc, char **argv)
 {
-    struct run_input input = {.program = NULL};
-    char task[RUNDIR_TASK_BYTES], here[PATH_MAX];
+    struct run_input input = {.plain = {(char *)"", (char *)"", (char *)""}};
     struct error error;
     launch_options_init(&input.launch);
     options_parse(&run_argp, "onward run", argc, argv, &input);
     if (find_kind(&input, &error) != ONWARD_OK)
         return say_error(&error);
     const char *script = python_program(input.program, input.program_count);
-    start_make_task(script ? script : input.program[0], task, sizeof task);
-    struct task_record record = {.task = input.launch.task ? (char *)input.launch.task : task,
-                                 .program = (char *)(input.is_plain ? "plain" : "run"),
-                                 .arguments = input.program,
-                                 .argument_count = input.program_count,
-                                 .config = (char *)"",
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .step_count = -1,
-                                 .checkpoint = (char *)"auto",
-                                 .keep.newest = 3,
-                                 .plain.restart_command = (char *)input.restart_command,
-                                 .plain.restart_file = (char *)input.restart_file,
-                                 .plain.done_file = (char *)input.done_file,
-                                 .version = (char *)PACKAGE_VERSION};
-    start_override(&input.launch, &record);
+    struct task_record record = new_task(&input.launch, input.is_plain ? "plain" : "run",
+                                         script ? script : input.program[0]);
+    record.arguments = input.program;
+    record.argument_count = input.program_count;
+    record.plain = input.plain;
     int exit_code = start_task(&input.launch, &record, false);
     launch_options_clear(&input.launch);
     return exit_code;

@@ -23,24 +23,16 @@ struct status_input {
 static error_t parse_status(int key, char *text, struct argp_state *state)
 {
     struct status_input *input = state->input;
-    const struct task_options *options = &input->task;
     switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &input->task;
-        return 0;
     case 'm':
         input->members = true;
         return 0;
     case ARGP_KEY_SUCCESS:
-        if (input->members && !options->task)
+        if (input->members && !input->task.task)
             options_refuse("status: --members: expected a TASK");
         return 0;
-    case ARGP_KEY_ARG:
-        if (options->task)
-            options_refuse("status: %s: expected one TASK, which is %s", text, options->task);
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
     default:
-        return ARGP_ERR_UNKNOWN;
+        return task_parse_one("status", key, text, state, &input->task);
     }
 }
 
@@ -211,9 +203,7 @@ static int show_task(const struct status_input *input)
     struct standing standing;
     struct run_members members = {.list = NULL};
     struct error error;
-    int code = standing_open(&input->task, &rundir, &error);
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &standing, &error);
+    int code = standing_look(&input->task, &rundir, &standing, &error);
     if (code == ONWARD_OK && input->members)
         code = rundir_read_members(rundir, &members, &error);
     if (code == ONWARD_OK)
@@ -249,11 +239,9 @@ static void list_task(const struct task_options *options, const char *name, json
     struct error error;
     if (rundir_check_task(name, NULL) != ONWARD_OK)
         return;
-    int code = standing_open(&one, &rundir, &error);
+    int code = standing_look(&one, &rundir, &standing, &error);
     if (code == ONWARD_ERR_NOT_FOUND)
         return;
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &standing, &error);
     if (code == ONWARD_OK)
         standing_measure(rundir, &standing);
     if (code != ONWARD_OK)

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "config.h"
 #include "find.h"
 #include "launch_arguments.h"
+#include "new_task.h"
 #include "option_list.h"
 #include "options.h"
 #include "quick.h"
@@ -84,7 +84,7 @@ int train_check(const char *config, const char *run_directory)
 static int train_main(int argc, char **argv)
 {
     struct train_input input = {.config = NULL};
-    char task[RUNDIR_TASK_BYTES], here[PATH_MAX], config[PATH_MAX];
+    char config[PATH_MAX];
     launch_options_init(&input.launch);
     options_parse(&train_argp, "onward train", argc, argv, &input);
     int failed = train_check(input.config, NULL);
@@ -94,17 +94,8 @@ static int train_main(int argc, char **argv)
         say("%s: expected a file that can be read", input.config);
         return EXIT_USAGE;
     }
-    start_make_task(config, task, sizeof task);
-    struct task_record record = {.task = input.launch.task ? (char *)input.launch.task : task,
-                                 .program = (char *)"train",
-                                 .config = config,
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .step_count = -1,
-                                 .checkpoint = (char *)"auto",
-                                 .keep.newest = 3,
-                                 .version = (char *)PACKAGE_VERSION};
-    start_override(&input.launch, &record);
+    struct task_record record = new_task(&input.launch, "train", config);
+    record.config = config;
     int exit_code = start_task(&input.launch, &record, false);
     launch_options_clear(&input.launch);
     return exit_code;

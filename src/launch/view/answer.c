@@ -67,8 +67,9 @@ static bool is_end(const char *what)
     return !strcmp(what, "complete") || !strcmp(what, "stopped") || !strcmp(what, "failed");
 }
 
-void answer_event(struct answer *answer, const json_t *event)
+void answer_event(void *context, const json_t *event)
 {
+    struct answer *answer = context;
     const char *what = event_text(event, "event");
     if (answer->done)
         return;

@@ -33,7 +33,7 @@ struct answer {
 void answer_start(struct answer *answer, const struct run_request *request);
 /* One event of the log, in order. A task that stops may do so to be started again at once: while
  * the launcher lives, that is no end. */
-void answer_event(struct answer *answer, const json_t *event);
+void answer_event(void *answer, const json_t *event);
 
 /* The launcher has left, too. */
 void answer_end(struct answer *answer);
