@@ -8,21 +8,17 @@
 #include <stdlib.h>
 
 #include "clock.h"
+#include "event.h"
 #include "farm_again.h"
 #include "farm_stream.h"
+#include "run_file.h"
 #include "say.h"
 #include "start.h"
 
 enum { EXIT_FAILED = 1 };
 
-static long long count_in(const json_t *summary, const char *name)
-{
-    return (long long)json_integer_value(json_object_get(summary, name));
-}
-
 /* The context of conclude(). */
 struct farm {
-    const struct launch_options *options;
     const struct task_record *record;
     struct farm_stream stream;
 };
@@ -39,7 +35,6 @@ static int conclude(void *context, int exit_code)
 {
     struct farm *farm = context;
     const char *run = farm->stream.run;
-    char path[PATH_MAX + 16];
     bool printed = farm_stream_finish(&farm->stream, exit_code == 0);
     if (exit_code == EXIT_RESUMABLE && farm_stream_has_halted(&farm->stream, &exit_code))
         return exit_code;
@@ -47,10 +42,10 @@ static int conclude(void *context, int exit_code)
         say("%s/results.tsv says how each command ended", run);
     if (exit_code != 0)
         return exit_code;
-    snprintf(path, sizeof path, "%s/summary.json", run);
-    json_t *summary = json_load_file(path, 0, NULL);
+    json_t *summary = run_file_load(run, "summary.json");
     if (!summary) {
-        say("%s: expected what the farm came to; its event log says why it is missing", path);
+        say("%s/summary.json: expected what the farm came to; its event log says why it is missing",
+            run);
         return EXIT_FAILED;
     }
     if (!printed) {
@@ -58,10 +53,10 @@ static int conclude(void *context, int exit_code)
             run, farm->record->task);
         exit_code = EXIT_FAILED;
     }
-    long long failed = count_in(summary, "failed"), aside = count_in(summary, "set_aside");
+    long long failed = event_number(summary, "failed"), aside = event_number(summary, "set_aside");
     if (failed + aside > 0) {
         say("%lld of %lld commands failed, %lld were set aside: see %s/results.tsv", failed,
-            count_in(summary, "subtasks"), aside, run);
+            event_number(summary, "subtasks"), aside, run);
         tell_not_found(farm);
         exit_code = EXIT_FAILED;
     }
@@ -72,7 +67,7 @@ static int conclude(void *context, int exit_code)
 int farm_start(struct launch_options *options, struct task_record *record, bool again)
 {
     struct launch_options concluding = *options; /* the caller's options stay unchanged */
-    struct farm farm = {.options = options, .record = record};
+    struct farm farm = {.record = record};
     const int64_t start_us = (int64_t)(1e6 * clock_since_1970_s());
     char room[32], start[32];
     snprintf(room, sizeof room, "%.0f", record->wait_s);

@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "commands.h"
 #include "farm_control.h"
 #include "file.h"
@@ -20,9 +20,7 @@ enum { SYNC_MS = 300, ROOM_S = 300 };
 
 static int64_t now_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+    return clock_ns() / 1000000;
 }
 
 struct farm_control *farm_control_create(const struct farm_settings *settings,

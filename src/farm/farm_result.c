@@ -14,6 +14,7 @@
 #include "farm_result.h"
 #include "file.h"
 #include "journal.h"
+#include "run_file.h"
 
 enum { COPY_BYTES = 1 << 20, ROWS_AT_ONCE = 1024 };
 
@@ -160,19 +161,11 @@ static int write_tsv(struct farm_table *table, const char *run, struct error *er
 
 static int write_summary(const struct farm_table *table, const char *run, struct error *error)
 {
-    char path[4096];
-    int code = file_join(path, sizeof path, run, "summary.json", error);
     json_t *summary = json_pack("{s:I, s:I, s:I, s:I}", "subtasks", (json_int_t)table->rows, "done",
                                 (json_int_t)table->counts[FARM_DONE], "failed",
                                 (json_int_t)table->counts[FARM_FAILED], "set_aside",
                                 (json_int_t)table->counts[FARM_SET_ASIDE]);
-    char *text = summary ? json_dumps(summary, JSON_COMPACT) : NULL;
-    if (code == ONWARD_OK)
-        code = text ? file_replace(path, text, strlen(text), error)
-                    : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    free(text);
-    json_decref(summary);
-    return code;
+    return run_file_save(run, "summary.json", summary, error);
 }
 
 /* ---- outputs in order -------------------------------------------------------------------------

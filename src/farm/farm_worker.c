@@ -6,9 +6,9 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "farm.h"
 #include "rundir.h"
 
@@ -43,13 +43,6 @@ struct farm_worker {
     double run_s;                 /* of a subtask, on average; 0: unknown */
     int64_t report_ns, result_ns; /* the next report; the last result */
 };
-
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
-}
 
 struct farm_worker *farm_worker_create(struct keeper *keeper)
 {
@@ -159,16 +152,16 @@ static void take_results(struct farm_worker *worker)
         worker->results[worker->result_count++] = results[i];
     }
     if (taken > 0 || worker->count == 0)
-        worker->result_ns = now_ns();
+        worker->result_ns = clock_ns();
 }
 
 /* What runs takes longer than was thought: others may have time for what waits behind it. */
 static void give_back(struct farm_worker *worker)
 {
-    double since_s = (double)(now_ns() - worker->result_ns) / 1e9;
+    double since_s = (double)(clock_ns() - worker->result_ns) / 1e9;
     if (worker->passed > 1 && since_s > 2 * ahead_s && keeper_drop(worker->keeper)) {
         worker->run_s = worker->run_s > since_s ? worker->run_s : since_s;
-        worker->result_ns = now_ns();
+        worker->result_ns = clock_ns();
     }
 }
 
@@ -216,7 +209,7 @@ static void send_report(struct farm_worker *worker, uint32_t want)
     worker->told_problem = report.problem;
     worker->told_behind = report.behind;
     worker->has_asked = want > 0;
-    worker->report_ns = now_ns() + REPORT_NS;
+    worker->report_ns = clock_ns() + REPORT_NS;
 }
 
 static void report(struct farm_worker *worker, bool wants)
@@ -231,7 +224,7 @@ static void report(struct farm_worker *worker, bool wants)
         return;
     if (worker->hello || has_news ||
         ((worker->result_count > 0 || asks) &&
-         (now_ns() >= worker->report_ns || worker->count == 0)))
+         (clock_ns() >= worker->report_ns || worker->count == 0)))
         send_report(worker, want);
 }
 
@@ -251,10 +244,9 @@ void farm_idle(struct farm_worker *worker)
 
 static void pause_turn(const struct farm_worker *worker)
 {
-    const struct timespec brief = {.tv_nsec = SHORT_WAIT_NS};
     struct pollfd fd = {keeper_fd(worker->keeper), POLLIN, 0};
     if (worker->count >= MANY)
-        nanosleep(&brief, NULL);
+        sleep_ns(SHORT_WAIT_NS);
     else
         poll(&fd, 1, worker->count > 0 && !worker->awaits ? LONG_WAIT_MS : IDLE_WAIT_MS);
 }
@@ -282,7 +274,7 @@ static void write_results(struct onward *ow, const char *run, const struct farm_
 {
     const char *task = strrchr(run, '/'), *room = getenv("ONWARD_ROOM_S");
     double limit_s = room && atof(room) > 0 ? atof(room) : ROOM_S, pause_s = 0.25;
-    int64_t begin_ns = now_ns(), next_ns = begin_ns;
+    int64_t begin_ns = clock_ns(), next_ns = begin_ns;
     struct error error;
     for (bool was_told = false;; was_told = true) {
         if (farm_write_results(ow, run, task ? task + 1 : run, settings, &error) == ONWARD_OK)
@@ -292,12 +284,12 @@ static void write_results(struct onward *ow, const char *run, const struct farm_
         if (!rundir_may_recover(&error))
             return;
         pause_s = pause_s < MOST_PAUSE_S ? 2 * pause_s : MOST_PAUSE_S;
-        next_ns = now_ns() + (int64_t)(pause_s * 1e9);
+        next_ns = clock_ns() + (int64_t)(pause_s * 1e9);
         if ((double)(next_ns - begin_ns) / 1e9 > limit_s)
             break;
-        while (now_ns() < next_ns) {
+        while (clock_ns() < next_ns) {
             onward_poll(ow);
-            nanosleep(&(struct timespec){.tv_nsec = SHORT_WAIT_NS}, NULL);
+            sleep_ns(SHORT_WAIT_NS);
         }
     }
     onward_give_up(ow, ONWARD_ERR_STOPPED, error.text);

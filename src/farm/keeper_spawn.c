@@ -10,9 +10,9 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "keeper_internal.h"
 #include "processes.h"
 
@@ -73,13 +73,6 @@ pid_t keeper_spawn(const struct keeper_launch *launch, int input, int output, in
     return pid > 0 && failed ? -1 : pid;
 }
 
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
-}
-
 /* Whether any child is left, dead or alive. */
 static bool has_children(void)
 {
@@ -132,17 +125,16 @@ static void kill_once(void)
 
 bool keeper_kill_below(double limit_s)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_NS};
-    int64_t deadline_ns = now_ns() + (int64_t)(limit_s * 1e9);
+    int64_t deadline_ns = clock_ns() + (int64_t)(limit_s * 1e9);
     while (has_children()) {
         kill_once();
         while (waitpid(-1, NULL, WNOHANG) > 0)
             ;
         if (!has_children())
             return true;
-        if (now_ns() > deadline_ns)
+        if (clock_ns() > deadline_ns)
             return false;
-        nanosleep(&pause, NULL);
+        sleep_ns(LOOK_NS);
     }
     return true;
 }

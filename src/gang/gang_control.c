@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 
-#include "file.h"
+#include "clock.h"
 #include "gang.h"
 #include "place.h"
+#include "run_file.h"
 #include "rundir.h"
 
 enum { SAY_NS = 100000000, PATH_BYTES = 4096 };
@@ -38,20 +38,13 @@ struct gang_control {
     struct error error;
 };
 
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
-}
-
 struct gang_control *gang_control_create(const struct gang_settings *settings)
 {
     struct gang_control *control = calloc(1, sizeof *control);
     if (!control)
         return NULL;
     control->settings = *settings;
-    control->sequence = (uint64_t)now_ns(); /* no worker has it from a controller before */
+    control->sequence = (uint64_t)clock_ns(); /* no worker has it from a controller before */
     return control;
 }
 
@@ -75,13 +68,12 @@ static int64_t steps(const struct gang_control *control)
 {
     if (control->complete)
         return RUNDIR_ENDLESS_STEPS;
-    int64_t now_s = now_ns() / 1000000000, ran_s = now_s - control->begun_s;
+    int64_t now_s = clock_ns() / 1000000000, ran_s = now_s - control->begun_s;
     return control->base_s + (control->begun_s ? ran_s : 0);
 }
 
 static int save(struct gang_control *control, const struct gang_standing *failed)
 {
-    char path[PATH_BYTES];
     json_t *gang = json_pack("{s:I, s:I, s:I, s:b}", "generation", (json_int_t)control->generation,
                              "restarts", (json_int_t)control->restarts, "seconds",
                              (json_int_t)(control->complete ? 0 : steps(control)), "complete",
@@ -91,23 +83,14 @@ static int save(struct gang_control *control, const struct gang_standing *failed
         json_object_set_new(gang, "exit_status", json_integer(failed->exit_status));
         json_object_set_new(gang, "signal", json_integer(failed->signal));
     }
-    char *text = gang ? json_dumps(gang, JSON_COMPACT) : NULL;
-    int code = file_join(path, sizeof path, onward_run_directory(control->ow), "gang.json",
-                         &control->error);
-    if (code == ONWARD_OK)
-        code = text ? file_replace(path, text, strlen(text), &control->error)
-                    : error_set(&control->error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    free(text);
-    json_decref(gang);
-    return code;
+    return run_file_save(onward_run_directory(control->ow), "gang.json", gang, &control->error);
 }
 
 int64_t gang_lead(struct gang_control *control)
 {
     const char *run = onward_run_directory(control->ow);
     char path[PATH_BYTES + 16];
-    snprintf(path, sizeof path, "%s/gang.json", run);
-    json_t *gang = json_load_file(path, 0, NULL); /* none yet: zeros */
+    json_t *gang = run_file_load(run, "gang.json"); /* none yet: zeros */
     control->generation = (uint32_t)json_integer_value(json_object_get(gang, "generation"));
     control->restarts = (uint32_t)json_integer_value(json_object_get(gang, "restarts"));
     control->base_s = json_integer_value(json_object_get(gang, "seconds"));
@@ -264,7 +247,7 @@ static void begin(struct gang_control *control)
         return;
     }
     if (control->begun_s == 0)
-        control->begun_s = now_ns() / 1000000000;
+        control->begun_s = clock_ns() / 1000000000;
     give_ranks(control);
     want(control, true);
 }
@@ -319,7 +302,7 @@ static void judge(struct gang_control *control)
 
 static void say(struct gang_control *control)
 {
-    if (now_ns() < control->say_ns)
+    if (clock_ns() < control->say_ns)
         return;
     for (uint32_t i = 0; i < control->member_count; i++) {
         struct gang_member *member = &control->members[i];
@@ -328,7 +311,7 @@ static void say(struct gang_control *control)
         member->wish.sequence = control->sequence;
         onward_send(control->ow, member->member, &member->wish, sizeof member->wish);
     }
-    control->say_ns = now_ns() + SAY_NS;
+    control->say_ns = clock_ns() + SAY_NS;
 }
 
 int64_t gang_serve(struct gang_control *control)

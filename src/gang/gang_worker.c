@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "gang.h"
 
 /* Looks every WAIT_MS, and QUICK_MS while it is likely that more comes at once. */
@@ -23,13 +23,6 @@ struct gang_worker {
     int64_t say_ns;   /* when next */
     int64_t quick_ns; /* until then it looks often */
 };
-
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
-}
 
 struct gang_worker *gang_worker_create(const struct gang_settings *settings,
                                        struct keeper **keepers)
@@ -122,7 +115,7 @@ void gang_take_answer(struct gang_worker *worker, const void *bytes, size_t size
     struct gang_standing *standing = &worker->standing;
     if (standing->sequence != wish.sequence) {
         worker->say_ns = 0;
-        worker->quick_ns = now_ns() + QUICK_FOR_NS;
+        worker->quick_ns = clock_ns() + QUICK_FOR_NS;
     }
     standing->sequence = wish.sequence;
     if (!wish.runs && standing->running > 0)
@@ -162,20 +155,20 @@ static void look(struct gang_worker *worker)
     }
     if (news) {
         worker->say_ns = 0;
-        worker->quick_ns = now_ns() + QUICK_FOR_NS;
+        worker->quick_ns = clock_ns() + QUICK_FOR_NS;
     }
 }
 
 static void say(struct gang_worker *worker)
 {
     struct gang_standing *standing = &worker->standing;
-    if (now_ns() < worker->say_ns)
+    if (clock_ns() < worker->say_ns)
         return;
     if (standing->running == 0)
         standing->port = free_port();
     /* One that does not get through is followed by another. */
     onward_send(worker->ow, 0, standing, sizeof *standing);
-    worker->say_ns = now_ns() + SAY_NS;
+    worker->say_ns = clock_ns() + SAY_NS;
 }
 
 void gang_idle(struct gang_worker *worker)
@@ -189,10 +182,10 @@ void gang_idle(struct gang_worker *worker)
 static void finish(struct gang_worker *worker)
 {
     int64_t limit_ns = (int64_t)((worker->settings->grace_s + KILL_S) * 1e9);
-    int64_t deadline_ns = now_ns() + limit_ns;
+    int64_t deadline_ns = clock_ns() + limit_ns;
     if (worker->standing.running > 0)
         end(worker);
-    while (worker->standing.running > 0 && now_ns() < deadline_ns) {
+    while (worker->standing.running > 0 && clock_ns() < deadline_ns) {
         struct pollfd fd = {keeper_fd(worker->keepers[0]), POLLIN, 0};
         look(worker);
         poll(&fd, 1, WAIT_MS);
@@ -213,7 +206,7 @@ int gang_work(struct gang_worker *worker, struct onward *ow)
             struct pollfd fd = {keeper_fd(worker->keepers[0]), POLLIN, 0};
             look(worker);
             say(worker);
-            poll(&fd, 1, now_ns() < worker->quick_ns ? QUICK_MS : WAIT_MS);
+            poll(&fd, 1, clock_ns() < worker->quick_ns ? QUICK_MS : WAIT_MS);
         }
     finish(worker);
     return verdict;

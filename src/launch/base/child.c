@@ -58,19 +58,23 @@ void child_spare(pid_t pid)
     bystanders.count = (int)count + 1;
 }
 
-/* Executes the command in the child; on failure writes errno to `report`. The child gets SIGKILL
- * when the launcher dies, because mpirun can hang for ever after SIGTERM. */
-static void become(char *const *command, int output, int error_output, int report, pid_t parent)
+bool child_set_up(int output, int error_output, pid_t parent)
 {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     signal(SIGPIPE, SIG_DFL);
     setpgid(0, 0);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    prctl(PR_SET_PDEATHSIG, SIGKILL); /* mpirun can hang for ever after SIGTERM */
     int nothing = open("/dev/null", O_RDONLY);
-    if (getppid() == parent && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
-        dup2(output, STDOUT_FILENO) >= 0 && dup2(error_output, STDERR_FILENO) >= 0)
+    return getppid() == parent && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
+           dup2(output, STDOUT_FILENO) >= 0 && dup2(error_output, STDERR_FILENO) >= 0;
+}
+
+/* Executes the command in the child; on failure writes errno to `report`. */
+static void become(char *const *command, int output, int error_output, int report, pid_t parent)
+{
+    if (child_set_up(output, error_output, parent))
         execvp(command[0], command);
     int problem = errno;
     ssize_t written = write(report, &problem, sizeof problem);

@@ -42,4 +42,8 @@ void child_describe(const struct child *child, char *text, size_t text_bytes);
 
 void child_close(struct child *child);
 
+/* For callers that fork by themselves: gives the new process the signals, process group and streams
+ * that child_start would. Returns false on failure, or if `parent` has died. */
+bool child_set_up(int output, int error_output, pid_t parent);
+
 #endif

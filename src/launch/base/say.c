@@ -8,6 +8,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "clock.h"
+
 enum { LINE_BYTES = 1024 };
 
 void say(const char *format, ...)
@@ -49,9 +51,7 @@ int finish_output(int code)
 
 double clock_now_s(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
+    return (double)clock_ns() * 1e-9;
 }
 
 void sleep_s(double seconds)

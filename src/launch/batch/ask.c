@@ -2,6 +2,7 @@
 #include "ask.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 bool batch_ask(char *const *command, double limit_s, struct quick_result *result)
 {
@@ -13,4 +14,10 @@ bool batch_ask(char *const *command, double limit_s, struct quick_result *result
         snprintf(result->error_line, sizeof result->error_line, "%.200s",
                  code != ONWARD_OK ? error.text : "no answer in time");
     return code == ONWARD_OK && !result->timed_out && result->exit_status == 0;
+}
+
+const char *batch_variable(const char *name)
+{
+    const char *text = getenv(name);
+    return text && *text ? text : NULL;
 }

@@ -11,32 +11,22 @@
 #include <sys/stat.h>
 
 #include "file.h"
+#include "run_file.h"
 #include "say.h"
 
 void job_file_write(const struct rundir *rundir, const char *file_name, const struct batch_job *job)
 {
-    char path[PATH_MAX];
-    struct error error = {.text = "out of memory"};
+    struct error error;
     json_t *root = json_pack("{s:s, s:s*, s:s*, s:s*}", "job", job->id, "array_job", job->alias,
                              "nodes", job->nodes, "cluster", job->cluster);
-    char *bytes = root ? json_dumps(root, JSON_COMPACT) : NULL;
-    json_decref(root);
-    int code = bytes ? file_join(path, sizeof path, rundir_path(rundir), file_name, &error)
-                     : ONWARD_ERR_MEMORY;
-    if (code == ONWARD_OK)
-        code = file_replace(path, bytes, strlen(bytes), &error);
-    if (code != ONWARD_OK)
+    if (run_file_save(rundir_path(rundir), file_name, root, &error) != ONWARD_OK)
         say("%s: %s", file_name, error.text);
-    free(bytes);
 }
 
 bool job_file_hosts(const struct rundir *rundir, const char *file_name, char *text,
                     size_t text_bytes)
 {
-    char path[PATH_MAX];
-    if (file_join(path, sizeof path, rundir_path(rundir), file_name, NULL) != ONWARD_OK)
-        return false;
-    json_t *root = json_load_file(path, 0, NULL);
+    json_t *root = run_file_load(rundir_path(rundir), file_name);
     const char *nodes = json_string_value(json_object_get(root, "nodes"));
     bool fits = nodes && *nodes && strlen(nodes) < text_bytes;
     if (fits)

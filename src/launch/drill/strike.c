@@ -127,12 +127,9 @@ int strike_member(const struct strike *strike, const struct run_member *member, 
 
 static int64_t daemon_above(int64_t pid)
 {
-    char text[4096];
-    process_read_file((pid_t)pid, "status", text, sizeof text);
-    const char *line = strstr(text, "\nPPid:");
-    int64_t parent = line ? atoll(line + strlen("\nPPid:")) : 0;
-    process_read_file((pid_t)parent, "comm", text, sizeof text);
-    return parent > 1 && !strcmp(text, "prted\n") ? parent : 0;
+    struct process process;
+    bool has_parent = process_read((pid_t)pid, &process) && process.parent > 1;
+    return has_parent && process_is_called(process.parent, "prted") ? process.parent : 0;
 }
 
 static int strike_this_host(const struct strike *strike, const struct run_members *members,

@@ -17,12 +17,6 @@ enum { ID_BYTES = 64 };
 
 static const double query_limit_s = 15, requeue_limit_s = 60;
 
-static const char *variable(const char *name)
-{
-    const char *text = getenv(name);
-    return text && *text ? text : NULL;
-}
-
 static bool is_element(const char *index)
 {
     return index && strcmp(index, "0") != 0;
@@ -33,7 +27,7 @@ static bool is_element(const char *index)
 static const char *name_job(void)
 {
     static char name[ID_BYTES];
-    const char *job = variable("LSB_JOBID"), *index = variable("LSB_JOBINDEX");
+    const char *job = batch_variable("LSB_JOBID"), *index = batch_variable("LSB_JOBINDEX");
     if (!job || !is_element(index))
         return job;
     snprintf(name, sizeof name, "%.30s[%.30s]", job, index);
@@ -43,12 +37,13 @@ static const char *name_job(void)
 static bool find_job(struct batch_job *job)
 {
     static char id[ID_BYTES];
-    const char *index = variable("LSB_JOBINDEX");
+    const char *index = batch_variable("LSB_JOBINDEX");
     if (!name_job())
         return false;
-    snprintf(id, sizeof id, "%.30s%s%.30s", variable("LSB_JOBID"), is_element(index) ? "_" : "",
-             is_element(index) ? index : "");
-    *job = (struct batch_job){.id = id, .alias = name_job(), .nodes = variable("LSB_MCPU_HOSTS")};
+    snprintf(id, sizeof id, "%.30s%s%.30s", batch_variable("LSB_JOBID"),
+             is_element(index) ? "_" : "", is_element(index) ? index : "");
+    *job = (struct batch_job){
+        .id = id, .alias = name_job(), .nodes = batch_variable("LSB_MCPU_HOSTS")};
     return true;
 }
 
@@ -79,7 +74,7 @@ static double end_time_s(void)
 static int list_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
 {
     static const char name[] = "LSB_MCPU_HOSTS";
-    const char *list = variable(name);
+    const char *list = batch_variable(name);
     (void)by_cpus;
     *hosts = (struct hosts){.list = NULL};
     char *text = strdup(list ? list : "");

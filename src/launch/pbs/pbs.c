@@ -19,18 +19,12 @@ enum { ID_BYTES = 64 };
 
 static const double query_limit_s = 15, submit_limit_s = 60;
 
-static const char *variable(const char *name)
-{
-    const char *text = getenv(name);
-    return text && *text ? text : NULL;
-}
-
 /* A PBS_JOBID of 17.server gives the ID 17. The array element 17[3].server gives 17_3. */
 static bool find_job(struct batch_job *job)
 {
     static char id[ID_BYTES];
-    const char *name = variable("PBS_JOBID");
-    if (!name || !variable("PBS_NODEFILE"))
+    const char *name = batch_variable("PBS_JOBID");
+    if (!name || !batch_variable("PBS_NODEFILE"))
         return false;
     snprintf(id, sizeof id, "%.*s", (int)strcspn(name, ".]"), name);
     id[strcspn(id, "[")] = strchr(id, '[') ? '_' : '\0';
@@ -60,7 +54,7 @@ static void take_cpus(struct hosts *hosts)
     static const char script[] = "qstat -f \"$0\" | sed -n ':a; /^    exec_host = /{N; s/\\n\\t//; "
                                  "ta; s/\\n.*//; s/.* = //; p}'";
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script,
-                             (char *)variable("PBS_JOBID"), NULL};
+                             (char *)batch_variable("PBS_JOBID"), NULL};
     if (!batch_ask(command, query_limit_s, &result))
         return;
     result.output[strcspn(result.output, "\n")] = '\0';
@@ -75,7 +69,7 @@ static void take_cpus(struct hosts *hosts)
 static int list_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
 {
     *hosts = (struct hosts){.list = NULL};
-    int code = hosts_read_file(variable("PBS_NODEFILE"), hosts, error);
+    int code = hosts_read_file(batch_variable("PBS_NODEFILE"), hosts, error);
     for (uint32_t i = 0; code == ONWARD_OK && i < hosts->count; i++)
         hosts->list[i].slots = hosts->list[i].slots ? hosts->list[i].slots : 1;
     if (code == ONWARD_OK && by_cpus)
@@ -108,7 +102,7 @@ static double end_time_s(void)
     static const char script[] =
         "qstat -f \"$0\" | grep -E '^ *(stime|Resource_List\\.walltime) = '";
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script,
-                             (char *)variable("PBS_JOBID"), NULL};
+                             (char *)batch_variable("PBS_JOBID"), NULL};
     int hours, minutes, seconds;
     if (!batch_ask(command, query_limit_s, &result))
         return 0;
@@ -122,7 +116,7 @@ static double end_time_s(void)
 static void requeue(void)
 {
     static struct quick_result result;
-    const char *job = variable("PBS_JOBID"), *script = variable("ONWARD_JOB_SCRIPT");
+    const char *job = batch_variable("PBS_JOBID"), *script = batch_variable("ONWARD_JOB_SCRIPT");
     char *const command[] = {(char *)"qsub", (char *)script, NULL};
     if (!script || strchr(job, '[')) {
         say("--requeue: job %s cannot be submitted again: expected %s", job,

@@ -11,6 +11,7 @@
 #include "report_farm.h"
 #include "report_list.h"
 #include "report_metrics.h"
+#include "run_file.h"
 
 enum { CONFIG_BYTES = 1 << 16, WORDS_BYTES = 4096 };
 
@@ -79,10 +80,7 @@ static json_t *events_json(const struct report_events *events)
 /* How often the ranks of a gang were started again. */
 static json_t *gang_restarts(const char *run)
 {
-    char path[PATH_MAX];
-    json_t *gang = file_join(path, sizeof path, run, "gang.json", NULL) == ONWARD_OK
-                       ? json_load_file(path, 0, NULL)
-                       : NULL;
+    json_t *gang = run_file_load(run, "gang.json");
     json_t *restarts = json_integer(event_number(gang, "restarts"));
     json_decref(gang);
     return restarts;

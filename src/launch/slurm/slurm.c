@@ -11,25 +11,21 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "ask.h"
 #include "slurm_ask.h"
 
 enum { MAX_COUNT = 1000000 };
 
-static const char *variable(const char *name)
-{
-    const char *text = getenv(name);
-    return text && *text ? text : NULL;
-}
-
 const char *slurm_job(void)
 {
-    return variable("SLURM_JOB_ID");
+    return batch_variable("SLURM_JOB_ID");
 }
 
 const char *slurm_job_name(void)
 {
     static char name[64];
-    const char *array = variable("SLURM_ARRAY_JOB_ID"), *element = variable("SLURM_ARRAY_TASK_ID");
+    const char *array = batch_variable("SLURM_ARRAY_JOB_ID"),
+               *element = batch_variable("SLURM_ARRAY_TASK_ID");
     if (!slurm_job() || !array || !element)
         return slurm_job();
     snprintf(name, sizeof name, "%.31s_%.31s", array, element);
@@ -53,7 +49,7 @@ static double read_time_s(const char *text)
 double slurm_end_time_s(void)
 {
     static double asked_s = -1;
-    const char *text = variable("SLURM_JOB_END_TIME");
+    const char *text = batch_variable("SLURM_JOB_END_TIME");
     if (!slurm_is_inside())
         return 0;
     if (text)
@@ -148,7 +144,7 @@ static uint32_t count_cores(void)
  * worker needs a whole core, so all slots are divided by this host's CPUs per core. */
 static void count_by_cores(struct hosts *hosts)
 {
-    const char *text = variable("SLURM_CPUS_ON_NODE");
+    const char *text = batch_variable("SLURM_CPUS_ON_NODE");
     uint32_t cores = count_cores(), cpus = text ? take_count(&text) : 0;
     for (uint32_t i = 0; cores > 0 && cpus > cores && i < hosts->count; i++) {
         uint32_t slots = hosts->list[i].slots / (cpus / cores);
@@ -159,7 +155,8 @@ static void count_by_cores(struct hosts *hosts)
 int slurm_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
 {
     static const char *const counts[] = {"SLURM_TASKS_PER_NODE", "SLURM_JOB_CPUS_PER_NODE"};
-    const char *list = variable("SLURM_JOB_NODELIST"), *parts = variable("SLURM_HET_SIZE");
+    const char *list = batch_variable("SLURM_JOB_NODELIST"),
+               *parts = batch_variable("SLURM_HET_SIZE");
     *hosts = (struct hosts){.list = NULL};
     if (parts)
         return error_set(
@@ -172,13 +169,13 @@ int slurm_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
                          "SLURM_JOB_NODELIST is not set: expected the hosts of job %s of Slurm",
                          slurm_job());
     int code = hosts_parse_list(list, "SLURM_JOB_NODELIST", hosts, error);
-    const char *name = variable(counts[0]) && !by_cpus ? counts[0] : counts[1];
-    if (code == ONWARD_OK && variable(name))
-        code = slurm_take_counts(variable(name), name, hosts, error);
+    const char *name = batch_variable(counts[0]) && !by_cpus ? counts[0] : counts[1];
+    if (code == ONWARD_OK && batch_variable(name))
+        code = slurm_take_counts(batch_variable(name), name, hosts, error);
     if (code != ONWARD_OK)
         hosts_clear(hosts);
-    else if (!by_cpus && !variable("SLURM_NTASKS") && !variable("SLURM_NTASKS_PER_NODE") &&
-             !variable("SLURM_CPUS_PER_TASK"))
+    else if (!by_cpus && !batch_variable("SLURM_NTASKS") &&
+             !batch_variable("SLURM_NTASKS_PER_NODE") && !batch_variable("SLURM_CPUS_PER_TASK"))
         count_by_cores(hosts);
     return code;
 }

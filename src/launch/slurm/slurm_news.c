@@ -17,6 +17,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "child.h"
 #include "say.h"
 #include "slurm.h"
 #include "slurm_ask.h"
@@ -34,16 +35,8 @@ static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600
 static void become(const char *program, const char *first, const char *second, int output,
                    pid_t parent)
 {
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    signal(SIGPIPE, SIG_DFL);
-    setpgid(0, 0);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
     setenv("ONWARD_HELPER", "1", 1);
-    int nothing = open("/dev/null", O_RDWR);
-    if (getppid() == parent && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
-        dup2(output, STDOUT_FILENO) >= 0 && dup2(nothing, STDERR_FILENO) >= 0)
+    if (child_set_up(output, open("/dev/null", O_WRONLY), parent))
         execlp("sh", "sh", "-c", "set -f; exec $0 ${1:+\"$1\"} \"$2\"", program, first, second,
                (char *)NULL);
     _exit(NOT_EXECUTED);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "event.h"
 #include "lineup.h"
 
 enum { POISON_LIMIT = 3 };
@@ -39,18 +40,16 @@ static void note_subtask(struct loss_streak *losses, const json_t *number)
 /* SIGKILL and SIGTERM come from outside the program, so they are not crashes. */
 static bool is_crash(const char *ended)
 {
-    return ended && *ended && strcmp(ended, "SIGKILL") != 0 && strcmp(ended, "SIGTERM") != 0;
+    return *ended && strcmp(ended, "SIGKILL") != 0 && strcmp(ended, "SIGTERM") != 0;
 }
 
 void losses_note(struct loss_streak *losses, const json_t *event)
 {
-    const char *what = json_string_value(json_object_get(event, "event"));
-    const char *host = json_string_value(json_object_get(event, "host"));
-    const char *ended = json_string_value(json_object_get(event, "ended"));
-    int64_t step = json_integer_value(json_object_get(event, "step"));
-    if (what && !strcmp(what, "epoch"))
-        losses->workers = (uint32_t)json_integer_value(json_object_get(event, "workers"));
-    if (!what || strcmp(what, "lost") != 0)
+    const char *what = event_text(event, "event"), *ended = event_text(event, "ended");
+    int64_t step = event_number(event, "step");
+    if (!strcmp(what, "epoch"))
+        losses->workers = (uint32_t)event_number(event, "workers");
+    if (strcmp(what, "lost") != 0)
         return;
     if (losses->step != step)
         *losses = (struct loss_streak){.workers = losses->workers};
@@ -58,9 +57,9 @@ void losses_note(struct loss_streak *losses, const json_t *event)
     losses->count++;
     losses->crashes += is_crash(ended);
     losses->step = step;
-    losses->rank = json_integer_value(json_object_get(event, "rank"));
-    snprintf(losses->host, sizeof losses->host, "%s", host ? host : "");
-    snprintf(losses->ended, sizeof losses->ended, "%s", ended ? ended : "");
+    losses->rank = event_number(event, "rank");
+    snprintf(losses->host, sizeof losses->host, "%s", event_text(event, "host"));
+    snprintf(losses->ended, sizeof losses->ended, "%s", ended);
     note_subtask(losses, json_object_get(event, "subtask"));
 }
 

@@ -11,14 +11,7 @@ enum { READS_AT_ONCE = 64 };
 
 void output_init(struct output *output, struct display *display, int target, int log)
 {
-    output->target = target;
-    output->log = log;
-    output->display = display;
-    output->noise.block_bytes = 0;
-    output->noise.empty_follows = false;
-    output->line_bytes = 0;
-    output->last[0] = '\0';
-    output->lost_host[0] = '\0';
+    *output = (struct output){.target = target, .log = log, .display = display};
 }
 
 static void show(void *context, const char *text, size_t bytes)

@@ -1,5 +1,7 @@
 # src/store/rundir: the run directory: status, events, requests, claims.
 libstore_la_SOURCES += \
+	src/store/rundir/run_file.c \
+	src/store/rundir/run_file.h \
 	src/store/rundir/rundir.c \
 	src/store/rundir/rundir.h \
 	src/store/rundir/rundir_claim.c \

@@ -49,23 +49,6 @@ int rundir_base(const char *directory, char *path, size_t path_bytes, struct err
     return file_join(path, path_bytes, here, base, error);
 }
 
-static int read_all(int fd, const char *path, char *bytes, size_t size, struct error *error)
-{
-    size_t done = 0;
-    while (done < size) {
-        ssize_t got = read(fd, bytes + done, size - done);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got < 0)
-            return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
-        if (got == 0)
-            return error_set(error, ONWARD_ERR_CORRUPT, "%s: became shorter while it was read",
-                             path);
-        done += (size_t)got;
-    }
-    return ONWARD_OK;
-}
-
 static int read_regular(int fd, const char *path, char **bytes, size_t *size, struct error *error)
 {
     struct stat status;
@@ -78,7 +61,7 @@ static int read_regular(int fd, const char *path, char **bytes, size_t *size, st
     char *buffer = malloc(length + 1);
     if (!buffer)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    int code = read_all(fd, path, buffer, length, error);
+    int code = file_read_at(fd, buffer, length, 0, path, error);
     if (code != ONWARD_OK) {
         free(buffer);
         return code;
@@ -258,15 +241,12 @@ static int own(struct rundir *rundir, const char *base, const struct task_record
                struct error *error)
 {
     struct task_record there;
-    char name[PATH_MAX];
     int code = file_join(rundir->path, sizeof rundir->path, base, rundir->task, error);
     if (code == ONWARD_OK && record) {
         rundir->made_base = access(base, F_OK) != 0;
         code = rundir_judge_access(file_make_directories(base, error), error);
     } else if (code == ONWARD_OK) {
-        code = file_join(name, sizeof name, rundir->path, "task.yaml", error);
-        if (code == ONWARD_OK)
-            code = rundir_load_task(name, &there, error);
+        code = rundir_read_task(rundir, &there, error);
         if (code == ONWARD_OK)
             task_record_clear(&there);
     }

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "rundir_internal.h"
 
 /* A claim waits half a second for an owner that may be about to be refused. It waits a tenth of a
@@ -94,13 +94,12 @@ int rundir_read_owner(const struct rundir *rundir, char *host, int64_t *pid, str
 /* The owner writes the lock file in place, so a read may find it incomplete and is retried. */
 static int report_owner(const struct rundir *rundir, struct error *error)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_NS};
     char host[RUNDIR_HOST_BYTES] = "unknown";
     int64_t pid = 0;
     for (int i = 0; i < OWNER_LOOKS; i++) {
         if (rundir_read_owner(rundir, host, &pid, NULL) == ONWARD_OK)
             break;
-        nanosleep(&pause, NULL);
+        sleep_ns(LOOK_NS);
     }
     return error_set(error, ONWARD_ERR_IN_USE,
                      "task %s is in use by process %lld on host %s (%s): expected a task that "
@@ -163,11 +162,10 @@ static bool is_current(const struct rundir *rundir)
 
 int rundir_own(struct rundir *rundir, bool create, struct error *error)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_NS};
     int code = ONWARD_ERR_IN_USE;
     for (int i = 0; i < LOCK_LOOKS && code == ONWARD_ERR_IN_USE; i++) {
         if (i > 0)
-            nanosleep(&pause, NULL);
+            sleep_ns(LOOK_NS);
         bool made = create && mkdir(rundir->path, 0777) == 0;
         rundir->made |= made;
         code = create && !made && errno != EEXIST
