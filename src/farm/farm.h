@@ -85,20 +85,18 @@ struct farm_control *farm_control_create(const struct farm_settings *settings,
                                          uint32_t subtask_count);
 void farm_control_destroy(struct farm_control *control);
 void farm_control_open(struct farm_control *control, struct onward *ow);
-int64_t farm_lead(struct farm_control *control);
-void farm_members(struct farm_control *control, const struct onward_member *members,
-                  uint32_t count);
-void farm_request(struct farm_control *control, uint32_t member, const void *bytes, size_t size);
-int64_t farm_serve(struct farm_control *control);
+int64_t farm_lead(void *context);
+void farm_members(void *context, const struct onward_member *members, uint32_t count);
+void farm_request(void *context, uint32_t member, const void *bytes, size_t size);
+int64_t farm_serve(void *context);
 
 /* farm_worker.c: the worker's side. */
 struct farm_worker;
 struct farm_worker *farm_worker_create(struct keeper *keeper);
-void farm_worker_destroy(struct farm_worker *worker);
-void farm_take_answer(struct farm_worker *worker, const void *bytes, size_t size);
-void farm_changed(struct farm_worker *worker); /* an epoch opened */
+void farm_take_answer(void *context, const void *bytes, size_t size);
+void farm_changed(void *context); /* an epoch opened */
 /* What onward_next asks for while it waits. */
-void farm_idle(struct farm_worker *worker);
+void farm_idle(void *context);
 /* The loop; writes the results of the task at its end. Returns what onward_next came to. */
 int farm_work(struct farm_worker *worker, struct onward *ow, const struct farm_settings *settings);
 void farm_worker_open(struct farm_worker *worker, struct onward *ow);

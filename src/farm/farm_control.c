@@ -14,6 +14,7 @@
 #include "commands.h"
 #include "farm_control.h"
 #include "file.h"
+#include "member.h"
 #include "rundir.h"
 
 enum { SYNC_MS = 300, ROOM_S = 300 };
@@ -139,8 +140,9 @@ static void remove_scratch(const struct farm_control *control)
         closedir(list);
 }
 
-int64_t farm_lead(struct farm_control *control)
+int64_t farm_lead(void *context)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     remove_scratch(control);
     int code = read_files(control);
     if (code == ONWARD_OK) {
@@ -297,8 +299,9 @@ static void halt(struct farm_control *control)
     onward_give_up(control->ow, failed ? ONWARD_ERR_GAVE_UP : ONWARD_ERR_STOPPED, text);
 }
 
-int64_t farm_serve(struct farm_control *control)
+int64_t farm_serve(void *context)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     if (!keep(control))
         return control->progress.synced;
     for (uint32_t slot = 0; slot < control->member_count; slot++)

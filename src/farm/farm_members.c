@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "farm_control.h"
+#include "member.h"
 
 static uint32_t number_host(struct farm_control *control, const char *name)
 {
@@ -77,8 +78,9 @@ static uint32_t take_slot(struct farm_control *control, const struct onward_memb
     return slot;
 }
 
-void farm_members(struct farm_control *control, const struct onward_member *members, uint32_t count)
+void farm_members(void *context, const struct onward_member *members, uint32_t count)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     for (uint32_t slot = 0; slot < control->member_count; slot++)
         if (control->members[slot].member != 0 &&
             !is_listed(members, count, control->members[slot].member))
@@ -181,8 +183,9 @@ static void tell_background(struct farm_control *control, uint32_t number)
         onward_warn(control->ow, text);
 }
 
-void farm_request(struct farm_control *control, uint32_t member, const void *bytes, size_t size)
+void farm_request(void *context, uint32_t member, const void *bytes, size_t size)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     struct farm_report report;
     uint32_t slot = slot_of(control, member);
     if (size < sizeof report || slot == FARM_MAX_MEMBERS)

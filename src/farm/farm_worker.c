@@ -10,6 +10,7 @@
 
 #include "clock.h"
 #include "farm.h"
+#include "member.h"
 #include "rundir.h"
 
 enum {
@@ -52,11 +53,6 @@ struct farm_worker *farm_worker_create(struct keeper *keeper)
     return worker;
 }
 
-void farm_worker_destroy(struct farm_worker *worker)
-{
-    free(worker);
-}
-
 void farm_worker_open(struct farm_worker *worker, struct onward *ow)
 {
     worker->ow = ow;
@@ -71,8 +67,9 @@ static void forget_told(struct farm_worker *worker)
     worker->told_count = 0;
 }
 
-void farm_take_answer(struct farm_worker *worker, const void *bytes, size_t size)
+void farm_take_answer(void *context, const void *bytes, size_t size)
 {
+    struct farm_worker *worker = ((struct member *)context)->worker;
     struct farm_answer answer;
     if (size < sizeof answer)
         return;
@@ -237,8 +234,9 @@ static void turn(struct farm_worker *worker, bool wants)
     pass_on(worker); /* where the answer came at once */
 }
 
-void farm_idle(struct farm_worker *worker)
+void farm_idle(void *context)
 {
+    struct farm_worker *worker = ((struct member *)context)->worker;
     turn(worker, false);
 }
 
@@ -251,8 +249,9 @@ static void pause_turn(const struct farm_worker *worker)
         poll(&fd, 1, worker->count > 0 && !worker->awaits ? LONG_WAIT_MS : IDLE_WAIT_MS);
 }
 
-void farm_changed(struct farm_worker *worker)
+void farm_changed(void *context)
 {
+    struct farm_worker *worker = ((struct member *)context)->worker;
     worker->hello = true;
     worker->awaits = worker->has_asked = false;
     worker->told_count = 0;

@@ -101,7 +101,9 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     }
 }
 
-MEMBER_SERVICE(farm);
+static const struct onward_service service = {NULL,         farm_lead,  farm_members,
+                                              farm_request, farm_serve, farm_take_answer,
+                                              farm_changed, farm_idle};
 
 /* The number of commands, which every member has to know before it opens the task. */
 static int count_commands(const struct onward_options *options, uint32_t *count,
@@ -139,7 +141,7 @@ static int start(const struct farm_settings *settings, const struct onward_optio
                             farm_worker_create(keeper), settings};
     int code = member_take_part(&program, &member, options);
     farm_control_destroy(member.control);
-    farm_worker_destroy(member.worker);
+    free(member.worker);
     return code;
 }
 

@@ -7,44 +7,11 @@
 
 #include "onward.h"
 
+/* The context of all functions in the program's struct onward_service. */
 struct member {
     void *control, *worker; /* of the program */
     const void *settings;
 };
-
-/* The service of a program whose functions have this prefix: those of the controller take what is
- * `control` in the struct member that is the context, the others what is `worker`. */
-#define MEMBER_SERVICE(prefix)                                                                     \
-    static int64_t lead(void *context)                                                             \
-    {                                                                                              \
-        return prefix##_lead(((struct member *)context)->control);                                 \
-    }                                                                                              \
-    static void members(void *context, const struct onward_member *list, uint32_t count)           \
-    {                                                                                              \
-        prefix##_members(((struct member *)context)->control, list, count);                        \
-    }                                                                                              \
-    static void request(void *context, uint32_t member, const void *bytes, size_t size)            \
-    {                                                                                              \
-        prefix##_request(((struct member *)context)->control, member, bytes, size);                \
-    }                                                                                              \
-    static int64_t serve(void *context)                                                            \
-    {                                                                                              \
-        return prefix##_serve(((struct member *)context)->control);                                \
-    }                                                                                              \
-    static void answer(void *context, const void *bytes, size_t size)                              \
-    {                                                                                              \
-        prefix##_take_answer(((struct member *)context)->worker, bytes, size);                     \
-    }                                                                                              \
-    static void changed(void *context)                                                             \
-    {                                                                                              \
-        prefix##_changed(((struct member *)context)->worker);                                      \
-    }                                                                                              \
-    static void idle(void *context)                                                                \
-    {                                                                                              \
-        prefix##_idle(((struct member *)context)->worker);                                         \
-    }                                                                                              \
-    static const struct onward_service service = {NULL,  lead,   members, request,                 \
-                                                  serve, answer, changed, idle}
 
 /* Opens the task, hands the handle to `open`, controls or, as a worker, works, and closes. A
  * failure that the launcher does not tell is told on standard error under the program's name.

@@ -72,11 +72,10 @@ struct gang_control;
 struct gang_control *gang_control_create(const struct gang_settings *settings);
 void gang_control_destroy(struct gang_control *control);
 void gang_control_open(struct gang_control *control, struct onward *ow);
-int64_t gang_lead(struct gang_control *control);
-void gang_members(struct gang_control *control, const struct onward_member *members,
-                  uint32_t count);
-void gang_request(struct gang_control *control, uint32_t member, const void *bytes, size_t size);
-int64_t gang_serve(struct gang_control *control);
+int64_t gang_lead(void *context);
+void gang_members(void *context, const struct onward_member *members, uint32_t count);
+void gang_request(void *context, uint32_t member, const void *bytes, size_t size);
+int64_t gang_serve(void *context);
 
 /* gang_worker.c */
 struct gang_worker;
@@ -84,8 +83,8 @@ struct gang_worker *gang_worker_create(const struct gang_settings *settings,
                                        struct keeper **keepers);
 void gang_worker_destroy(struct gang_worker *worker);
 void gang_worker_open(struct gang_worker *worker, struct onward *ow);
-void gang_take_answer(struct gang_worker *worker, const void *bytes, size_t size);
-void gang_idle(struct gang_worker *worker);
+void gang_take_answer(void *context, const void *bytes, size_t size);
+void gang_idle(void *context);
 int gang_work(struct gang_worker *worker, struct onward *ow);
 
 /* gang_tee.c: what is appended to a file from now on, line by line, with the rank before it. */

@@ -10,6 +10,7 @@
 
 #include "clock.h"
 #include "gang.h"
+#include "member.h"
 #include "place.h"
 #include "run_file.h"
 #include "rundir.h"
@@ -86,8 +87,9 @@ static int save(struct gang_control *control, const struct gang_standing *failed
     return run_file_save(onward_run_directory(control->ow), "gang.json", gang, &control->error);
 }
 
-int64_t gang_lead(struct gang_control *control)
+int64_t gang_lead(void *context)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     const char *run = onward_run_directory(control->ow);
     char path[PATH_BYTES + 16];
     json_t *gang = run_file_load(run, "gang.json"); /* none yet: zeros */
@@ -133,8 +135,9 @@ static void want(struct gang_control *control, bool runs)
     control->say_ns = 0;
 }
 
-void gang_members(struct gang_control *control, const struct onward_member *members, uint32_t count)
+void gang_members(void *context, const struct onward_member *members, uint32_t count)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     struct gang_member *list = calloc(count + 1, sizeof *list);
     if (!list) {
         onward_give_up(control->ow, ONWARD_ERR_STOPPED, "no memory for the members");
@@ -155,8 +158,9 @@ void gang_members(struct gang_control *control, const struct onward_member *memb
     want(control, false); /* under other ranks from now on */
 }
 
-void gang_request(struct gang_control *control, uint32_t from, const void *bytes, size_t size)
+void gang_request(void *context, uint32_t from, const void *bytes, size_t size)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     struct gang_member *member = find(control, from);
     if (!member || size != sizeof member->standing)
         return;
@@ -314,8 +318,9 @@ static void say(struct gang_control *control)
     control->say_ns = clock_ns() + SAY_NS;
 }
 
-int64_t gang_serve(struct gang_control *control)
+int64_t gang_serve(void *context)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     if (control->complete)
         return RUNDIR_ENDLESS_STEPS;
     if (control->runs)

@@ -8,6 +8,7 @@
 
 #include "clock.h"
 #include "gang.h"
+#include "member.h"
 
 /* Looks every WAIT_MS, and QUICK_MS while it is likely that more comes at once. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
@@ -106,8 +107,9 @@ static void end(struct gang_worker *worker)
         keeper_end_all(worker->keepers[i]);
 }
 
-void gang_take_answer(struct gang_worker *worker, const void *bytes, size_t size)
+void gang_take_answer(void *context, const void *bytes, size_t size)
 {
+    struct gang_worker *worker = ((struct member *)context)->worker;
     struct gang_wish wish;
     if (size != sizeof wish)
         return;
@@ -171,8 +173,9 @@ static void say(struct gang_worker *worker)
     worker->say_ns = clock_ns() + SAY_NS;
 }
 
-void gang_idle(struct gang_worker *worker)
+void gang_idle(void *context)
 {
+    struct gang_worker *worker = ((struct member *)context)->worker;
     look(worker);
     say(worker);
 }

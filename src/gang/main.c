@@ -45,12 +45,14 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     }
 }
 
-static void gang_changed(struct gang_worker *worker)
+static void gang_changed(void *context)
 {
-    (void)worker; /* what was lost is said again anyway */
+    (void)context; /* what was lost is said again anyway */
 }
 
-MEMBER_SERVICE(gang);
+static const struct onward_service service = {NULL,         gang_lead,  gang_members,
+                                              gang_request, gang_serve, gang_take_answer,
+                                              gang_changed, gang_idle};
 
 static void open_parts(struct member *member, struct onward *ow)
 {

@@ -84,9 +84,6 @@ void option_list_make(struct option_list *list, const struct argp *argp)
     take_all(list, argp);
     mark(list, argp->options);
     sort(list);
-    list->first_count = 0;
-    for (int i = 0; i < list->count; i++)
-        list->first_count += list->entries[i].first > 0;
 }
 
 static bool begins_with(const struct argp_option *option, const char *name)

@@ -43,7 +43,7 @@ struct option_entry {
 
 struct option_list {
     struct option_entry entries[OPTION_LIST_MAX];
-    int count, first_count;
+    int count;
 };
 
 /* Lists the options of argp and its children, in the order of help. */

@@ -35,18 +35,18 @@ void drill_take_members(struct drill *drill, struct run_members *members)
     *members = (struct run_members){.list = NULL};
 }
 
-void drill_note_hit(struct drill *drill, uint32_t member)
-{
-    if (drill->hit_count < DRILL_MAX_HIT && !drill_is_hit(drill, member))
-        drill->hit[drill->hit_count++] = member;
-}
-
-bool drill_is_hit(const struct drill *drill, uint32_t member)
+static bool is_hit(const struct drill *drill, uint32_t member)
 {
     for (uint32_t i = 0; i < drill->hit_count; i++)
         if (drill->hit[i] == member)
             return true;
     return false;
+}
+
+void drill_note_hit(struct drill *drill, uint32_t member)
+{
+    if (drill->hit_count < DRILL_MAX_HIT && !is_hit(drill, member))
+        drill->hit[drill->hit_count++] = member;
 }
 
 static bool is_down(const struct drill *drill, const char *host)
@@ -59,7 +59,7 @@ static bool is_down(const struct drill *drill, const char *host)
 
 static bool is_there(const struct drill *drill, const struct run_member *member)
 {
-    return !drill_is_hit(drill, member->member) && !is_down(drill, member->host);
+    return !is_hit(drill, member->member) && !is_down(drill, member->host);
 }
 
 static bool is_usable(const struct drill *drill, const struct run_member *member)

@@ -44,7 +44,6 @@ double drill_answer_limit_s(double detect_s);
  * forgets who was hit. */
 void drill_take_members(struct drill *drill, struct run_members *members);
 void drill_note_hit(struct drill *drill, uint32_t member);
-bool drill_is_hit(const struct drill *drill, uint32_t member);
 
 /* The victim of a process or a stop by the number of a draw; NULL: whoever is left is needed. */
 const struct run_member *drill_choose_member(const struct drill *drill, double number);

@@ -67,7 +67,6 @@ void drill_story_cost_text(const struct drill_cost *cost, char *text, size_t tex
 void drill_story_unanswered_text(const struct drill_costs *costs, char *text, size_t text_bytes)
 {
     struct words words = words_start(text, text_bytes);
-    text[0] = '\0';
     for (uint32_t i = 0; i < costs->open_count; i++)
         add_number(&words, i, costs->open_count, costs->open[i].number);
     if (costs->given_up > 0)

@@ -86,7 +86,7 @@ void launch_options_clear(struct launch_options *options)
     options->hosts.file = NULL;
 }
 
-bool launch_is_checkpoint(const char *text)
+static bool is_interval(const char *text)
 {
     if (!strcmp(text, "auto"))
         return true;
@@ -99,7 +99,7 @@ bool launch_is_checkpoint(const char *text)
 
 static const char *check_checkpoint(const char *text)
 {
-    if (!launch_is_checkpoint(text))
+    if (!is_interval(text))
         options_refuse("--checkpoint %s: expected auto, a number of steps, or seconds as in 30s",
                        text);
     return text;

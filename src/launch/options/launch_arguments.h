@@ -15,7 +15,4 @@ extern const struct argp launch_argp;
 /* Returns the command of --agent, or exits with a usage error if it is invalid. */
 const char *launch_check_agent(const char *text);
 
-/* Returns true if text is "auto", a number of steps, or a number of seconds followed by "s". */
-bool launch_is_checkpoint(const char *text);
-
 #endif

@@ -20,28 +20,6 @@ static bool find_job(struct batch_job *job)
     return true;
 }
 
-static struct slurm_news news; /* One is enough, because a launcher runs in one job. */
-
-static void start_news(const struct places *places, bool gives_back)
-{
-    slurm_news_start(&news, places, gives_back);
-}
-
-static bool take_news(struct batch_news *item)
-{
-    return slurm_news_take(&news, item);
-}
-
-static bool may_signal(void)
-{
-    return slurm_news_may_come(&news);
-}
-
-static void stop_news(void)
-{
-    slurm_news_stop(&news);
-}
-
 static bool run_helper(int argc, char **argv, int *exit_code)
 {
     const char *word = argc > 1 ? argv[1] : "";
@@ -59,9 +37,6 @@ static bool run_helper(int argc, char **argv, int *exit_code)
         return false;
     return true;
 }
-
-static const struct batch_listener listener = {
-    .start = start_news, .take = take_news, .may_signal = may_signal, .stop = stop_news};
 
 static const struct batch_lending lending = {.add = slurm_joined_add, .drop = slurm_joined_drop};
 
@@ -94,6 +69,6 @@ const struct batch_system slurm_batch = {.name = "Slurm",
                                          .give_host = slurm_give_host,
                                          .requeue = slurm_requeue,
                                          .run_helper = run_helper,
-                                         .listener = &listener,
+                                         .listener = &slurm_listener,
                                          .lending = &lending,
                                          .script = &script};

@@ -23,7 +23,15 @@
 #include "slurm_ask.h"
 #include "slurm_joined.h"
 
-enum { NOT_EXECUTED = 127 };
+enum { NOT_EXECUTED = 127, LINE_BYTES = 512 };
+enum { HEAR, WATCH, DEPUTIZE, SOURCES };
+
+/* The output of each child. One set is enough, because a launcher runs in one job. */
+static struct source {
+    int fd; /* 0 if the child does not run */
+    char line[LINE_BYTES];
+    size_t used;
+} sources[SOURCES];
 
 #ifndef SLURM_NEWS_INTERVAL_S /* Tests define a shorter interval. */
 #define SLURM_NEWS_INTERVAL_S 60
@@ -42,21 +50,20 @@ static void become(const char *program, const char *first, const char *second, i
     _exit(NOT_EXECUTED);
 }
 
-static void start(struct slurm_news_source *source, const char *program, const char *first,
-                  const char *second)
+static void start(struct source *source, const char *program, const char *first, const char *second)
 {
     int fds[2];
     if (pipe2(fds, O_CLOEXEC) != 0)
         return;
     pid_t parent = getpid();
     source->used = 0;
-    source->pid = fork();
-    if (source->pid == 0)
+    pid_t pid = fork();
+    if (pid == 0)
         become(program, first, second, fds[1], parent);
     close(fds[1]);
     source->fd = fds[0];
     fcntl(source->fd, F_SETFL, O_NONBLOCK);
-    if (source->pid < 0) {
+    if (pid < 0) {
         close(source->fd);
         source->fd = 0;
     }
@@ -72,31 +79,31 @@ static const char *usable_host(const struct places *places, uint32_t number)
 }
 
 /* A job step, by the agent, that does `what` of onward-host. */
-static void start_step(struct slurm_news_source *source, const struct places *places,
-                       const char *host, const char *what)
+static void start_step(struct source *source, const struct places *places, const char *host,
+                       const char *what)
 {
     char command[4200];
     snprintf(command, sizeof command, "exec '%.4000s' %s", places->program, what);
     start(source, places->agent, host, command);
 }
 
-void slurm_news_start(struct slurm_news *news, const struct places *places, bool gives_back)
+static void start_news(const struct places *places, bool gives_back)
 {
-    *news = (struct slurm_news){.sources = {{.fd = 0}}};
+    memset(sources, 0, sizeof sources);
     const char *first = usable_host(places, 0), *second = usable_host(places, 1);
     if (!first || !slurm_is_inside())
         return;
     bool by_step = batch_reaches(places->agent);
     if (by_step)
-        start_step(&news->sources[0], places, first, "hear");
+        start_step(&sources[HEAR], places, first, "hear");
     if (gives_back && second) /* A job cannot give back its only node. */
-        start(&news->sources[1], places->program, "", "watch");
+        start(&sources[WATCH], places->program, "", "watch");
     if (by_step && second && places_is_local(first))
-        start_step(&news->sources[2], places, second, "deputize");
+        start_step(&sources[DEPUTIZE], places, second, "deputize");
 }
 
 /* The first whole line of the source, into text. */
-static bool take_line(struct slurm_news_source *source, char *text)
+static bool take_line(struct source *source, char *text)
 {
     if (source->fd > 0 && source->used < sizeof source->line) {
         ssize_t got =
@@ -133,28 +140,30 @@ static bool read_item(const char *line, struct batch_news *item)
     return item->drains || !strcmp(verb, "undrain");
 }
 
-bool slurm_news_take(struct slurm_news *news, struct batch_news *item)
+static bool take_news(struct batch_news *item)
 {
-    char line[SLURM_NEWS_LINE_BYTES];
-    for (int i = 0; i < SLURM_NEWS_SOURCES; i++)
-        while (take_line(&news->sources[i], line))
+    char line[LINE_BYTES];
+    for (int i = 0; i < SOURCES; i++)
+        while (take_line(&sources[i], line))
             if (read_item(line, item))
                 return true;
     return false;
 }
 
-bool slurm_news_may_come(const struct slurm_news *news)
+static bool may_signal(void)
 {
-    return news->sources[0].fd > 0;
+    return sources[HEAR].fd > 0;
 }
 
-void slurm_news_stop(struct slurm_news *news)
+static void stop_news(void)
 {
-    for (int i = 0; i < SLURM_NEWS_SOURCES; i++)
-        if (news->sources[i].fd > 0)
-            close(news->sources[i].fd);
-    *news = (struct slurm_news){.sources = {{.fd = 0}}};
+    for (int i = 0; i < SOURCES; i++)
+        if (sources[i].fd > 0)
+            close(sources[i].fd);
+    memset(sources, 0, sizeof sources);
 }
+
+const struct batch_listener slurm_listener = {start_news, take_news, may_signal, stop_news};
 
 int slurm_hear(void)
 {

@@ -8,33 +8,11 @@
 
 #include "batch.h"
 
-enum { SLURM_NEWS_SOURCES = 3, SLURM_NEWS_LINE_BYTES = 512 };
-
-/* Zeroed: nothing is listened to. */
-struct slurm_news {
-    struct slurm_news_source {
-        int fd; /* 0: none */
-        pid_t pid;
-        char line[SLURM_NEWS_LINE_BYTES];
-        size_t used;
-    } sources[SLURM_NEWS_SOURCES];
-};
-
-/* Starts child processes that listen to Slurm; they may be killed along with all other children.
- * Does nothing outside a Slurm job. `places` supplies the agent and the usable hosts. Draining
- * nodes are reported only if gives_back is set, because Slurm lets running jobs finish there. The
- * caller must set ONWARD_INCARNATION: a job step may outlive its srun, and the next start finds it
- * by that variable. */
-void slurm_news_start(struct slurm_news *news, const struct places *places, bool gives_back);
-
-/* The next item; false: nothing new. Never blocks. */
-bool slurm_news_take(struct slurm_news *news, struct batch_news *item);
-
-/* Is a signal to the job's steps listened for? */
-bool slurm_news_may_come(const struct slurm_news *news);
-
-/* Stops to listen; the processes are the caller's to end (child_kill_all). */
-void slurm_news_stop(struct slurm_news *news);
+/* Listens through child processes. `stop` does not end them: the caller does (child_kill_all).
+ * Draining nodes are reported only with gives_back, because Slurm lets running jobs finish there.
+ * Set ONWARD_INCARNATION before `start`: a job step may outlive its srun, and the next start finds
+ * the step by that variable. */
+extern const struct batch_listener slurm_listener;
 
 /* The other ends, in onward-host. hear: waits in a job step for a signal, and prints "signal N".
  * watch: asks Slurm again and again which nodes of the job are being drained, and prints "drain

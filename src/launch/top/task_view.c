@@ -60,7 +60,6 @@ static void read_curves(struct task_view *view)
         return;
     struct report_list clock = report_list_start();
     report_curves_clear(&view->curves);
-    view->curves = (struct report_curves){.count = 0};
     report_metrics_read(&view->curves, &clock, rundir_path(view->rundir), view->is_trainer);
     json_decref(clock.array);
     double end_s = clock_now_s(), pause_s = (end_s - begin_s) * curves_share;

@@ -18,15 +18,14 @@ static void start_news(uint32_t host_count, bool gives_back, const char *awaited
     struct place list[3] = {{.host.name = "localhost", .usable = true, .is_local = true},
                             {.host.name = "n1", .usable = true},
                             {.host.name = "n2", .usable = true}};
-    struct slurm_news news;
     snprintf(program, sizeof program, "%s/onward-host", commands_directory);
     snprintf(agent, sizeof agent, "%s reach", program);
     struct places places = {.agent = agent, .program = program, .list = list, .count = host_count};
-    slurm_news_start(&news, &places, gives_back);
+    slurm_listener.start(&places, gives_back);
     for (double end_s = clock_now_s() + wait_limit_s;
          count_calls(awaited) == 0 && clock_now_s() < end_s;)
         sleep_s(0.01);
-    slurm_news_stop(&news);
+    slurm_listener.stop();
 }
 
 START_TEST(leaves_no_draining_node_unasked)
