@@ -1,9 +1,7 @@
-/* child.c - mpirun as a child: started in a process group of its own, and ended for certain.
+/* child.c - see child.h.
  *
- * To end it, the process table is read for everything below the launcher, again and again until
- * nothing is left: ranks sit in process groups of their own, may be stopped, and may start others
- * while they are being killed. What was below this process already before it started anything, as
- * is what a job script left in the background when it said `exec onward', is none of ours. */
+ * child_kill_all scans the process table until no descendant is left. One signal is not enough:
+ * ranks have their own process groups, and may fork while they are being killed. */
 #include "child.h"
 
 #include <errno.h>
@@ -19,7 +17,7 @@
 #include "processes.h"
 #include "say.h"
 
-/* The processes that were below us already. */
+/* Descendants that must survive, such as the background jobs of a script that ran `exec onward'. */
 static struct {
     bool known;
     struct process *list;
@@ -51,7 +49,7 @@ void child_spare(pid_t pid)
         return;
     size_t count = bystanders.count > 0 ? (size_t)bystanders.count : 0;
     struct process *grown = realloc(bystanders.list, (count + 1) * sizeof *grown);
-    if (!grown) /* it may be killed with the task's processes then */
+    if (!grown) /* the child may then be killed with the task */
         return;
     grown[count] = (struct process){.pid = pid};
     bystanders.list = grown;
@@ -96,7 +94,7 @@ static int open_pipes(int pipes[3][2], struct error *error)
     return ONWARD_OK;
 }
 
-/* 0 when the command was executed, else its errno. */
+/* Waits for the child's exec. Returns 0 on success, or the errno of exec. */
 static int executed(int report)
 {
     int problem = 0;
@@ -155,7 +153,7 @@ void child_reap(struct child *child)
         }
 }
 
-/* A bystander, or below one: parents stand before their children in the list. */
+/* Returns true for a bystander or its descendant. Parents precede their children in the list. */
 static bool is_spared(const struct process *list, const bool *spared, int index)
 {
     if (is_bystander(list[index].pid))
@@ -166,7 +164,7 @@ static bool is_spared(const struct process *list, const bool *spared, int index)
     return false;
 }
 
-/* Kills all of ours below us; returns how many there were, at least one when that is not known. */
+/* Kills all descendants except bystanders. Returns their number, or 1 if that is unknown. */
 static int kill_descendants(const struct child *child)
 {
     struct process *list;

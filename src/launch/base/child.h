@@ -1,7 +1,7 @@
-/* child.h - mpirun as a child: started in a process group of its own, and ended for certain.
+/* child.h - starts a child, such as mpirun, in its own process group, and ends all its processes.
  *
- * The launcher adopts orphans (it is a subreaper), so every process of the job stays below it in
- * the process tree even when mpirun is gone or a process made itself a session of its own. */
+ * The launcher is a subreaper. Every process of the job therefore stays its descendant, even if
+ * mpirun dies or the process starts a new session. */
 #ifndef LAUNCH_CHILD_H
 #define LAUNCH_CHILD_H
 
@@ -13,28 +13,26 @@
 struct child {
     pid_t pid; /* 0: none */
     bool ended;
-    int status;               /* of waitpid, once it ended */
+    int status;               /* from waitpid, valid once the child has ended */
     int output, error_output; /* the reading ends of its pipes, non-blocking; -1: closed */
 };
 
-/* Adopts orphans from now on. At the first call, what is below this process already is remembered:
- * it is never killed. */
+/* Makes this process a subreaper. Descendants that exist at the first call are never killed. */
 int child_adopt_orphans(struct error *error);
 
 /* Exempts this child and its descendants from child_kill_all. */
 void child_spare(pid_t pid);
 
-/* Starts command with standard input from /dev/null. It gets SIGTERM when the launcher dies. What
- * keeps it from being executed (not found ...) is returned here. */
+/* Starts command with standard input from /dev/null. The child gets SIGKILL when the launcher dies.
+ * A failed exec is returned as an error. */
 int child_start(struct child *child, char *const *command, struct error *error);
-/* It was a process, memory or descriptors that lacked, which may be there a moment later. */
+/* Returns whether child_start lacked processes, memory or descriptors, so that a retry may work. */
 bool child_may_start_later(const struct error *error);
 
-/* Collects whatever ended, the adopted ones too. */
+/* Reaps all children that have exited, including adopted ones. Never blocks. */
 void child_reap(struct child *child);
 
-/* Kills every process below the launcher, but for those that were there before it started any, and
- * waits until none is left, at most limit_s. False when some would not go. */
+/* Kills all descendants except the spared ones. Returns false if some are left after limit_s. */
 bool child_kill_all(struct child *child, double limit_s);
 
 /* "exit status 1", "signal 9 (Killed)" ... */

@@ -1,4 +1,4 @@
-/* find.c - where programs are. */
+/* find.c - see find.h. */
 #include "find.h"
 
 #include <limits.h>
@@ -15,7 +15,7 @@ static bool is_executable(const char *path)
     return stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, X_OK) == 0;
 }
 
-/* directory/name into path, if that can be executed. */
+/* Writes directory/name to path, and returns whether that file is executable. */
 static bool found_in(const char *directory, size_t directory_bytes, const char *name, char *path,
                      size_t path_bytes)
 {
@@ -59,7 +59,7 @@ int find_agent(const char *agent, struct error *error)
     return error_set(error, code, "--agent: %s", text);
 }
 
-/* The directory of this executable; a build tree may have it in .libs below its wrapper. */
+/* Finds the directory of this executable, without libtool's ".libs" in a build tree. */
 static bool own_directory(char *path, size_t path_bytes)
 {
     ssize_t length = readlink("/proc/self/exe", path, path_bytes - 1);

@@ -1,4 +1,4 @@
-/* find.h - where programs are: those of the project beside this one, those of the user in PATH. */
+/* find.h - finds onward's own programs and man pages, and the user's programs. */
 #ifndef LAUNCH_FIND_H
 #define LAUNCH_FIND_H
 
@@ -7,8 +7,8 @@
 
 #include "error.h"
 
-/* A program of the project: $`variable` if set, else beside this executable (a build tree), else
- * where such programs are installed, else in PATH. ONWARD_ERR_NOT_FOUND names it. */
+/* Finds one of onward's programs. The environment variable named by `variable` overrides the
+ * search. The search looks beside this executable, then in the installation, then in PATH. */
 int find_own(const char *name, const char *variable, char *path, size_t path_bytes,
              struct error *error);
 
@@ -17,14 +17,14 @@ int find_own(const char *name, const char *variable, char *path, size_t path_byt
  * long. */
 bool find_installed(const char *configured, char *path, size_t path_bytes);
 
-/* A program as execvp would find it. ONWARD_ERR_INPUT says what was expected. */
+/* Finds a program as execvp would. A missing program is ONWARD_ERR_INPUT. */
 int find_program(const char *name, char *path, size_t path_bytes, struct error *error);
 
 /* Finds a man page of section 1, such as onward-run.1. Looks below this executable first, for a
  * build tree, and then in the installation. */
 bool find_page(const char *page, char *path, size_t path_bytes);
 
-/* The program of a command that reaches hosts, such as `ssh -q'. */
+/* Checks that the program of an agent command, such as `ssh -q', exists. */
 int find_agent(const char *agent, struct error *error);
 
 /* mpirun: `given` if not NULL, else $ONWARD_MPIRUN, else the one of the build, else in PATH. */

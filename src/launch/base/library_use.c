@@ -1,5 +1,5 @@
-/* library_use.c - looks for the library's name in the file; and asks the file's own dynamic linker
- * for its libraries, which runs nothing of the program. */
+/* library_use.c - searches a program's file for the name libonward, and asks the dynamic linker for
+ * the program's libraries. No code of the program runs. */
 #include "library_use.h"
 
 #include <elf.h>
@@ -15,7 +15,7 @@
 static const char library[] = "libonward";
 static const double list_limit_s = 10;
 
-/* The path of the dynamic linker that the file asks for, within its bytes; NULL: none. */
+/* Returns the path of an ELF file's dynamic linker, pointing into `bytes`, or NULL. */
 static const char *linker_of(const unsigned char *bytes, size_t size)
 {
     Elf64_Ehdr head;

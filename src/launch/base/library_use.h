@@ -4,9 +4,8 @@
 
 #include <stdbool.h>
 
-/* True when the file names libonward (it is linked with it, has it in it, or is a script that says
- * so), or one of the shared libraries that it is linked with is libonward. False too when the file
- * cannot be read. */
+/* Returns true if the file contains the name libonward, or loads that library through another one.
+ * Returns false if the file cannot be read. */
 bool library_is_used(const char *path);
 
 #endif

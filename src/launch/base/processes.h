@@ -1,18 +1,17 @@
-/* processes.h - the processes below this one, as the process table has them. */
+/* processes.h - lists the descendants of a process. */
 #ifndef LAUNCH_PROCESSES_H
 #define LAUNCH_PROCESSES_H
 
 #include "process.h"
 
-/* All below the calling process, but for those that are dead already; *list is the caller's to
- * free(). One that stands before its parent in the table may be missed; when its parent ends it
- * becomes a child of ours (child_adopt_orphans), and is found the next time. Returns how many, or
- * -1 when the table cannot be read. */
+/* Lists the living descendants of this process; the caller frees *list. Returns their number, or -1
+ * if /proc cannot be read. A process with a lower ID than its parent may be missed. A subreaper
+ * finds that process once the parent has ended. */
 int processes_below(struct process **list);
-/* The same below any of these. */
+/* As processes_below, for the descendants of all the roots. */
 int processes_below_any(const pid_t *roots, int root_count, struct process **list);
 
-/* The state of a process below the calling one; 0 when there is no such process any more. */
+/* Returns the state letter of a descendant, as in proc(5), or 0 if pid is no living descendant. */
 char processes_state_below(pid_t pid);
 
 #endif

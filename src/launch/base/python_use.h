@@ -10,11 +10,11 @@
  * project's own modules. Otherwise returns NULL. */
 const char *python_program(char *const *words, uint32_t count);
 
-/* Sets the environment for such a command, before it is started; does nothing for others.
- *  - Each worker computes in one thread, unless the user chose a number. PyTorch and NumPy would
- * use every core of the host in each worker. With one thread the results have the same bits on any
- * host.
- *  - Every host uses the Python of the user's environment, virtual or of conda. */
+/* Prepares the environment if the command is a Python program that imports onward. Every host then
+ * uses the user's virtual or conda environment.
+ *
+ * Each worker gets one thread, unless the user chose a number. PyTorch and NumPy would otherwise
+ * use every core in each worker. One thread also gives the same bits on any host. */
 void python_prepare(char *const *words, uint32_t count);
 
 #endif

@@ -1,4 +1,4 @@
-/* quick.c - runs a program for its answer, as a child in the sense of child.h. */
+/* quick.c - see quick.h. */
 #include "quick.h"
 
 #include <errno.h>

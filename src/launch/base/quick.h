@@ -1,4 +1,4 @@
-/* quick.h - runs a program for its answer: bounded in time and in what is kept of its output. */
+/* quick.h - runs a program and captures its output, with limits on time and size. */
 #ifndef LAUNCH_QUICK_H
 #define LAUNCH_QUICK_H
 
@@ -9,13 +9,13 @@
 
 struct quick_result {
     bool timed_out;
-    int exit_status;      /* -1: it was killed or did not end in time */
-    char output[8192];    /* of standard output, with a NUL; what does not fit is dropped */
+    int exit_status;      /* -1 if the program was killed or timed out */
+    char output[8192];    /* the beginning of standard output, NUL-terminated */
     char error_line[512]; /* the last line of standard error that is not empty */
 };
 
-/* Runs command. When it does not end in limit_s, it and all below it are killed. An error only when
- * it cannot be started. */
+/* Runs command for at most limit_s, and then calls child_kill_all. Returns an error only if the
+ * command cannot be started. */
 int quick_run(char *const *command, double limit_s, struct quick_result *result,
               struct error *error);
 

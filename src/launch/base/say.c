@@ -1,4 +1,4 @@
-/* say.c - one line to the person at the terminal, and small things that every verb needs. */
+/* say.c - see say.h. */
 #include "say.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* say.h - one line to the person at the terminal, and small things that every verb needs. */
+/* say.h - messages to the user, exit statuses, and time in seconds. */
 #ifndef LAUNCH_SAY_H
 #define LAUNCH_SAY_H
 
@@ -14,11 +14,12 @@ void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Says the error's text and returns the exit status that goes with its code. */
 int say_error(const struct error *error);
 
-/* Prints root (stolen; NULL: out of memory) on standard output. Returns 0, or 1 after saying why
- * not. */
+/* Prints root on standard output and releases it; NULL counts as out of memory. Returns 0, or
+ * prints an error and returns 1. */
 int print_json(json_t *root);
 
-/* Flushes standard output; a full disk or closed pipe there is a failure (1). Else `code`. */
+/* Flushes standard output and returns `code`. A write error is printed, and turns a code of 0 into
+ * 1. */
 int finish_output(int code);
 
 /* Seconds on a clock that never jumps. */

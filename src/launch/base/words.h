@@ -1,5 +1,4 @@
-/* words.h - puts a line together from left to right in a bounded buffer; what does not fit is cut
- * off at its end. */
+/* words.h - builds a line in a fixed buffer, and truncates text that does not fit. */
 #ifndef LAUNCH_WORDS_H
 #define LAUNCH_WORDS_H
 

@@ -42,7 +42,7 @@ static bool is_alias(const char *alias, const char *text)
     return alias && !strncmp(alias, text, size) && (alias[size] == '\0' || alias[size] == '.');
 }
 
-/* Does the file name the job? Then when it was written, else -1. */
+/* Returns the file's modification time if the file names this job, or else -1. */
 static double time_of(const char *path, const char *job)
 {
     struct stat status;
@@ -69,7 +69,7 @@ bool job_file_find(const char *base, const char *file_name, const char *text,
     while (tasks && (entry = readdir(tasks)) != NULL) {
         if (strlen(entry->d_name) >= RUNDIR_TASK_BYTES)
             continue;
-        if (!strcmp(entry->d_name, text)) { /* a task's own name goes before */
+        if (!strcmp(entry->d_name, text)) { /* a task's name wins over a job ID */
             newest = -1;
             break;
         }

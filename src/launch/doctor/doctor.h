@@ -1,4 +1,4 @@
-/* doctor.h - the checks of onward doctor, and the list that they go into. */
+/* doctor.h - the checks of onward doctor, and their results. */
 #ifndef LAUNCH_DOCTOR_H
 #define LAUNCH_DOCTOR_H
 
@@ -14,7 +14,7 @@ enum { DOCTOR_MAX_CHECKS = 40, DOCTOR_MAX_HOSTS_TOLD = 8 };
 struct check {
     const char *name;
     bool ok;
-    bool needed; /* without it training with recovery does not work here */
+    bool needed; /* a failure of this check makes doctor exit with 1 */
     char found[256];
     const char *advice;
 };
@@ -24,19 +24,19 @@ struct doctor {
     bool json;
     uint32_t count;
     struct check checks[DOCTOR_MAX_CHECKS];
-    char mpirun[PATH_MAX], probe[PATH_MAX]; /* programs; "": not found */
+    char mpirun[PATH_MAX], probe[PATH_MAX]; /* paths; "" if not found */
     const struct dialect *dialect;          /* the kind of mpirun */
     bool recovers;                          /* MPI can recover in place. */
-    char base[PATH_MAX]; /* where run directories will be, or its nearest ancestor; "": bad */
+    char base[PATH_MAX]; /* DIR or its nearest existing ancestor; "" if invalid */
 };
 
-/* One more in the list; advice says what to do about a no. */
+/* Records the result of a check. The advice is printed if the check failed. */
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...) __attribute__((format(printf, 6, 7)));
 /* Prints all results, and returns the exit status. */
 int doctor_report(const struct doctor *doctor);
 
-/* doctor_mpi.c: each on this machine alone. */
+/* doctor_mpi.c: these checks run on this machine only. */
 bool doctor_check_mpirun(struct doctor *doctor);
 bool doctor_check_recovery(struct doctor *doctor);
 bool doctor_check_spawn(struct doctor *doctor);

@@ -1,9 +1,8 @@
-/* doctor_hosts.c - what onward can do over the hosts of --hosts: which of them answer through the
- * agent and see the place of the run directories, how long a bare start of mpirun over those takes,
- * and whether heartbeats come from them.
+/* doctor_hosts.c - checks the hosts of --hosts: access through the agent, the shared directory and
+ * its locks, a start of mpirun, and heartbeats.
  *
- * They are asked just as the launcher asks them, by the name of a directory that stands in for a
- * run directory; what is started carries that name, and is swept in the end. */
+ * The checks use the launcher's own code, with a temporary directory as the run directory. The
+ * directory's name serves as the task ID, by which leftover processes are found and killed. */
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -65,7 +64,7 @@ static int open_trip(struct trip *trip, struct error *error)
         code = open_directory(trip, error);
     if (code == ONWARD_OK)
         take_lock(trip);
-    if (code == ONWARD_OK) /* parsed once before: good */
+    if (code == ONWARD_OK) /* the option parser has validated the list */
         code = hosts_parse_list(doctor->host_list, "--hosts", &hosts, error);
     if (code != ONWARD_OK)
         return code;
@@ -95,7 +94,7 @@ static int open_trip(struct trip *trip, struct error *error)
     return code;
 }
 
-/* What is left anywhere, and the directory. */
+/* Kills leftover processes on all hosts, and removes the temporary directory. */
 static void close_trip(struct trip *trip)
 {
     char names[256];
@@ -141,7 +140,7 @@ static void check_locks(const struct trip *trip, uint32_t usable)
                  "on files there are seen by %u of %u hosts", seen, usable);
 }
 
-/* The probe over the hosts that are usable now. */
+/* Runs onward-probe on the usable hosts, and returns the seconds it took. */
 static double start_probe(struct trip *trip, struct quick_result *result, struct error *error)
 {
     double begin_s = clock_now_s();
@@ -172,7 +171,7 @@ static bool check_start(struct trip *trip, uint32_t usable)
     return starts;
 }
 
-/* All that came while the probe ran, and has waited in the socket. */
+/* Reads the heartbeats that queued up in the socket while the probe ran. */
 static struct beats *hear_probe(struct trip *trip)
 {
     struct beat beat;

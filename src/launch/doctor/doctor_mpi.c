@@ -1,5 +1,5 @@
-/* doctor_mpi.c - what mpirun and MPI can do on this machine. None of it is taken from a version but
- * tried, by the program onward-probe under mpirun, within a bound. */
+/* doctor_mpi.c - checks mpirun and MPI on this machine. Features are not inferred from version
+ * numbers: onward-probe tries each one, with a time limit. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,7 +49,7 @@ bool doctor_check_mpirun(struct doctor *doctor)
     return true;
 }
 
-/* The probe in one of its modes (NULL: the first) on this machine. */
+/* Runs onward-probe on this machine. A NULL mode selects the trial of recovery. */
 static void run_here(const struct doctor *doctor, const char *mode, uint32_t ranks,
                      struct quick_result *result, struct error *error)
 {

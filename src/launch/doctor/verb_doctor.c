@@ -1,6 +1,5 @@
-/* verb_doctor.c - onward doctor: does training with recovery work here? Each check is one line: ok
- * or no, what was found, and for a no what to do about it. What MPI can do is tried (doctor_mpi.c),
- * and so are hosts where some are named (doctor_hosts.c). All of it is bounded. */
+/* verb_doctor.c - onward doctor: checks whether training with recovery works here. Each check
+ * prints one line with its finding, and advice if it failed. */
 #include <net/if.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,7 +81,7 @@ static void check_directory(struct doctor *doctor, const char *name, const char 
                  "%.200s, %.1f GiB free", path, free_gib);
 }
 
-/* The run directory's place may not be there yet: its nearest ancestor counts. */
+/* DIR may not exist yet, so its nearest existing ancestor is checked. */
 static void check_run_directory(struct doctor *doctor)
 {
     char *base = doctor->base, *slash;

@@ -1,7 +1,5 @@
-/* draw.h - the draws of a drill: the same seed gives the same sequence, whatever happens meanwhile.
- *
- * Each fault takes the same number of draws, needed or not, so that what one fault came to does not
- * move the draws of the next. */
+/* draw.h - the random numbers of a drill. A seed always gives the same sequence: each fault draws
+ * four numbers, even if it needs fewer. */
 #ifndef LAUNCH_DRAW_H
 #define LAUNCH_DRAW_H
 
@@ -11,17 +9,17 @@ struct draw {
     uint64_t state;
 };
 
-/* One fault: numbers from 0 to below 1, and two times with the mean 1. */
+/* The two times have the mean 1. The other numbers are uniform in [0, 1). */
 struct draw_fault {
-    double gap;        /* until it happens */
-    double kind;       /* which of the kinds */
-    double victim;     /* which of those that may be hit */
-    double until_back; /* until what was taken down is brought back */
+    double gap;        /* the time until the fault */
+    double kind;       /* selects the kind of fault */
+    double victim;     /* selects the member or host */
+    double until_back; /* the downtime of a host */
 };
 
 void draw_start(struct draw *draw, uint64_t seed);
 struct draw_fault draw_next(struct draw *draw);
-/* Which of count (at least 1) a number from 0 to below 1 names. */
+/* Maps a number in [0, 1) to an index below count, which must be at least 1. */
 uint32_t draw_index(double number, uint32_t count);
 
 #endif

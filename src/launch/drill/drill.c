@@ -1,6 +1,5 @@
-/* drill.c - whom a fault of a drill hits: never so many that fewer workers than the minimum could
- * be left, and no host that the task or the drill itself ends with. A host is down until the
- * command that brings it back has succeeded; tries are bounded. */
+/* drill.c - see drill.h. A fault never leaves fewer workers than --min, and never takes down the
+ * host of the launcher or of the drill. */
 #include "drill.h"
 
 #include <stdio.h>
@@ -10,9 +9,10 @@
 #include "place.h"
 
 static const double pause_s = 2; /* between two tries to bring a host back */
-/* For a start of mpirun on hosts of which one may not answer. */
+/* The time allowed for restarting mpirun while one host does not answer. */
 static const double start_s = 20;
-/* Who is silent is killed; a host on which that fails is taken for silent in its turn. */
+/* Detection may take two rounds: one for a silent member, and one for its host if the kill
+ * fails. */
 static const double default_detect_s = 5, detections = 2;
 
 const char *drill_kind_name(enum drill_kind kind)
@@ -68,7 +68,7 @@ static bool is_usable(const struct drill *drill, const struct run_member *member
            (!strcmp(member->role, "worker") || !strcmp(member->role, "spare"));
 }
 
-/* Usable members, on one host or (NULL) anywhere. */
+/* Counts the living workers and spares on a host, or on all hosts if host is NULL. */
 static uint32_t usable_count(const struct drill *drill, const char *host)
 {
     uint32_t count = 0;
@@ -91,7 +91,7 @@ static bool is_spared(const struct drill *drill, const char *host)
     return place_same_host(host, drill->owner_host) || place_same_host(host, drill->own_host);
 }
 
-/* Each host once: its first member stands for it. */
+/* Only a host's first living member qualifies, so that all hosts are equally likely. */
 static bool may_lose_host(const struct drill *drill, const struct run_member *member)
 {
     if (!is_there(drill, member) || is_spared(drill, member->host))
@@ -161,7 +161,7 @@ void drill_hurry(struct drill *drill, double now_s)
 {
     for (uint32_t i = 0; i < drill->down_count; i++) {
         struct drill_down *down = &drill->down[i];
-        if (down->tries_left == DRILL_TRIES) /* else it is only in its pause, if at all */
+        if (down->tries_left == DRILL_TRIES) /* a retry keeps its pause */
             down->due_s = now_s;
         down->tries_left = DRILL_TRIES;
     }

@@ -1,6 +1,6 @@
-/* drill_costs.c - a fault is answered by the first epoch that is newer than the loss of its member
- * in the log, or that follows a relaunch. Any other epoch, a join's say, has nothing to do with it,
- * and the cause of an epoch does not tell: it names one of several changes that came together. */
+/* drill_costs.c - a fault is answered by the first epoch after its victim's loss, or after a
+ * relaunch. The epoch's "cause" is no help, because it names only one of several simultaneous
+ * changes. */
 #include "drill_costs.h"
 
 #include <math.h>
@@ -13,7 +13,7 @@
 void drill_costs_add(struct drill_costs *costs, int64_t number, int64_t incarnation,
                      uint32_t member, const char *host)
 {
-    if (costs->open_count == DRILL_MAX_OPEN) { /* the oldest will hardly be answered any more */
+    if (costs->open_count == DRILL_MAX_OPEN) { /* give up on the oldest fault */
         memmove(costs->open, costs->open + 1, sizeof costs->open - sizeof *costs->open);
         costs->open_count--;
         costs->given_up++;
@@ -43,7 +43,7 @@ static void take_loss(struct drill_costs *costs, const json_t *event)
     }
 }
 
-/* Nothing of the incarnations before is left, noticed or not. */
+/* A relaunch ends all earlier members, so its first epoch answers all earlier faults. */
 static void take_relaunch(struct drill_costs *costs, const json_t *event)
 {
     costs->relaunches++;

@@ -1,5 +1,5 @@
-/* drill_costs.h - which epoch answers a fault of a drill, and what it cost. Faults and events of
- * the task's log in, costs out. */
+/* drill_costs.h - matches each fault of a drill with the epoch that recovers from it ("answers"
+ * it), and sums up the costs. */
 #ifndef LAUNCH_DRILL_COSTS_H
 #define LAUNCH_DRILL_COSTS_H
 
@@ -15,10 +15,10 @@ enum { DRILL_MAX_OPEN = 1024, DRILL_CAUSE_BYTES = 256 };
 struct drill_open {
     int64_t number; /* of the fault, from 1 */
     int64_t incarnation;
-    uint32_t member;                            /* 0: a whole host */
-    char host[RUNDIR_HOST_BYTES];               /* where it happened */
+    uint32_t member; /* 0: a whole host */
+    char host[RUNDIR_HOST_BYTES];
     bool is_noticed;                            /* the log has its loss, or a relaunch */
-    int64_t noticed_incarnation, noticed_epoch; /* the answer is newer */
+    int64_t noticed_incarnation, noticed_epoch; /* the answering epoch is newer than this */
 };
 
 struct drill_costs {
@@ -30,21 +30,20 @@ struct drill_costs {
     double stall_s, longest_stall_s;
 };
 
-/* What one epoch says of the faults that it answers. */
+/* The cost of one epoch change, and the faults that it answers. */
 struct drill_cost {
     int64_t epoch, workers, step, steps_lost;
     double stall_s;
     char cause[DRILL_CAUSE_BYTES];
     uint32_t fault_count;
-    int64_t
-        faults[DRILL_MAX_OPEN]; /* their numbers; none: it follows a relaunch for another cause */
+    int64_t faults[DRILL_MAX_OPEN]; /* empty if the drill did not cause the relaunch */
 };
 
-/* A fault that happened in this incarnation: to a member, or (0) to all on the host. */
+/* Records a fault. Member 0 means the whole host. */
 void drill_costs_add(struct drill_costs *costs, int64_t number, int64_t incarnation,
                      uint32_t member, const char *host);
-/* The next event of the log. True when it is the epoch that answers faults, or the first one after
- * a relaunch; what it cost is in *cost then, and added up. */
+/* Takes the next event of the log. Returns true and fills *cost for an epoch that answers faults or
+ * follows a relaunch. */
 bool drill_costs_event(struct drill_costs *costs, const json_t *event, struct drill_cost *cost);
 /* How many faults no epoch has answered. */
 int64_t drill_costs_unanswered(const struct drill_costs *costs);

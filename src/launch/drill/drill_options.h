@@ -11,13 +11,13 @@ struct drill_input {
     struct strike strike;
     enum drill_kind kinds[DRILL_KINDS];
     uint32_t kind_count;
-    double mtbf_s, for_s; /* for_s 0: as long as the task runs */
-    int64_t count;        /* faults at most */
+    double mtbf_s, for_s; /* with for_s 0, the drill lasts as long as the task */
+    int64_t count;        /* the most faults; 0: no limit */
     uint64_t seed;
     bool yes;
 };
 
-/* Defaults, then the command line; ends the process with status 2 when that is bad. */
+/* Parses the command line. Exits with status 2 on a usage error. */
 void drill_options_parse(int argc, char **argv, struct drill_input *input);
 
 #endif

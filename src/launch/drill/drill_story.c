@@ -1,4 +1,4 @@
-/* drill_story.c - a fault has its number from its place in the list. */
+/* drill_story.c - see drill_story.h. Fault N has index N - 1 in the list. */
 #include "drill_story.h"
 
 #include "progress.h"
@@ -41,7 +41,8 @@ void drill_story_clear(struct drill_story *story)
     story->faults = NULL;
 }
 
-/* The numbers of faults, of which a story shows no more than so many. */
+/* Adds one number to a list such as "faults 1, 2". Numbers after the first SHOWN are only
+ * counted. */
 static void add_number(struct words *words, uint32_t index, uint32_t count, int64_t number)
 {
     if (index == 0)

@@ -1,5 +1,5 @@
-/* strike.c - how a fault is done. A process is signalled only when ONWARD_TASK in its environment
- * names the task: its number may have passed to another one meanwhile. */
+/* strike.c - see strike.h. Process IDs are reused, so a member is signalled only if ONWARD_TASK in
+ * its environment names the task. */
 #include "strike.h"
 
 #include <errno.h>
@@ -42,7 +42,7 @@ static bool is_of_task(const struct strike *strike, int64_t pid)
     return false;
 }
 
-/* The descriptor keeps meaning the process that was looked at. */
+/* The pidfd guards against reuse of the process ID between the check and the signal. */
 static int signal_here(const struct strike *strike, int64_t pid, int signal, struct error *error)
 {
     int process = portable_pidfd_open((pid_t)pid);
@@ -57,8 +57,8 @@ static int signal_here(const struct strike *strike, int64_t pid, int signal, str
                   : ONWARD_OK;
 }
 
-/* Waits for the child, bounded; its exit status, or -1. What it left running is left alone: it may
- * be the host that it booted. */
+/* Returns the child's exit status, or -1 after a signal or timeout. Its background processes are
+ * left alone, because they may be the host that it booted. */
 static int wait_bounded(pid_t pid)
 {
     int status = 0;
@@ -74,7 +74,7 @@ static int wait_bounded(pid_t pid)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/* The first two {} become the two words; without any they come behind. */
+/* Replaces the first two {} with "$1" and "$2". A command without {} gets "$@" appended. */
 static void make_script(const char *command, char *script, size_t script_bytes)
 {
     struct words words = words_start(script, script_bytes);
@@ -86,7 +86,7 @@ static void make_script(const char *command, char *script, size_t script_bytes)
     words_add(&words, "%s%s", rest, rest == command ? " \"$@\"" : "");
 }
 
-/* A command of the operator's with two words, by the shell: it may have options. */
+/* Runs the operator's shell command with two arguments. */
 static int run_command(const char *command, const char *first, const char *second,
                        struct error *error)
 {
@@ -106,7 +106,7 @@ static int run_command(const char *command, const char *first, const char *secon
                                    command, first, second, status);
 }
 
-/* The one way to another host, which is called as the task's list has it. */
+/* The agent needs the host's name from the task's list, which may differ from its own name. */
 static int run_on_host(const struct strike *strike, const char *host, const char *script,
                        struct error *error)
 {

@@ -1,9 +1,8 @@
-/* verb_drill.c - onward drill: random faults on a running task, and what each of them cost.
+/* verb_drill.c - onward drill: causes random faults in a running task, and reports their costs.
  *
- * Faults come at exponential times, as independent ones do. What a fault cost is told by the epoch
- * of the event log that answers it; one epoch may answer several. After the last fault its answer
- * is waited for, the longer, the later the task takes who is silent for lost. However the drill
- * ends, it first brings back the hosts that it took down. */
+ * The gaps between faults are exponentially distributed, as with independent failures. A fault's
+ * cost comes from the epoch event that answers it (drill_costs.h). Before it exits, the drill
+ * brings back all hosts that it took down. */
 #include <inttypes.h>
 #include <math.h>
 #include <signal.h>
@@ -37,9 +36,9 @@ struct drill_run {
     double begin_s, next_s, last_s;
     int64_t faults, skipped, by_kind[DRILL_KINDS];
     struct drill_costs costs;
-    struct drill_cost cost; /* the newest that was told */
+    struct drill_cost cost; /* the last cost that was printed */
     struct drill_story story;
-    bool waits; /* for what the last ones cost, and has said so */
+    bool waits; /* the wait for the last costs has been announced */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -49,7 +48,7 @@ static void on_signal(int number)
     interrupted = number;
 }
 
-/* A line for the person; with --json standard output is for the summary alone. */
+/* Prints a progress line. With --json the line goes to standard error. */
 __attribute__((format(printf, 2, 3))) static void tell(const struct drill_run *run,
                                                        const char *format, ...)
 {
@@ -62,7 +61,7 @@ __attribute__((format(printf, 2, 3))) static void tell(const struct drill_run *r
     fflush(stream);
 }
 
-/* The log is to explain the losses that follow. */
+/* Writes the fault to the event log, to explain the losses that follow. */
 static void log_fault(struct drill_run *run, const char *text)
 {
     char line[512];
@@ -91,7 +90,7 @@ static void draw(struct drill_run *run, double now_s)
     run->next_s = now_s + run->next.gap * run->input->mtbf_s;
 }
 
-/* Members of this incarnation; what cannot be read is looked at again the next time. */
+/* Reads new events, the status and the members. An unreadable file is tried again next time. */
 static void look(struct drill_run *run)
 {
     struct run_members members;
@@ -113,7 +112,7 @@ static void hit_host(struct drill_run *run, const char *host)
             drill_note_hit(&run->drill, run->drill.members.list[i].member);
 }
 
-/* A command that failed may have taken the host down all the same: then it comes back at once. */
+/* A failed command may still have taken the host down, so that host is brought back at once. */
 static int strike_by_host_command(struct drill_run *run, const char *host, bool cut, double now_s,
                                   struct error *error)
 {
@@ -135,7 +134,7 @@ static int strike_whole_host(struct drill_run *run, const char *host, bool cut, 
     const struct strike *strike = &run->strike;
     int code = strike->host_command ? strike_by_host_command(run, host, cut, now_s, error)
                                     : strike_host(strike, &run->drill.members, host, error);
-    if (!cut) /* who is cut off for a moment may be as good as before */
+    if (!cut) /* members may survive a short cut of the network */
         hit_host(run, host);
     return code;
 }
@@ -224,7 +223,7 @@ static void fault(struct drill_run *run, double now_s)
     tell(run, "%3lld  %.1f s: %s", (long long)run->faults, now_s - run->begin_s, text);
 }
 
-/* All whose time has come. */
+/* Brings back each host whose downtime is over. */
 static void bring_back(struct drill_run *run)
 {
     struct drill_down *down;
@@ -259,7 +258,7 @@ static bool has_enough(const struct drill_run *run, double now_s)
            (input->for_s > 0 && now_s > run->begin_s + input->for_s);
 }
 
-/* What the last one cost is still to come. */
+/* Returns true once the cost of every fault is known, or the wait for the costs has timed out. */
 static bool is_answered(struct drill_run *run, double now_s)
 {
     double limit_s = drill_answer_limit_s(run->standing.status.detect_s);
@@ -301,7 +300,7 @@ static void drill_task(struct drill_run *run)
     look(run);
 }
 
-/* True when there is one. */
+/* Names the hosts that are still down, and returns whether there are any. */
 static bool tell_hosts_down(const struct drill_run *run)
 {
     const char *command = run->input->strike.host_command;
@@ -366,7 +365,7 @@ static int summarize(const struct drill_run *run)
     return tell_hosts_down(run) || !is_well ? 1 : exit_code;
 }
 
-/* Only a person at a terminal is asked. */
+/* Asks for confirmation, but only at a terminal. */
 static bool is_meant(const struct drill_input *input)
 {
     char answer[16] = "";
@@ -395,11 +394,12 @@ static int prepare(struct drill_run *run, struct error *error)
     struct run_members members;
     code = rundir_read_members(run->rundir, &members, error);
     run_members_clear(&members);
-    return code == ONWARD_ERR_NOT_FOUND ? ONWARD_OK : code; /* it is starting */
+    /* a starting task has no members.json */
+    return code == ONWARD_ERR_NOT_FOUND ? ONWARD_OK : code;
 }
 
-/* One that is ignored from the start, as nohup has it, stays so. A closed pipe too is only a reason
- * to end: hosts may be down. What the drill starts has none of these handlers. */
+/* Catches the signals that would kill the drill while hosts are down, including SIGPIPE. An ignored
+ * signal, as under nohup, stays ignored. */
 static void catch_signals(void)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};

@@ -56,7 +56,7 @@ static const double default_detect_s = 5, max_detect_s = 86400, max_wait_s = 30 
 
 enum { DEFAULT_MAX_RESTARTS = 3, MAX_RESTARTS = 1000000, MAX_KEEP = 1000, MAX_FAULTS = 64 };
 
-/* where: the option, or the variable. */
+/* `where` names the option or variable, for the message. */
 static const char *check_local_directory(const char *where, const char *text)
 {
     if (text[0] != '/')
@@ -193,7 +193,6 @@ const char *launch_check_agent(const char *text)
     return text;
 }
 
-/* Where the task is to run. */
 static bool parse_place(int key, const char *text, struct launch_options *options)
 {
     switch (key) {
@@ -221,7 +220,6 @@ static bool parse_place(int key, const char *text, struct launch_options *option
     }
 }
 
-/* What concerns a job of Slurm alone. */
 static bool parse_slurm(int key, struct launch_options *options)
 {
     switch (key) {
@@ -251,7 +249,6 @@ static uint32_t workers_of(const char *option, const char *text)
     return (uint32_t)options_number(option, text, 1, LAUNCH_MAX_WORKERS);
 }
 
-/* When checkpoints are taken, and which of them stay. */
 static bool parse_checkpoint(int key, const char *text, struct launch_options *options)
 {
     switch (key) {
@@ -275,7 +272,6 @@ static bool parse_checkpoint(int key, const char *text, struct launch_options *o
     }
 }
 
-/* How the task is to run. */
 static bool parse_policy(int key, const char *text, struct launch_options *options)
 {
     switch (key) {

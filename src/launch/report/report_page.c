@@ -1,5 +1,5 @@
-/* report_page.c - puts the facts into the page. They stand there as JSON in a script element that
- * no browser runs. A `<' in them is written as \u003c, so that no text can end that element. */
+/* report_page.c - embeds the facts in the page, as JSON in a script element that browsers do not
+ * run. Each `<' is written as \u003c, so that no text can close that element. */
 #include <string.h>
 
 #include "report.h"

@@ -19,7 +19,7 @@ static bool parse_seconds(const char *text, double *seconds)
     return *end == '\0' && isfinite(*seconds) && *seconds <= max_seconds;
 }
 
-/* Z, or hours and minutes east of Greenwich; the end of the text. */
+/* Parses "Z" or an offset such as "+01:00", which must end the text. */
 static bool parse_zone(const char *text, int *east_s)
 {
     char sign;
@@ -35,7 +35,7 @@ static bool parse_zone(const char *text, int *east_s)
     return true;
 }
 
-/* ".25" or nothing; returns what is behind it. */
+/* Parses an optional fraction such as ".25", and returns the rest of the text. */
 static const char *parse_fraction(const char *text, double *fraction)
 {
     char *end = (char *)text;
@@ -60,7 +60,7 @@ static bool parse_moment(const char *text, double *seconds)
     struct tm given = parts;
     time_t whole = timegm(&parts);
     if (parts.tm_mday != given.tm_mday || parts.tm_mon != given.tm_mon)
-        return false; /* the 31st of April */
+        return false; /* an impossible date, such as 31 April */
     if (!parse_zone(parse_fraction(rest, &fraction), &east_s))
         return false;
     *seconds = (double)whole + fraction - east_s;

@@ -8,7 +8,7 @@
 #include "hosts.h"
 #include "places.h"
 
-/* Are we in a job of Slurm (below sbatch or salloc)? SLURM_JOB_ID says so. */
+/* Returns whether SLURM_JOB_ID is set, as under sbatch or salloc. */
 bool slurm_is_inside(void);
 
 /* The ID of the job, or NULL. */
@@ -22,30 +22,29 @@ const char *slurm_job_name(void);
  * is unknown. */
 double slurm_end_time_s(void);
 
-/* The hosts of the job and as many slots on each as tasks were asked for, from SLURM_JOB_NODELIST
- * and SLURM_TASKS_PER_NODE (without it, or by_cpus, from SLURM_JOB_CPUS_PER_NODE); the list is the
- * caller's to clear. ONWARD_ERR_INPUT names the variable that is missing, does not parse, or does
- * not fit the others. */
+/* Reads the job's hosts from SLURM_JOB_NODELIST; the caller clears them. Slots come from
+ * SLURM_TASKS_PER_NODE. With by_cpus, or without that variable, they come from
+ * SLURM_JOB_CPUS_PER_NODE. ONWARD_ERR_INPUT names a missing or invalid variable. */
 int slurm_hosts(bool by_cpus, struct hosts *hosts, struct error *error);
 
-/* Slots from counts as Slurm writes them, "2(x3),1": one number for each host, (xN) for N in a row.
- * `where` (a variable) is for messages. After an error the slots are as they were. */
+/* Sets each host's slots from a list such as "2(x3),1", which means 2, 2, 2, 1. `where` names the
+ * variable for messages. An error leaves the slots unchanged. */
 int slurm_take_counts(const char *text, const char *where, struct hosts *hosts,
                       struct error *error);
 
-/* Asks Slurm, once and bounded, whether the job is still there. ONWARD_ERR_INPUT where it says that
- * it is not; where it does not answer in time the job is believed in. */
+/* Returns ONWARD_ERR_INPUT if Slurm says that the job is not running. Without an answer in time,
+ * the job is assumed to run. */
 int slurm_check_job(struct error *error);
 
-/* Takes that host out of the job, which goes on without it, and out of the variables of this
- * process that describe the job. ONWARD_ERR_IO with what Slurm said. Bounded. */
+/* Removes the host from the job, and updates this process's Slurm variables. The call has a time
+ * limit. A refusal is ONWARD_ERR_IO with Slurm's message. */
 int slurm_give_host(const struct places *places, const char *host, struct error *error);
-/* `onward-host give-back HOST': the same, but for the variables; prints which hosts are left. */
+/* `onward-host give-back HOST': removes the host from the job, and prints the remaining hosts. */
 int slurm_give_back(const char *host);
 
-/* `onward-host reach HOST COMMAND...': runs COMMAND by a shell on a host of the job, or of one that
- * joined (slurm_joined.h), in a step of its own that shares what the job has there, and whose loss
- * is nothing to others. Returns only when srun cannot be started. */
+/* `onward-host reach HOST COMMAND...': runs a shell command on a host of this job or of a joined
+ * job. The command gets its own job step, which shares the job's resources and can fail alone.
+ * Returns only if srun cannot be started. */
 int slurm_reach(int argc, char **argv);
 
 #endif

@@ -1,5 +1,5 @@
-/* slurm_give.c - gives a host of the job back to Slurm: the job shrinks. It is asked for in a
- * process of its own, onward-host, since mpirun runs below the launcher meanwhile. */
+/* slurm_give.c - shrinks the job by one host. A separate onward-host process asks Slurm, because
+ * quick_run in the launcher would kill the running mpirun. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +22,7 @@ static bool drop_host(struct hosts *hosts, const char *host)
     return false;
 }
 
-/* scontrol leaves scripts in the working directory that set the variables of a shell anew. */
+/* scontrol leaves resize scripts in its working directory, so it runs in a temporary one. */
 static int shrink(const char *left, struct error *error)
 {
     static const char script[] = "d=$(mktemp -d) && cd \"$d\" || exit 1\n"
@@ -62,7 +62,8 @@ int slurm_give_back(const char *host)
     return code == ONWARD_OK ? finish_output(0) : say_error(&error);
 }
 
-/* What is left is what counts from now on; how many tasks on each does not fit it any more. */
+/* Puts the remaining hosts into the environment, and removes the per-host counts, which are stale
+ * now. */
 static int describe(const char *left, struct error *error)
 {
     if (setenv("SLURM_JOB_NODELIST", left, 1) == 0 && unsetenv("SLURM_TASKS_PER_NODE") == 0 &&

@@ -1,4 +1,4 @@
-/* slurm_joined.c - the variable ONWARD_JOINED: read from left to right, written whole. */
+/* slurm_joined.c - see slurm_joined.h. */
 #include "slurm_joined.h"
 
 #include <stdio.h>
@@ -13,8 +13,7 @@ struct entry {
     size_t host_size, job_size;
 };
 
-/* The entry at *text, which moves behind it; false: there is none. What is no entry is passed
- * over. */
+/* Reads the next valid entry, and advances *text past it. Returns false at the end. */
 static bool take_entry(const char **text, struct entry *entry)
 {
     while (*text && **text) {
@@ -37,7 +36,7 @@ static bool is_text(const char *found, size_t size, const char *text)
     return strlen(text) == size && !memcmp(found, text, size);
 }
 
-/* What the variable holds, without the job `dropped`, and with the hosts of `job`. */
+/* Rewrites the variable: removes the hosts of job `dropped`, and adds `hosts` for `job`. */
 static int rewrite(const char *dropped, const struct hosts *hosts, const char *job,
                    struct error *error)
 {

@@ -1,6 +1,6 @@
-/* slurm_joined.h - hosts that came from other jobs of Slurm than the task's own: which job each is
- * of. It stands in the environment variable ONWARD_JOINED, HOST=JOB,..., so that what reaches a
- * host (onward-host reach), a child of mpirun's, knows it too. */
+/* slurm_joined.h - remembers which other Slurm job lent each host to the task. The list is kept in
+ * the environment as ONWARD_JOINED=HOST=JOB,... so that `onward-host reach' inherits it through
+ * mpirun. */
 #ifndef LAUNCH_SLURM_JOINED_H
 #define LAUNCH_SLURM_JOINED_H
 
@@ -10,15 +10,14 @@
 
 enum { SLURM_JOINED_JOB_BYTES = 64 };
 
-/* Puts hosts of a job into the variable, or takes all of that job out of it. ONWARD_ERR_MEMORY. */
+/* These add and remove the hosts of a job. They fail only if memory runs out. */
 int slurm_joined_add(const struct hosts *hosts, const char *job, struct error *error);
 int slurm_joined_drop(const char *job, struct error *error);
 
-/* The job of a host into job; false: it is the task's own. */
+/* Finds the job that lent the host. Returns false for a host of the task's own job. */
 bool slurm_joined_find(const char *host, char job[SLURM_JOINED_JOB_BYTES]);
 
-/* The names of all these hosts, each with a comma in front; the caller's to free(). NULL: out of
- * memory. */
+/* Returns all lent hosts as ",n4,n5", or NULL if memory runs out. The caller frees the text. */
 char *slurm_joined_names(void);
 
 #endif

@@ -39,7 +39,7 @@ static struct source {
 static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600, slow_factor = 20,
                     query_limit_s = 20;
 
-/* In the child: never returns. A program of several words is cut at blanks, as an agent is. */
+/* Executes the program in the child, and never returns. `program` is split into words at blanks. */
 static void become(const char *program, const char *first, const char *second, int output,
                    pid_t parent)
 {
@@ -69,7 +69,7 @@ static void start(struct source *source, const char *program, const char *first,
     }
 }
 
-/* The host of that number among those of the task's own job that can be used, or NULL. */
+/* Returns the usable host with that index, or NULL. Hosts of joined jobs are not counted. */
 static const char *usable_host(const struct places *places, uint32_t number)
 {
     for (uint32_t i = 0; i < places->count; i++)
@@ -78,7 +78,7 @@ static const char *usable_host(const struct places *places, uint32_t number)
     return NULL;
 }
 
-/* A job step, by the agent, that does `what` of onward-host. */
+/* Starts `onward-host WHAT' as a job step on the host. */
 static void start_step(struct source *source, const struct places *places, const char *host,
                        const char *what)
 {
@@ -102,7 +102,7 @@ static void start_news(const struct places *places, bool gives_back)
         start_step(&sources[DEPUTIZE], places, second, "deputize");
 }
 
-/* The first whole line of the source, into text. */
+/* Moves the source's next whole line to text. Returns false if there is none yet. */
 static bool take_line(struct source *source, char *text)
 {
     if (source->fd > 0 && source->used < sizeof source->line) {
@@ -116,7 +116,7 @@ static bool take_line(struct source *source, char *text)
     }
     char *end = memchr(source->line, '\n', source->used);
     if (!end) {
-        if (source->used == sizeof source->line) /* no line of ours is so long */
+        if (source->used == sizeof source->line) /* too long for a valid line */
             source->used = 0;
         return false;
     }
@@ -193,7 +193,7 @@ static bool has_line(const char *output, const char *name)
     return false;
 }
 
-/* Says what changed since the last query, and remembers it. */
+/* Prints each host whose draining state has changed, and updates `drains`. */
 static void compare(const char *output, const struct hosts *hosts, bool *drains)
 {
     for (uint32_t i = 0; i < hosts->count; i++) {
@@ -204,7 +204,7 @@ static void compare(const char *output, const struct hosts *hosts, bool *drains)
     }
 }
 
-/* Asks; *pause_s until it is time to ask again: the later the answer, the longer. */
+/* Runs a query, and sets the pause before the next one. A slow answer makes the pause longer. */
 static bool ask(char *const *command, struct quick_result *result, double *pause_s)
 {
     double begin_s = clock_now_s();
@@ -215,8 +215,8 @@ static bool ask(char *const *command, struct quick_result *result, double *pause
     return answered;
 }
 
-/* The hosts of the job and of those that joined, as Slurm reads them; the caller's to free(). NULL:
- * there are none, or no memory. */
+/* Returns a node list of this job and all joined jobs, or NULL on failure. The caller frees the
+ * list. */
 static char *list_nodes(struct hosts *hosts)
 {
     const char *own = getenv("SLURM_JOB_NODELIST");
@@ -255,7 +255,8 @@ int slurm_watch(void)
     return code;
 }
 
-/* "RUNNING n0 n[1-3]": is the node of the script, the second, none of the job's, the third? */
+/* Parses "STATE SCRIPT_NODE NODES". Returns true if a running job has lost the node of its
+ * script. */
 static bool has_lost_script(char *line)
 {
     char state[32], node[HOSTS_NAME_BYTES];

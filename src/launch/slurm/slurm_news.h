@@ -1,5 +1,5 @@
-/* slurm_news.h - what Slurm does to a job while it runs, as far as the job script is not told:
- * signals to the job's steps (scancel --signal, preemption), and nodes that are to be drained. */
+/* slurm_news.h - reports two events that Slurm does not tell the job script: signals to the job's
+ * steps (scancel --signal, preemption), and draining nodes. */
 #ifndef LAUNCH_SLURM_NEWS_H
 #define LAUNCH_SLURM_NEWS_H
 
@@ -14,16 +14,13 @@
  * the step by that variable. */
 extern const struct batch_listener slurm_listener;
 
-/* The other ends, in onward-host. hear: waits in a job step for a signal, and prints "signal N".
- * watch: asks Slurm again and again which nodes of the job are being drained, and prints "drain
- * HOST" and "undrain HOST" as it changes; never returns otherwise than by a signal or a broken
- * pipe. */
+/* `onward-host hear' waits in a job step for a signal, and prints "signal N". */
 int slurm_hear(void);
+/* `onward-host watch' polls Slurm, and prints "drain HOST" or "undrain HOST" for each change. */
 int slurm_watch(void);
 
-/* The deputy of the launcher on another node: asks Slurm again and again whether the job still has
- * the node that its script runs on. Once it has not, puts the job back into the queue and returns:
- * with --no-kill Slurm would let the rest of the job run on, with nobody to lead it. */
+/* `onward-host deputize' runs on a second node, and requeues the job if the script's node is lost.
+ * With --no-kill, Slurm would otherwise keep the job running without a launcher. */
 int slurm_deputize(void);
 
 #endif

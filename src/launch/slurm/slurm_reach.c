@@ -67,7 +67,8 @@ static char *write_command(int count, char **words, bool has_variables, bool is_
     return NULL;
 }
 
-/* srun takes options from the environment too: those were meant for the job script's own steps. */
+/* Unsets the variables that srun would read as options. They were meant for the job script's own
+ * steps. */
 static void forget_options(void)
 {
     static const char *const kept[] = {

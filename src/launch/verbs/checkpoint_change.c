@@ -49,8 +49,8 @@ static int check_all_there(const struct ckpt_input *input, const char *run,
     return code;
 }
 
-/* Whether one that stays can be restored. The newest that stays is read first. One that is marked,
- * or of another task, does not count, since the task would not use it. */
+/* Returns whether a restorable checkpoint would remain. Checkpoints that are marked as failed or
+ * belong to another task do not count, because a resume skips them. */
 static bool whole_one_stays(const struct ckpt_input *input, const char *run,
                             const struct checkpoint_entry *entries, size_t count)
 {
@@ -61,7 +61,8 @@ static bool whole_one_stays(const struct ckpt_input *input, const char *run,
     return false;
 }
 
-/* A mark says only that it failed once, and what cannot be read now may be whole. */
+/* Returns whether a checkpoint to be removed may be intact. An earlier failed restore or a read
+ * error does not prove damage. */
 static bool whole_one_goes(const struct ckpt_input *input, const char *run)
 {
     for (size_t i = 0; i < input->step_count; i++) {
@@ -72,7 +73,7 @@ static bool whole_one_goes(const struct ckpt_input *input, const char *run)
     return false;
 }
 
-/* A task that runs counts on its newest one. */
+/* A running task needs its newest usable checkpoint. */
 static int check_not_in_use(const struct ckpt_input *input, const struct rundir *rundir,
                             const struct checkpoint_entry *entries, size_t count,
                             struct error *error)
@@ -107,7 +108,7 @@ static int check_removal(const struct ckpt_input *input, const struct rundir *ru
     return check_not_in_use(input, rundir, entries, count, error);
 }
 
-/* The removed ones, in the order given; stops at the first that cannot be removed. */
+/* Removes the given checkpoints and lists them in `removed`. Stops at the first failure. */
 static int remove_all(const struct ckpt_input *input, const char *run,
                       const struct checkpoint_entry *entries, size_t count, json_t *removed,
                       struct error *error)

@@ -1,5 +1,4 @@
-/* checkpoint_verb.h - what the subverbs of onward ckpt are given, and those that change something.
- */
+/* checkpoint_verb.h - declarations shared by the files of onward ckpt. */
 #ifndef LAUNCH_CHECKPOINT_VERB_H
 #define LAUNCH_CHECKPOINT_VERB_H
 
@@ -15,12 +14,12 @@ struct ckpt_input {
     bool force;
 };
 
-/* The step that is meant: the one given, else the newest whole one; what is passed over is warned
- * of. */
+/* Chooses the given step, or else the newest intact checkpoint. Warns of each checkpoint that it
+ * skips. */
 int ckpt_choose_step(const struct ckpt_input *input, const char *run, int64_t *step,
                      struct error *error);
 
-/* checkpoint_change.c; they return the exit status. */
+/* Both return the exit status. */
 int ckpt_remove(const struct ckpt_input *input, const struct rundir *rundir);
 int ckpt_export(const struct ckpt_input *input, const struct rundir *rundir);
 

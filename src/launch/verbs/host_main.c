@@ -1,9 +1,8 @@
-/* host_main.c - onward-host: what the launcher wants done on a host, through its agent. It prints
- * one line of JSON; see print_help.
+/* host_main.c - onward-host, the helper that the launcher runs on a host through its agent. The
+ * answer is one line of JSON.
  *
- * A probe kills what is left of older incarnations on the way: to ask twice would cost a second
- * connection, in the middle of a relaunch. What killed processes shared with each other goes, too.
- */
+ * A probe also kills the processes of older incarnations, and removes their shared memory. A
+ * separate call would cost a second connection in the middle of a relaunch. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
@@ -35,7 +34,7 @@ enum { MAX_ARGUMENTS = 4, ADDRESSES_BYTES = 512 };
 
 struct input {
     const char *arguments[MAX_ARGUMENTS]; /* VERB TASK DIR LOCALDIR */
-    const char *cleaned;                  /* a LOCALDIR; NULL: none */
+    const char *cleaned;                  /* the value of --clean, or NULL */
     int count, signal;
     struct leftover_choice choice;
 };
@@ -98,7 +97,7 @@ static const struct argp host_argp = {
         "the node of its script, and give-back takes a host out of the job.",
 };
 
-/* In one line, which the launcher finds whatever a shell says before it. */
+/* Prints a single line, so that the launcher can find it after a login shell's messages. */
 static int print_line(json_t *root)
 {
     char *text = root ? json_dumps(root, JSON_COMPACT) : NULL;
@@ -112,7 +111,7 @@ static int print_line(json_t *root)
     return finish_output(0);
 }
 
-/* Can a file be made in the run directory? access() does not know what a server allows. */
+/* Tries to create a file, because access() does not know what a file server allows. */
 static bool is_writable(const char *directory)
 {
     char path[PATH_MAX];
@@ -206,7 +205,7 @@ static int list(const struct input *input)
     return count < 0 ? 1 : exit_code;
 }
 
-/* No member is left that could want them. */
+/* Removes the task's local copies. Call this only when no member is left on this host. */
 static void clean(const struct input *input)
 {
     struct rundir *rundir = NULL;

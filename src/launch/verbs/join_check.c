@@ -1,5 +1,5 @@
-/* join_check.c - may a job of Slurm join this task? Asked when it is submitted, and again when it
- * starts, which may be much later. */
+/* join_check.c - checks whether a Slurm job may join a task. The check runs at submission, and
+ * again when the job starts, which may be much later. */
 #include "join_check.h"
 
 #include <errno.h>

@@ -7,8 +7,8 @@
 struct error;
 struct rundir;
 
-/* Opens the run directory of the task, which must run, in a job of Slurm, and be this user's.
- * ONWARD_ERR_INPUT or ONWARD_ERR_NOT_FOUND says what it is and what was expected. */
+/* Opens the task's run directory. Fails unless the task belongs to this user and is running in a
+ * Slurm job. */
 int join_check(const struct task_options *task, struct rundir **rundir, struct error *error);
 
 #endif

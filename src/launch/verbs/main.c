@@ -1,4 +1,4 @@
-/* main.c - onward: finds the verb and hands over. The table below is the list of verbs. */
+/* main.c - the command onward: finds the verb and runs it. */
 #include "config.h"
 
 #include <stdio.h>

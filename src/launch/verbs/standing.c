@@ -1,5 +1,5 @@
-/* standing.c - how a task stands. A status file outlives its writer, so only the lock says whether
- * anyone is there. */
+/* standing.c - see standing.h. A status file outlives its writer, so only the lock shows whether
+ * the task is running. */
 #include "standing.h"
 
 #include <limits.h>
@@ -27,7 +27,7 @@ static const char *ended_state(int64_t exit_code)
     return exit_code == EXIT_RESUMABLE || exit_code > 128 ? "stopped" : "failed";
 }
 
-/* newest: the incarnation that its owner works under, or the last one did. */
+/* `newest` is the last incarnation that was claimed. */
 static const char *state_of(const struct standing *standing, int64_t newest)
 {
     const struct run_status *status = &standing->status;
@@ -51,7 +51,7 @@ int standing_read(const struct rundir *rundir, struct standing *standing, struct
     if (code == ONWARD_OK)
         code = rundir_read_status(rundir, &standing->status, error);
     standing->has_status = code == ONWARD_OK;
-    if (code == ONWARD_ERR_NOT_FOUND) /* its program did not open it yet */
+    if (code == ONWARD_ERR_NOT_FOUND) /* the program has not written a status yet */
         code = ONWARD_OK;
     if (code == ONWARD_OK)
         code = rundir_newest_incarnation(rundir, &newest, error);

@@ -1,5 +1,5 @@
-/* verb_ask.c - onward stop and onward checkpoint: put a request into the run directory, and wait,
- * bounded, until the answer shows there. */
+/* verb_ask.c - onward stop and onward checkpoint. Both write a request to the run directory, and
+ * wait a limited time for its effect. */
 #include <stdio.h>
 #include <string.h>
 
@@ -66,7 +66,7 @@ static bool is_refused(const struct answer *answer)
     return answer->taken && !answer->accepted;
 }
 
-/* Whether what was asked for is there, or never will be. */
+/* Returns true once the request is fulfilled or refused, or the task has ended. */
 static bool is_answered(const struct ask_input *input, const struct answer *answer,
                         const struct standing *before, const struct standing *now)
 {

@@ -1,5 +1,4 @@
-/* verb_ckpt.c - onward ckpt: the committed checkpoints of a task. Those that only look are here,
- * rm and export in checkpoint_change.c. */
+/* verb_ckpt.c - onward ckpt: ls, show, sum and verify. rm and export are in checkpoint_change.c. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,7 +50,7 @@ static error_t parse_ckpt(int key, char *text, struct argp_state *state)
         return 0;
     case ARGP_KEY_ARG:
         if (!input->task.task)
-            return ARGP_ERR_UNKNOWN; /* the child takes it */
+            return ARGP_ERR_UNKNOWN; /* task_argp takes the TASK */
         add_step(input, "STEP", text);
         return 0;
     default:
@@ -98,13 +97,13 @@ static json_t *entry_json(const struct checkpoint_entry *entry)
                   (json_int_t)entry->id.epoch, "shards", (json_int_t)entry->shard_count, "bytes",
                   (json_int_t)entry->bytes, "complete", entry->complete, "problem", entry->problem,
                   "metrics");
-    if (entry->metric.name[0]) /* a value that JSON does not know is left out */
+    if (entry->metric.name[0]) /* jansson leaves out NaN and infinity */
         json_object_set_new(json_object_get(root, "metrics"), entry->metric.name,
                             json_real(entry->metric.value));
     return root;
 }
 
-/* By which the best one is known, where there is one. */
+/* Formats the metric of --keep-best, or "-" if the checkpoint has none. */
 static const char *metric_text(const struct checkpoint_entry *entry, char *text, size_t text_bytes)
 {
     snprintf(text, text_bytes, "-");
@@ -194,7 +193,6 @@ static json_t *array_json(const struct checkpoint_array *array)
                      "shape", shape);
 }
 
-/* What the list says of one step; false when it is not in it. */
 static bool find_entry(const char *run, const char *task, int64_t step,
                        struct checkpoint_entry *entry)
 {
@@ -258,11 +256,11 @@ static int show(const struct ckpt_input *input, const struct rundir *rundir)
 }
 
 struct summing {
-    json_t *root; /* NULL: lines are wanted */
+    json_t *root; /* NULL without --json */
     bool failed;
 };
 
-/* The total stands beside the sums of the arrays, and under a name that no array can have. */
+/* A NULL name marks the sum over all arrays. Its label cannot collide with an array's name. */
 static void print_sum(void *context, const char *sum, const char *name)
 {
     struct summing *summing = context;
@@ -294,7 +292,8 @@ static int sum(const struct ckpt_input *input, const struct rundir *rundir)
     return summing.failed ? print_json(NULL) : finish_output(0);
 }
 
-/* Reads it whole. One that is whole after all loses its mark. False: it is not whole. */
+/* Reads a whole checkpoint, and returns whether it is intact. An intact checkpoint loses its
+ * "failed" mark. */
 static bool verify_one(const struct ckpt_input *input, const char *run,
                        const struct checkpoint_entry *entry, json_t *list)
 {
@@ -312,7 +311,7 @@ static bool verify_one(const struct ckpt_input *input, const char *run,
     return code == ONWARD_OK;
 }
 
-/* All of them, or the one that is given. */
+/* Verifies the given checkpoint, or all of them. */
 static int verify(const struct ckpt_input *input, const struct rundir *rundir)
 {
     const char *run = rundir_path(rundir);
@@ -389,7 +388,7 @@ static int ckpt_main(int argc, char **argv)
     if (subverb)
         input.subverb = subverb->name;
     options_parse(&ckpt_argp, "onward ckpt", argc - !is_help, argv + !is_help, &input);
-    if (!subverb) /* --help has ended it */
+    if (!subverb) /* not reached: --help exits */
         return EXIT_USAGE;
     check_input(&input, subverb);
     if (standing_open(&input.task, &rundir, &error) != ONWARD_OK)

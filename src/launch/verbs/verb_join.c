@@ -1,7 +1,7 @@
-/* verb_join.c - onward join: lends the hosts of the job of Slurm that it runs in to a running task,
- * until the task ends, the job is to end, or a signal says so; then it takes them back in order.
+/* verb_join.c - onward join: lends the hosts of this Slurm job to a running task. The hosts are
+ * taken back when the task ends, the job's time is nearly over, or a signal comes.
  *
- * The launcher of the task does the rest (joins.h); what it answers stands in the event log. */
+ * The task's launcher adds and removes the hosts (joins.h), and answers in the event log. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@
 #include "watch.h"
 
 static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120;
-/* Before the end of the job, beside twice what a checkpoint costs. */
+/* The hosts leave this long before the job ends, plus the time of two checkpoints. */
 static const double reserve_s = 30;
 
 struct join {
@@ -72,14 +72,13 @@ static void take_event(void *context, const json_t *event)
     snprintf(join->reason, sizeof join->reason, "%s", event_text(event, "reason"));
 }
 
-/* The job is to end so soon that the task has just time for a checkpoint without it. */
 static bool is_nearly_over(const struct join *join)
 {
     double end_s = batch_now()->end_time_s(), cost_s = join->now.status.interval.cost_s;
     return end_s > 0 && (double)time(NULL) > end_s - reserve_s - 2 * cost_s;
 }
 
-/* One look at the task; false: it runs no more. */
+/* Pauses, and reads the task's new events. Returns false if the task no longer runs. */
 static bool look(struct join *join, struct rundir *rundir, struct watch *watch)
 {
     sleep_s(look_s);

@@ -1,5 +1,5 @@
-/* verb_lineup.c - onward scale, drain and undrain: put a request for another lineup into the run
- * directory, and wait, bounded, until the event log says what came of it. */
+/* verb_lineup.c - onward scale, drain and undrain. Each writes a request to the run directory, and
+ * waits a limited time for the outcome in the event log. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +24,8 @@ struct lineup_input {
     struct task_options task;
     struct wait_options wait; /* 0 s: do not wait */
     const char *verb, *target;
-    int32_t count;         /* scale: of workers */
-    const char *host_list; /* scale: hosts that come in; NULL: none */
+    int32_t count;         /* scale: the number of workers */
+    const char *host_list; /* scale: the hosts to add, or NULL */
 };
 
 static bool is_scale(const struct lineup_input *input)
@@ -36,7 +36,7 @@ static bool is_scale(const struct lineup_input *input)
 static error_t take_argument(struct lineup_input *input, char *text)
 {
     if (!input->task.task)
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
+        return ARGP_ERR_UNKNOWN; /* task_argp takes the TASK */
     if (input->target)
         options_refuse("%s: %s: expected nothing behind %s", input->verb, text, input->target);
     input->target = text;
@@ -155,7 +155,7 @@ static bool is_host_of(const struct run_members *members, const char *host)
     return false;
 }
 
-/* They have nobody there, since mpirun was started without it. */
+/* A drained host has no members if mpirun was restarted without it. */
 static bool is_drained_of(const struct run_members *members, const char *host)
 {
     size_t i;
@@ -177,8 +177,8 @@ static bool is_member_of(const struct run_members *members, uint32_t member)
     return false;
 }
 
-/* A host that is called like a number is a host. Whom the run directory does not know yet the
- * controller judges. */
+/* Takes a number as a member ID, unless a host has that name. If members.json is missing or stale,
+ * the target is left for the controller to check. */
 static int find_target(const struct lineup_input *input, struct rundir *rundir, int64_t incarnation,
                        struct run_request *request, struct error *error)
 {
@@ -241,7 +241,7 @@ static int put_and_wait(const struct lineup_input *input, struct rundir *rundir,
         watch_look(&watch, answer_event, answer);
         code = standing_read(rundir, now, error);
         if (code == ONWARD_OK && !now->owned && !answer->done) {
-            watch_look(&watch, answer_event, answer); /* its last words */
+            watch_look(&watch, answer_event, answer); /* events logged just before the exit */
             if (!answer->done)
                 answer_end(answer);
         }
@@ -256,7 +256,7 @@ static int tell(const struct lineup_input *input, const struct answer *answer,
     char text[ANSWER_TEXT_BYTES], asked[RUNDIR_HOST_BYTES + 32];
     int exit_code = 0;
     answer_request_text(&answer->request, asked, sizeof asked);
-    if (answer->done || answer->epoch > 0) { /* some came, and others may come yet */
+    if (answer->done || answer->epoch > 0) { /* the lineup may have changed only in part */
         exit_code = answer_text(answer, &now->status, text, sizeof text);
     } else if (input->wait.wait_s > 0) {
         exit_code = 1;

@@ -96,7 +96,7 @@ static const struct argp predict_argp = {
     .children = children,
 };
 
-/* The command of onward-predict: its mode (and the value of that), options, MODEL and DATA. */
+/* Builds the command line of onward-predict. `mode` is an option with `value`, or NULL. */
 static char **make_command(const struct predict_input *input, const char *mode, const char *value,
                            const char *output, uint32_t *count)
 {

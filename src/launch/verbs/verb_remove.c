@@ -1,4 +1,4 @@
-/* verb_remove.c - onward rm: removes tasks, each with all that it has on this host. */
+/* verb_remove.c - onward rm: removes tasks, with their run directories and local copies. */
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>

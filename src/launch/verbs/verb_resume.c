@@ -1,5 +1,5 @@
-/* verb_resume.c - onward resume: starts a task again as its task.yaml says, from its newest
- * checkpoint. Options go before the record; faults are not rehearsed again unless asked for. */
+/* verb_resume.c - onward resume: starts a task again from its newest checkpoint, with the settings
+ * in task.yaml. Options override those settings. An earlier --inject is not repeated. */
 #include <errno.h>
 #include <limits.h>
 #include <string.h>

@@ -1,5 +1,5 @@
-/* verb_run.c - onward run: a program under supervision until its task is complete. Whether it uses
- * libonward is told from its file (library_use.h), unless the user says it. */
+/* verb_run.c - onward run: supervises a program until its task is complete. Without --plain or
+ * --elastic, the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +20,7 @@ enum { KEY_PLAIN = 1024, KEY_ELASTIC, KEY_RESTART_COMMAND, KEY_RESTART_FILE, KEY
 
 struct run_input {
     struct launch_options launch;
-    bool is_plain, is_elastic; /* as it was said; neither: to be found out */
+    bool is_plain, is_elastic; /* find_kind decides if neither option was given */
     struct task_plain plain;   /* an option that was not given is "" */
     char **program;
     uint32_t program_count;
@@ -55,7 +55,7 @@ static error_t parse_run(int key, char *text, struct argp_state *state)
     case KEY_DONE_FILE:
         input->plain.done_file = check_not_empty("--done-file", text);
         return 0;
-    case ARGP_KEY_ARGS: /* all from the first that is no option of ours */
+    case ARGP_KEY_ARGS: /* the program and all words after it */
         input->program = state->argv + state->next;
         input->program_count = (uint32_t)(state->argc - state->next);
         return 0;
@@ -118,7 +118,7 @@ static void check_elastic(const struct run_input *input)
     refuse_one(*input->plain.done_file, "--done-file", why);
 }
 
-/* Finds the program and what it is. */
+/* Decides whether the program is plain or elastic, and refuses the options of the other kind. */
 static int find_kind(struct run_input *input, struct error *error)
 {
     char path[PATH_MAX];

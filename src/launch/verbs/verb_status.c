@@ -1,4 +1,4 @@
-/* verb_status.c - onward status: how a task stands, or the tasks there are. */
+/* verb_status.c - onward status: shows the state of one task, or lists all tasks. */
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
@@ -63,7 +63,7 @@ static void print_metrics(const struct run_status *status)
         printf("%-12s %.6g\n", status->metrics[i].name, status->metrics[i].value);
 }
 
-/* A task that keeps its state by itself (a farm, a gang) gives no reason, and has none. */
+/* Farms and gangs take no checkpoints, which shows as an empty reason for the interval. */
 static void print_checkpoints(const struct run_status *status, bool owned)
 {
     char text[64];
@@ -215,7 +215,6 @@ static int show_task(const struct status_input *input)
     return exit_code;
 }
 
-/* A task that has no steps shows none. */
 static void print_line(const char *name, const struct standing *standing)
 {
     const struct run_status *status = &standing->status;
@@ -230,7 +229,8 @@ static void print_line(const char *name, const struct standing *standing)
            progress_bytes(standing->memory_bytes, memory));
 }
 
-/* One line, or one element of list, for a directory that holds a task. */
+/* Prints the task's line, or with --json appends the task to `list`. Other directories are
+ * skipped. */
 static void list_task(const struct task_options *options, const char *name, json_t *list)
 {
     struct task_options one = {.directory = options->directory, .task = name};

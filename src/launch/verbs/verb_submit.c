@@ -34,7 +34,7 @@ struct submit_input {
     bool prints;
     struct task_options join;      /* the task to be joined, if any */
     char base[PATH_MAX];           /* where its run directory is */
-    char used[RUNDIR_HOSTS_BYTES]; /* the hosts that it has already; "": not known */
+    char used[RUNDIR_HOSTS_BYTES]; /* that task's hosts, or "" if unknown */
     char **options;                /* the options for sbatch, qsub or bsub */
     int option_count;
     char **words; /* verb and arguments */
@@ -65,7 +65,7 @@ static bool is_launching(const char *verb)
     return false;
 }
 
-/* The value of an option of ours that stands at *i, which moves to it. */
+/* Returns the value of the option argv[*i], and advances *i to that value. */
 static const char *take_value(int argc, char **argv, int *i)
 {
     if (*i + 1 >= argc)
@@ -74,7 +74,7 @@ static const char *take_value(int argc, char **argv, int *i)
     return argv[++*i];
 }
 
-/* Ours go before sbatch's. Returns where those begin. */
+/* Reads onward's options, which come first. Returns the index of the first option for sbatch. */
 static int read_own(int argc, char **argv, struct submit_input *input)
 {
     int i = 1;
@@ -119,7 +119,7 @@ static void read_input(int argc, char **argv, struct submit_input *input)
                        input->words[0]);
 }
 
-/* As a shell reads it. */
+/* Writes a word, quoted if the shell needs that. */
 static void write_word(FILE *script, const char *word)
 {
     static const char plain[] = "_-./:=,+@%";
@@ -140,7 +140,7 @@ static void write_option(FILE *script, const char *option)
     fprintf(script, "%s%s%s", quote, option, quote);
 }
 
-/* An option's value, which may be a word of its own, stands on the same line. */
+/* Writes one directive per option. A value in a separate word stays on its option's line. */
 static void write_options(FILE *script, const struct submit_input *input)
 {
     for (int i = 0; i < input->option_count; i++) {
@@ -154,7 +154,7 @@ static void write_options(FILE *script, const struct submit_input *input)
         putc('\n', script);
 }
 
-/* The name of what is trained or run, for the job. */
+/* Names the job after the config or program. */
 static void make_name(const struct submit_input *input, char *name, size_t name_bytes)
 {
     if (input->join.task) {
@@ -223,7 +223,7 @@ static void write_script(FILE *script, const struct submit_input *input, const c
     write_command(script, input, onward);
 }
 
-/* This program: by its name, where PATH leads to it. */
+/* Returns "onward" if PATH leads to this executable, or else the executable's full path. */
 static const char *own_name(char *path, size_t path_bytes)
 {
     char found[PATH_MAX], real[PATH_MAX];
@@ -296,7 +296,8 @@ static int submit(const struct submit_input *input, const char *onward)
     return exit_code;
 }
 
-/* The task must run, and the job may run elsewhere: its directory is given as a whole path. */
+/* Checks the task to be joined. Its directory is made absolute, because the job may start in
+ * another one. */
 static int check_join(struct submit_input *input, struct error *error)
 {
     static char found[RUNDIR_TASK_BYTES];

@@ -1,7 +1,7 @@
-/* answer.c - what came of a request for another lineup.
+/* answer.c - see answer.h.
  *
- * The controller's answer is its `request` event of the same name. If that says that the lineup
- * changes, those who join or are drained follow, and then the event of the epoch. */
+ * The controller answers with a `request` event that carries the request's name. If the lineup
+ * changes, `joined` and `drained` events follow, and then an `epoch` event. */
 #include "answer.h"
 
 #include <stdio.h>
@@ -80,7 +80,7 @@ void answer_event(void *context, const json_t *event)
     } else if (!strcmp(what, "relaunch")) {
         answer->ended = false;
         answer->restarted = true;
-        answer->asked_epoch = 0; /* each incarnation counts its own */
+        answer->asked_epoch = 0; /* epochs start anew in each incarnation */
     } else if (!strcmp(what, "request") &&
                !strcmp(event_text(event, "name"), answer->request.name)) {
         take_answer(answer, event);

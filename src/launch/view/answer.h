@@ -1,5 +1,5 @@
-/* answer.h - what came of a request for another lineup, gathered from the event log, in one line.
- * Events in, text out; who waits for them is verb_lineup.c. */
+/* answer.h - follows the event log to learn the outcome of a request, such as scale or drain, and
+ * describes that outcome in one line. */
 #ifndef LAUNCH_ANSWER_H
 #define LAUNCH_ANSWER_H
 
@@ -8,43 +8,43 @@
 
 enum { ANSWER_LIST_MAX = 16, ANSWER_TEXT_BYTES = 768 };
 
-/* The first few are kept by number, all are counted. */
+/* `count` covers all members, but only the first ANSWER_LIST_MAX IDs are stored. */
 struct member_list {
     uint32_t count;
     uint32_t member[ANSWER_LIST_MAX];
 };
 
 struct answer {
-    struct run_request request; /* as it was put */
-    bool taken;                 /* the controller took it */
-    bool accepted, changes;     /* changes: a new epoch answers it */
-    bool done;                  /* nothing more is to come */
-    bool ended;                 /* the task ended first; only `done' says that it is for good */
-    bool restarted;             /* mpirun was started again meanwhile */
-    char reason[160];           /* why it was refused, or how the task ended */
-    char obstacle[256];         /* why a host that was named is not used so far; "": not said */
-    int64_t asked_epoch;        /* when it was taken */
-    int64_t expected;           /* so many workers are on their way; 0: not said */
+    struct run_request request;
+    bool taken;             /* the controller has read the request */
+    bool accepted, changes; /* changes: the request causes a new epoch */
+    bool done;              /* the outcome is final */
+    bool ended;             /* the task ended; it may restart unless `done' is set */
+    bool restarted;         /* mpirun was started again meanwhile */
+    char reason[160];       /* why the request was refused, or how the task ended */
+    char obstacle[256];     /* why a requested host is not in use yet, or "" */
+    int64_t asked_epoch;    /* the epoch in which the request was taken */
+    int64_t expected;       /* the number of workers to wait for; 0 if unknown */
     int64_t epoch, step, workers, steps_lost;
     double stall_s;
     struct member_list joined, drained;
 };
 
 void answer_start(struct answer *answer, const struct run_request *request);
-/* One event of the log, in order. A task that stops may do so to be started again at once: while
- * the launcher lives, that is no end. */
+/* Passes the next event to a struct answer; fits watch_look. A stop is not final, because the
+ * launcher may restart the task at once. */
 void answer_event(void *answer, const json_t *event);
 
-/* The launcher has left, too. */
+/* Makes the outcome final. Call it when the launcher has exited. */
 void answer_end(struct answer *answer);
 
-/* "drain n3": what was asked for. */
+/* Describes the request, as in "drain n3". */
 void answer_request_text(const struct run_request *request, char *text, size_t text_bytes);
-/* "drain n3: members 4 and 5 left the lineup at step 120, 3 workers go on". status: the newest, for
- * a request that changes nothing. Returns the exit status that goes with it. */
+/* Describes the outcome, as in "drain n3: member 4 left the lineup at step 120, 3 workers go on".
+ * Returns the verb's exit status. `status` gives the number of workers if nothing changed. */
 int answer_text(const struct answer *answer, const struct run_status *status, char *text,
                 size_t text_bytes);
-/* For --json: without what is not known. */
+/* Returns the outcome for --json. Unknown values are left out. */
 json_t *answer_json(const struct answer *answer, const char *task, const char *text);
 
 #endif

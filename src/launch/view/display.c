@@ -1,6 +1,5 @@
-/* display.c - where progress is shown. The live line is one line without a newline, cut to the
- * width of the terminal; whatever else is printed takes it away first and it comes back with the
- * next status. */
+/* display.c - see display.h. The live line has no newline, and is cut to the terminal's width.
+ * Other output erases the live line, and the next status draws it again. */
 #include "display.h"
 
 #include <errno.h>
@@ -20,7 +19,7 @@ void display_init(struct display *display, bool quiet)
     *display = (struct display){.quiet = quiet, .terminal = isatty(STDERR_FILENO) == 1};
 }
 
-/* What cannot be written (a closed pipe) is dropped: the task matters more. */
+/* Write errors are ignored, because a closed pipe must not stop the task. */
 static void write_all(int fd, const char *bytes, size_t size)
 {
     while (size > 0) {

@@ -1,12 +1,12 @@
-/* event.h - what an event of the task's log says. */
+/* event.h - reads the fields of a JSON object, such as an event of the task's log. */
 #ifndef LAUNCH_EVENT_H
 #define LAUNCH_EVENT_H
 
 #include <jansson.h>
 
-/* The event's, as long as it lives; "" where there is no such text. */
+/* Returns a string that the event owns, or "" if the key has no string. */
 const char *event_text(const json_t *event, const char *key);
-/* 0 where there is no such whole number. */
+/* Returns 0 if the key has no integer. */
 long long event_number(const json_t *event, const char *key);
 
 #endif

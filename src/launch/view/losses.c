@@ -9,7 +9,7 @@
 
 enum { POISON_LIMIT = 3 };
 
-/* Returns how many losses at this step were in that subtask, with this one. */
+/* Counts a loss in the subtask, and returns that subtask's losses at this step. */
 static int count_subtask(struct loss_streak *losses, int64_t subtask)
 {
     uint32_t i = 0;
@@ -22,7 +22,8 @@ static int count_subtask(struct loss_streak *losses, int64_t subtask)
     return ++losses->subtasks[i].count;
 }
 
-/* Of a loss that is in *losses already but for its subtask. */
+/* Records the subtask of the newest loss. A subtask with POISON_LIMIT losses is reported as
+ * poison. */
 static void note_subtask(struct loss_streak *losses, const json_t *number)
 {
     if (!json_is_integer(number))

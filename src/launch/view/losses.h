@@ -1,5 +1,5 @@
-/* losses.h - losses of members, one after the other at the same step, as the event log tells of
- * them: at which step, in which subtask, and on which host. */
+/* losses.h - counts consecutive losses at the same step, to explain why a task makes no
+ * progress. */
 #ifndef LAUNCH_LOSSES_H
 #define LAUNCH_LOSSES_H
 
@@ -9,17 +9,17 @@ enum { LOSS_SUBTASKS = 8 };
 
 struct loss_streak {
     int count;
-    int64_t step, rank; /* of the last; rank -1: no worker */
+    int64_t step, rank; /* of the last loss; the rank is -1 outside the lineup */
     int crashes;        /* how many of the losses the program is known to have caused */
-    int64_t subtask;    /* that the last worker was in of whom it is known; -1: of none */
-    /* How many were in each; those that are too many are not counted. */
+    int64_t subtask;    /* the last known subtask of a lost worker, or -1 */
+    /* The losses per subtask. Only the first LOSS_SUBTASKS subtasks are counted. */
     struct loss_subtask {
         int64_t subtask;
         int count;
     } subtasks[LOSS_SUBTASKS];
     uint32_t subtask_count;
-    char poison[384]; /* the one that ended too many, in words; "": none did */
-    uint32_t workers; /* in the lineup then */
+    char poison[384]; /* describes a subtask that killed too many workers, or is "" */
+    uint32_t workers; /* the size of the newest lineup */
     char host[RUNDIR_HOST_BYTES];
     char ended[32]; /* how the last lost process ended, such as "SIGSEGV"; "" if unknown */
 };

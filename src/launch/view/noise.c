@@ -1,9 +1,9 @@
 /* noise.c - tells Open MPI's own messages from the program's output.
  *
- * Its help messages stand between two lines of 74 dashes; such a block is held until the second
- * one and dropped if a word in it is one of Open MPI's. Single lines are known by their beginning
- * "[host:pid]" with one of its words behind, or by a fixed beginning. When in doubt a line is
- * shown: to hide what a program says would be worse than to show what Open MPI says. */
+ * Open MPI prints help messages between two lines of 74 dashes. Such a block is dropped if it
+ * contains one of block_words. A single line is dropped if it starts with one of line_beginnings,
+ * or if one of line_words follows "[host:pid]". In doubt a line is shown, because hiding the
+ * program's output would be worse. */
 #include "noise.h"
 
 #include <stdio.h>
@@ -129,7 +129,7 @@ void noise_line(struct noise *noise, const char *line, size_t bytes,
     noise->empty_follows = false;
     if (is_dashed(line, bytes))
         hold(noise, line, bytes);
-    else if (is_noise(line)) /* what libnbc says ends with two newlines */
+    else if (is_noise(line)) /* libnbc ends its messages with an empty line */
         noise->empty_follows = !strncmp(line, "NBC_", 4);
     else if (!belongs && (*line || bytes == 0)) /* mpirun ends a message with a NUL */
         show(context, line, bytes);

@@ -1,4 +1,4 @@
-/* output.h - what mpirun writes: all of it into the log, what is the program's to the terminal. */
+/* output.h - copies all of mpirun's output to the log, and the program's lines to the terminal. */
 #ifndef LAUNCH_OUTPUT_H
 #define LAUNCH_OUTPUT_H
 
@@ -15,15 +15,16 @@ struct output {
     char line[OUTPUT_LINE_BYTES];
     size_t line_bytes;
     char last[256];      /* the newest line that is not empty, for messages */
-    char lost_host[256]; /* that mpirun named, or "" */
+    char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
 };
 
 void output_init(struct output *output, struct display *display, int target, int log);
 
-/* Reads what is there from *fd; at its end closes it, sets it to -1 and shows what was held. */
+/* Reads pending output from *fd. At the end of the stream, closes *fd, sets it to -1 and calls
+ * output_end. */
 void output_pump(struct output *output, int *fd);
 
-/* Shows what is held: the end of a line or of a block. */
+/* Shows an unfinished line or block that was held back. */
 void output_end(struct output *output);
 
 #endif

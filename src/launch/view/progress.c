@@ -1,5 +1,4 @@
-/* progress.c - the words of progress. Lines are put together from left to right in a bounded
- * buffer; what does not fit is cut off at its end. */
+/* progress.c - see progress.h. */
 #include "progress.h"
 
 #include <math.h>
@@ -106,7 +105,7 @@ static void remember_loss(struct progress_events *events, const json_t *event)
     words_add(&words, ")");
 }
 
-/* Where it goes on from is known only when it does. */
+/* The step to resume from is not known yet, so the next epoch's line gives it. */
 static void describe_relaunch(const struct progress_events *events, const json_t *event,
                               struct words *words)
 {
@@ -147,7 +146,7 @@ static long long resume_step_of(const json_t *event)
     return event_number(event, json_object_get(event, "resume_step") ? "resume_step" : "step");
 }
 
-/* Of a program that does not use libonward. */
+/* Describes the start of a program that does not use libonward. */
 static void describe_program(struct progress_events *events, const json_t *event,
                              struct words *words)
 {
@@ -205,7 +204,7 @@ static void describe_request(const json_t *event, struct words *words)
         words_add(words, " and refused: %s", event_text(event, "reason"));
 }
 
-/* A smaller state is there before the line is read, and a loss is to be one line. */
+/* Only a large restore gets a line, because a small one is over before the user could read it. */
 static void describe_restore(const json_t *event, struct words *words)
 {
     if (event_number(event, "bytes") < TELL_STATE_BYTES)

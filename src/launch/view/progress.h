@@ -1,5 +1,5 @@
-/* progress.h - the words of progress: a status as one line, an event as one calm line, the end as
- * one line. Text in, text out; where it is shown is display.h's. */
+/* progress.h - formats a status, an event or the end of a task as one line. display.h shows the
+ * lines. */
 #ifndef LAUNCH_PROGRESS_H
 #define LAUNCH_PROGRESS_H
 
@@ -16,14 +16,14 @@ const char *progress_bytes(uint64_t bytes, char text[PROGRESS_SIZE_BYTES]);
 /* "step 300/600  loss 0.4123  accuracy 0.871  3 workers  epoch 2  51234 samples/s  12 s left" */
 void progress_status(const struct run_status *status, char *text, size_t text_bytes);
 
-/* Losses are told together with the epoch that answers them. */
+/* Losses are collected here, and printed in the line of the next epoch. */
 struct progress_events {
     char losses[PROGRESS_LINE_BYTES / 2]; /* "worker 2 (member 4, host n1)", ... */
     bool in_seconds;                      /* the steps of this task are seconds */
     double restart_s; /* the duration of a relaunch, shown with its first epoch, or 0 */
 };
 
-/* True with a line in text when the event is worth one. */
+/* Writes the event's line to text. Returns false for an event that gets no line. */
 bool progress_event(struct progress_events *events, const json_t *event, char *text,
                     size_t text_bytes);
 
@@ -31,7 +31,7 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
 struct progress_end {
     const char *task;
     const char *state; /* complete, stopped, failed */
-    const char *text;  /* why; not for complete */
+    const char *text;  /* why the task stopped or failed */
     int64_t step, step_count;
     const char *unit; /* what step and step_count count: "step" or "command" */
     double seconds;

@@ -1,5 +1,5 @@
-/* watch.c - reads status.json, complete.json and what is new in events.jsonl. A file that is not
- * there yet, or that is damaged, is looked at again the next time: only what can be read counts. */
+/* watch.c - reads status.json, complete.json and the new lines of events.jsonl. A missing or
+ * damaged file is tried again at the next look. */
 #include "watch.h"
 
 #include <fcntl.h>
@@ -83,7 +83,7 @@ static void look_at_events(struct watch *watch, void (*event)(void *context, con
 void watch_look(struct watch *watch, void (*event)(void *context, const json_t *event),
                 void *context)
 {
-    look_at_completion(watch); /* first: then the status is at least as new */
+    look_at_completion(watch); /* read first, so that the status is at least as new */
     look_at_status(watch);
     look_at_events(watch, event, context);
 }

@@ -1,4 +1,4 @@
-/* watch.h - how the task stands, by what its controller writes into the run directory. */
+/* watch.h - follows a task through the files that its controller writes. */
 #ifndef LAUNCH_WATCH_H
 #define LAUNCH_WATCH_H
 
@@ -7,21 +7,21 @@
 
 struct watch {
     struct rundir *rundir;
-    int64_t incarnation;      /* what others wrote does not count */
-    bool seen;                /* a status of this incarnation was there */
-    struct run_status status; /* the newest */
-    double changed_s;         /* when the status last changed, or the watch began */
-    double stepped_at_s;      /* when it first told of its newest step, since 1970; 0: of none */
+    int64_t incarnation; /* only this incarnation's status and completion count */
+    bool seen;           /* `status` is valid */
+    struct run_status status;
+    double changed_s;    /* when the status last changed, or the watch began */
+    double stepped_at_s; /* when the step last rose, since 1970; 0 if never */
     bool complete;
     struct run_completion completion;
-    int events_fd; /* -1: not there yet */
+    int events_fd; /* -1 until events.jsonl exists */
     int64_t events_offset;
 };
 
-/* From now on: events that are there already are passed over. */
+/* Starts at the end of the event log, so earlier events are skipped. */
 void watch_start(struct watch *watch, struct rundir *rundir, int64_t incarnation);
 
-/* Looks again. For each new event `event` is called with it. */
+/* Reads the files again, and calls `event` for each new event. */
 void watch_look(struct watch *watch, void (*event)(void *context, const json_t *event),
                 void *context);
 

@@ -1,7 +1,7 @@
-/* rundir.c - opening a run directory: task IDs, paths, what is made on the way, and the reading and
- * writing of small files that the other parts of rundir use.
+/* rundir.c - opens a run directory, and reads and writes small files for the rest of this folder.
  *
- * Opening looks before it makes: a record that does not fit what is there changes nothing. */
+ * An existing task is checked before anything is created, so a record that does not match changes
+ * nothing. */
 #include "rundir.h"
 
 #include <errno.h>
@@ -74,7 +74,7 @@ static int read_regular(int fd, const char *path, char **bytes, size_t *size, st
 
 int rundir_read_bytes(const char *path, char **bytes, size_t *size, struct error *error)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a fifo must not hold us up */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* opening a FIFO must not block */
     if (fd < 0) {
         int code = errno == ENOENT || errno == ENOTDIR ? ONWARD_ERR_NOT_FOUND : ONWARD_ERR_IO;
         return error_set_errno(error, code, errno, "%s", path);
@@ -167,7 +167,7 @@ int rundir_try_write(const struct rundir *rundir, struct error *error)
     return code;
 }
 
-/* Whether what is there belongs to the task that the record describes. */
+/* Refuses a record whose numbers of subtasks or steps differ from the stored ones. */
 static int compare_records(const char *path, const struct task_record *there,
                            const struct task_record *record, struct error *error)
 {

@@ -1,5 +1,5 @@
-/* rundir.h - the run directory of a task, all but its HDF5 files: who owns it, what was started,
- * how it stands, and what happened. See also rundir_request.h and rundir_completion.h.
+/* rundir.h - the run directory of a task, all but its HDF5 files: its owner, record, status,
+ * members and events. See also rundir_request.h and rundir_completion.h.
  *
  *     DIR/TASK/task.yaml        as started            lock             held by the owner
  *              status.json      replaced atomically   incarnation.json the newest one
@@ -23,13 +23,13 @@
 #include "file.h"
 
 enum {
-    RUNDIR_TASK_BYTES =
-        64, /* task ID with its NUL: letters, digits, . _ - ; not starting with . or - */
-    RUNDIR_ENDLESS_STEPS = 1000000000, /* or more: the steps are seconds of a task without steps */
+    RUNDIR_TASK_BYTES = 64, /* includes the NUL */
+    /* From this step_count on, the task has no steps, and `step` counts seconds. */
+    RUNDIR_ENDLESS_STEPS = 1000000000,
     RUNDIR_METRICS = 8,
     RUNDIR_METRIC_NAME_BYTES = 32,
     RUNDIR_HOST_BYTES = 256,
-    RUNDIR_HOSTS_BYTES = 4096 /* of a list of hosts in a request */
+    RUNDIR_HOSTS_BYTES = 4096 /* the size of a request's host list */
 };
 
 struct rundir;
@@ -72,24 +72,24 @@ struct task_record {
     char *version; /* onward's version */
 };
 
-/* Is it a task ID? error says what is wrong and what was expected. */
+/* A task ID consists of letters, digits and . _ -, and does not start with . or -. */
 int rundir_check_task(const char *task, struct error *error);
 
-/* DIR: `directory` if not NULL or empty, else $ONWARD_DIR, else ./onward-runs; into path. */
+/* Finds the absolute path of DIR: `directory` if not NULL or empty, else $ONWARD_DIR, else
+ * ./onward-runs. */
 int rundir_base(const char *directory, char *path, size_t path_bytes, struct error *error);
 
-/* Opens DIR/TASK; with record not NULL creates what is missing first (record is written to
- * task.yaml if that is not there). A task.yaml of another task, or with another subtask_count or
- * step_count than the record's (where both are known), is ONWARD_ERR_OTHER_TASK or ERR_INPUT and
- * nothing is changed. Without record: ERR_NOT_FOUND when there is none. */
+/* Opens DIR/TASK. With a record, missing directories and task.yaml are created; without one, a
+ * missing task is ONWARD_ERR_NOT_FOUND. The task.yaml of another task is ONWARD_ERR_OTHER_TASK. A
+ * different subtask_count or step_count is ONWARD_ERR_INPUT. Neither error changes anything. */
 int rundir_open(const char *base, const char *task, const struct task_record *record,
                 struct rundir **rundir, struct error *error);
 /* rundir_open for a launcher: takes ownership (see rundir_claim) before reading anything. If two
  * launchers start at once, one gets ONWARD_ERR_IN_USE and changes nothing. */
 int rundir_open_owned(const char *base, const char *task, const struct task_record *record,
                       struct rundir **rundir, struct error *error);
-/* For a start that was refused: removes the run directory if rundir_open made it and no event was
- * written there. NULL is allowed; what is left to do with it is rundir_close. */
+/* Undoes a refused start: removes the run directory if this handle created it and no event was
+ * logged. Only rundir_close may follow. NULL is allowed. */
 void rundir_discard(struct rundir *rundir);
 void rundir_close(struct rundir *rundir); /* drops the ownership too; NULL is allowed */
 
@@ -98,11 +98,11 @@ bool rundir_is_at(const char *path);
 
 const char *rundir_path(const struct rundir *rundir); /* absolute path of DIR/TASK */
 int rundir_read_task(const struct rundir *rundir, struct task_record *record, struct error *error);
-/* The same for each incarnation in this run directory, and for no other one, not even one that was
- * removed and made again. */
+/* Gives a number that identifies this run directory across incarnations. A directory that is
+ * removed and created again gets a new number. */
 int rundir_number(const struct rundir *rundir, uint64_t *number, struct error *error);
-/* Puts subtask_count and step_count into task.yaml once the program said them; 0 and -1 leave what
- * is there. */
+/* Stores the counts that the program reported in task.yaml. A subtask_count of 0 or a step_count of
+ * -1 keeps the stored value. */
 int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int64_t step_count,
                        struct error *error);
 void task_record_clear(struct task_record *record);
@@ -110,10 +110,9 @@ void task_record_clear(struct task_record *record);
  * an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
 
-/* Takes the task for this process (an exclusive lock that ends with the process, and with the host)
- * and starts the next incarnation, which it returns; so does each further call by the owner.
- * ONWARD_ERR_IN_USE, with the owner's host and process in the text, when another living process
- * has it; ONWARD_ERR_FENCED for an owner when another one took it meanwhile. */
+/* Makes this process the task's owner, and starts the next incarnation. Each further call starts
+ * another one. The owner's lock ends with its process or host. ONWARD_ERR_IN_USE names another
+ * living owner. ONWARD_ERR_FENCED means that another launcher took over since the last call. */
 int rundir_claim(struct rundir *rundir, int64_t *incarnation, struct error *error);
 /* The newest incarnation that was started here; 0: none. */
 int rundir_newest_incarnation(const struct rundir *rundir, int64_t *incarnation,
@@ -122,19 +121,19 @@ int rundir_newest_incarnation(const struct rundir *rundir, int64_t *incarnation,
 int rundir_is_owned(const struct rundir *rundir, bool *owned, struct error *error);
 /* Shows that the owner is alive, for hosts that cannot see its lock. Call at least every 30 s. */
 void rundir_live(struct rundir *rundir);
-/* On which host the owner runs (room for RUNDIR_HOST_BYTES), as its kernel calls it, and as which
- * process, by what it wrote when it claimed; that is there after its death too. */
+/* Reads the host name and process ID of the last owner, which may be dead by now. host needs
+ * RUNDIR_HOST_BYTES. */
 int rundir_read_owner(const struct rundir *rundir, char *host, int64_t *pid, struct error *error);
-/* The next claim is for that start of mpirun alone, a number from 1: one that was begun for the
- * same incarnation and given up may still have members. */
+/* Ties the next claim to one start of mpirun, numbered from 1. Members of an abandoned start of the
+ * same incarnation then cannot join. */
 void rundir_name_start(struct rundir *rundir, int64_t start);
-/* For a member of a job whose launcher has claimed: work under this incarnation. start: the job's,
- * 0: it has none; ONWARD_ERR_FENCED where the claim was for another. */
+/* Lets a member write under the incarnation that its launcher claimed. `start` is the number of the
+ * member's mpirun, or 0. Returns ONWARD_ERR_FENCED if the claim was for another start. */
 int rundir_join(struct rundir *rundir, int64_t incarnation, int64_t start, struct error *error);
-/* ONWARD_ERR_FENCED when the directory has a newer incarnation than ours. Call before each commit.
- * Any thread may, while nobody claims, joins or closes. */
+/* Returns ONWARD_ERR_FENCED if a newer incarnation has started. Call it before each commit. Any
+ * thread may call it, except during a claim, join or close. */
 int rundir_check_fence(const struct rundir *rundir, struct error *error);
-/* The same, for who writes; rundir is borrowed. */
+/* Wraps rundir_check_fence for the writers of file.h. The fence borrows rundir. */
 struct fence rundir_fence(const struct rundir *rundir);
 
 struct run_metric {
@@ -189,7 +188,7 @@ struct run_status {
     uint32_t metric_count;
     struct run_metric metrics[RUNDIR_METRICS];
 };
-/* Written only under the newest incarnation, as the members and the completion are. */
+/* Only the newest incarnation can write the status. */
 int rundir_write_status(struct rundir *rundir, const struct run_status *status,
                         struct error *error);
 int rundir_read_status(const struct rundir *rundir, struct run_status *status, struct error *error);
@@ -200,29 +199,28 @@ json_t *rundir_encode_status(const struct run_status *status);
 /* Returns the metrics as a JSON object {NAME: VALUE}. */
 json_t *rundir_encode_metrics(const struct run_status *status);
 
-/* Who the members are: members.json, replaced when an epoch opens. */
+/* An entry of members.json, which is replaced when an epoch opens. */
 struct run_member {
     uint32_t member;
-    int32_t rank;                 /* in the lineup; -1: none */
-    bool is_controller;           /* the one that leads now */
-    char role[16];                /* worker spare draining, or controller: leads, and never works */
-    char host[RUNDIR_HOST_BYTES]; /* as its kernel calls it */
-    int64_t pid;                  /* there */
-    int64_t epoch;                /* since which it is a member */
+    int32_t rank;                 /* -1 for a member outside the lineup */
+    bool is_controller;           /* also true for a worker that took over */
+    char role[16];                /* worker, spare, draining or controller */
+    char host[RUNDIR_HOST_BYTES]; /* the result of gethostname */
+    int64_t pid;
+    int64_t epoch; /* the epoch in which the member joined */
 };
 struct run_members {
     int64_t incarnation, epoch;
     uint32_t count;
     struct run_member *list; /* in the order of registration */
-    json_t
-        *drained_hosts; /* [NAME] of hosts that nobody is on since they are drained; NULL: none */
-    json_t *host_names; /* {NAME: HOST} of hosts that the task's list calls otherwise than their
-                        members; NULL: of none */
+    json_t *drained_hosts;   /* [NAME]: drained hosts that have no members; or NULL */
+    /* {NAME: HOST} for hosts whose name in the task's list differs from their own; or NULL */
+    json_t *host_names;
 };
-/* Not synced, as status.json; the incarnation is that of rundir. */
+/* Does not sync the file. Writes the incarnation of rundir, not that of members. */
 int rundir_write_members(struct rundir *rundir, const struct run_members *members,
                          struct error *error);
-/* members is the caller's to clear, whatever the result. */
+/* The caller clears members, also after a failure. */
 int rundir_read_members(const struct rundir *rundir, struct run_members *members,
                         struct error *error);
 void run_members_clear(struct run_members *members);
@@ -242,19 +240,17 @@ int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_
 /* Writes the events that could not be written when they came. */
 int rundir_write_kept(struct rundir *rundir, struct error *error);
 
-/* Whether the error is one that goes away when there is room again, the file system is made
- * writable again, or its server is back: then it is worth waiting. */
+/* Returns whether waiting may help: the file system is full, read-only or unreachable. */
 bool rundir_may_recover(const struct error *error);
-/* Can a file be written there? What is written is removed again. */
+/* Tests the run directory by writing and removing a small file. */
 int rundir_try_write(const struct rundir *rundir, struct error *error);
 
 /* The losses and the newest epoch that the event log already records for this incarnation. */
 struct run_told {
-    uint32_t
-        *losses; /* of members; loss_count of them. The caller's to free, whatever the result */
+    uint32_t *losses; /* member IDs; the caller frees them, also after a failure */
     uint32_t loss_count;
     uint32_t lost_ever; /* the members lost over all incarnations */
-    int64_t epoch;      /* the newest that has a line; 0: none has */
+    int64_t epoch;      /* 0 if no epoch is logged */
 };
 int rundir_read_told(const struct rundir *rundir, struct run_told *told, struct error *error);
 

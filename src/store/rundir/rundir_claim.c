@@ -19,10 +19,10 @@
  * second for an owner to write its name into the lock file. */
 enum { LOOK_NS = 10000000, LOCK_LOOKS = 50, OWNER_LOOKS = 10 };
 
-/* The newest incarnation, 0 where there is none. */
+/* The content of incarnation.json; all zero if the file is missing. */
 struct claim {
-    int64_t incarnation, start; /* of mpirun, for which it was claimed */
-    bool is_own;                /* by this process */
+    int64_t incarnation, start; /* start: see rundir_name_start */
+    bool is_own;                /* this process made the claim */
 };
 
 static bool is_own(const json_t *root)
@@ -136,8 +136,8 @@ static int take_lock(struct rundir *rundir, struct error *error)
     return error_set_errno(error, ONWARD_ERR_IO, problem, "%s: cannot be locked", path);
 }
 
-/* Says in the lock file who we are. Written in place: a new file would not be the locked one. It
- * only serves messages, so a failure (a full disk) is no reason not to run. */
+/* Writes this process's name into the lock file. The write is in place, because a new file would
+ * not be locked. A failure, as on a full disk, does not stop the task. */
 static void sign_lock(const struct rundir *rundir, int64_t incarnation)
 {
     json_t *owner = describe_owner(incarnation, rundir->start);
@@ -208,8 +208,8 @@ void rundir_name_start(struct rundir *rundir, int64_t start)
     rundir->start = start;
 }
 
-/* That the claim was for this start, or the member has none to name: one that has a number is of a
- * launcher that claims with it, and a claim without one is another's. */
+/* Refuses a member whose start of mpirun is not the claimed one. A member without a start number
+ * always passes. */
 static int check_start(const struct rundir *rundir, int64_t start, int64_t claimed,
                        struct error *error)
 {
@@ -230,8 +230,8 @@ static int check_newest(const struct rundir *rundir, int64_t incarnation, int64_
                      (long long)newest, (long long)incarnation);
 }
 
-/* Whoever holds the lock may have lost it without a word: that of a host that is cut off goes to
- * another one in time, over NFS. A claim of this process whose writing failed late is its own. */
+/* Detects a lock that was lost silently: NFS hands the lock of a disconnected host to another host.
+ * A newer claim by this process is no takeover; its write merely reported a late error. */
 static int check_owner(const struct rundir *rundir, bool has_claimed, const struct claim *newest,
                        struct error *error)
 {

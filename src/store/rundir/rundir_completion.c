@@ -1,4 +1,5 @@
-/* rundir_completion.c - complete.json: the task is complete when this is there, and not before. */
+/* rundir_completion.c - reads and writes complete.json. A task is complete only once that file
+ * exists. */
 #include <string.h>
 
 #include "rundir_completion.h"

@@ -1,8 +1,8 @@
-/* rundir_event.c - events.jsonl: what happened, one object a line, appended with one write each.
+/* rundir_event.c - events.jsonl, the task's log, with one JSON object per line.
  *
- * A line that a full disk or a dead host cut short is closed by the newline that the next event
- * starts with, so that it spoils no other. What could not be written is kept, within a bound, and
- * written with the next event, or the next status, that can be. */
+ * A full disk or a dead host may cut a line short. The next write then starts with a newline, so no
+ * other line is spoiled. Events that cannot be written wait in a bounded buffer for the next event
+ * or status. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -47,8 +47,7 @@ static bool last_line_is_whole(int fd)
     return size <= 0 || pread(fd, &last, 1, size - 1) != 1 || last == '\n';
 }
 
-/* The line with a newline before it (left out unless needed) and one behind; NULL: out of memory.
- */
+/* Returns the event's line between two newlines, or NULL if memory runs out. */
 static char *make_line(const struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
                        json_t *extra)
 {
@@ -71,8 +70,7 @@ static char *make_line(const struct rundir *rundir, const char *event, int64_t e
     return line;
 }
 
-/* The framed line behind those that wait already; where they would become too many it is dropped.
- */
+/* Appends a line from make_line to the buffer, or drops the line if the buffer is full. */
 static void keep(struct rundir *rundir, const char *line)
 {
     size_t at = rundir->kept_bytes, size = strlen(line) - (at > 0 ? 1 : 0);
@@ -86,7 +84,7 @@ static void keep(struct rundir *rundir, const char *line)
     rundir->kept_bytes = at + size;
 }
 
-/* Whole lines that are written need not be written again; the newline before what is left stays. */
+/* Removes the fully written lines from the buffer. The rest still starts with a newline. */
 static void forget_written(struct rundir *rundir, size_t written)
 {
     while (written > 0 && rundir->kept[written - 1] != '\n')
@@ -98,11 +96,11 @@ static void forget_written(struct rundir *rundir, size_t written)
     rundir->kept_bytes = left > 1 ? left : 0;
 }
 
-/* All that waits, in one write. */
+/* Appends the whole buffer with one write. */
 static int append_kept(struct rundir *rundir, struct error *error)
 {
     size_t skipped = last_line_is_whole(rundir->events_fd) ? 1 : 0;
-    errno = ENOSPC; /* what a short write means */
+    errno = ENOSPC; /* a short write means a full disk */
     ssize_t written =
         write(rundir->events_fd, rundir->kept + skipped, rundir->kept_bytes - skipped);
     int problem = errno;
@@ -162,7 +160,8 @@ static int add_loss(struct run_told *told, json_int_t member)
 static int take_line(const struct rundir *rundir, const char *line, struct run_told *told)
 {
     int code = ONWARD_OK;
-    if (!strstr(line, "\"lost\"") && !strstr(line, "\"workers\"")) /* as an epoch's has it */
+    /* Most lines need no parsing. An epoch event always has the key "workers". */
+    if (!strstr(line, "\"lost\"") && !strstr(line, "\"workers\""))
         return code;
     json_t *root = json_loads(line, 0, NULL);
     const char *event = json_string_value(json_object_get(root, "event"));

@@ -1,5 +1,4 @@
-/* rundir_internal.h - what the parts of rundir share: the handle, and bounded reading and atomic
- * writing of its files by name. Not for others. */
+/* rundir_internal.h - the handle and the file helpers, private to this folder. */
 #ifndef STORE_RUNDIR_INTERNAL_H
 #define STORE_RUNDIR_INTERNAL_H
 
@@ -9,7 +8,7 @@
 #include "file.h"
 #include "rundir.h"
 
-enum { RUNDIR_FILE_LIMIT_BYTES = 1 << 23 }; /* more than any file of ours ever needs */
+enum { RUNDIR_FILE_LIMIT_BYTES = 1 << 23 }; /* far above the size of any valid file */
 
 struct rundir {
     char path[PATH_MAX]; /* absolute, of DIR/TASK */
@@ -19,12 +18,12 @@ struct rundir {
     time_t touched;      /* when the owner last touched the lock file, if locks are not shared */
     int events_fd;       /* -1: not open yet */
     int64_t incarnation; /* 0: neither claimed nor joined */
-    int64_t start;       /* of mpirun, which the next claim is for; 0: whichever */
-    char *kept;          /* lines for events.jsonl, with a newline before them */
-    size_t kept_bytes;   /* 0: none waits */
+    int64_t start;       /* see rundir_name_start; 0: any start */
+    char *kept;          /* unwritten lines for events.jsonl, after a newline */
+    size_t kept_bytes;   /* 0 if all events are written */
     int64_t history_begin_ns, history_due_ns, history_step; /* these pace history.jsonl */
     uint32_t dropped;                                       /* lines that were too many to keep */
-    bool made, made_base; /* this opening made DIR/TASK, and DIR */
+    bool made, made_base; /* this handle created DIR/TASK, and DIR */
 };
 
 /* Takes the lock that rundir_claim needs. With `create`, first makes a missing DIR/TASK and sets
@@ -39,27 +38,26 @@ bool rundir_owner_lives(const struct rundir *rundir, bool has_locks);
 /* Releases the lock, so that every host sees the task as free at once. */
 void rundir_let_go(struct rundir *rundir);
 
-/* A run directory that this user may not write is bad input, and that is said. Returns the code. */
+/* Turns a permission error into ONWARD_ERR_INPUT with advice. Returns the resulting code. */
 int rundir_judge_access(int code, struct error *error);
 
-/* The whole file with a NUL behind it; *bytes is the caller's to free(). ONWARD_ERR_NOT_FOUND when
- * it is not there, ONWARD_ERR_CORRUPT when it is no file or larger than the limit. */
+/* Reads a whole file and appends a NUL; the caller frees *bytes. A missing file is
+ * ONWARD_ERR_NOT_FOUND. An oversized or special file is ONWARD_ERR_CORRUPT. */
 int rundir_read_bytes(const char *path, char **bytes, size_t *size, struct error *error);
 
-/* A file of the run directory that holds one JSON object; *root is the caller's to json_decref. */
+/* Reads a file that holds one JSON object. The caller releases *root. */
 int rundir_read_json(const struct rundir *rundir, const char *name, json_t **root,
                      struct error *error);
 
-/* Replaces a file of the run directory by root (stolen; NULL counts as out of memory), if the fence
- * (NULL: none) allows it once all is written. */
+/* Replaces a file atomically, and releases root; a NULL root counts as out of memory. The fence, if
+ * not NULL, is checked just before the rename. */
 int rundir_write_json(const struct rundir *rundir, const char *name, json_t *root,
                       const struct fence *fence, struct error *error);
 
-/* The same without sync, for what serves readers of the living task: the controller, which answers
- * failures within milliseconds, must not wait for a disk. */
+/* As rundir_write_json, but without a sync. The controller must answer failures within
+ * milliseconds, so it cannot wait for a disk. */
 int rundir_write_unsynced(const struct rundir *rundir, const char *name, json_t *root,
                           const struct fence *fence, struct error *error);
-/* task.yaml: reads it, or creates it. */
 int rundir_load_task(const char *path, struct task_record *record, struct error *error);
 int rundir_save_task(const char *path, const struct task_record *record, struct error *error);
 

@@ -1,7 +1,6 @@
-/* rundir_request.c - what the operator asks for: one small file a request, renamed into requests/,
- * so that any host that sees the directory can ask. Names begin with the time, so that their order
- * is that of asking. A request names its task, so that one that was put into another task's
- * directory by mistake is not obeyed there. */
+/* rundir_request.c - an operator's requests, one small file each in requests/. Any host that sees
+ * the directory can make a request. File names begin with the time, so they sort by age. A request
+ * names its task, so another task ignores a misplaced file. */
 #include <dirent.h>
 #include <errno.h>
 #include <pwd.h>
@@ -17,7 +16,7 @@
 
 #define SUFFIX ".json"
 
-enum { MAX_COUNT = 1 << 20 }; /* workers or members that anyone may ask for */
+enum { MAX_COUNT = 1 << 20 }; /* the most workers that a request may ask for */
 
 static bool is_request(const char *request)
 {
@@ -89,7 +88,7 @@ bool rundir_withdraw_request(const struct rundir *rundir, const char *name)
     return is_removed;
 }
 
-/* The first in order of names into name (without the suffix); "" when there is none. */
+/* Finds the file name of the oldest request, or "" if there is none. */
 static int find_oldest(const char *directory, char *name, size_t name_bytes, struct error *error)
 {
     name[0] = '\0';
@@ -112,7 +111,7 @@ static int find_oldest(const char *directory, char *name, size_t name_bytes, str
     return code;
 }
 
-/* NULL when root is a request for this task, else what was expected. */
+/* Returns NULL for a valid request to this task, or else a text that says what was expected. */
 static const char *decode_request(json_t *root, const char *task, struct run_request *request)
 {
     const char *what = NULL, *host = "", *hosts = "", *by = "", *meant = task;
@@ -164,7 +163,7 @@ static int take_file(const struct rundir *rundir, const char *file, const char *
         return code;
     code = rundir_read_json(rundir, name, &root, error);
     if (code == ONWARD_ERR_NOT_FOUND)
-        return ONWARD_OK; /* taken by another in between */
+        return ONWARD_OK; /* another process has just taken the request */
     if (code == ONWARD_ERR_CORRUPT)
         return reject(path, "a JSON object", error);
     if (code != ONWARD_OK)
@@ -193,7 +192,7 @@ int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_r
     if (code == ONWARD_OK)
         code = find_oldest(directory, file, sizeof file, error);
     if (code == ONWARD_OK && file[0] && rundir->incarnation > 0)
-        code = rundir_check_fence(rundir, error); /* it is for the side that took over */
+        code = rundir_check_fence(rundir, error); /* leave the request to a newer incarnation */
     if (code == ONWARD_OK && file[0])
         code = take_file(rundir, file, kind, request, found, error);
     return code;

@@ -1,7 +1,5 @@
-/* rundir_status.c - status.json: how the task stands, replaced atomically several times a second.
- *
- * It is not synced: it serves readers of the living task, and the controller, which answers
- * failures within milliseconds, must not wait for a disk. */
+/* rundir_status.c - status.json, which is replaced atomically several times a second. The file is
+ * not synced, because the controller cannot wait for a disk. */
 #include <math.h>
 #include <stddef.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* rundir_task.c - task.yaml: what was started, by a libcyaml schema of struct task_record. */
+/* rundir_task.c - reads and writes task.yaml with libcyaml. */
 #include <cyaml/cyaml.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,7 +105,7 @@ int rundir_load_task(const char *path, struct task_record *record, struct error 
         return error_set(error, ONWARD_ERR_CORRUPT, "%s: %s", path,
                          problem.text[0] ? problem.text : cyaml_strerror(failed));
     *record = *loaded;
-    free(loaded); /* what it points to is the record's now */
+    free(loaded); /* *record owns the strings now */
     return ONWARD_OK;
 }
 
