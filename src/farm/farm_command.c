@@ -1,7 +1,8 @@
-/* farm_command.c - from an item to what is executed: in the keeper.
+/* farm_command.c - turns a farm_item into arguments and an environment. This code runs in the
+ * keeper.
  *
- * As make does, a command in which a shell would find nothing to do but cut it into words is
- * executed without one, which halves the time of a short one. */
+ * As in make, a command without shell syntax runs without a shell. That halves the time of a short
+ * command. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@ enum { MAX_WORDS = 1024, NUMBER_BYTES = 48, RUN_BYTES = 4000 };
 
 struct farm_commands {
     struct commands *commands;
-    struct error error; /* of the setup */
+    struct error error; /* why farm_commands_setup failed */
     char run[RUN_BYTES];
     char output[KEEPER_PATH_BYTES], error_output[KEEPER_PATH_BYTES];
     char scratch[KEEPER_PATH_BYTES + 32];
@@ -69,7 +70,7 @@ void farm_commands_setup(void *context, const void *run, size_t size)
         commands_open(path, false, &commands->commands, &commands->error);
 }
 
-/* Words that the shell does not look for in PATH, or that mean something to it. */
+/* Returns true for the shell's built-in commands and keywords. */
 static bool is_builtin(const char *word)
 {
     static const char *const builtins[] = {

@@ -1,9 +1,8 @@
-/* farm_control.c - the controller's side of the farm: the queue, the journal, and who has what.
+/* farm_control.c - the controller's side of the farm: gives out subtasks, and writes the journal.
  *
- * What a message says is applied to the queue and added to the journal at once, and answered by
- * farm_serve when the journal is in its file. A controller that took over knows from the journal
- * what is settled, and waits, before it gives out anything, until every worker has said what it
- * has. */
+ * A report changes the queue at once, but farm_serve answers it only after flushing the journal. A
+ * new controller learns the settled subtasks from the journal. It gives out no subtask until every
+ * worker has listed the ones it holds. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -56,7 +55,8 @@ void farm_control_open(struct farm_control *control, struct onward *ow)
     control->ow = ow;
 }
 
-/* Where there may be room again nobody is given anything for a while, and what came waits. */
+/* Returns true while the farm should wait for a full or unreachable disk. Warns when the wait
+ * begins. */
 static bool waits_for_room(struct farm_control *control)
 {
     char text[FARM_TEXT_BYTES];
@@ -181,8 +181,9 @@ static bool is_delayed(struct farm_control *control, uint32_t slot)
     return now_ms() < control->give_ms || queue_slot_count(control->queue, slot) > 0;
 }
 
-/* How many more the slot may have: near the end nobody is to have much while others have nothing.
- * What it holds counts, or several answers in a row would give it all the same. */
+/* Returns how many more subtasks the member may get. The share shrinks near the end, so that no
+ * worker hoards subtasks while others idle. Held subtasks count, or repeated answers would exceed
+ * the share. */
 static uint32_t fair_share(const struct farm_control *control, uint32_t slot)
 {
     const struct queue *queue = control->queue;
@@ -236,7 +237,7 @@ static void answer(struct farm_control *control, uint32_t slot)
         member->want -= count;
         return;
     }
-    for (uint32_t i = 0; i < count; i++) /* too many messages are under way: the next time */
+    for (uint32_t i = 0; i < count; i++) /* the send failed: give these out later */
         queue_return(control->queue, slot, message.items[i].name.id);
 }
 

@@ -1,4 +1,4 @@
-/* farm_h5.c - result.h5 of a farm: one dataset a column, one row a subtask, and the commands. */
+/* farm_h5.c - writes a farm's result.h5: the commands, and a table with one row per subtask. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "onward.h"
 #include "result.h"
 
-/* Commands of more bytes in all are left to the file `commands'. */
+/* Above this total size, result.h5 omits the text of the commands. */
 static const uint64_t max_command_bytes = 1ull << 30;
 
 struct texts {
@@ -17,7 +17,7 @@ struct texts {
     unsigned char *bytes;
 };
 
-/* Where each ends, and all of them one behind the other. */
+/* Concatenates all commands, and records the offset at which each one ends. */
 static int read_commands(struct farm_table *table, struct texts *texts, struct error *error)
 {
     uint64_t total = 0, offset;

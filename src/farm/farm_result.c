@@ -1,5 +1,5 @@
-/* farm_result.c - what a farm came to, from its journal: results.tsv (the columns of a GNU parallel
- * joblog), result.h5, summary.json, and the outputs in the order of the subtasks. */
+/* farm_result.c - writes a farm's final files from its journal: results.tsv, result.h5,
+ * summary.json, and the joined outputs. results.tsv has the columns of a GNU parallel joblog. */
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
@@ -18,14 +18,14 @@
 
 enum { COPY_BYTES = 1 << 20, ROWS_AT_ONCE = 1024 };
 
-/* Who does this must not be taken for one that hangs. */
+/* Polls the library now and then, or this worker would be killed as hung. */
 static void give_time(const struct farm_table *table, uint32_t row)
 {
     if (table->ow && row % ROWS_AT_ONCE == 0)
         onward_poll(table->ow);
 }
 
-/* The first final record of a subtask counts, and until there is one the newest attempt. */
+/* A subtask's row shows its first final record, or else its newest attempt. */
 static void take(void *context, const struct journal_record *record)
 {
     struct farm_table *table = context;
@@ -168,9 +168,6 @@ static int write_summary(const struct farm_table *table, const char *run, struct
     return run_file_save(run, "summary.json", summary, error);
 }
 
-/* ---- outputs in order -------------------------------------------------------------------------
- */
-
 static int append(const struct farm_table *table, int to, uint64_t *at, const char *from,
                   const char *path, struct error *error)
 {
@@ -178,7 +175,7 @@ static int append(const struct farm_table *table, int to, uint64_t *at, const ch
     ssize_t got;
     int code = ONWARD_OK;
     int fd = open(from, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) /* what the journal says was written is not there: the host's disk may be gone */
+    if (fd < 0) /* the output may have been lost with its host */
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", from);
     while (code == ONWARD_OK && (got = read(fd, bytes, sizeof bytes)) > 0) {
         give_time(table, 0);
@@ -217,7 +214,8 @@ static void remove_pieces(const struct farm_table *table, const char *run, const
     }
 }
 
-/* The pieces go when the whole is in its place. */
+/* Joins the subtasks' outputs into one file. The pieces are removed only after that file is in
+ * place. */
 static int join_output(const struct farm_table *table, const char *run, const char *kind,
                        const char *name, struct error *error)
 {

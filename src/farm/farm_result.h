@@ -1,4 +1,4 @@
-/* farm_result.h - the table of a farm's results, as the files that are made of it share it. */
+/* farm_result.h - the table of a farm's results, from which all result files are written. */
 #ifndef FARM_FARM_RESULT_H
 #define FARM_FARM_RESULT_H
 
@@ -12,13 +12,13 @@ enum farm_state { FARM_DONE = 1, FARM_FAILED, FARM_SET_ASIDE };
 struct farm_columns {
     double *start_s, *run_s;
     int64_t *out_bytes, *err_bytes;
-    int32_t *host; /* its number */
+    int32_t *host; /* an index into farm_table.hosts */
     int32_t *exit_status, *signal, *attempts;
     int32_t *state; /* enum farm_state; 0: none yet */
 };
 
 struct farm_table {
-    struct onward *ow; /* gets time, since a large table takes a while; NULL: none */
+    struct onward *ow; /* polled during long work; may be NULL */
     uint32_t rows;
     struct farm_columns columns;
     struct journal_hosts hosts;

@@ -1,8 +1,8 @@
-/* farm_worker.c - the worker's side of the farm: between the controller and the keeper.
+/* farm_worker.c - the worker's side of the farm, between the controller and the keeper.
  *
- * It keeps as many subtasks ahead as take a fraction of a second, so that the keeper never waits
- * for a message when commands are short, and no more than it runs when they are long. One report is
- * on its way at a time; results stay here until the answer says that the journal has them. */
+ * The worker holds about ahead_s of work, so the keeper never waits for a message between short
+ * commands. With long commands, the worker holds only the running one. Results stay here until the
+ * controller confirms that the journal has them. */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +14,8 @@
 #include "rundir.h"
 
 enum {
-    REPORT_NS = 5000000,     /* between reports, while there is enough to do */
-    SHORT_WAIT_NS = 2000000, /* with many ahead: results are collected */
+    REPORT_NS = 5000000,     /* the least time between a busy worker's reports */
+    SHORT_WAIT_NS = 2000000, /* a pause that lets results pile up into a batch */
     LONG_WAIT_MS = 20,
     IDLE_WAIT_MS = 3,
     MANY = 16,
@@ -29,20 +29,20 @@ static const double ahead_s = 0.15;
 struct farm_worker {
     struct onward *ow;
     struct keeper *keeper;
-    struct farm_item items[FARM_GIVE_LIMIT]; /* a ring: given and without a result, oldest first */
+    struct farm_item items[FARM_GIVE_LIMIT]; /* a ring of unfinished subtasks, oldest first */
     uint32_t first, count;
-    uint32_t passed;                                 /* of these, to the keeper */
-    struct keeper_result results[KEEPER_MAX_ORDERS]; /* that the journal may not have yet */
+    uint32_t passed;                                 /* how many items the keeper has */
+    struct keeper_result results[KEEPER_MAX_ORDERS]; /* not yet confirmed by the controller */
     uint32_t result_count, told_count;
     bool hello;     /* the next report is the first after a change */
-    bool awaits;    /* an answer */
-    bool has_asked; /* for more, and the controller had none */
+    bool awaits;    /* the last report is unanswered */
+    bool has_asked; /* a request for more subtasks is unmet */
     uint32_t sequence, failed;
     uint16_t slot;
     uint16_t problem, told_problem; /* see struct farm_report */
     uint32_t behind, told_behind;
-    double run_s;                 /* of a subtask, on average; 0: unknown */
-    int64_t report_ns, result_ns; /* the next report; the last result */
+    double run_s;                 /* the average time of a subtask; 0 if unknown */
+    int64_t report_ns, result_ns; /* the times of the next report and the last result */
 };
 
 struct farm_worker *farm_worker_create(struct keeper *keeper)
@@ -58,7 +58,7 @@ void farm_worker_open(struct farm_worker *worker, struct onward *ow)
     worker->ow = ow;
 }
 
-/* Those that were told are in the journal now. */
+/* Drops the results that the controller has confirmed. */
 static void forget_told(struct farm_worker *worker)
 {
     worker->result_count -= worker->told_count;
@@ -101,12 +101,12 @@ static void pass_on(struct farm_worker *worker)
         count = count < FARM_GIVE_LIMIT - place ? count : FARM_GIVE_LIMIT - place;
         count = count < KEEPER_ORDERS_AT_ONCE ? count : KEEPER_ORDERS_AT_ONCE;
         if (!keeper_give(worker->keeper, worker->items + place, count))
-            return; /* no room now */
+            return; /* the keeper's socket is full */
         worker->passed += count;
     }
 }
 
-/* It has a result: nearly always the oldest. */
+/* Removes a finished subtask from the ring, where it is nearly always the oldest. */
 static void take_away(struct farm_worker *worker, uint32_t subtask)
 {
     struct farm_item *items = worker->items;
@@ -135,7 +135,7 @@ static void take_results(struct farm_worker *worker)
     struct keeper_result *results = worker->results + worker->result_count;
     int taken = keeper_take(worker->keeper, results, room);
     if (taken < 0)
-        _exit(GONE_EXIT); /* the keeper was killed: the others take over what it ran */
+        _exit(GONE_EXIT); /* the keeper died; other workers take over */
     for (int i = 0; i < taken; i++) {
         if (results[i].news == KEEPER_ROOM)
             worker->problem = results[i].problem;
@@ -152,7 +152,8 @@ static void take_results(struct farm_worker *worker)
         worker->result_ns = clock_ns();
 }
 
-/* What runs takes longer than was thought: others may have time for what waits behind it. */
+/* Hands back the queued subtasks if the running one is unexpectedly slow. Other workers may be
+ * idle. */
 static void give_back(struct farm_worker *worker)
 {
     double since_s = (double)(clock_ns() - worker->result_ns) / 1e9;
@@ -162,7 +163,7 @@ static void give_back(struct farm_worker *worker)
     }
 }
 
-/* How many to have, the one that runs included. */
+/* Returns how many subtasks the worker should hold, including the running one. */
 static uint32_t target(const struct farm_worker *worker)
 {
     double ahead = worker->run_s > 0 ? ahead_s / worker->run_s : 0;
@@ -192,7 +193,7 @@ static void send_report(struct farm_worker *worker, uint32_t want)
                sizeof(uint32_t));
     memcpy(end, worker->results, worker->result_count * sizeof *worker->results);
     end += worker->result_count * sizeof *worker->results;
-    /* Where this worker is the controller the answer may come before the call returns. */
+    /* If this worker is also the controller, the answer may come before onward_send returns. */
     uint32_t told = worker->told_count;
     worker->awaits = true;
     worker->sequence++;
@@ -231,7 +232,7 @@ static void turn(struct farm_worker *worker, bool wants)
     pass_on(worker);
     give_back(worker);
     report(worker, wants);
-    pass_on(worker); /* where the answer came at once */
+    pass_on(worker); /* report() may have been answered at once */
 }
 
 void farm_idle(void *context)

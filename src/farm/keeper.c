@@ -23,7 +23,7 @@ struct keeper {
 
 static void enlarge(int fd)
 {
-    int bytes = SOCKET_BYTES; /* as much as the system allows; what does not fit is sent later */
+    int bytes = SOCKET_BYTES; /* the kernel may grant less, which only delays messages */
     setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
 }
 
@@ -113,7 +113,7 @@ int keeper_take(struct keeper *keeper, struct keeper_result *results, int max)
     return taken;
 }
 
-/* Until the keeper is gone, which closes its side; what it still sends is dropped. */
+/* Waits a limited time for the keeper to close its socket. Late results are dropped. */
 static void await_end(struct keeper *keeper)
 {
     struct keeper_result results[KEEPER_RESULTS_AT_ONCE];
@@ -130,7 +130,7 @@ void keeper_stop(struct keeper *keeper, bool with_grace)
         return;
     if (with_grace && send_message(keeper, KEEPER_STOP, 0, NULL, 0))
         await_end(keeper);
-    close(keeper->fd); /* now it ends at once, if it has not */
+    close(keeper->fd); /* a keeper that still runs now exits at once */
     waitpid(keeper->pid, NULL, 0);
     free(keeper);
 }

@@ -23,25 +23,26 @@
 #include "error.h"
 
 enum {
-    KEEPER_MAX_ORDERS = 1024, /* without a result */
+    KEEPER_MAX_ORDERS = 1024, /* the most unfinished orders */
     KEEPER_ORDERS_AT_ONCE = 64,
     KEEPER_MAX_ORDER_BYTES = 1024,
     KEEPER_RESULTS_AT_ONCE = 64,
     KEEPER_PATH_BYTES = 4096
 };
 
-/* What every order begins with, and what its result comes back with. */
+/* Every order must begin with this name, and the order's result repeats it. */
 struct keeper_name {
     uint32_t id, attempt;
 };
 
-/* What to run for an order; all of it belongs to whoever filled it in. */
+/* The command for an order. The `prepare` callback fills it in, and owns all the strings. */
 struct keeper_launch {
     char *const *arguments;
     char *const *environment;
-    const char *output, *error_output; /* paths; a file is there only where something was written */
-    bool appends;  /* to these files, from the first byte; else each replaces what was there, whole,
-                      when the command has ended */
+    const char *output, *error_output; /* paths; empty output makes no file unless `appends` */
+    /* If true, output is appended as it comes. Otherwise it replaces the files when the command
+     * ends. */
+    bool appends;
     bool replaces; /* empty output removes a file left by an earlier run */
     /* The path prefix of unfinished output files. If NULL, they grow beside their final paths. */
     const char *scratch;
@@ -57,7 +58,7 @@ struct keeper_result {
     struct keeper_name name;
     int64_t start_us; /* since 1970 */
     int64_t run_us;
-    uint64_t out_bytes, err_bytes; /* written; where the files are appended to, 0 */
+    uint64_t out_bytes, err_bytes; /* the sizes of the outputs; 0 with `appends` */
     uint8_t exit_status;           /* 126, 127: the command could not be executed */
     uint8_t signal;                /* 0: none */
     uint8_t timed_out;
@@ -79,9 +80,10 @@ struct keeper_settings {
     size_t order_bytes;
     double timeout_s; /* 0: none */
     double grace_s;
-    void *context; /* of the two below, which have the keeper's copy of it */
-    /* In the keeper: what keeper_setup sent; and an order, which becomes a launch. An error of
-     * prepare is the result, with exit status 126 and its text as error output. */
+    void *context; /* the callbacks get the keeper's forked copy */
+    /* Both callbacks run in the keeper. `setup` receives the bytes of keeper_setup, and `prepare`
+     * turns an order into a command. If `prepare` fails, the order ends with status 126 and the
+     * error's text on standard error. */
     void (*setup)(void *context, const void *bytes, size_t size);
     int (*prepare)(void *context, const void *order, struct keeper_launch *launch,
                    struct error *error);
@@ -94,23 +96,24 @@ char **keeper_environment(char *const *own, size_t own_count);
 
 struct keeper;
 
-/* Forks it. Before threads and MPI. */
+/* Forks the keeper. Call this before starting threads or MPI. */
 int keeper_start(const struct keeper_settings *settings, struct keeper **keeper,
                  struct error *error);
 /* Readable when a result has come or the keeper is gone. */
 int keeper_fd(const struct keeper *keeper);
-/* All but take and stop: false when the keeper has no room now, or is gone. */
+/* The next four functions return false if the keeper's socket is full or the keeper is gone. */
 bool keeper_setup(struct keeper *keeper, const void *bytes, size_t size);
-/* At most KEEPER_ORDERS_AT_ONCE, and no more than KEEPER_MAX_ORDERS without a result. */
+/* Queues at most KEEPER_ORDERS_AT_ONCE orders. At most KEEPER_MAX_ORDERS may be unfinished. */
 bool keeper_give(struct keeper *keeper, const void *orders, uint32_t count);
-/* What waits is not run; each gets a result that says that it was ended. */
+/* Cancels the queued orders. Each gets a result with `ended` set. */
 bool keeper_drop(struct keeper *keeper);
-/* As keeper_drop, and what runs is ended. */
+/* As keeper_drop, and also ends the running command. */
 bool keeper_end_all(struct keeper *keeper);
-/* Results that have come, at most max, which is at least KEEPER_RESULTS_AT_ONCE. Returns how many,
- * or -1 when the keeper is gone. */
+/* Takes up to max results without waiting; max must be at least KEEPER_RESULTS_AT_ONCE. Returns
+ * their number, or -1 if the keeper is gone. */
 int keeper_take(struct keeper *keeper, struct keeper_result *results, int max);
-/* Ends what runs, the keeper, and the handle: with grace, or at once. NULL is allowed. */
+/* Ends the running command and the keeper, and frees the handle. Without grace, the command gets
+ * SIGKILL at once. NULL is allowed. */
 void keeper_stop(struct keeper *keeper, bool with_grace);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include "keeper.h"
 
-/* What MPI gave the worker would make an MPI program among the commands take itself for the worker;
- * what onward gave it is the worker's too, but for what marks the processes of the task. */
+/* MPI's variables are removed, or an MPI program among the commands would act as the worker. Of
+ * onward's variables, only those that identify the task's processes stay. */
 static bool is_handed_on(const char *variable)
 {
     static const char *const ours[] = {

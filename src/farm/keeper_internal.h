@@ -9,7 +9,7 @@
 
 enum keeper_message { KEEPER_SETUP = 1, KEEPER_ORDERS, KEEPER_DROP, KEEPER_END_ALL, KEEPER_STOP };
 
-/* Before the bytes of each message to the keeper. */
+/* The header of each message to the keeper. */
 struct keeper_head {
     uint32_t kind, count;
 };
@@ -29,9 +29,9 @@ struct keeper_serving {
     struct keeper_result results[KEEPER_MAX_ORDERS]; /* a ring too */
     uint32_t first_result, result_count;
     int problem;   /* the errno of storing output, as last reported to the worker, or 0 */
-    bool ends;     /* what runs is to end */
-    bool stops;    /* and the keeper behind it */
-    bool orphaned; /* the worker is gone: at once */
+    bool ends;     /* the running command must end */
+    bool stops;    /* the keeper exits after that command */
+    bool orphaned; /* the worker is gone: kill the command and exit */
     unsigned char message[KEEPER_MESSAGE_BYTES];
 };
 
@@ -81,7 +81,8 @@ int keeper_output_keep(struct keeper_output *output, const char *path, bool repl
 /* Forgets what the command wrote. */
 void keeper_output_drop(struct keeper_output *output);
 
-/* keeper_spawn.c: in a process group of its own. Returns its process, or -1 with *problem. */
+/* keeper_spawn.c: starts the command in its own process group. Returns its process ID, or -1 with
+ * an errno in *problem. */
 pid_t keeper_spawn(const struct keeper_launch *launch, int input, int output, int error_output,
                    int *problem);
 /* Returns whether the exited command still has background processes. Processes that started their

@@ -23,7 +23,7 @@ struct keeper_output {
     bool appends;
     const char *scratch, *place;  /* the scratch prefix and final path from struct keeper_launch */
     char path[KEEPER_PATH_BYTES]; /* the file's temporary path */
-    uint64_t size;                /* of the file */
+    uint64_t size;                /* the bytes written to the file */
     /* how many bytes are buffered, and how many of them are in the file */
     size_t held, written;
     unsigned char bytes[PIECE_BYTES];
@@ -71,7 +71,7 @@ void keeper_output_destroy(struct keeper_output *output)
     free(output);
 }
 
-/* The directory of path, made when it is missing. */
+/* Creates the parent directory of path if it is missing. Returns 0 or an errno. */
 static int make_parent(const char *path)
 {
     char directory[KEEPER_PATH_BYTES];

@@ -21,7 +21,7 @@ enum { FIRST_FREE_FD = 3, LIMITED_US = 1000000, LOOK_US = 200000 };
 static bool set_up(struct keeper_serving *serving)
 {
     sigset_t all, child;
-    setsid(); /* what ends the worker's process group by a signal would keep us from cleaning up */
+    setsid(); /* the keeper must survive a signal to the worker's group, to clean up */
     prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);

@@ -1,7 +1,7 @@
-/* keeper_spawn.c - starts a command, and kills what is below the keeper.
+/* keeper_spawn.c - starts a command, and kills the keeper's descendants.
  *
- * vfork, since it is what a rate of thousands a second needs: the child borrows the keeper's memory
- * until it executes the command, so it touches nothing but its own stack and *problem. */
+ * Thousands of starts a second need vfork. The child shares the keeper's memory until exec, so it
+ * may write only to its own stack and *problem. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -39,8 +39,8 @@ static const char *find_program(const char *name, char *path, size_t path_bytes)
     return name;
 }
 
-/* In the child, until it is the command. PR_SET_PDEATHSIG counts from here: a keeper that died
- * before has another one as the parent. */
+/* Executes the command in the child. getppid() detects a keeper that died before PR_SET_PDEATHSIG
+ * was set. */
 static void become(const char *program, const struct keeper_launch *launch, const int *fds,
                    pid_t keeper, volatile int *problem)
 {

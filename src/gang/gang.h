@@ -1,11 +1,9 @@
-/* gang.h - a gang: one command a rank, all at once, started again under new ranks when one of them
- * fails or the lineup changes.
+/* gang.h - a gang runs one command per rank, all at once. All ranks restart when one fails or the
+ * lineup changes. Each start is a new generation.
  *
- * The controller has the say (gang_control.c): when every worker has nothing running it gives out
- * ranks, an address and a port, under a generation that grows by one; when one rank failed, or the
- * lineup changed, it has all of them end, and begins again. A worker (gang_worker.c) has a keeper
- * for each of its ranks. It says over and over how it stands, and the controller says over and over
- * what it wants, so that no message is one that must not be lost. */
+ * The controller (gang_control.c) waits until no command runs, and then assigns ranks, an address
+ * and a port. A worker (gang_worker.c) has one keeper per rank. Both sides repeat their whole state
+ * at intervals, so any message may be lost. */
 #ifndef GANG_GANG_H
 #define GANG_GANG_H
 
@@ -17,20 +15,20 @@
 
 enum {
     GANG_MAX_PER_WORKER = 256,
-    GANG_MAX_MEMBERS = 16384, /* as the core's */
+    GANG_MAX_MEMBERS = 16384, /* the same limit as in src/core */
     GANG_ADDRESS_BYTES = 256,
     GANG_TEXT_BYTES = 256
 };
 
 struct gang_settings {
     uint32_t per_worker;
-    uint32_t max_restarts; /* after a rank that failed; a change of the lineup takes none */
+    uint32_t max_restarts; /* counts failed ranks, not changes of the lineup */
     double grace_s;
     bool tee;
     char *const *command;
 };
 
-/* What a rank is; also the keeper's order. */
+/* The keeper's order for one rank. */
 struct gang_order {
     struct keeper_name name; /* id: the rank; attempt: the generation, from 1 */
     uint32_t world_size, local_rank, local_world_size, group_rank, group_world_size;
@@ -39,25 +37,25 @@ struct gang_order {
     char address[GANG_ADDRESS_BYTES];
 };
 
-/* Controller to worker: what is wanted. */
+/* The controller's message to a worker: whether its ranks should run. */
 struct gang_wish {
-    uint64_t sequence; /* of what is wanted; the worker says it back */
+    uint64_t sequence; /* grows with each new wish; the worker echoes it */
     bool runs;
-    struct gang_order first; /* of the worker's first rank; the others follow it */
+    struct gang_order first; /* the worker's first rank; its other ranks are consecutive */
 };
 
-/* Worker to controller: how it stands. */
+/* A worker's message to the controller: the state of its ranks. */
 struct gang_standing {
-    uint64_t sequence;   /* of the newest wish */
-    uint32_t generation; /* newest that was begun here; 0: none */
+    uint64_t sequence;   /* echoes the newest wish */
+    uint32_t generation; /* the newest generation started here, or 0 */
     uint32_t running, succeeded;
-    uint32_t port; /* a free one, for when rank 0 is here */
-    bool failed;   /* some rank of this generation did, first */
+    uint32_t port; /* a free port, in case this worker gets rank 0 */
+    bool failed;   /* if set, the fields below describe this generation's first failure */
     uint32_t failed_rank;
     uint8_t exit_status, signal;
 };
 
-/* gang_command.c: what the keeper needs to know. setup gets the run directory. */
+/* gang_command.c: the context and callbacks of struct keeper_settings. */
 struct gang_command;
 struct gang_command *gang_command_create(const struct gang_settings *settings, const char *task);
 void gang_command_destroy(struct gang_command *command);
@@ -67,7 +65,7 @@ int gang_command_prepare(void *gang_command, const void *order, struct keeper_la
 /* RUN/logs/rank-R.KIND */
 void gang_log_path(const char *run, uint32_t rank, const char *kind, char *path, size_t path_bytes);
 
-/* gang_control.c */
+/* gang_control.c. Functions with a `context` belong to struct onward_service (member.h). */
 struct gang_control;
 struct gang_control *gang_control_create(const struct gang_settings *settings);
 void gang_control_destroy(struct gang_control *control);
@@ -87,7 +85,8 @@ void gang_take_answer(void *context, const void *bytes, size_t size);
 void gang_idle(void *context);
 int gang_work(struct gang_worker *worker, struct onward *ow);
 
-/* gang_tee.c: what is appended to a file from now on, line by line, with the rank before it. */
+/* gang_tee.c: copies the new lines of a rank's log to descriptor `to`, each with the rank in
+ * front. */
 struct gang_tee {
     int fd; /* -1: none */
     uint64_t offset;
@@ -95,7 +94,7 @@ struct gang_tee {
     int to;
 };
 void gang_tee_begin(struct gang_tee *tee, const char *path, uint32_t rank, int to);
-/* to_end: also a line that has no end. */
+/* With to_end, also copies an unfinished last line. */
 void gang_tee_look(struct gang_tee *tee, bool to_end);
 void gang_tee_close(struct gang_tee *tee);
 

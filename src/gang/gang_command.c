@@ -1,5 +1,5 @@
-/* gang_command.c - from an order to what is executed: in the keeper. The variables are those of
- * torchrun, so that what runs under it runs here. */
+/* gang_command.c - turns a gang_order into a command with torchrun's environment variables. This
+ * code runs in the keeper. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

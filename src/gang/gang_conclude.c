@@ -1,4 +1,4 @@
-/* gang_conclude.c - reads gang.json of a gang that failed, and hands on how its rank ended. */
+/* gang_conclude.c - see gang_conclude.h. The controller records the failed rank in gang.json. */
 #include "gang_conclude.h"
 
 #include <jansson.h>

@@ -1,7 +1,7 @@
-/* gang_control.c - the controller's side of a gang: when it starts, ends, and starts again.
+/* gang_control.c - the controller's side of a gang: decides when the ranks start, end and restart.
  *
- * What has to outlive the controller, the generation and how many restarts were used, is in
- * gang.json of the run directory before a generation begins. */
+ * The generation and the count of restarts must outlive the controller. Both are saved to gang.json
+ * before a generation begins. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,12 +30,13 @@ struct gang_control {
     struct onward *ow;
     struct gang_member *members;
     uint32_t member_count, worker_count;
-    bool runs; /* the newest generation was begun, and nothing speaks against it */
+    bool runs; /* the ranks of the newest generation should be running */
     bool complete;
     uint32_t generation, restarts;
-    uint64_t sequence;       /* of what is wanted of the workers */
-    int64_t say_ns;          /* when next */
-    int64_t begun_s, base_s; /* steps are seconds: of this controller, and before it */
+    uint64_t sequence; /* see struct gang_wish */
+    int64_t say_ns;    /* when the wishes are sent again */
+    /* A gang's steps are seconds: base_s under earlier controllers, plus the time since begun_s. */
+    int64_t begun_s, base_s;
     struct error error;
 };
 
@@ -45,7 +46,7 @@ struct gang_control *gang_control_create(const struct gang_settings *settings)
     if (!control)
         return NULL;
     control->settings = *settings;
-    control->sequence = (uint64_t)clock_ns(); /* no worker has it from a controller before */
+    control->sequence = (uint64_t)clock_ns(); /* differs from any earlier controller's */
     return control;
 }
 
@@ -61,9 +62,6 @@ void gang_control_open(struct gang_control *control, struct onward *ow)
 {
     control->ow = ow;
 }
-
-/* ---- gang.json ----------------------------------------------------------------------------------
- */
 
 static int64_t steps(const struct gang_control *control)
 {
@@ -92,23 +90,20 @@ int64_t gang_lead(void *context)
     struct gang_control *control = ((struct member *)context)->control;
     const char *run = onward_run_directory(control->ow);
     char path[PATH_BYTES + 16];
-    json_t *gang = run_file_load(run, "gang.json"); /* none yet: zeros */
+    json_t *gang = run_file_load(run, "gang.json"); /* a missing file gives zeros */
     control->generation = (uint32_t)json_integer_value(json_object_get(gang, "generation"));
     control->restarts = (uint32_t)json_integer_value(json_object_get(gang, "restarts"));
     control->base_s = json_integer_value(json_object_get(gang, "seconds"));
     control->complete = json_is_true(json_object_get(gang, "complete"));
-    /* It ended as failed: whoever resumes it means to give it its restarts again. */
+    /* A gang that is resumed after failing gets all its restarts again. */
     if (json_object_get(gang, "rank"))
         control->restarts = 0;
     json_decref(gang);
     snprintf(path, sizeof path, "%s/restart", run);
-    mkdir(path, 0777); /* for the command's use; if it cannot be made the command will say so */
+    mkdir(path, 0777); /* ONWARD_RESTART_DIR; the command will report a failure */
     control->base_s = control->base_s < RUNDIR_ENDLESS_STEPS ? control->base_s : 0;
     return steps(control);
 }
-
-/* ---- members ------------------------------------------------------------------------------------
- */
 
 static struct gang_member *find(struct gang_control *control, uint32_t member)
 {
@@ -118,7 +113,7 @@ static struct gang_member *find(struct gang_control *control, uint32_t member)
     return NULL;
 }
 
-/* Members of one host stand together, and hosts in the order in which they come up. */
+/* Returns where to insert a member, so that the members of a host are adjacent. */
 static uint32_t place_of(const struct gang_member *list, uint32_t count, const char *host)
 {
     uint32_t place = count;
@@ -127,7 +122,7 @@ static uint32_t place_of(const struct gang_member *list, uint32_t count, const c
     return place > 0 ? place : count;
 }
 
-/* Something else is wanted from now on. */
+/* Changes the wish, and has it sent at once. */
 static void want(struct gang_control *control, bool runs)
 {
     control->runs = runs;
@@ -155,7 +150,7 @@ void gang_members(void *context, const struct onward_member *members, uint32_t c
     free(control->members);
     control->members = list;
     control->member_count = count;
-    want(control, false); /* under other ranks from now on */
+    want(control, false); /* all commands must restart with new ranks */
 }
 
 void gang_request(void *context, uint32_t from, const void *bytes, size_t size)
@@ -169,10 +164,7 @@ void gang_request(void *context, uint32_t from, const void *bytes, size_t size)
         control->generation = member->standing.generation;
 }
 
-/* ---- what happens next
- * ---------------------------------------------------------------------------- */
-
-/* And know that they were to. */
+/* Returns true once every member has seen the wish to stop, and has no running rank. */
 static bool all_have_ended(const struct gang_control *control)
 {
     for (uint32_t i = 0; i < control->member_count; i++)
@@ -204,8 +196,7 @@ static uint32_t count_workers(const struct gang_control *control, const char *ho
     return count;
 }
 
-/* By the name that whoever started the task has for the host: what it calls itself may mean nothing
- * on the others. */
+/* Uses the name from the task's host list, because a host's own name may not resolve elsewhere. */
 static void find_address(const char *host, bool is_only, char *address)
 {
     char name[PLACE_NAME_BYTES];
@@ -214,7 +205,7 @@ static void find_address(const char *host, bool is_only, char *address)
     snprintf(address, GANG_ADDRESS_BYTES, "%s", is_only ? "127.0.0.1" : listed);
 }
 
-/* Ranks in the order of the members; the first one's host has the port. */
+/* Assigns ranks in the order of the members. Rank 0 supplies MASTER_ADDR and MASTER_PORT. */
 static void give_ranks(struct gang_control *control)
 {
     uint32_t per_worker = control->settings.per_worker, hosts = count_hosts(control);
@@ -266,7 +257,7 @@ static void describe(const struct gang_standing *standing, char *text, size_t te
                  standing->exit_status);
 }
 
-/* It is told in the event log; then everyone ends, and all begins again, if it may. */
+/* Logs a failed rank and ends all ranks. The task fails if no restart is left. */
 static void fail(struct gang_control *control, const struct gang_standing *standing)
 {
     char text[GANG_TEXT_BYTES], what[GANG_TEXT_BYTES / 2];

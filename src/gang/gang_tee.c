@@ -1,4 +1,5 @@
-/* gang_tee.c - follows the file that a rank writes to, so that neither waits for the other. */
+/* gang_tee.c - follows a rank's log file. Unlike a pipe, a file never makes the rank wait for its
+ * reader. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +20,7 @@ void gang_tee_begin(struct gang_tee *tee, const char *path, uint32_t rank, int t
     tee->offset = tee->fd >= 0 && fstat(tee->fd, &status) == 0 ? (uint64_t)status.st_size : 0;
 }
 
-/* One line, or as much of a long one as fits. False: there is none yet. */
+/* Copies one line, or the first part of a long one. Returns false if no line is ready. */
 static bool show_line(struct gang_tee *tee, bool to_end)
 {
     char line[LINE_BYTES + 32];

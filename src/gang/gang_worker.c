@@ -1,4 +1,5 @@
-/* gang_worker.c - the worker's side of a gang: does what is wanted, says how it stands. */
+/* gang_worker.c - the worker's side of a gang: starts and ends its ranks, and reports their
+ * state. */
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -10,19 +11,19 @@
 #include "gang.h"
 #include "member.h"
 
-/* Looks every WAIT_MS, and QUICK_MS while it is likely that more comes at once. */
+/* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
 enum { SAY_NS = 50000000, GONE_EXIT = 70, KILL_S = 3, RESULTS = KEEPER_RESULTS_AT_ONCE };
 
 struct gang_worker {
     const struct gang_settings *settings;
     struct onward *ow;
-    struct keeper **keepers; /* one a rank */
-    struct gang_tee *tees;   /* two a rank */
+    struct keeper **keepers; /* one per rank */
+    struct gang_tee *tees;   /* two per rank: stdout and stderr */
     struct gang_standing standing;
     bool ending;
-    int64_t say_ns;   /* when next */
-    int64_t quick_ns; /* until then it looks often */
+    int64_t say_ns;   /* when the standing is sent again */
+    int64_t quick_ns; /* the end of polling every QUICK_MS */
 };
 
 struct gang_worker *gang_worker_create(const struct gang_settings *settings,
@@ -57,7 +58,7 @@ void gang_worker_open(struct gang_worker *worker, struct onward *ow)
     worker->ow = ow;
 }
 
-/* One that nobody listens at now; 0: none. */
+/* Returns a TCP port that is free now, or 0. */
 static uint32_t free_port(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
@@ -168,7 +169,7 @@ static void say(struct gang_worker *worker)
         return;
     if (standing->running == 0)
         standing->port = free_port();
-    /* One that does not get through is followed by another. */
+    /* A failed send does no harm, because the message is repeated. */
     onward_send(worker->ow, 0, standing, sizeof *standing);
     worker->say_ns = clock_ns() + SAY_NS;
 }

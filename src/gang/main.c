@@ -29,7 +29,7 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
         settings->max_restarts = member_option_count(state, value, 0, 1000000);
         return 0;
     case KEY_GRACE:
-        settings->grace_s = strtod(value, NULL); /* the launcher has looked at it */
+        settings->grace_s = strtod(value, NULL); /* the launcher has validated the value */
         return 0;
     case KEY_TEE:
         settings->tee = true;
@@ -47,7 +47,7 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
 
 static void gang_changed(void *context)
 {
-    (void)context; /* what was lost is said again anyway */
+    (void)context; /* messages are repeated, so a change needs no action */
 }
 
 static const struct onward_service service = {NULL,         gang_lead,  gang_members,
@@ -72,7 +72,7 @@ static int start(const struct gang_settings *settings, const struct onward_optio
     struct onward_options options = *defaults;
     struct member member = {gang_control_create(settings), gang_worker_create(settings, keepers),
                             settings};
-    options.subtask_count = SUBTASKS; /* as many workers as there are */
+    options.subtask_count = SUBTASKS; /* enough for any number of workers */
     options.step_count = RUNDIR_ENDLESS_STEPS;
     options.program = "gang";
     int code = member_take_part(&program, &member, &options);

@@ -12,9 +12,9 @@
 #include "file.h"
 
 enum {
-    HEAD_BYTES = 29, /* of the first line */
+    HEAD_BYTES = 29, /* the length of the first line */
     BUFFER_BYTES = 1 << 18,
-    EVERY = 64, /* subtasks of which one offset is kept */
+    EVERY = 64, /* the index has one offset for so many subtasks */
     MAX_COMMANDS = 1 << 28,
     PER_DIRECTORY = 1000
 };
@@ -80,7 +80,7 @@ void commands_discard(struct commands_writer *writer)
     free(writer);
 }
 
-/* All of `from`, to `to`, or compared with it: *same. */
+/* Copies one file to another. With `compare`, only sets *same to whether their bytes match. */
 static int copy_all(int from, int to, bool compare, bool *same, const char *path,
                     struct error *error)
 {
@@ -150,16 +150,17 @@ struct commands {
     int fd;
     uint32_t count;
     uint64_t size;
-    uint64_t *index; /* the offset of each EVERYth; NULL: none */
-    char *buffer;    /* what was read last: bytes of it at offset at */
+    uint64_t *index; /* the offset of every EVERYth command, or NULL */
+    char *buffer;    /* holds `bytes` bytes of the file from offset `at` */
     uint64_t at;
     size_t bytes;
-    uint32_t next;        /* the subtask behind the one that was found last, */
-    uint64_t next_offset; /* and where it begins */
+    uint32_t next;        /* the subtask after the last one found */
+    uint64_t next_offset; /* the offset of subtask `next` */
     char path[4096];
 };
 
-/* The bytes from offset on, as many as are at hand; 0 at the end of the file. */
+/* Gives the buffered bytes from offset on, and reads more if needed. *count is 0 at the end of the
+ * file. */
 static int look_at(struct commands *commands, uint64_t offset, const char **bytes, size_t *count,
                    struct error *error)
 {
@@ -175,7 +176,7 @@ static int look_at(struct commands *commands, uint64_t offset, const char **byte
     return ONWARD_OK;
 }
 
-/* The offset behind the NUL that ends the command at offset. */
+/* Sets *behind to the offset of the command after the one at `offset`. */
 static int skip_one(struct commands *commands, uint64_t offset, uint64_t *behind,
                     struct error *error)
 {
@@ -279,7 +280,7 @@ int commands_find(struct commands *commands, uint32_t subtask, uint64_t *offset,
         return error_set(error, ONWARD_ERR_ARGUMENT, "%s: command %u of %u", commands->path,
                          subtask, commands->count);
     uint32_t at = commands->next;
-    if (subtask < at || subtask - at >= EVERY) { /* not a little ahead of the one before */
+    if (subtask < at || subtask - at >= EVERY) { /* too far to scan from the last lookup */
         at = subtask / EVERY * EVERY;
         commands->next_offset = commands->index[subtask / EVERY];
     }

@@ -1,11 +1,11 @@
-/* commands.h - what a farm is to run: one file of the run directory, so that a task goes on with
- * the same commands whatever becomes of the input that they were made from.
+/* commands.h - the file `commands' in a farm's run directory. With this copy, a task can resume
+ * even if the user's input has changed or is gone.
  *
  *     onward-commands 1 COUNT\n     COUNT right-aligned to 10 columns
  *     COMMAND\0 COMMAND\0 ...
  *
- * A command holds any bytes but NUL (newlines too). Subtask k, from 0, is the command behind k
- * NULs. Readers find it by its offset, so that only short messages pass between them. */
+ * A command holds any bytes but NUL (newlines too). Subtask k, from 0, follows the first k NULs.
+ * The controller sends workers a command's offset instead of its text, to keep messages short. */
 #ifndef FARM_COMMANDS_H
 #define FARM_COMMANDS_H
 
@@ -16,31 +16,30 @@
 
 #include "error.h"
 
-enum { COMMANDS_MAX_BYTES = 131071 }; /* of one command with its NUL; what execve(2) takes */
+enum { COMMANDS_MAX_BYTES = 131071 }; /* includes the NUL; the limit of execve(2) */
 
-/* Writing: to an anonymous file first, so that bad input leaves nothing behind. */
+/* A writer fills an anonymous file first, so that bad input leaves nothing behind. */
 struct commands_writer;
 int commands_begin(struct commands_writer **writer, struct error *error);
 /* Appends one command of length bytes, which may not hold NUL. ERR_INPUT when it is too long. */
 int commands_add(struct commands_writer *writer, const char *command, size_t length,
                  struct error *error);
 uint32_t commands_added(const struct commands_writer *writer);
-/* Puts all of it at path, atomically; what is there already stays when it is the same, and is
- * ERR_OTHER_TASK when it is not. */
+/* Stores the commands at path, atomically. An existing file is never replaced; if it differs, the
+ * result is ERR_OTHER_TASK. */
 int commands_publish(struct commands_writer *writer, const char *path, struct error *error);
 /* Prints each command, followed by a newline. */
 int commands_print(struct commands_writer *writer, FILE *to, struct error *error);
 void commands_discard(struct commands_writer *writer); /* NULL is allowed */
 
-/* Where what a subtask (here from 1) wrote is: RUN/logs/T/N.KIND, KIND being out or err, T being N
- * divided by 1000. */
+/* Builds the path RUN/logs/T/N.KIND of a subtask's output. N is the subtask, counted from 1 here,
+ * and T is N / 1000. KIND is out or err. */
 void commands_output_path(const char *run, uint32_t subtask, const char *kind, char *path,
                           size_t path_bytes);
 
-/* Reading. */
 struct commands;
-/* with_index: for commands_find; reads the whole file once, and keeps 8 bytes for each 64
- * commands. */
+/* commands_find and commands_text need with_index. The index costs one pass over the file, and 8
+ * bytes per 64 commands. */
 int commands_open(const char *path, bool with_index, struct commands **commands,
                   struct error *error);
 void commands_close(struct commands *commands); /* NULL is allowed */

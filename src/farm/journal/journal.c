@@ -20,7 +20,7 @@ static const char magic[] = "onward farm journal 1";
 
 struct journal {
     int fd;
-    uint64_t size; /* of what is whole */
+    uint64_t size; /* the file's length after the last successful flush */
     uint32_t waiting;
     bool unsynced;
     struct journal_record records[MAX_WAITING];
@@ -52,7 +52,6 @@ static int take_head(const struct journal_record *record, uint32_t subtask_count
     return ONWARD_OK;
 }
 
-/* A final or other record of a subtask that exists. */
 static bool is_good(const struct journal_record *record, uint32_t subtask_count)
 {
     if (record->check != check_of(record) || record->kind <= JOURNAL_HEAD ||
@@ -61,7 +60,7 @@ static bool is_good(const struct journal_record *record, uint32_t subtask_count)
     return record->kind <= JOURNAL_HOST || record->subtask < subtask_count;
 }
 
-/* From *offset on, which then is behind the last whole record. */
+/* Reads from *offset on, and advances *offset past the last whole record. */
 static int read_records(int fd, const char *path, uint32_t subtask_count, uint64_t *offset,
                         journal_visit *visit, void *context, uint32_t *damaged, struct error *error)
 {
@@ -129,7 +128,8 @@ static int fail(const struct journal *journal, struct error *error)
     return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", journal->path);
 }
 
-/* What a kill or a full disk left of a record becomes one that does not fit its checksum. */
+/* Pads a partly written last record with zeros, so that later records are aligned. Readers skip it
+ * by its checksum. */
 static int fill_torn_end(struct journal *journal, struct error *error)
 {
     static const char nothing[sizeof(struct journal_record)];
@@ -157,7 +157,7 @@ int journal_open(const char *path, uint32_t subtask_count, struct journal **resu
     snprintf(journal->path, sizeof journal->path, "%s", path);
     journal->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
     int code = journal->fd < 0 ? fail(journal, error) : fill_torn_end(journal, error);
-    /* A first record that was torn says nothing of anybody: it is done again. */
+    /* A torn head record holds no results, so the journal can start anew. */
     if (code == ONWARD_OK && journal->size <= sizeof head &&
         (journal->size == 0 ||
          pread(journal->fd, journal->records, sizeof head, 0) != (ssize_t)sizeof head ||
@@ -196,7 +196,7 @@ int journal_add(struct journal *journal, const struct journal_record *record)
     return ONWARD_OK;
 }
 
-/* What could be written in part is taken away again, so that records stay at their places. */
+/* A partial write is truncated away, so that records stay aligned. */
 int journal_flush(struct journal *journal, struct error *error)
 {
     size_t size = journal->waiting * sizeof *journal->records;

@@ -1,10 +1,8 @@
-/* journal.h - what became of each subtask of a farm: a file of the run directory to which the
- * controller appends, and of which a kill at any instant loses nothing that was flushed.
+/* journal.h - the append-only file in which a farm's controller records each subtask's outcome.
+ * Flushed records survive a kill at any instant.
  *
- * The file is records of 64 bytes, each with a checksum; the first says whose it is. A record that
- * does not fit its checksum (torn by a kill, or by a full disk) is passed over, and the next one
- * begins at the next multiple of 64. Numbers are as they are in memory: the file belongs to one
- * kind of machine. Subtasks are numbered from 0 here. */
+ * Each record has 64 bytes and a checksum. Readers skip a record that a kill or a full disk has
+ * torn. Numbers use the machine's byte order. Subtasks are numbered from 0 here. */
 #ifndef FARM_JOURNAL_H
 #define FARM_JOURNAL_H
 
@@ -14,14 +12,14 @@
 #include "error.h"
 
 enum journal_kind {
-    JOURNAL_HEAD = 1,    /* subtask: how many there are */
-    JOURNAL_INCARNATION, /* begins: what is below is of this one (start_us) */
-    JOURNAL_HOST,        /* host: a number, name: its name */
+    JOURNAL_HEAD = 1,    /* the first record; `subtask` is the number of subtasks */
+    JOURNAL_INCARNATION, /* start_us is a new incarnation, run_us the launcher's start */
+    JOURNAL_HOST,        /* gives the number `host` a `name` */
     JOURNAL_DONE,        /* final */
     JOURNAL_TRIED,       /* an attempt failed, and there will be another */
     JOURNAL_FAILED,      /* final: the last attempt failed */
-    JOURNAL_LOST,        /* a worker that had the subtask alone was lost */
-    JOURNAL_POISON       /* final: that happened too often */
+    JOURNAL_LOST,        /* a worker was lost while it held only this subtask */
+    JOURNAL_POISON       /* final: the subtask took down too many workers */
 };
 
 enum { JOURNAL_HOST_BYTES = 48 };
@@ -29,15 +27,15 @@ enum { JOURNAL_HOST_BYTES = 48 };
 struct journal_record {
     uint32_t check, subtask;
     uint8_t kind;        /* enum journal_kind */
-    uint8_t exit_status; /* of the attempt; 0 when a signal ended it */
-    uint8_t signal;      /* that ended it; 0: none */
+    uint8_t exit_status; /* 0 if a signal ended the attempt */
+    uint8_t signal;      /* 0 if the command exited */
     uint8_t timed_out;
     uint32_t host;
     union {
         struct {
-            int64_t start_us;              /* since 1970 */
-            int64_t run_us;                /* how long it took */
-            uint64_t out_bytes, err_bytes; /* of its standard output and error output */
+            int64_t start_us; /* since 1970 */
+            int64_t run_us;
+            uint64_t out_bytes, err_bytes; /* the sizes of stdout and stderr */
             uint32_t attempt, member;      /* attempt: from 1 */
             uint64_t reserved;
         };
@@ -47,30 +45,29 @@ struct journal_record {
 
 struct journal;
 
-/* One record, in the order of the file. */
 typedef void journal_visit(void *context, const struct journal_record *record);
 
-/* Reads the journal at path, if there is one, and hands each good record but the first to visit.
- * *damaged (may be NULL) counts those that were passed over. ERR_OTHER_TASK when it is of another
- * number of subtasks. A missing file is an empty journal. */
+/* Calls visit for each valid record after the head, in order. *damaged, if not NULL, counts the
+ * skipped records. A missing file is an empty journal. A journal with another subtask_count is
+ * ERR_OTHER_TASK. */
 int journal_read(const char *path, uint32_t subtask_count, journal_visit *visit, void *context,
                  uint32_t *damaged, struct error *error);
 
-/* The same for what has come since an earlier call: *offset is 0 at first. A record that is not
- * whole yet is left for the next call. */
+/* As journal_read, but continues from *offset, which is 0 at first. An incomplete last record is
+ * left for the next call. */
 int journal_follow(const char *path, uint32_t subtask_count, uint64_t *offset, journal_visit *visit,
                    void *context, struct error *error);
 
-/* Opens it for appending; makes it where there is none. */
+/* Opens the journal for appending, and creates it if needed. */
 int journal_open(const char *path, uint32_t subtask_count, struct journal **journal,
                  struct error *error);
-void journal_close(struct journal *journal); /* what was not flushed is dropped; NULL is allowed */
+void journal_close(struct journal *journal); /* drops unflushed records; NULL is allowed */
 
-/* Appends to memory. ERR_LIMIT when as much waits to be flushed as there is room for. */
+/* Buffers a record. Returns ERR_LIMIT if the buffer is full and needs a flush. */
 int journal_add(struct journal *journal, const struct journal_record *record);
-/* All that was added is in the file when this returns OK: the process may die. */
+/* Writes the buffered records, so that they survive the death of the process. */
 int journal_flush(struct journal *journal, struct error *error);
-/* All that was flushed is on the disk when this returns OK: the host may die. */
+/* Syncs the flushed records, so that they survive the death of the host. */
 int journal_sync(struct journal *journal, struct error *error);
 
 #endif
