@@ -206,15 +206,16 @@ void farm_request(void *context, uint32_t member, const void *bytes, size_t size
     }
     if (report.hello)
         take_hello(control, slot, held, report.held_count);
+    struct farm_member *sender = &control->members[slot];
     if (report.slot)
-        control->members[slot].slot = report.slot;
-    control->members[slot].problem = report.problem;
-    if (report.behind != control->members[slot].behind)
+        sender->slot = report.slot;
+    if (report.behind != sender->behind)
         tell_background(control, report.behind);
-    control->members[slot].behind = report.behind;
-    control->members[slot].sequence = report.sequence;
-    control->members[slot].want = report.want;
-    control->members[slot].due = true;
+    sender->problem = report.problem;
+    sender->behind = report.behind;
+    sender->sequence = report.sequence;
+    sender->want = report.want;
+    sender->due = true;
 }
 
 static bool is_slot_taken(const struct farm_control *control, uint16_t slot)

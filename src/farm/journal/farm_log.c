@@ -74,8 +74,7 @@ void farm_log_take(struct farm_log *log, const struct journal_record *record)
 {
     if (record->kind == JOURNAL_HOST)
         journal_hosts_add(&log->hosts, record->host, record->name);
-    if (record->kind != JOURNAL_DONE && record->kind != JOURNAL_FAILED &&
-        record->kind != JOURNAL_POISON)
+    if (!journal_is_final(record))
         return;
     commands_text(log->commands, record->subtask, log->text, NULL);
     struct journal_row row = journal_row_of(record, &log->hosts, log->text);

@@ -43,6 +43,13 @@ struct journal_record {
     };
 };
 
+/* A final record settles its subtask: no further attempt follows. */
+static inline bool journal_is_final(const struct journal_record *record)
+{
+    return record->kind == JOURNAL_DONE || record->kind == JOURNAL_FAILED ||
+           record->kind == JOURNAL_POISON;
+}
+
 struct journal;
 
 typedef void journal_visit(void *context, const struct journal_record *record);

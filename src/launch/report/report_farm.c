@@ -92,8 +92,7 @@ static void take(void *context, const struct journal_record *record)
         journal_hosts_add(&facts->hosts, record->host, record->name);
     else if (record->kind == JOURNAL_TRIED || record->kind == JOURNAL_LOST)
         facts->repeated++;
-    else if (record->kind == JOURNAL_DONE || record->kind == JOURNAL_FAILED ||
-             record->kind == JOURNAL_POISON)
+    else if (journal_is_final(record))
         take_end(facts, record);
 }
 

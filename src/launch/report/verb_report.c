@@ -14,32 +14,17 @@
 #include "verb.h"
 
 struct report_input {
-    const char *directory; /* NULL: the default */
+    struct task_names names;
     const char *output;
-    char **tasks;
-    int count;
 };
 
 static error_t parse_report(int key, char *text, struct argp_state *state)
 {
     struct report_input *input = state->input;
-    switch (key) {
-    case 'd':
-        input->directory = text;
-        return 0;
-    case 'o':
-        input->output = text;
-        return 0;
-    case ARGP_KEY_ARG:
-        input->tasks[input->count++] = text;
-        return 0;
-    case ARGP_KEY_SUCCESS:
-        if (input->count == 0)
-            options_refuse("report: expected a TASK; `onward status' lists them");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    if (key != 'o')
+        return task_parse_many("report", key, text, state, &input->names);
+    input->output = text;
+    return 0;
 }
 
 static const struct argp_option table[] = {
@@ -58,7 +43,7 @@ static const struct argp report_argp = {
 static int add_task(const struct report_input *input, const char *name, json_t *tasks,
                     struct error *error)
 {
-    struct task_options options = {.directory = input->directory, .task = name};
+    struct task_options options = {.directory = input->names.directory, .task = name};
     struct rundir *rundir;
     struct standing standing;
     json_t *task = NULL;
@@ -130,18 +115,17 @@ static int write_page(const char *path, json_t *tasks, struct error *error)
 static int report_main(int argc, char **argv)
 {
     struct error error;
-    struct report_input input = {.output = "report.html",
-                                 .tasks = calloc((size_t)argc + 1, sizeof *input.tasks)};
+    struct report_input input = {.output = "report.html"};
     json_t *tasks = json_array();
     int code = ONWARD_OK;
-    if (!input.tasks || !tasks)
+    if (!tasks)
         options_refuse("report: out of memory");
     options_parse(&report_argp, "onward report", argc, argv, &input);
-    for (int i = 0; i < input.count && code == ONWARD_OK; i++)
-        code = add_task(&input, input.tasks[i], tasks, &error);
+    for (int i = 0; i < input.names.count && code == ONWARD_OK; i++)
+        code = add_task(&input, input.names.list[i], tasks, &error);
     if (code == ONWARD_OK)
         code = write_page(input.output, tasks, &error);
-    free(input.tasks);
+    free(input.names.list);
     json_decref(tasks);
     return code == ONWARD_OK ? 0 : say_error(&error);
 }

@@ -36,9 +36,8 @@ static bool is_text(const char *found, size_t size, const char *text)
     return strlen(text) == size && !memcmp(found, text, size);
 }
 
-/* Rewrites the variable: removes the hosts of job `dropped`, and adds `hosts` for `job`. */
-static int rewrite(const char *dropped, const struct hosts *hosts, const char *job,
-                   struct error *error)
+/* Replaces the job's entries in the variable by `hosts`, which may be NULL. */
+static int rewrite(const struct hosts *hosts, const char *job, struct error *error)
 {
     char *text = NULL;
     size_t size;
@@ -47,7 +46,7 @@ static int rewrite(const char *dropped, const struct hosts *hosts, const char *j
     FILE *stream = open_memstream(&text, &size);
     const char *comma = "";
     while (stream && take_entry(&before, &entry)) {
-        if (is_text(entry.job, entry.job_size, dropped))
+        if (is_text(entry.job, entry.job_size, job))
             continue;
         fprintf(stream, "%s%.*s=%.*s", comma, (int)entry.host_size, entry.host, (int)entry.job_size,
                 entry.job);
@@ -65,12 +64,12 @@ static int rewrite(const char *dropped, const struct hosts *hosts, const char *j
 
 int slurm_joined_add(const struct hosts *hosts, const char *job, struct error *error)
 {
-    return rewrite(job, hosts, job, error);
+    return rewrite(hosts, job, error);
 }
 
 int slurm_joined_drop(const char *job, struct error *error)
 {
-    return rewrite(job, NULL, job, error);
+    return rewrite(NULL, job, error);
 }
 
 bool slurm_joined_find(const char *host, char job[SLURM_JOINED_JOB_BYTES])

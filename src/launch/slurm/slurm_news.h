@@ -3,9 +3,6 @@
 #ifndef LAUNCH_SLURM_NEWS_H
 #define LAUNCH_SLURM_NEWS_H
 
-#include <stdbool.h>
-#include <sys/types.h>
-
 #include "batch.h"
 
 /* Listens through child processes. `stop` does not end them: the caller does (child_kill_all).

@@ -5,6 +5,8 @@
 #include "batch.h"
 #include "options.h"
 
+#include <stdlib.h>
+
 enum { KEY_WAIT = 1000 }; /* No verb may use this key. */
 
 static const double max_wait_s = 86400;
@@ -51,6 +53,22 @@ error_t task_parse_one(const char *verb, int key, const char *text, struct argp_
     if (key == ARGP_KEY_SUCCESS && !options->task)
         options_refuse("%s: expected a TASK; `onward status' lists them", verb);
     return ARGP_ERR_UNKNOWN; /* argp then offers the first argument to task_argp */
+}
+
+error_t task_parse_many(const char *verb, int key, char *text, const struct argp_state *state,
+                        struct task_names *names)
+{
+    if (key == ARGP_KEY_INIT && !(names->list = calloc((size_t)state->argc, sizeof *names->list)))
+        options_refuse("%s: out of memory", verb);
+    if (key == ARGP_KEY_SUCCESS && names->count == 0)
+        options_refuse("%s: expected a TASK; `onward status' lists them", verb);
+    if (key == 'd')
+        names->directory = text;
+    else if (key == ARGP_KEY_ARG)
+        names->list[names->count++] = text;
+    else
+        return ARGP_ERR_UNKNOWN;
+    return 0;
 }
 
 static error_t parse_wait(int key, char *text, struct argp_state *state)

@@ -20,6 +20,16 @@ extern const struct argp task_argp;
 error_t task_parse_one(const char *verb, int key, const char *text, struct argp_state *state,
                        struct task_options *options);
 
+/* --dir and the tasks, for a verb that takes TASK... The caller frees `list`. */
+struct task_names {
+    const char *directory; /* NULL: the default */
+    char **list;
+    int count;
+};
+/* The verb's parser passes all keys here that it does not handle itself. */
+error_t task_parse_many(const char *verb, int key, char *text, const struct argp_state *state,
+                        struct task_names *names);
+
 /* wait_argp is the child parser for --wait, for verbs that wait for an answer. Set wait_s to the
  * default before parsing. */
 struct wait_options {

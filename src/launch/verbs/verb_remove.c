@@ -10,31 +10,12 @@
 #include "rundir.h"
 #include "say.h"
 #include "start.h"
+#include "task_options.h"
 #include "verb.h"
-
-struct remove_input {
-    const char *directory; /* NULL: the default */
-    char **tasks;
-    int count;
-};
 
 static error_t parse_remove(int key, char *text, struct argp_state *state)
 {
-    struct remove_input *input = state->input;
-    switch (key) {
-    case 'd':
-        input->directory = text;
-        return 0;
-    case ARGP_KEY_ARG:
-        input->tasks[input->count++] = text;
-        return 0;
-    case ARGP_KEY_SUCCESS:
-        if (input->count == 0)
-            options_refuse("rm: expected a TASK; `onward status' lists them");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    return task_parse_many("rm", key, text, state, state->input);
 }
 
 static const struct argp_option table[] = {
@@ -98,16 +79,14 @@ static int remove_main(int argc, char **argv)
 {
     char base[PATH_MAX];
     struct error error;
-    struct remove_input input = {.tasks = calloc((size_t)argc + 1, sizeof *input.tasks)};
+    struct task_names input = {.list = NULL};
     int exit_code = 0;
-    if (!input.tasks)
-        options_refuse("rm: out of memory");
     options_parse(&remove_argp, "onward rm", argc, argv, &input);
     if (rundir_base(input.directory, base, sizeof base, &error) != ONWARD_OK)
         exit_code = say_error(&error);
     for (int i = 0; i < input.count && exit_code == 0; i++)
-        exit_code = remove_task(base, input.tasks[i]);
-    free(input.tasks);
+        exit_code = remove_task(base, input.list[i]);
+    free(input.list);
     return exit_code;
 }
 

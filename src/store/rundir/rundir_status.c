@@ -8,8 +8,7 @@
 
 #include "rundir_internal.h"
 
-/* The plain fields of status.json, in the order of the file. INT64 and COUNT fields must be there.
- */
+/* The scalar fields of status.json, in the file's order. INT64 and COUNT fields are required. */
 static const struct field {
     const char *key;
     enum { TEXT, INT64, COUNT, OPTIONAL_COUNT, FLAG, REAL } type;
