@@ -3,7 +3,6 @@
 #include "farm_conclude.h"
 
 #include <jansson.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,7 +1,6 @@
 /* farm_h5.c - writes a farm's result.h5: the commands, and a table with one row per subtask. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "commands.h"
 #include "farm_result.h"

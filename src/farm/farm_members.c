@@ -1,7 +1,6 @@
 /* farm_members.c - the controller's view of a farm's members and the subtasks they hold. Applies
  * their reports to the queue and the journal. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "farm_control.h"

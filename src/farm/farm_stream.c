@@ -1,9 +1,6 @@
 /* farm_stream.c - see farm_stream.h. */
 #include "farm_stream.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "halt.h"
 #include "rundir_request.h"
 #include "say.h"

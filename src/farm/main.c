@@ -9,7 +9,6 @@
 
 #include "commands.h"
 #include "farm.h"
-#include "file.h"
 #include "member.h"
 #include "rundir.h"
 

@@ -2,7 +2,6 @@
  * code runs in the keeper. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "gang.h"
 

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "file.h"
 #include "journal_tally.h"
 
 struct reopening {

@@ -1,7 +1,6 @@
 /* option_list.c - flattens the tables of argp, and finds out what is wrong with an option. */
 #include "option_list.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "nearest.h"

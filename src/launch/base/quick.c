@@ -1,7 +1,6 @@
 /* quick.c - see quick.h. */
 #include "quick.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/wait.h>

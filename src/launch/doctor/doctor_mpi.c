@@ -1,7 +1,6 @@
 /* doctor_mpi.c - checks mpirun and MPI on this machine. Features are not inferred from version
  * numbers: onward-probe tries each one, with a time limit. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,8 +1,6 @@
 /* verb_doctor.c - onward doctor: checks whether training with recovery works here. Each check
  * prints one line with its finding, and advice if it failed. */
 #include <net/if.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>

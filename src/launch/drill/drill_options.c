@@ -2,7 +2,6 @@
 #include "drill_options.h"
 #include "options.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 

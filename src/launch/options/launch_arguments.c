@@ -16,7 +16,6 @@
 #include "options.h"
 #include "rhythm.h"
 #include "rundir.h"
-#include "say.h"
 
 enum {
     KEY_TASK = 256,

@@ -1,10 +1,8 @@
 /* report_task.c - the facts of one task, from the files of its run directory. */
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "event.h"
-#include "file.h"
 #include "report.h"
 #include "report_curve.h"
 #include "report_events.h"

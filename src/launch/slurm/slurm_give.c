@@ -2,7 +2,6 @@
  * quick_run in the launcher would kill the running mpirun. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "agent.h"
 #include "place.h"

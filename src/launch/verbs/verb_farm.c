@@ -3,8 +3,6 @@
  * the original changes or disappears. */
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "farm_conclude.h"

@@ -1,8 +1,6 @@
 /* verb_run.c - onward run: supervises a program until its task is complete. Without --plain or
  * --elastic, the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "find.h"
