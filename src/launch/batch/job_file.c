@@ -72,7 +72,7 @@ bool job_file_find(const char *base, const char *file_name, const char *text,
             newest = -1;
             break;
         }
-        snprintf(path, sizeof path, "%s/%s/%s", directory, entry->d_name, file_name);
+        snprintf(path, sizeof path, "%s/%.63s/%s", directory, entry->d_name, file_name);
         double time_s = time_of(path, text);
         if (time_s > newest) {
             newest = time_s;

@@ -21,7 +21,7 @@ static const double curves_least_s = 2, curves_share = 20;
 static void take_event(void *context, const json_t *event)
 {
     struct task_view *view = context;
-    char text[PROGRESS_LINE_BYTES - 16], hour[16] = "";
+    char text[PROGRESS_LINE_BYTES - 16], hour[12] = "";
     struct tm parts;
     time_t seconds = (time_t)(report_time_ms(event_text(event, "time")) / 1000);
     if (!progress_event(&view->telling, event, text, sizeof text))
