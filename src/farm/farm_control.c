@@ -1,28 +1,26 @@
-/* farm_control.c - the controller's side of the farm: the queue, the journal, and who has what.
+/* farm_control.c - the controller's side of the farm: gives out subtasks, and writes the journal.
  *
- * What a message says is applied to the queue and added to the journal at once, and answered by
- * farm_serve when the journal is in its file. A controller that took over knows from the journal
- * what is settled, and waits, before it gives out anything, until every worker has said what it
- * has. */
+ * A report changes the queue at once, but farm_serve answers it only after flushing the journal. A
+ * new controller learns the settled subtasks from the journal. It gives out no subtask until every
+ * worker has listed the ones it holds. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "commands.h"
 #include "farm_control.h"
 #include "file.h"
+#include "member.h"
 #include "rundir.h"
 
 enum { SYNC_MS = 300, ROOM_S = 300 };
 
 static int64_t now_ms(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+    return clock_ns() / 1000000;
 }
 
 struct farm_control *farm_control_create(const struct farm_settings *settings,
@@ -36,7 +34,7 @@ struct farm_control *farm_control_create(const struct farm_settings *settings,
     control->settings = *settings;
     control->subtask_count = subtask_count;
     control->room_limit_ms = 1000 * (room && atoll(room) > 0 ? atoll(room) : ROOM_S);
-    control->start = start ? strtoll(start, NULL, 10) : 0;
+    control->start.id = start ? strtoll(start, NULL, 10) : 0;
     control->incarnation = incarnation ? strtoll(incarnation, NULL, 10) : 0;
     return control;
 }
@@ -57,7 +55,8 @@ void farm_control_open(struct farm_control *control, struct onward *ow)
     control->ow = ow;
 }
 
-/* Where there may be room again nobody is given anything for a while, and what came waits. */
+/* Returns true while the farm should wait for a full or unreachable disk. Warns when the wait
+ * begins. */
 static bool waits_for_room(struct farm_control *control)
 {
     char text[FARM_TEXT_BYTES];
@@ -80,8 +79,8 @@ static void restore(void *context, const struct journal_record *record)
                                : record->kind == JOURNAL_POISON ? QUEUE_POISON
                                                                 : QUEUE_OPEN;
     if (record->kind == JOURNAL_INCARNATION) {
-        control->reads_own = control->start ? record->run_us == control->start
-                                            : record->start_us == control->incarnation;
+        control->start.is_current = control->start.id ? record->run_us == control->start.id
+                                                      : record->start_us == control->incarnation;
     } else if (record->kind == JOURNAL_HOST) {
         journal_hosts_add(&control->hosts, record->host, record->name);
     } else if (queue_restore(control->queue, record->subtask, settled,
@@ -89,7 +88,7 @@ static void restore(void *context, const struct journal_record *record)
         if (settled > QUEUE_DONE)
             farm_count_failure(control);
         else if (settled == QUEUE_DONE)
-            control->done_now += control->reads_own;
+            control->start.done += control->start.is_current;
     }
 }
 
@@ -141,15 +140,16 @@ static void remove_scratch(const struct farm_control *control)
         closedir(list);
 }
 
-int64_t farm_lead(struct farm_control *control)
+int64_t farm_lead(void *context)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     remove_scratch(control);
     int code = read_files(control);
     if (code == ONWARD_OK) {
         struct journal_record begins = {.kind = JOURNAL_INCARNATION,
                                         .start_us = control->incarnation,
-                                        .run_us = control->start};
-        control->reads_own = true;
+                                        .run_us = control->start.id};
+        control->start.is_current = true;
         farm_add(control, &begins);
         code = journal_flush(control->journal, &control->error);
     }
@@ -161,15 +161,15 @@ int64_t farm_lead(struct farm_control *control)
         return code;
     }
     control->gathers = true;
-    control->settled = control->synced = settled_count(control);
-    return control->synced;
+    control->progress.settled = control->progress.synced = settled_count(control);
+    return control->progress.synced;
 }
 
 static bool is_halting(const struct farm_control *control)
 {
     const struct farm_settings *settings = &control->settings;
-    return (settings->max_fails > 0 && control->failed_now >= settings->max_fails) ||
-           halt_is_due(&settings->halt, control->done_now, control->failed_now,
+    return (settings->max_fails > 0 && control->start.failed >= settings->max_fails) ||
+           halt_is_due(&settings->halt, control->start.done, control->start.failed,
                        control->subtask_count);
 }
 
@@ -181,8 +181,9 @@ static bool is_delayed(struct farm_control *control, uint32_t slot)
     return now_ms() < control->give_ms || queue_slot_count(control->queue, slot) > 0;
 }
 
-/* How many more the slot may have: near the end nobody is to have much while others have nothing.
- * What it holds counts, or several answers in a row would give it all the same. */
+/* Returns how many more subtasks the member may get. The share shrinks near the end, so that no
+ * worker hoards subtasks while others idle. Held subtasks count, or repeated answers would exceed
+ * the share. */
 static uint32_t fair_share(const struct farm_control *control, uint32_t slot)
 {
     const struct queue *queue = control->queue;
@@ -236,21 +237,22 @@ static void answer(struct farm_control *control, uint32_t slot)
         member->want -= count;
         return;
     }
-    for (uint32_t i = 0; i < count; i++) /* too many messages are under way: the next time */
+    for (uint32_t i = 0; i < count; i++) /* the send failed: give these out later */
         queue_return(control->queue, slot, message.items[i].name.id);
 }
 
 /* Syncs the journal at intervals, and at once when the task is about to end. */
 static int sync_settled(struct farm_control *control)
 {
-    control->settled = settled_count(control);
+    control->progress.settled = settled_count(control);
     bool may_end = queue_is_settled(control->queue) || is_halting(control);
-    if (control->synced == control->settled || (!may_end && now_ms() < control->sync_ms))
+    if (control->progress.synced == control->progress.settled ||
+        (!may_end && now_ms() < control->progress.sync_ms))
         return ONWARD_OK;
     int code = journal_sync(control->journal, &control->error);
-    control->sync_ms = now_ms() + SYNC_MS;
+    control->progress.sync_ms = now_ms() + SYNC_MS;
     if (code == ONWARD_OK)
-        control->synced = control->settled;
+        control->progress.synced = control->progress.settled;
     return code;
 }
 
@@ -285,11 +287,11 @@ static void halt(struct farm_control *control)
     char text[FARM_TEXT_BYTES];
     const struct halt *reason = &control->settings.halt;
     bool halts =
-        halt_is_due(reason, control->done_now, control->failed_now, control->subtask_count);
+        halt_is_due(reason, control->start.done, control->start.failed, control->subtask_count);
     bool failed = !halts || reason->cause == HALT_FAIL;
-    uint32_t count = failed                          ? control->failed_now
-                     : reason->cause == HALT_SUCCESS ? control->done_now
-                                                     : control->done_now + control->failed_now;
+    uint32_t count = failed                          ? control->start.failed
+                     : reason->cause == HALT_SUCCESS ? control->start.done
+                                                     : control->start.done + control->start.failed;
     snprintf(text, sizeof text, "%u subtask%s %s (%s)", count, count == 1 ? "" : "s",
              failed                          ? "failed"
              : reason->cause == HALT_SUCCESS ? "succeeded"
@@ -298,18 +300,19 @@ static void halt(struct farm_control *control)
     onward_give_up(control->ow, failed ? ONWARD_ERR_GAVE_UP : ONWARD_ERR_STOPPED, text);
 }
 
-int64_t farm_serve(struct farm_control *control)
+int64_t farm_serve(void *context)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     if (!keep(control))
-        return control->synced;
+        return control->progress.synced;
     for (uint32_t slot = 0; slot < control->member_count; slot++)
         if (control->members[slot].member)
             answer(control, slot);
     bool halts = is_halting(control) && !control->gathers && !queue_is_settled(control->queue) &&
                  queue_count(control->queue, QUEUE_GIVEN) == 0;
     /* The library must know the final count of settled subtasks before the task ends. */
-    if (halts && control->told == control->settled)
+    if (halts && control->progress.told == control->progress.settled)
         halt(control);
-    control->told = control->synced;
-    return control->synced;
+    control->progress.told = control->progress.synced;
+    return control->progress.synced;
 }

@@ -1,7 +1,6 @@
-/* farm_h5.c - result.h5 of a farm: one dataset a column, one row a subtask, and the commands. */
+/* farm_h5.c - writes a farm's result.h5: the commands, and a table with one row per subtask. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "commands.h"
 #include "farm_result.h"
@@ -9,7 +8,7 @@
 #include "onward.h"
 #include "result.h"
 
-/* Commands of more bytes in all are left to the file `commands'. */
+/* Above this total size, result.h5 omits the text of the commands. */
 static const uint64_t max_command_bytes = 1ull << 30;
 
 struct texts {
@@ -17,7 +16,7 @@ struct texts {
     unsigned char *bytes;
 };
 
-/* Where each ends, and all of them one behind the other. */
+/* Concatenates all commands, and records the offset at which each one ends. */
 static int read_commands(struct farm_table *table, struct texts *texts, struct error *error)
 {
     uint64_t total = 0, offset;
@@ -36,12 +35,10 @@ static int read_commands(struct farm_table *table, struct texts *texts, struct e
     if (!texts->bytes)
         return error_set(error, ONWARD_ERR_MEMORY, "result.h5: out of memory");
     int code = ONWARD_OK;
-    for (uint32_t row = 0; row < table->rows && code == ONWARD_OK; row++) {
-        code = commands_find(table->commands, row, &offset, &length, error);
-        if (code == ONWARD_OK) /* with its NUL, which the next one overwrites */
-            code = commands_read(table->commands, offset, length,
-                                 (char *)texts->bytes + texts->end[row] - length, error);
-    }
+    /* Each command overwrites the NUL of the previous one. */
+    for (uint32_t row = 0; row < table->rows && code == ONWARD_OK; row++)
+        code = commands_text(table->commands, row,
+                             (char *)texts->bytes + (row ? texts->end[row - 1] : 0), error);
     return code;
 }
 

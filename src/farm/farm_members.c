@@ -1,10 +1,10 @@
 /* farm_members.c - the controller's view of a farm's members and the subtasks they hold. Applies
  * their reports to the queue and the journal. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "farm_control.h"
+#include "member.h"
 
 static uint32_t number_host(struct farm_control *control, const char *name)
 {
@@ -77,8 +77,9 @@ static uint32_t take_slot(struct farm_control *control, const struct onward_memb
     return slot;
 }
 
-void farm_members(struct farm_control *control, const struct onward_member *members, uint32_t count)
+void farm_members(void *context, const struct onward_member *members, uint32_t count)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     for (uint32_t slot = 0; slot < control->member_count; slot++)
         if (control->members[slot].member != 0 &&
             !is_listed(members, count, control->members[slot].member))
@@ -132,7 +133,7 @@ static void take_result(struct farm_control *control, uint32_t slot,
     } else if (result->exit_status == 0 && result->signal == 0 && !result->timed_out) {
         if (queue_done(queue, slot, result->name.id)) {
             record_result(control, slot, result, JOURNAL_DONE);
-            control->done_now++;
+            control->start.done++;
         }
     } else if (queue_failed(queue, slot, result->name.id)) {
         bool final = queue_state(queue, result->name.id) == QUEUE_FAILED;
@@ -181,8 +182,9 @@ static void tell_background(struct farm_control *control, uint32_t number)
         onward_warn(control->ow, text);
 }
 
-void farm_request(struct farm_control *control, uint32_t member, const void *bytes, size_t size)
+void farm_request(void *context, uint32_t member, const void *bytes, size_t size)
 {
+    struct farm_control *control = ((struct member *)context)->control;
     struct farm_report report;
     uint32_t slot = slot_of(control, member);
     if (size < sizeof report || slot == FARM_MAX_MEMBERS)
@@ -203,15 +205,16 @@ void farm_request(struct farm_control *control, uint32_t member, const void *byt
     }
     if (report.hello)
         take_hello(control, slot, held, report.held_count);
+    struct farm_member *sender = &control->members[slot];
     if (report.slot)
-        control->members[slot].slot = report.slot;
-    control->members[slot].problem = report.problem;
-    if (report.behind != control->members[slot].behind)
+        sender->slot = report.slot;
+    if (report.behind != sender->behind)
         tell_background(control, report.behind);
-    control->members[slot].behind = report.behind;
-    control->members[slot].sequence = report.sequence;
-    control->members[slot].want = report.want;
-    control->members[slot].due = true;
+    sender->problem = report.problem;
+    sender->behind = report.behind;
+    sender->sequence = report.sequence;
+    sender->want = report.want;
+    sender->due = true;
 }
 
 static bool is_slot_taken(const struct farm_control *control, uint16_t slot)
@@ -251,7 +254,7 @@ void farm_add(struct farm_control *control, const struct journal_record *record)
 void farm_count_failure(struct farm_control *control)
 {
     control->failed++;
-    control->failed_now += control->reads_own;
+    control->start.failed += control->start.is_current;
 }
 
 /* A failed write may succeed later, so the task stops in a state that can be resumed. */

@@ -1,7 +1,7 @@
-/* keeper_spawn.c - starts a command, and kills what is below the keeper.
+/* keeper_spawn.c - starts a command, and kills the keeper's descendants.
  *
- * vfork, since it is what a rate of thousands a second needs: the child borrows the keeper's memory
- * until it executes the command, so it touches nothing but its own stack and *problem. */
+ * Thousands of starts a second need vfork. The child shares the keeper's memory until exec, so it
+ * may write only to its own stack and *problem. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -10,9 +10,9 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "keeper_internal.h"
 #include "processes.h"
 
@@ -39,8 +39,8 @@ static const char *find_program(const char *name, char *path, size_t path_bytes)
     return name;
 }
 
-/* In the child, until it is the command. PR_SET_PDEATHSIG counts from here: a keeper that died
- * before has another one as the parent. */
+/* Executes the command in the child. getppid() detects a keeper that died before PR_SET_PDEATHSIG
+ * was set. */
 static void become(const char *program, const struct keeper_launch *launch, const int *fds,
                    pid_t keeper, volatile int *problem)
 {
@@ -71,13 +71,6 @@ pid_t keeper_spawn(const struct keeper_launch *launch, int input, int output, in
     if (pid > 0 && failed)
         waitpid(pid, NULL, 0);
     return pid > 0 && failed ? -1 : pid;
-}
-
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
 }
 
 /* Whether any child is left, dead or alive. */
@@ -132,17 +125,16 @@ static void kill_once(void)
 
 bool keeper_kill_below(double limit_s)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_NS};
-    int64_t deadline_ns = now_ns() + (int64_t)(limit_s * 1e9);
+    int64_t deadline_ns = clock_ns() + (int64_t)(limit_s * 1e9);
     while (has_children()) {
         kill_once();
         while (waitpid(-1, NULL, WNOHANG) > 0)
             ;
         if (!has_children())
             return true;
-        if (now_ns() > deadline_ns)
+        if (clock_ns() > deadline_ns)
             return false;
-        nanosleep(&pause, NULL);
+        sleep_ns(LOOK_NS);
     }
     return true;
 }

@@ -1,17 +1,18 @@
-/* gang_control.c - the controller's side of a gang: when it starts, ends, and starts again.
+/* gang_control.c - the controller's side of a gang: decides when the ranks start, end and restart.
  *
- * What has to outlive the controller, the generation and how many restarts were used, is in
- * gang.json of the run directory before a generation begins. */
+ * The generation and the count of restarts must outlive the controller. Both are saved to gang.json
+ * before a generation begins. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 
-#include "file.h"
+#include "clock.h"
 #include "gang.h"
+#include "member.h"
 #include "place.h"
+#include "run_file.h"
 #include "rundir.h"
 
 enum { SAY_NS = 100000000, PATH_BYTES = 4096 };
@@ -29,21 +30,15 @@ struct gang_control {
     struct onward *ow;
     struct gang_member *members;
     uint32_t member_count, worker_count;
-    bool runs; /* the newest generation was begun, and nothing speaks against it */
+    bool runs; /* the ranks of the newest generation should be running */
     bool complete;
     uint32_t generation, restarts;
-    uint64_t sequence;       /* of what is wanted of the workers */
-    int64_t say_ns;          /* when next */
-    int64_t begun_s, base_s; /* steps are seconds: of this controller, and before it */
+    uint64_t sequence; /* see struct gang_wish */
+    int64_t say_ns;    /* when the wishes are sent again */
+    /* A gang's steps are seconds: base_s under earlier controllers, plus the time since begun_s. */
+    int64_t begun_s, base_s;
     struct error error;
 };
-
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
-}
 
 struct gang_control *gang_control_create(const struct gang_settings *settings)
 {
@@ -51,7 +46,7 @@ struct gang_control *gang_control_create(const struct gang_settings *settings)
     if (!control)
         return NULL;
     control->settings = *settings;
-    control->sequence = (uint64_t)now_ns(); /* no worker has it from a controller before */
+    control->sequence = (uint64_t)clock_ns(); /* differs from any earlier controller's */
     return control;
 }
 
@@ -68,20 +63,16 @@ void gang_control_open(struct gang_control *control, struct onward *ow)
     control->ow = ow;
 }
 
-/* ---- gang.json ----------------------------------------------------------------------------------
- */
-
 static int64_t steps(const struct gang_control *control)
 {
     if (control->complete)
         return RUNDIR_ENDLESS_STEPS;
-    int64_t now_s = now_ns() / 1000000000, ran_s = now_s - control->begun_s;
+    int64_t now_s = clock_ns() / 1000000000, ran_s = now_s - control->begun_s;
     return control->base_s + (control->begun_s ? ran_s : 0);
 }
 
 static int save(struct gang_control *control, const struct gang_standing *failed)
 {
-    char path[PATH_BYTES];
     json_t *gang = json_pack("{s:I, s:I, s:I, s:b}", "generation", (json_int_t)control->generation,
                              "restarts", (json_int_t)control->restarts, "seconds",
                              (json_int_t)(control->complete ? 0 : steps(control)), "complete",
@@ -91,39 +82,28 @@ static int save(struct gang_control *control, const struct gang_standing *failed
         json_object_set_new(gang, "exit_status", json_integer(failed->exit_status));
         json_object_set_new(gang, "signal", json_integer(failed->signal));
     }
-    char *text = gang ? json_dumps(gang, JSON_COMPACT) : NULL;
-    int code = file_join(path, sizeof path, onward_run_directory(control->ow), "gang.json",
-                         &control->error);
-    if (code == ONWARD_OK)
-        code = text ? file_replace(path, text, strlen(text), &control->error)
-                    : error_set(&control->error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
-    free(text);
-    json_decref(gang);
-    return code;
+    return run_file_save(onward_run_directory(control->ow), "gang.json", gang, &control->error);
 }
 
-int64_t gang_lead(struct gang_control *control)
+int64_t gang_lead(void *context)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     const char *run = onward_run_directory(control->ow);
     char path[PATH_BYTES + 16];
-    snprintf(path, sizeof path, "%s/gang.json", run);
-    json_t *gang = json_load_file(path, 0, NULL); /* none yet: zeros */
+    json_t *gang = run_file_load(run, "gang.json"); /* a missing file gives zeros */
     control->generation = (uint32_t)json_integer_value(json_object_get(gang, "generation"));
     control->restarts = (uint32_t)json_integer_value(json_object_get(gang, "restarts"));
     control->base_s = json_integer_value(json_object_get(gang, "seconds"));
     control->complete = json_is_true(json_object_get(gang, "complete"));
-    /* It ended as failed: whoever resumes it means to give it its restarts again. */
+    /* A gang that is resumed after failing gets all its restarts again. */
     if (json_object_get(gang, "rank"))
         control->restarts = 0;
     json_decref(gang);
     snprintf(path, sizeof path, "%s/restart", run);
-    mkdir(path, 0777); /* for the command's use; if it cannot be made the command will say so */
+    mkdir(path, 0777); /* ONWARD_RESTART_DIR; the command will report a failure */
     control->base_s = control->base_s < RUNDIR_ENDLESS_STEPS ? control->base_s : 0;
     return steps(control);
 }
-
-/* ---- members ------------------------------------------------------------------------------------
- */
 
 static struct gang_member *find(struct gang_control *control, uint32_t member)
 {
@@ -133,7 +113,7 @@ static struct gang_member *find(struct gang_control *control, uint32_t member)
     return NULL;
 }
 
-/* Members of one host stand together, and hosts in the order in which they come up. */
+/* Returns where to insert a member, so that the members of a host are adjacent. */
 static uint32_t place_of(const struct gang_member *list, uint32_t count, const char *host)
 {
     uint32_t place = count;
@@ -142,7 +122,7 @@ static uint32_t place_of(const struct gang_member *list, uint32_t count, const c
     return place > 0 ? place : count;
 }
 
-/* Something else is wanted from now on. */
+/* Changes the wish, and has it sent at once. */
 static void want(struct gang_control *control, bool runs)
 {
     control->runs = runs;
@@ -150,8 +130,9 @@ static void want(struct gang_control *control, bool runs)
     control->say_ns = 0;
 }
 
-void gang_members(struct gang_control *control, const struct onward_member *members, uint32_t count)
+void gang_members(void *context, const struct onward_member *members, uint32_t count)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     struct gang_member *list = calloc(count + 1, sizeof *list);
     if (!list) {
         onward_give_up(control->ow, ONWARD_ERR_STOPPED, "no memory for the members");
@@ -169,11 +150,12 @@ void gang_members(struct gang_control *control, const struct onward_member *memb
     free(control->members);
     control->members = list;
     control->member_count = count;
-    want(control, false); /* under other ranks from now on */
+    want(control, false); /* all commands must restart with new ranks */
 }
 
-void gang_request(struct gang_control *control, uint32_t from, const void *bytes, size_t size)
+void gang_request(void *context, uint32_t from, const void *bytes, size_t size)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     struct gang_member *member = find(control, from);
     if (!member || size != sizeof member->standing)
         return;
@@ -182,10 +164,7 @@ void gang_request(struct gang_control *control, uint32_t from, const void *bytes
         control->generation = member->standing.generation;
 }
 
-/* ---- what happens next
- * ---------------------------------------------------------------------------- */
-
-/* And know that they were to. */
+/* Returns true once every member has seen the wish to stop, and has no running rank. */
 static bool all_have_ended(const struct gang_control *control)
 {
     for (uint32_t i = 0; i < control->member_count; i++)
@@ -217,8 +196,7 @@ static uint32_t count_workers(const struct gang_control *control, const char *ho
     return count;
 }
 
-/* By the name that whoever started the task has for the host: what it calls itself may mean nothing
- * on the others. */
+/* Uses the name from the task's host list, because a host's own name may not resolve elsewhere. */
 static void find_address(const char *host, bool is_only, char *address)
 {
     char name[PLACE_NAME_BYTES];
@@ -227,7 +205,7 @@ static void find_address(const char *host, bool is_only, char *address)
     snprintf(address, GANG_ADDRESS_BYTES, "%s", is_only ? "127.0.0.1" : listed);
 }
 
-/* Ranks in the order of the members; the first one's host has the port. */
+/* Assigns ranks in the order of the members. Rank 0 supplies MASTER_ADDR and MASTER_PORT. */
 static void give_ranks(struct gang_control *control)
 {
     uint32_t per_worker = control->settings.per_worker, hosts = count_hosts(control);
@@ -264,7 +242,7 @@ static void begin(struct gang_control *control)
         return;
     }
     if (control->begun_s == 0)
-        control->begun_s = now_ns() / 1000000000;
+        control->begun_s = clock_ns() / 1000000000;
     give_ranks(control);
     want(control, true);
 }
@@ -279,7 +257,7 @@ static void describe(const struct gang_standing *standing, char *text, size_t te
                  standing->exit_status);
 }
 
-/* It is told in the event log; then everyone ends, and all begins again, if it may. */
+/* Logs a failed rank and ends all ranks. The task fails if no restart is left. */
 static void fail(struct gang_control *control, const struct gang_standing *standing)
 {
     char text[GANG_TEXT_BYTES], what[GANG_TEXT_BYTES / 2];
@@ -319,7 +297,7 @@ static void judge(struct gang_control *control)
 
 static void say(struct gang_control *control)
 {
-    if (now_ns() < control->say_ns)
+    if (clock_ns() < control->say_ns)
         return;
     for (uint32_t i = 0; i < control->member_count; i++) {
         struct gang_member *member = &control->members[i];
@@ -328,11 +306,12 @@ static void say(struct gang_control *control)
         member->wish.sequence = control->sequence;
         onward_send(control->ow, member->member, &member->wish, sizeof member->wish);
     }
-    control->say_ns = now_ns() + SAY_NS;
+    control->say_ns = clock_ns() + SAY_NS;
 }
 
-int64_t gang_serve(struct gang_control *control)
+int64_t gang_serve(void *context)
 {
+    struct gang_control *control = ((struct member *)context)->control;
     if (control->complete)
         return RUNDIR_ENDLESS_STEPS;
     if (control->runs)

@@ -1,35 +1,30 @@
-/* gang_worker.c - the worker's side of a gang: does what is wanted, says how it stands. */
+/* gang_worker.c - the worker's side of a gang: starts and ends its ranks, and reports their
+ * state. */
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "gang.h"
+#include "member.h"
 
-/* Looks every WAIT_MS, and QUICK_MS while it is likely that more comes at once. */
+/* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
 enum { SAY_NS = 50000000, GONE_EXIT = 70, KILL_S = 3, RESULTS = KEEPER_RESULTS_AT_ONCE };
 
 struct gang_worker {
     const struct gang_settings *settings;
     struct onward *ow;
-    struct keeper **keepers; /* one a rank */
-    struct gang_tee *tees;   /* two a rank */
+    struct keeper **keepers; /* one per rank */
+    struct gang_tee *tees;   /* two per rank: stdout and stderr */
     struct gang_standing standing;
     bool ending;
-    int64_t say_ns;   /* when next */
-    int64_t quick_ns; /* until then it looks often */
+    int64_t say_ns;   /* when the standing is sent again */
+    int64_t quick_ns; /* the end of polling every QUICK_MS */
 };
-
-static int64_t now_ns(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000000000LL + now.tv_nsec;
-}
 
 struct gang_worker *gang_worker_create(const struct gang_settings *settings,
                                        struct keeper **keepers)
@@ -63,7 +58,7 @@ void gang_worker_open(struct gang_worker *worker, struct onward *ow)
     worker->ow = ow;
 }
 
-/* One that nobody listens at now; 0: none. */
+/* Returns a TCP port that is free now, or 0. */
 static uint32_t free_port(void)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
@@ -113,8 +108,9 @@ static void end(struct gang_worker *worker)
         keeper_end_all(worker->keepers[i]);
 }
 
-void gang_take_answer(struct gang_worker *worker, const void *bytes, size_t size)
+void gang_take_answer(void *context, const void *bytes, size_t size)
 {
+    struct gang_worker *worker = ((struct member *)context)->worker;
     struct gang_wish wish;
     if (size != sizeof wish)
         return;
@@ -122,7 +118,7 @@ void gang_take_answer(struct gang_worker *worker, const void *bytes, size_t size
     struct gang_standing *standing = &worker->standing;
     if (standing->sequence != wish.sequence) {
         worker->say_ns = 0;
-        worker->quick_ns = now_ns() + QUICK_FOR_NS;
+        worker->quick_ns = clock_ns() + QUICK_FOR_NS;
     }
     standing->sequence = wish.sequence;
     if (!wish.runs && standing->running > 0)
@@ -162,24 +158,25 @@ static void look(struct gang_worker *worker)
     }
     if (news) {
         worker->say_ns = 0;
-        worker->quick_ns = now_ns() + QUICK_FOR_NS;
+        worker->quick_ns = clock_ns() + QUICK_FOR_NS;
     }
 }
 
 static void say(struct gang_worker *worker)
 {
     struct gang_standing *standing = &worker->standing;
-    if (now_ns() < worker->say_ns)
+    if (clock_ns() < worker->say_ns)
         return;
     if (standing->running == 0)
         standing->port = free_port();
-    /* One that does not get through is followed by another. */
+    /* A failed send does no harm, because the message is repeated. */
     onward_send(worker->ow, 0, standing, sizeof *standing);
-    worker->say_ns = now_ns() + SAY_NS;
+    worker->say_ns = clock_ns() + SAY_NS;
 }
 
-void gang_idle(struct gang_worker *worker)
+void gang_idle(void *context)
 {
+    struct gang_worker *worker = ((struct member *)context)->worker;
     look(worker);
     say(worker);
 }
@@ -189,10 +186,10 @@ void gang_idle(struct gang_worker *worker)
 static void finish(struct gang_worker *worker)
 {
     int64_t limit_ns = (int64_t)((worker->settings->grace_s + KILL_S) * 1e9);
-    int64_t deadline_ns = now_ns() + limit_ns;
+    int64_t deadline_ns = clock_ns() + limit_ns;
     if (worker->standing.running > 0)
         end(worker);
-    while (worker->standing.running > 0 && now_ns() < deadline_ns) {
+    while (worker->standing.running > 0 && clock_ns() < deadline_ns) {
         struct pollfd fd = {keeper_fd(worker->keepers[0]), POLLIN, 0};
         look(worker);
         poll(&fd, 1, WAIT_MS);
@@ -213,7 +210,7 @@ int gang_work(struct gang_worker *worker, struct onward *ow)
             struct pollfd fd = {keeper_fd(worker->keepers[0]), POLLIN, 0};
             look(worker);
             say(worker);
-            poll(&fd, 1, now_ns() < worker->quick_ns ? QUICK_MS : WAIT_MS);
+            poll(&fd, 1, clock_ns() < worker->quick_ns ? QUICK_MS : WAIT_MS);
         }
     finish(worker);
     return verdict;

@@ -1,4 +1,4 @@
-/* say.c - one line to the person at the terminal, and small things that every verb needs. */
+/* say.c - see say.h. */
 #include "say.h"
 
 #include <errno.h>
@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+
+#include "clock.h"
 
 enum { LINE_BYTES = 1024 };
 
@@ -49,9 +51,7 @@ int finish_output(int code)
 
 double clock_now_s(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (double)now.tv_sec + (double)now.tv_nsec * 1e-9;
+    return (double)clock_ns() * 1e-9;
 }
 
 void sleep_s(double seconds)

@@ -6,37 +6,26 @@
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "file.h"
+#include "run_file.h"
 #include "say.h"
 
 void job_file_write(const struct rundir *rundir, const char *file_name, const struct batch_job *job)
 {
-    char path[PATH_MAX];
-    struct error error = {.text = "out of memory"};
+    struct error error;
     json_t *root = json_pack("{s:s, s:s*, s:s*, s:s*}", "job", job->id, "array_job", job->alias,
                              "nodes", job->nodes, "cluster", job->cluster);
-    char *bytes = root ? json_dumps(root, JSON_COMPACT) : NULL;
-    json_decref(root);
-    int code = bytes ? file_join(path, sizeof path, rundir_path(rundir), file_name, &error)
-                     : ONWARD_ERR_MEMORY;
-    if (code == ONWARD_OK)
-        code = file_replace(path, bytes, strlen(bytes), &error);
-    if (code != ONWARD_OK)
+    if (run_file_save(rundir_path(rundir), file_name, root, &error) != ONWARD_OK)
         say("%s: %s", file_name, error.text);
-    free(bytes);
 }
 
 bool job_file_hosts(const struct rundir *rundir, const char *file_name, char *text,
                     size_t text_bytes)
 {
-    char path[PATH_MAX];
-    if (file_join(path, sizeof path, rundir_path(rundir), file_name, NULL) != ONWARD_OK)
-        return false;
-    json_t *root = json_load_file(path, 0, NULL);
+    json_t *root = run_file_load(rundir_path(rundir), file_name);
     const char *nodes = json_string_value(json_object_get(root, "nodes"));
     bool fits = nodes && *nodes && strlen(nodes) < text_bytes;
     if (fits)
@@ -52,7 +41,7 @@ static bool is_alias(const char *alias, const char *text)
     return alias && !strncmp(alias, text, size) && (alias[size] == '\0' || alias[size] == '.');
 }
 
-/* Does the file name the job? Then when it was written, else -1. */
+/* Returns the file's modification time if the file names this job, or else -1. */
 static double time_of(const char *path, const char *job)
 {
     struct stat status;
@@ -79,11 +68,11 @@ bool job_file_find(const char *base, const char *file_name, const char *text,
     while (tasks && (entry = readdir(tasks)) != NULL) {
         if (strlen(entry->d_name) >= RUNDIR_TASK_BYTES)
             continue;
-        if (!strcmp(entry->d_name, text)) { /* a task's own name goes before */
+        if (!strcmp(entry->d_name, text)) { /* a task's name wins over a job ID */
             newest = -1;
             break;
         }
-        snprintf(path, sizeof path, "%s/%s/%s", directory, entry->d_name, file_name);
+        snprintf(path, sizeof path, "%s/%.63s/%s", directory, entry->d_name, file_name);
         double time_s = time_of(path, text);
         if (time_s > newest) {
             newest = time_s;

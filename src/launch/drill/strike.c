@@ -1,12 +1,11 @@
-/* strike.c - how a fault is done. A process is signalled only when ONWARD_TASK in its environment
- * names the task: its number may have passed to another one meanwhile. */
+/* strike.c - see strike.h. Process IDs are reused, so a member is signalled only if ONWARD_TASK in
+ * its environment names the task. */
 #include "strike.h"
 
 #include <errno.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -42,7 +41,7 @@ static bool is_of_task(const struct strike *strike, int64_t pid)
     return false;
 }
 
-/* The descriptor keeps meaning the process that was looked at. */
+/* The pidfd guards against reuse of the process ID between the check and the signal. */
 static int signal_here(const struct strike *strike, int64_t pid, int signal, struct error *error)
 {
     int process = portable_pidfd_open((pid_t)pid);
@@ -57,8 +56,8 @@ static int signal_here(const struct strike *strike, int64_t pid, int signal, str
                   : ONWARD_OK;
 }
 
-/* Waits for the child, bounded; its exit status, or -1. What it left running is left alone: it may
- * be the host that it booted. */
+/* Returns the child's exit status, or -1 after a signal or timeout. Its background processes are
+ * left alone, because they may be the host that it booted. */
 static int wait_bounded(pid_t pid)
 {
     int status = 0;
@@ -74,7 +73,7 @@ static int wait_bounded(pid_t pid)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/* The first two {} become the two words; without any they come behind. */
+/* Replaces the first two {} with "$1" and "$2". A command without {} gets "$@" appended. */
 static void make_script(const char *command, char *script, size_t script_bytes)
 {
     struct words words = words_start(script, script_bytes);
@@ -86,7 +85,7 @@ static void make_script(const char *command, char *script, size_t script_bytes)
     words_add(&words, "%s%s", rest, rest == command ? " \"$@\"" : "");
 }
 
-/* A command of the operator's with two words, by the shell: it may have options. */
+/* Runs the operator's shell command with two arguments. */
 static int run_command(const char *command, const char *first, const char *second,
                        struct error *error)
 {
@@ -106,7 +105,7 @@ static int run_command(const char *command, const char *first, const char *secon
                                    command, first, second, status);
 }
 
-/* The one way to another host, which is called as the task's list has it. */
+/* The agent needs the host's name from the task's list, which may differ from its own name. */
 static int run_on_host(const struct strike *strike, const char *host, const char *script,
                        struct error *error)
 {
@@ -127,12 +126,9 @@ int strike_member(const struct strike *strike, const struct run_member *member, 
 
 static int64_t daemon_above(int64_t pid)
 {
-    char text[4096];
-    process_read_file((pid_t)pid, "status", text, sizeof text);
-    const char *line = strstr(text, "\nPPid:");
-    int64_t parent = line ? atoll(line + strlen("\nPPid:")) : 0;
-    process_read_file((pid_t)parent, "comm", text, sizeof text);
-    return parent > 1 && !strcmp(text, "prted\n") ? parent : 0;
+    struct process process;
+    bool has_parent = process_read((pid_t)pid, &process) && process.parent > 1;
+    return has_parent && process_is_called(process.parent, "prted") ? process.parent : 0;
 }
 
 static int strike_this_host(const struct strike *strike, const struct run_members *members,

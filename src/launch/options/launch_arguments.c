@@ -16,7 +16,6 @@
 #include "options.h"
 #include "rhythm.h"
 #include "rundir.h"
-#include "say.h"
 
 enum {
     KEY_TASK = 256,
@@ -56,7 +55,7 @@ static const double default_detect_s = 5, max_detect_s = 86400, max_wait_s = 30 
 
 enum { DEFAULT_MAX_RESTARTS = 3, MAX_RESTARTS = 1000000, MAX_KEEP = 1000, MAX_FAULTS = 64 };
 
-/* where: the option, or the variable. */
+/* `where` names the option or variable, for the message. */
 static const char *check_local_directory(const char *where, const char *text)
 {
     if (text[0] != '/')
@@ -86,7 +85,7 @@ void launch_options_clear(struct launch_options *options)
     options->hosts.file = NULL;
 }
 
-bool launch_is_checkpoint(const char *text)
+static bool is_interval(const char *text)
 {
     if (!strcmp(text, "auto"))
         return true;
@@ -99,7 +98,7 @@ bool launch_is_checkpoint(const char *text)
 
 static const char *check_checkpoint(const char *text)
 {
-    if (!launch_is_checkpoint(text))
+    if (!is_interval(text))
         options_refuse("--checkpoint %s: expected auto, a number of steps, or seconds as in 30s",
                        text);
     return text;
@@ -193,7 +192,6 @@ const char *launch_check_agent(const char *text)
     return text;
 }
 
-/* Where the task is to run. */
 static bool parse_place(int key, const char *text, struct launch_options *options)
 {
     switch (key) {
@@ -221,7 +219,6 @@ static bool parse_place(int key, const char *text, struct launch_options *option
     }
 }
 
-/* What concerns a job of Slurm alone. */
 static bool parse_slurm(int key, struct launch_options *options)
 {
     switch (key) {
@@ -251,7 +248,6 @@ static uint32_t workers_of(const char *option, const char *text)
     return (uint32_t)options_number(option, text, 1, LAUNCH_MAX_WORKERS);
 }
 
-/* When checkpoints are taken, and which of them stay. */
 static bool parse_checkpoint(int key, const char *text, struct launch_options *options)
 {
     switch (key) {
@@ -275,7 +271,6 @@ static bool parse_checkpoint(int key, const char *text, struct launch_options *o
     }
 }
 
-/* How the task is to run. */
 static bool parse_policy(int key, const char *text, struct launch_options *options)
 {
     switch (key) {

@@ -17,12 +17,21 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "child.h"
 #include "say.h"
 #include "slurm.h"
 #include "slurm_ask.h"
 #include "slurm_joined.h"
 
-enum { NOT_EXECUTED = 127 };
+enum { NOT_EXECUTED = 127, LINE_BYTES = 512 };
+enum { HEAR, WATCH, DEPUTIZE, SOURCES };
+
+/* The output of each child. One set is enough, because a launcher runs in one job. */
+static struct source {
+    int fd; /* 0 if the child does not run */
+    char line[LINE_BYTES];
+    size_t used;
+} sources[SOURCES];
 
 #ifndef SLURM_NEWS_INTERVAL_S /* Tests define a shorter interval. */
 #define SLURM_NEWS_INTERVAL_S 60
@@ -30,46 +39,37 @@ enum { NOT_EXECUTED = 127 };
 static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600, slow_factor = 20,
                     query_limit_s = 20;
 
-/* In the child: never returns. A program of several words is cut at blanks, as an agent is. */
+/* Executes the program in the child, and never returns. `program` is split into words at blanks. */
 static void become(const char *program, const char *first, const char *second, int output,
                    pid_t parent)
 {
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    signal(SIGPIPE, SIG_DFL);
-    setpgid(0, 0);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
     setenv("ONWARD_HELPER", "1", 1);
-    int nothing = open("/dev/null", O_RDWR);
-    if (getppid() == parent && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
-        dup2(output, STDOUT_FILENO) >= 0 && dup2(nothing, STDERR_FILENO) >= 0)
+    if (child_set_up(output, open("/dev/null", O_WRONLY), parent))
         execlp("sh", "sh", "-c", "set -f; exec $0 ${1:+\"$1\"} \"$2\"", program, first, second,
                (char *)NULL);
     _exit(NOT_EXECUTED);
 }
 
-static void start(struct slurm_news_source *source, const char *program, const char *first,
-                  const char *second)
+static void start(struct source *source, const char *program, const char *first, const char *second)
 {
     int fds[2];
     if (pipe2(fds, O_CLOEXEC) != 0)
         return;
     pid_t parent = getpid();
     source->used = 0;
-    source->pid = fork();
-    if (source->pid == 0)
+    pid_t pid = fork();
+    if (pid == 0)
         become(program, first, second, fds[1], parent);
     close(fds[1]);
     source->fd = fds[0];
     fcntl(source->fd, F_SETFL, O_NONBLOCK);
-    if (source->pid < 0) {
+    if (pid < 0) {
         close(source->fd);
         source->fd = 0;
     }
 }
 
-/* The host of that number among those of the task's own job that can be used, or NULL. */
+/* Returns the usable host with that index, or NULL. Hosts of joined jobs are not counted. */
 static const char *usable_host(const struct places *places, uint32_t number)
 {
     for (uint32_t i = 0; i < places->count; i++)
@@ -78,32 +78,32 @@ static const char *usable_host(const struct places *places, uint32_t number)
     return NULL;
 }
 
-/* A job step, by the agent, that does `what` of onward-host. */
-static void start_step(struct slurm_news_source *source, const struct places *places,
-                       const char *host, const char *what)
+/* Starts `onward-host WHAT' as a job step on the host. */
+static void start_step(struct source *source, const struct places *places, const char *host,
+                       const char *what)
 {
     char command[4200];
     snprintf(command, sizeof command, "exec '%.4000s' %s", places->program, what);
     start(source, places->agent, host, command);
 }
 
-void slurm_news_start(struct slurm_news *news, const struct places *places, bool gives_back)
+static void start_news(const struct places *places, bool gives_back)
 {
-    *news = (struct slurm_news){.sources = {{.fd = 0}}};
+    memset(sources, 0, sizeof sources);
     const char *first = usable_host(places, 0), *second = usable_host(places, 1);
     if (!first || !slurm_is_inside())
         return;
     bool by_step = batch_reaches(places->agent);
     if (by_step)
-        start_step(&news->sources[0], places, first, "hear");
+        start_step(&sources[HEAR], places, first, "hear");
     if (gives_back && second) /* A job cannot give back its only node. */
-        start(&news->sources[1], places->program, "", "watch");
+        start(&sources[WATCH], places->program, "", "watch");
     if (by_step && second && places_is_local(first))
-        start_step(&news->sources[2], places, second, "deputize");
+        start_step(&sources[DEPUTIZE], places, second, "deputize");
 }
 
-/* The first whole line of the source, into text. */
-static bool take_line(struct slurm_news_source *source, char *text)
+/* Moves the source's next whole line to text. Returns false if there is none yet. */
+static bool take_line(struct source *source, char *text)
 {
     if (source->fd > 0 && source->used < sizeof source->line) {
         ssize_t got =
@@ -116,7 +116,7 @@ static bool take_line(struct slurm_news_source *source, char *text)
     }
     char *end = memchr(source->line, '\n', source->used);
     if (!end) {
-        if (source->used == sizeof source->line) /* no line of ours is so long */
+        if (source->used == sizeof source->line) /* too long for a valid line */
             source->used = 0;
         return false;
     }
@@ -140,28 +140,30 @@ static bool read_item(const char *line, struct batch_news *item)
     return item->drains || !strcmp(verb, "undrain");
 }
 
-bool slurm_news_take(struct slurm_news *news, struct batch_news *item)
+static bool take_news(struct batch_news *item)
 {
-    char line[SLURM_NEWS_LINE_BYTES];
-    for (int i = 0; i < SLURM_NEWS_SOURCES; i++)
-        while (take_line(&news->sources[i], line))
+    char line[LINE_BYTES];
+    for (int i = 0; i < SOURCES; i++)
+        while (take_line(&sources[i], line))
             if (read_item(line, item))
                 return true;
     return false;
 }
 
-bool slurm_news_may_come(const struct slurm_news *news)
+static bool may_signal(void)
 {
-    return news->sources[0].fd > 0;
+    return sources[HEAR].fd > 0;
 }
 
-void slurm_news_stop(struct slurm_news *news)
+static void stop_news(void)
 {
-    for (int i = 0; i < SLURM_NEWS_SOURCES; i++)
-        if (news->sources[i].fd > 0)
-            close(news->sources[i].fd);
-    *news = (struct slurm_news){.sources = {{.fd = 0}}};
+    for (int i = 0; i < SOURCES; i++)
+        if (sources[i].fd > 0)
+            close(sources[i].fd);
+    memset(sources, 0, sizeof sources);
 }
+
+const struct batch_listener slurm_listener = {start_news, take_news, may_signal, stop_news};
 
 int slurm_hear(void)
 {
@@ -191,7 +193,7 @@ static bool has_line(const char *output, const char *name)
     return false;
 }
 
-/* Says what changed since the last query, and remembers it. */
+/* Prints each host whose draining state has changed, and updates `drains`. */
 static void compare(const char *output, const struct hosts *hosts, bool *drains)
 {
     for (uint32_t i = 0; i < hosts->count; i++) {
@@ -202,7 +204,7 @@ static void compare(const char *output, const struct hosts *hosts, bool *drains)
     }
 }
 
-/* Asks; *pause_s until it is time to ask again: the later the answer, the longer. */
+/* Runs a query, and sets the pause before the next one. A slow answer makes the pause longer. */
 static bool ask(char *const *command, struct quick_result *result, double *pause_s)
 {
     double begin_s = clock_now_s();
@@ -213,8 +215,8 @@ static bool ask(char *const *command, struct quick_result *result, double *pause
     return answered;
 }
 
-/* The hosts of the job and of those that joined, as Slurm reads them; the caller's to free(). NULL:
- * there are none, or no memory. */
+/* Returns a node list of this job and all joined jobs, or NULL on failure. The caller frees the
+ * list. */
 static char *list_nodes(struct hosts *hosts)
 {
     const char *own = getenv("SLURM_JOB_NODELIST");
@@ -253,7 +255,8 @@ int slurm_watch(void)
     return code;
 }
 
-/* "RUNNING n0 n[1-3]": is the node of the script, the second, none of the job's, the third? */
+/* Parses "STATE SCRIPT_NODE NODES". Returns true if a running job has lost the node of its
+ * script. */
 static bool has_lost_script(char *line)
 {
     char state[32], node[HOSTS_NAME_BYTES];

@@ -9,7 +9,7 @@
 
 enum { WIDE_COLUMNS = 70, STATE_COLUMNS = 12, BAR_COLUMNS = 14 };
 
-enum screen_style task_state_style(const char *state)
+static enum screen_style task_state_style(const char *state)
 {
     if (!strcmp(state, "failed") || !strcmp(state, "interrupted"))
         return STYLE_BAD;
@@ -20,11 +20,8 @@ static bool read_one(const char *base, const char *name, struct listed_task *tas
 {
     struct task_options options = {.directory = base, .task = name};
     struct rundir *rundir;
-    if (rundir_check_task(name, NULL) != ONWARD_OK ||
-        standing_open(&options, &rundir, NULL) != ONWARD_OK)
-        return false;
     snprintf(task->name, sizeof task->name, "%.63s", name);
-    bool read = standing_read(rundir, &task->standing, NULL) == ONWARD_OK;
+    bool read = standing_look(&options, &rundir, &task->standing, NULL) == ONWARD_OK;
     rundir_close(rundir);
     return read;
 }
@@ -81,10 +78,10 @@ static void draw_one(const struct listed_task *task, struct screen *screen, int 
         return;
     bool has_steps = status->step_count < RUNDIR_ENDLESS_STEPS;
     if (is_wide && has_steps)
-        plot_progress(screen, row, column, BAR_COLUMNS, status->progress);
+        plot_progress(screen, row, column, BAR_COLUMNS, status->pace.progress);
     column += is_wide ? BAR_COLUMNS + 1 : 0;
     if (has_steps)
-        screen_print(screen, row, column, STYLE_PLAIN, "%3.0f %%", 100 * status->progress);
+        screen_print(screen, row, column, STYLE_PLAIN, "%3.0f %%", 100 * status->pace.progress);
     column += 6;
     if (task->standing.owned)
         screen_print(screen, row, column, STYLE_PLAIN, "%7u", status->workers);

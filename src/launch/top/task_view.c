@@ -21,7 +21,7 @@ static const double curves_least_s = 2, curves_share = 20;
 static void take_event(void *context, const json_t *event)
 {
     struct task_view *view = context;
-    char text[PROGRESS_LINE_BYTES - 16], hour[16] = "";
+    char text[PROGRESS_LINE_BYTES - 16], hour[12] = "";
     struct tm parts;
     time_t seconds = (time_t)(report_time_ms(event_text(event, "time")) / 1000);
     if (!progress_event(&view->telling, event, text, sizeof text))
@@ -60,7 +60,6 @@ static void read_curves(struct task_view *view)
         return;
     struct report_list clock = report_list_start();
     report_curves_clear(&view->curves);
-    view->curves = (struct report_curves){.count = 0};
     report_metrics_read(&view->curves, &clock, rundir_path(view->rundir), view->is_trainer);
     json_decref(clock.array);
     double end_s = clock_now_s(), pause_s = (end_s - begin_s) * curves_share;

@@ -49,8 +49,8 @@ static int check_all_there(const struct ckpt_input *input, const char *run,
     return code;
 }
 
-/* Whether one that stays can be restored. The newest that stays is read first. One that is marked,
- * or of another task, does not count, since the task would not use it. */
+/* Returns whether a restorable checkpoint would remain. Checkpoints that are marked as failed or
+ * belong to another task do not count, because a resume skips them. */
 static bool whole_one_stays(const struct ckpt_input *input, const char *run,
                             const struct checkpoint_entry *entries, size_t count)
 {
@@ -61,7 +61,8 @@ static bool whole_one_stays(const struct ckpt_input *input, const char *run,
     return false;
 }
 
-/* A mark says only that it failed once, and what cannot be read now may be whole. */
+/* Returns whether a checkpoint to be removed may be intact. An earlier failed restore or a read
+ * error does not prove damage. */
 static bool whole_one_goes(const struct ckpt_input *input, const char *run)
 {
     for (size_t i = 0; i < input->step_count; i++) {
@@ -72,7 +73,7 @@ static bool whole_one_goes(const struct ckpt_input *input, const char *run)
     return false;
 }
 
-/* A task that runs counts on its newest one. */
+/* A running task needs its newest usable checkpoint. */
 static int check_not_in_use(const struct ckpt_input *input, const struct rundir *rundir,
                             const struct checkpoint_entry *entries, size_t count,
                             struct error *error)
@@ -107,7 +108,7 @@ static int check_removal(const struct ckpt_input *input, const struct rundir *ru
     return check_not_in_use(input, rundir, entries, count, error);
 }
 
-/* The removed ones, in the order given; stops at the first that cannot be removed. */
+/* Removes the given checkpoints and lists them in `removed`. Stops at the first failure. */
 static int remove_all(const struct ckpt_input *input, const char *run,
                       const struct checkpoint_entry *entries, size_t count, json_t *removed,
                       struct error *error)
@@ -161,7 +162,6 @@ static bool is_onnx(const char *path)
 static int export_model(const struct ckpt_input *input, const char *run, const char *place,
                         struct error *error)
 {
-    static struct quick_result result;
     char program[PATH_MAX], model[PATH_MAX], name[64] = ".";
     if (input->step_count > 0)
         snprintf(name, sizeof name, "ckpt/step-%08" PRId64 ".h5", input->steps[0]);
@@ -170,12 +170,8 @@ static int export_model(const struct ckpt_input *input, const char *run, const c
         code = find_own("onward-predict", "ONWARD_PREDICT", program, sizeof program, error);
     char *command[] = {program, (char *)"--onnx", (char *)place, model, NULL};
     if (code == ONWARD_OK)
-        code = quick_run(command, export_limit_s, &result, error);
-    if (code != ONWARD_OK || result.exit_status == 0)
-        return code;
-    const char *colon = strstr(result.error_line, ": ");
-    return error_set(error, result.exit_status == EXIT_USAGE ? ONWARD_ERR_INPUT : ONWARD_ERR_IO,
-                     "%s", colon ? colon + 2 : "the model could not be exported");
+        code = quick_run_own(command, export_limit_s, "the model could not be exported", error);
+    return code;
 }
 
 static int export_step(const struct ckpt_input *input, const char *run, int64_t *step,

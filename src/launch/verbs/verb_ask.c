@@ -1,5 +1,5 @@
-/* verb_ask.c - onward stop and onward checkpoint: put a request into the run directory, and wait,
- * bounded, until the answer shows there. */
+/* verb_ask.c - onward stop and onward checkpoint. Both write a request to the run directory, and
+ * wait a limited time for its effect. */
 #include <stdio.h>
 #include <string.h>
 
@@ -23,23 +23,9 @@ struct ask_input {
 static error_t parse_ask(int key, char *text, struct argp_state *state)
 {
     struct ask_input *input = state->input;
-    switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = &input->task;
+    if (key == ARGP_KEY_INIT)
         state->child_inputs[1] = &input->wait;
-        return 0;
-    case ARGP_KEY_ARG:
-        if (input->task.task)
-            options_refuse("%s: %s: expected one TASK, which is %s", input->verb, text,
-                           input->task.task);
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
-    case ARGP_KEY_SUCCESS:
-        if (!input->task.task)
-            options_refuse("%s: expected a TASK; `onward status' lists them", input->verb);
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    return task_parse_one(input->verb, key, text, state, &input->task);
 }
 
 static const struct argp_child children[] = {
@@ -80,7 +66,7 @@ static bool is_refused(const struct answer *answer)
     return answer->taken && !answer->accepted;
 }
 
-/* Whether what was asked for is there, or never will be. */
+/* Returns true once the request is fulfilled or refused, or the task has ended. */
 static bool is_answered(const struct ask_input *input, const struct answer *answer,
                         const struct standing *before, const struct standing *now)
 {
@@ -89,11 +75,6 @@ static bool is_answered(const struct ask_input *input, const struct answer *answ
     return !strcmp(input->verb, "checkpoint") &&
            (now->status.checkpoint_step > before->status.checkpoint_step ||
             now->status.checkpoint_step >= now->status.step);
-}
-
-static void take_event(void *answer, const json_t *event)
-{
-    answer_event(answer, event);
 }
 
 static int ask_and_wait(const struct ask_input *input, struct rundir *rundir,
@@ -110,7 +91,7 @@ static int ask_and_wait(const struct ask_input *input, struct rundir *rundir,
     bool answered = false;
     while (code == ONWARD_OK && !answered && clock_now_s() < deadline_s) {
         sleep_s(look_s);
-        watch_look(&watch, take_event, answer);
+        watch_look(&watch, answer_event, answer);
         code = standing_read(rundir, now, error);
         answered = code == ONWARD_OK && is_answered(input, answer, before, now);
     }
@@ -152,9 +133,7 @@ static int ask(const struct ask_input *input)
     struct standing before = {0}, now = {0};
     struct answer answer;
     struct error error;
-    int exit_code, code = standing_open(&input->task, &rundir, &error);
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &before, &error);
+    int exit_code, code = standing_look(&input->task, &rundir, &before, &error);
     if (code == ONWARD_OK && !before.owned) {
         bool fine = before.complete || !strcmp(input->verb, "stop");
         exit_code =
@@ -169,16 +148,20 @@ static int ask(const struct ask_input *input)
     return exit_code;
 }
 
-int verb_stop(int argc, char **argv)
+static int stop_main(int argc, char **argv)
 {
     struct ask_input input = {.verb = "stop", .wait = {default_wait_s}};
     options_parse(&stop_argp, "onward stop", argc, argv, &input);
     return ask(&input);
 }
 
-int verb_checkpoint(int argc, char **argv)
+static int checkpoint_main(int argc, char **argv)
 {
     struct ask_input input = {.verb = "checkpoint", .wait = {default_wait_s}};
     options_parse(&checkpoint_argp, "onward checkpoint", argc, argv, &input);
     return ask(&input);
 }
+
+const struct verb verb_stop = {"stop", "ask a task to stop, resumable", stop_main};
+const struct verb verb_checkpoint = {"checkpoint", "ask a task for a checkpoint now",
+                                     checkpoint_main};

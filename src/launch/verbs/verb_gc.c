@@ -131,8 +131,7 @@ static int look_at_task(struct gc *gc, const char *task, struct error *error)
         code = rundir_read_task(rundir, &record, error);
     if (code == ONWARD_OK)
         code = standing_read(rundir, &standing, error);
-    bool keeps = record.checkpoint_keep_every > 0 ||
-                 (record.checkpoint_keep_best && *record.checkpoint_keep_best);
+    bool keeps = record.keep.every > 0 || (record.keep.best && *record.keep.best);
     if (code == ONWARD_OK && standing.complete && (gc->removes || !standing.owned) && !keeps)
         code = look_at_checkpoints(gc, rundir_path(rundir), task, error);
     if (record.local_dir && *record.local_dir)
@@ -200,7 +199,7 @@ static bool is_wanted(const struct gc_input *input)
     return fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
-int verb_gc(int argc, char **argv)
+static int gc_main(int argc, char **argv)
 {
     struct gc_input input = {.directory = NULL};
     struct gc gc = {.local_count = 0};
@@ -222,3 +221,5 @@ int verb_gc(int argc, char **argv)
         free(gc.local_directories[i]);
     return finish_output(exit_code);
 }
+
+const struct verb verb_gc = {"gc", "remove what no task needs any more", gc_main};

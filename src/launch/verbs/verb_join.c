@@ -1,7 +1,7 @@
-/* verb_join.c - onward join: lends the hosts of the job of Slurm that it runs in to a running task,
- * until the task ends, the job is to end, or a signal says so; then it takes them back in order.
+/* verb_join.c - onward join: lends the hosts of this Slurm job to a running task. The hosts are
+ * taken back when the task ends, the job's time is nearly over, or a signal comes.
  *
- * The launcher of the task does the rest (joins.h); what it answers stands in the event log. */
+ * The task's launcher adds and removes the hosts (joins.h), and answers in the event log. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "batch.h"
+#include "event.h"
 #include "join_check.h"
 #include "joins.h"
 #include "options.h"
@@ -20,7 +21,7 @@
 #include "watch.h"
 
 static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120;
-/* Before the end of the job, beside twice what a checkpoint costs. */
+/* The hosts leave this long before the job ends, plus the time of two checkpoints. */
 static const double reserve_s = 30;
 
 struct join {
@@ -42,22 +43,7 @@ static void take_signal(int number)
 
 static error_t parse_join(int key, char *text, struct argp_state *state)
 {
-    struct task_options *task = state->input;
-    switch (key) {
-    case ARGP_KEY_INIT:
-        state->child_inputs[0] = task;
-        return 0;
-    case ARGP_KEY_ARG:
-        if (task->task)
-            options_refuse("join: %s: expected one TASK, which is %s", text, task->task);
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
-    case ARGP_KEY_SUCCESS:
-        if (!task->task)
-            options_refuse("join: expected a TASK; `onward status' lists them");
-        return 0;
-    default:
-        return ARGP_ERR_UNKNOWN;
-    }
+    return task_parse_one("join", key, text, state, state->input);
 }
 
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
@@ -74,28 +60,25 @@ static const struct argp join_argp = {
 static void take_event(void *context, const json_t *event)
 {
     struct join *join = context;
-    const char *what = json_string_value(json_object_get(event, "event"));
-    const char *request = json_string_value(json_object_get(event, "request"));
-    const char *job = json_string_value(json_object_get(event, "job"));
-    const char *reason = json_string_value(json_object_get(event, "reason"));
-    if (!what || strcmp(what, "request") != 0 || !request || !job || strcmp(job, join->job) != 0)
+    const char *request = event_text(event, "request");
+    if (strcmp(event_text(event, "event"), "request") != 0 ||
+        strcmp(event_text(event, "job"), join->job) != 0)
         return;
     join->left = join->left || !strcmp(request, "leave");
     if (strcmp(request, "join") != 0)
         return;
     join->answered = true;
     join->accepted = json_is_true(json_object_get(event, "accepted"));
-    snprintf(join->reason, sizeof join->reason, "%s", reason ? reason : "");
+    snprintf(join->reason, sizeof join->reason, "%s", event_text(event, "reason"));
 }
 
-/* The job is to end so soon that the task has just time for a checkpoint without it. */
 static bool is_nearly_over(const struct join *join)
 {
-    double end_s = batch_now()->end_time_s(), cost_s = join->now.status.checkpoint_cost_s;
+    double end_s = batch_now()->end_time_s(), cost_s = join->now.status.interval.cost_s;
     return end_s > 0 && (double)time(NULL) > end_s - reserve_s - 2 * cost_s;
 }
 
-/* One look at the task; false: it runs no more. */
+/* Pauses, and reads the task's new events. Returns false if the task no longer runs. */
 static bool look(struct join *join, struct rundir *rundir, struct watch *watch)
 {
     sleep_s(look_s);
@@ -168,7 +151,7 @@ static int list_hosts(struct join *join, struct error *error)
     return join->hosts ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "hosts: out of memory");
 }
 
-int verb_join(int argc, char **argv)
+static int join_main(int argc, char **argv)
 {
     struct task_options options = {.task = NULL};
     struct join join = {.task = &options};
@@ -195,3 +178,6 @@ int verb_join(int argc, char **argv)
     free(join.hosts);
     return code == ONWARD_OK ? exit_code : say_error(&error);
 }
+
+const struct verb verb_join = {"join", "lend the hosts of this job of Slurm to a running task",
+                               join_main};

@@ -1,5 +1,5 @@
-/* verb_lineup.c - onward scale, drain and undrain: put a request for another lineup into the run
- * directory, and wait, bounded, until the event log says what came of it. */
+/* verb_lineup.c - onward scale, drain and undrain. Each writes a request to the run directory, and
+ * waits a limited time for the outcome in the event log. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +24,8 @@ struct lineup_input {
     struct task_options task;
     struct wait_options wait; /* 0 s: do not wait */
     const char *verb, *target;
-    int32_t count;         /* scale: of workers */
-    const char *host_list; /* scale: hosts that come in; NULL: none */
+    int32_t count;         /* scale: the number of workers */
+    const char *host_list; /* scale: the hosts to add, or NULL */
 };
 
 static bool is_scale(const struct lineup_input *input)
@@ -36,7 +36,7 @@ static bool is_scale(const struct lineup_input *input)
 static error_t take_argument(struct lineup_input *input, char *text)
 {
     if (!input->task.task)
-        return ARGP_ERR_UNKNOWN; /* the child takes it */
+        return ARGP_ERR_UNKNOWN; /* task_argp takes the TASK */
     if (input->target)
         options_refuse("%s: %s: expected nothing behind %s", input->verb, text, input->target);
     input->target = text;
@@ -119,13 +119,9 @@ static bool can_work(const struct run_member *member)
 static void name_hosts(struct words *words, const struct run_members *members)
 {
     uint32_t shown = 0;
-    for (uint32_t i = 0; i < members->count && shown < HOSTS_SHOWN; i++) {
-        bool seen = false;
-        for (uint32_t k = 0; k < i && !seen; k++)
-            seen = !strcmp(members->list[k].host, members->list[i].host);
-        if (!seen && shown++ < HOSTS_SHOWN)
-            words_add(words, "%s%s", shown > 1 ? ", " : "", members->list[i].host);
-    }
+    for (uint32_t i = 0; i < members->count && shown < HOSTS_SHOWN; i++)
+        if (run_members_is_first_on_host(members, i))
+            words_add(words, "%s%s", shown++ ? ", " : "", members->list[i].host);
 }
 
 static void name_members(struct words *words, const struct run_members *members)
@@ -159,7 +155,7 @@ static bool is_host_of(const struct run_members *members, const char *host)
     return false;
 }
 
-/* They have nobody there, since mpirun was started without it. */
+/* A drained host has no members if mpirun was restarted without it. */
 static bool is_drained_of(const struct run_members *members, const char *host)
 {
     size_t i;
@@ -181,8 +177,8 @@ static bool is_member_of(const struct run_members *members, uint32_t member)
     return false;
 }
 
-/* A host that is called like a number is a host. Whom the run directory does not know yet the
- * controller judges. */
+/* Takes a number as a member ID, unless a host has that name. If members.json is missing or stale,
+ * the target is left for the controller to check. */
 static int find_target(const struct lineup_input *input, struct rundir *rundir, int64_t incarnation,
                        struct run_request *request, struct error *error)
 {
@@ -233,11 +229,6 @@ static int make_request(const struct lineup_input *input, struct rundir *rundir,
     return input->host_list ? name_new_hosts(input->host_list, request, error) : ONWARD_OK;
 }
 
-static void take_event(void *context, const json_t *event)
-{
-    answer_event(context, event);
-}
-
 static int put_and_wait(const struct lineup_input *input, struct rundir *rundir,
                         struct answer *answer, struct standing *now, struct error *error)
 {
@@ -247,10 +238,10 @@ static int put_and_wait(const struct lineup_input *input, struct rundir *rundir,
     int code = rundir_put_request(rundir, &answer->request, error);
     while (code == ONWARD_OK && !answer->done && clock_now_s() < deadline_s) {
         sleep_s(look_s);
-        watch_look(&watch, take_event, answer);
+        watch_look(&watch, answer_event, answer);
         code = standing_read(rundir, now, error);
         if (code == ONWARD_OK && !now->owned && !answer->done) {
-            watch_look(&watch, take_event, answer); /* its last words */
+            watch_look(&watch, answer_event, answer); /* events logged just before the exit */
             if (!answer->done)
                 answer_end(answer);
         }
@@ -265,7 +256,7 @@ static int tell(const struct lineup_input *input, const struct answer *answer,
     char text[ANSWER_TEXT_BYTES], asked[RUNDIR_HOST_BYTES + 32];
     int exit_code = 0;
     answer_request_text(&answer->request, asked, sizeof asked);
-    if (answer->done || answer->epoch > 0) { /* some came, and others may come yet */
+    if (answer->done || answer->epoch > 0) { /* the lineup may have changed only in part */
         exit_code = answer_text(answer, &now->status, text, sizeof text);
     } else if (input->wait.wait_s > 0) {
         exit_code = 1;
@@ -303,9 +294,7 @@ static int ask(const struct lineup_input *input)
     struct standing now = {0};
     struct run_request request;
     struct error error;
-    int exit_code, code = standing_open(&input->task, &rundir, &error);
-    if (code == ONWARD_OK)
-        code = standing_read(rundir, &now, &error);
+    int exit_code, code = standing_look(&input->task, &rundir, &now, &error);
     if (code == ONWARD_OK && !now.owned) {
         exit_code = tell_not_running(input, &now);
         rundir_close(rundir);
@@ -330,17 +319,23 @@ static int run_verb(const struct argp *argp, const char *name, int argc, char **
     return ask(&input);
 }
 
-int verb_scale(int argc, char **argv)
+static int scale_main(int argc, char **argv)
 {
     return run_verb(&scale_argp, "onward scale", argc, argv);
 }
 
-int verb_drain(int argc, char **argv)
+static int drain_main(int argc, char **argv)
 {
     return run_verb(&drain_argp, "onward drain", argc, argv);
 }
 
-int verb_undrain(int argc, char **argv)
+static int undrain_main(int argc, char **argv)
 {
     return run_verb(&undrain_argp, "onward undrain", argc, argv);
 }
+
+const struct verb verb_scale = {"scale", "ask a task to go on with so many workers", scale_main};
+const struct verb verb_drain = {"drain", "take a host or a member out of the lineup of a task",
+                                drain_main};
+const struct verb verb_undrain = {"undrain", "let a drained host or member work again",
+                                  undrain_main};

@@ -1,14 +1,12 @@
-/* verb_run.c - onward run: a program under supervision until its task is complete. Whether it uses
- * libonward is told from its file (library_use.h), unless the user says it. */
+/* verb_run.c - onward run: supervises a program until its task is complete. Without --plain or
+ * --elastic, the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "config.h"
 #include "find.h"
 #include "launch_arguments.h"
 #include "library_use.h"
+#include "new_task.h"
 #include "option_list.h"
 #include "options.h"
 #include "python_use.h"
@@ -20,13 +18,13 @@ enum { KEY_PLAIN = 1024, KEY_ELASTIC, KEY_RESTART_COMMAND, KEY_RESTART_FILE, KEY
 
 struct run_input {
     struct launch_options launch;
-    bool is_plain, is_elastic; /* as it was said; neither: to be found out */
-    const char *restart_command, *restart_file, *done_file;
+    bool is_plain, is_elastic; /* find_kind decides if neither option was given */
+    struct task_plain plain;   /* an option that was not given is "" */
     char **program;
     uint32_t program_count;
 };
 
-static const char *check_not_empty(const char *option, const char *text)
+static char *check_not_empty(const char *option, char *text)
 {
     if (!*text)
         options_refuse("run: %s: expected a text that is not empty", option);
@@ -47,15 +45,15 @@ static error_t parse_run(int key, char *text, struct argp_state *state)
         input->is_elastic = true;
         return 0;
     case KEY_RESTART_COMMAND:
-        input->restart_command = check_not_empty("--restart-cmd", text);
+        input->plain.restart_command = check_not_empty("--restart-cmd", text);
         return 0;
     case KEY_RESTART_FILE:
-        input->restart_file = check_not_empty("--restart-file", text);
+        input->plain.restart_file = check_not_empty("--restart-file", text);
         return 0;
     case KEY_DONE_FILE:
-        input->done_file = check_not_empty("--done-file", text);
+        input->plain.done_file = check_not_empty("--done-file", text);
         return 0;
-    case ARGP_KEY_ARGS: /* all from the first that is no option of ours */
+    case ARGP_KEY_ARGS: /* the program and all words after it */
         input->program = state->argv + state->next;
         input->program_count = (uint32_t)(state->argc - state->next);
         return 0;
@@ -113,12 +111,12 @@ static void check_plain(const struct run_input *input)
 static void check_elastic(const struct run_input *input)
 {
     static const char why[] = "PROGRAM uses libonward: expected --plain with it";
-    refuse_one(input->restart_command != NULL, "--restart-cmd", why);
-    refuse_one(input->restart_file != NULL, "--restart-file", why);
-    refuse_one(input->done_file != NULL, "--done-file", why);
+    refuse_one(*input->plain.restart_command, "--restart-cmd", why);
+    refuse_one(*input->plain.restart_file, "--restart-file", why);
+    refuse_one(*input->plain.done_file, "--done-file", why);
 }
 
-/* Finds the program and what it is. */
+/* Decides whether the program is plain or elastic, and refuses the options of the other kind. */
 static int find_kind(struct run_input *input, struct error *error)
 {
     char path[PATH_MAX];
@@ -138,33 +136,24 @@ static int find_kind(struct run_input *input, struct error *error)
     return ONWARD_OK;
 }
 
-int verb_run(int argc, char **argv)
+static int run_main(int argc, char **argv)
 {
-    struct run_input input = {.program = NULL};
-    char task[RUNDIR_TASK_BYTES], here[PATH_MAX];
+    struct run_input input = {.plain = {(char *)"", (char *)"", (char *)""}};
     struct error error;
     launch_options_init(&input.launch);
     options_parse(&run_argp, "onward run", argc, argv, &input);
     if (find_kind(&input, &error) != ONWARD_OK)
         return say_error(&error);
     const char *script = python_program(input.program, input.program_count);
-    start_make_task(script ? script : input.program[0], task, sizeof task);
-    struct task_record record = {.task = input.launch.task ? (char *)input.launch.task : task,
-                                 .program = (char *)(input.is_plain ? "plain" : "run"),
-                                 .arguments = input.program,
-                                 .argument_count = input.program_count,
-                                 .config = (char *)"",
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .step_count = -1,
-                                 .checkpoint = (char *)"auto",
-                                 .checkpoint_keep = 3,
-                                 .restart_command = (char *)input.restart_command,
-                                 .restart_file = (char *)input.restart_file,
-                                 .done_file = (char *)input.done_file,
-                                 .version = (char *)PACKAGE_VERSION};
-    start_override(&input.launch, &record);
+    struct task_record record = new_task(&input.launch, input.is_plain ? "plain" : "run",
+                                         script ? script : input.program[0]);
+    record.arguments = input.program;
+    record.argument_count = input.program_count;
+    record.plain = input.plain;
     int exit_code = start_task(&input.launch, &record, false);
     launch_options_clear(&input.launch);
     return exit_code;
 }
+
+const struct verb verb_run = {"run", "run a program under supervision until its task is complete",
+                              run_main};

@@ -5,15 +5,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "config.h"
 #include "find.h"
 #include "launch_arguments.h"
+#include "new_task.h"
 #include "option_list.h"
 #include "options.h"
 #include "quick.h"
 #include "say.h"
 #include "start.h"
 #include "verb.h"
+#include "verb_train.h"
 
 static const double check_limit_s = 600;
 
@@ -92,10 +93,10 @@ int train_check(const char *config, const char *run_directory)
     return result.exit_status == EXIT_USAGE ? EXIT_USAGE : 1;
 }
 
-int verb_train(int argc, char **argv)
+static int train_main(int argc, char **argv)
 {
     struct train_input input = {.config = NULL};
-    char task[RUNDIR_TASK_BYTES], here[PATH_MAX], config[PATH_MAX];
+    char config[PATH_MAX];
     launch_options_init(&input.launch);
     options_parse(&train_argp, "onward train", argc, argv, &input);
     int failed = train_check(input.config, NULL);
@@ -105,18 +106,12 @@ int verb_train(int argc, char **argv)
         say("%s: expected a file that can be read", input.config);
         return EXIT_USAGE;
     }
-    start_make_task(config, task, sizeof task);
-    struct task_record record = {.task = input.launch.task ? (char *)input.launch.task : task,
-                                 .program = (char *)"train",
-                                 .config = config,
-                                 .directory = getcwd(here, sizeof here),
-                                 .min_workers = 1,
-                                 .step_count = -1,
-                                 .checkpoint = (char *)"auto",
-                                 .checkpoint_keep = 3,
-                                 .version = (char *)PACKAGE_VERSION};
-    start_override(&input.launch, &record);
+    struct task_record record = new_task(&input.launch, "train", config);
+    record.config = config;
     int exit_code = start_task(&input.launch, &record, false);
     launch_options_clear(&input.launch);
     return exit_code;
 }
+
+const struct verb verb_train = {"train", "train a model that a configuration file describes",
+                                train_main};

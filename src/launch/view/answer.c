@@ -1,7 +1,7 @@
-/* answer.c - what came of a request for another lineup.
+/* answer.c - see answer.h.
  *
- * The controller's answer is its `request` event of the same name. If that says that the lineup
- * changes, those who join or are drained follow, and then the event of the epoch. */
+ * The controller answers with a `request` event that carries the request's name. If the lineup
+ * changes, `joined` and `drained` events follow, and then an `epoch` event. */
 #include "answer.h"
 
 #include <stdio.h>
@@ -67,8 +67,9 @@ static bool is_end(const char *what)
     return !strcmp(what, "complete") || !strcmp(what, "stopped") || !strcmp(what, "failed");
 }
 
-void answer_event(struct answer *answer, const json_t *event)
+void answer_event(void *context, const json_t *event)
 {
+    struct answer *answer = context;
     const char *what = event_text(event, "event");
     if (answer->done)
         return;
@@ -79,7 +80,7 @@ void answer_event(struct answer *answer, const json_t *event)
     } else if (!strcmp(what, "relaunch")) {
         answer->ended = false;
         answer->restarted = true;
-        answer->asked_epoch = 0; /* each incarnation counts its own */
+        answer->asked_epoch = 0; /* epochs start anew in each incarnation */
     } else if (!strcmp(what, "request") &&
                !strcmp(event_text(event, "name"), answer->request.name)) {
         take_answer(answer, event);

@@ -1,5 +1,4 @@
-/* progress.c - the words of progress. Lines are put together from left to right in a bounded
- * buffer; what does not fit is cut off at its end. */
+/* progress.c - see progress.h. */
 #include "progress.h"
 
 #include <math.h>
@@ -54,12 +53,12 @@ static double metric_of(const struct run_status *status, const char *name)
 static void add_rate(struct words *words, const struct run_status *status)
 {
     double samples = metric_of(status, "samples_per_step");
-    if (!(status->steps_per_s > 0))
+    if (!(status->pace.steps_per_s > 0))
         return;
     if (samples > 0)
-        words_add(words, "  %.0f samples/s", samples * status->steps_per_s);
+        words_add(words, "  %.0f samples/s", samples * status->pace.steps_per_s);
     else
-        words_add(words, "  %.3g steps/s", status->steps_per_s);
+        words_add(words, "  %.3g steps/s", status->pace.steps_per_s);
 }
 
 void progress_status(const struct run_status *status, char *text, size_t text_bytes)
@@ -81,9 +80,9 @@ void progress_status(const struct run_status *status, char *text, size_t text_by
     words_add(&words, "  epoch %lld", (long long)status->epoch);
     if (has_steps)
         add_rate(&words, status);
-    if (has_steps && status->eta_s >= 0) {
+    if (has_steps && status->pace.eta_s >= 0) {
         char left[32];
-        progress_duration(status->eta_s, left, sizeof left);
+        progress_duration(status->pace.eta_s, left, sizeof left);
         words_add(&words, "  %s left", left);
     }
 }
@@ -106,7 +105,7 @@ static void remember_loss(struct progress_events *events, const json_t *event)
     words_add(&words, ")");
 }
 
-/* Where it goes on from is known only when it does. */
+/* The step to resume from is not known yet, so the next epoch's line gives it. */
 static void describe_relaunch(const struct progress_events *events, const json_t *event,
                               struct words *words)
 {
@@ -147,7 +146,7 @@ static long long resume_step_of(const json_t *event)
     return event_number(event, json_object_get(event, "resume_step") ? "resume_step" : "step");
 }
 
-/* Of a program that does not use libonward. */
+/* Describes the start of a program that does not use libonward. */
 static void describe_program(struct progress_events *events, const json_t *event,
                              struct words *words)
 {
@@ -205,7 +204,7 @@ static void describe_request(const json_t *event, struct words *words)
         words_add(words, " and refused: %s", event_text(event, "reason"));
 }
 
-/* A smaller state is there before the line is read, and a loss is to be one line. */
+/* Only a large restore gets a line, because a small one is over before the user could read it. */
 static void describe_restore(const json_t *event, struct words *words)
 {
     if (event_number(event, "bytes") < TELL_STATE_BYTES)

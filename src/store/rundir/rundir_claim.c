@@ -10,19 +10,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "rundir_internal.h"
 
 /* A claim waits half a second for an owner that may be about to be refused. It waits a tenth of a
  * second for an owner to write its name into the lock file. */
 enum { LOOK_NS = 10000000, LOCK_LOOKS = 50, OWNER_LOOKS = 10 };
 
-/* The newest incarnation, 0 where there is none. */
+/* The content of incarnation.json; all zero if the file is missing. */
 struct claim {
-    int64_t incarnation, start; /* of mpirun, for which it was claimed */
-    bool is_own;                /* by this process */
+    int64_t incarnation, start; /* start: see rundir_name_start */
+    bool is_own;                /* this process made the claim */
 };
 
 static bool is_own(const json_t *root)
@@ -94,13 +94,12 @@ int rundir_read_owner(const struct rundir *rundir, char *host, int64_t *pid, str
 /* The owner writes the lock file in place, so a read may find it incomplete and is retried. */
 static int report_owner(const struct rundir *rundir, struct error *error)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_NS};
     char host[RUNDIR_HOST_BYTES] = "unknown";
     int64_t pid = 0;
     for (int i = 0; i < OWNER_LOOKS; i++) {
         if (rundir_read_owner(rundir, host, &pid, NULL) == ONWARD_OK)
             break;
-        nanosleep(&pause, NULL);
+        sleep_ns(LOOK_NS);
     }
     return error_set(error, ONWARD_ERR_IN_USE,
                      "task %s is in use by process %lld on host %s (%s): expected a task that "
@@ -137,8 +136,8 @@ static int take_lock(struct rundir *rundir, struct error *error)
     return error_set_errno(error, ONWARD_ERR_IO, problem, "%s: cannot be locked", path);
 }
 
-/* Says in the lock file who we are. Written in place: a new file would not be the locked one. It
- * only serves messages, so a failure (a full disk) is no reason not to run. */
+/* Writes this process's name into the lock file. The write is in place, because a new file would
+ * not be locked. A failure, as on a full disk, does not stop the task. */
 static void sign_lock(const struct rundir *rundir, int64_t incarnation)
 {
     json_t *owner = describe_owner(incarnation, rundir->start);
@@ -163,11 +162,10 @@ static bool is_current(const struct rundir *rundir)
 
 int rundir_own(struct rundir *rundir, bool create, struct error *error)
 {
-    const struct timespec pause = {.tv_nsec = LOOK_NS};
     int code = ONWARD_ERR_IN_USE;
     for (int i = 0; i < LOCK_LOOKS && code == ONWARD_ERR_IN_USE; i++) {
         if (i > 0)
-            nanosleep(&pause, NULL);
+            sleep_ns(LOOK_NS);
         bool made = create && mkdir(rundir->path, 0777) == 0;
         rundir->made |= made;
         code = create && !made && errno != EEXIST
@@ -210,8 +208,8 @@ void rundir_name_start(struct rundir *rundir, int64_t start)
     rundir->start = start;
 }
 
-/* That the claim was for this start, or the member has none to name: one that has a number is of a
- * launcher that claims with it, and a claim without one is another's. */
+/* Refuses a member whose start of mpirun is not the claimed one. A member without a start number
+ * always passes. */
 static int check_start(const struct rundir *rundir, int64_t start, int64_t claimed,
                        struct error *error)
 {
@@ -232,8 +230,8 @@ static int check_newest(const struct rundir *rundir, int64_t incarnation, int64_
                      (long long)newest, (long long)incarnation);
 }
 
-/* Whoever holds the lock may have lost it without a word: that of a host that is cut off goes to
- * another one in time, over NFS. A claim of this process whose writing failed late is its own. */
+/* Detects a lock that was lost silently: NFS hands the lock of a disconnected host to another host.
+ * A newer claim by this process is no takeover; its write merely reported a late error. */
 static int check_owner(const struct rundir *rundir, bool has_claimed, const struct claim *newest,
                        struct error *error)
 {

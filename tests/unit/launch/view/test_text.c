@@ -33,14 +33,19 @@ static const struct {
       .step_count = 600,
       .workers = 3,
       .epoch = 2,
-      .steps_per_s = 100,
-      .eta_s = 12,
+      .pace.steps_per_s = 100,
+      .pace.eta_s = 12,
       .metric_count = 3,
       .metrics = {{"samples_per_step", 512}, {"loss", 0.41234}, {"accuracy", 0.871}}},
      "step 300/600  loss 0.4123  accuracy 0.871  3 workers  epoch 2  51200 samples/s  12 s left"},
-    {{.step = 0, .workers = 1, .spares = 2, .epoch = 1, .eta_s = -1},
+    {{.step = 0, .workers = 1, .spares = 2, .epoch = 1, .pace.eta_s = -1},
      "step 0  1 worker + 2 spare  epoch 1"},
-    {{.step = 5, .step_count = 9, .workers = 2, .epoch = 1, .steps_per_s = 0.5, .eta_s = 8},
+    {{.step = 5,
+      .step_count = 9,
+      .workers = 2,
+      .epoch = 1,
+      .pace.steps_per_s = 0.5,
+      .pace.eta_s = 8},
      "step 5/9  2 workers  epoch 1  0.5 steps/s  8.0 s left"},
 };
 
@@ -216,6 +221,7 @@ static const struct {
     {"NBC_Progress: an error 77 was found during schedule 0x5 at row-offset 0\n\nb\n\n", "b\n\n"},
     {"1 more process has sent help message help-errmgr-base.txt / node-died\n", ""},
     {"[vm:7] WARNING: Calling MPI_Cancel for a request is deprecated.\n", ""},
+    {"[vm:123] pmix_ptl_base: send_msg: write failed: Broken pipe (32) [sd = 21]\n", ""},
     {"mpirun: Forwarding signal 18 to job\nloss 0.3\n", "loss 0.3\n"},
 };
 
