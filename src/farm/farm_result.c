@@ -150,13 +150,10 @@ static int write_tsv(struct farm_table *table, const char *run, struct error *er
     FILE *file = fdopen(dup(fd), "w");
     code = file ? put_rows(table, file, error)
                 : error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
-    if (file && (ferror(file) || fclose(file) != 0) && code == ONWARD_OK)
+    bool has_failed = file && ferror(file);
+    if (file && (fclose(file) != 0 || has_failed) && code == ONWARD_OK)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
-    if (code == ONWARD_OK)
-        return file_publish(fd, temporary, path, error);
-    close(fd);
-    unlink(temporary);
-    return code;
+    return file_finish(code, fd, temporary, path, NULL, error);
 }
 
 static int write_summary(const struct farm_table *table, const char *run, struct error *error)
@@ -172,7 +169,7 @@ static int append(const struct farm_table *table, int to, uint64_t *at, const ch
                   const char *path, struct error *error)
 {
     static char bytes[COPY_BYTES];
-    ssize_t got;
+    ssize_t got = 0;
     int code = ONWARD_OK;
     int fd = open(from, O_RDONLY | O_CLOEXEC);
     if (fd < 0) /* the output may have been lost with its host */
@@ -182,6 +179,8 @@ static int append(const struct farm_table *table, int to, uint64_t *at, const ch
         code = file_write_at(to, bytes, (size_t)got, *at, path, error);
         *at += (uint64_t)got;
     }
+    if (got < 0)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", from);
     close(fd);
     return code;
 }
@@ -227,12 +226,7 @@ static int join_output(const struct farm_table *table, const char *run, const ch
         if (code != ONWARD_OK)
             return code;
         code = join_pieces(table, run, kind, fd, path, error);
-        if (code == ONWARD_OK) {
-            code = file_publish(fd, temporary, path, error);
-        } else {
-            close(fd);
-            unlink(temporary);
-        }
+        code = file_finish(code, fd, temporary, path, NULL, error);
     }
     if (code == ONWARD_OK)
         remove_pieces(table, run, kind);

@@ -377,7 +377,7 @@ static int ckpt_main(int argc, char **argv)
     struct ckpt_input input = {.subverb = ""};
     struct rundir *rundir;
     struct error error;
-    static const char *const valued[] = {"-d", "--dir", "-o", "--output", NULL};
+    static const char *const valued[] = {"-d", "--dir", "-o", "--output", "--step", NULL};
     bool is_help = options_ask_help(argc, argv);
     bool has_word = !is_help && options_word_first(argc, argv, valued);
     const struct subverb *subverb = has_word ? find_subverb(argv[1]) : NULL;

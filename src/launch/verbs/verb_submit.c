@@ -52,7 +52,7 @@ static const struct argp submit_argp = {
     .args_doc = "[SBATCH OPTION...] -- train|run|farm|gang|resume ARGUMENT...\n"
                 "--join TASK [SBATCH OPTION...]",
     .doc =
-        "Writes a job script for Slurm that trains through lost nodes, time limits and "
+        "Writes a batch job script that trains through lost nodes, time limits and "
         "preemption, or that lends its nodes to a running task, and submits it. Where there is "
         "no sbatch, the script is one for PBS or LSF, and the options are those of qsub or bsub.",
 };
@@ -332,4 +332,5 @@ static int submit_main(int argc, char **argv)
     return finish_output(0);
 }
 
-const struct verb verb_submit = {"submit", "write and submit a job script for Slurm", submit_main};
+const struct verb verb_submit = {"submit", "write and submit a job script for Slurm, PBS or LSF",
+                                 submit_main};

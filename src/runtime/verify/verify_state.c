@@ -95,7 +95,8 @@ bool verify_share_copy(struct onward *ow)
         return false;
     holder = newest >= 0 && copy->step == newest ? ow->verify->home.rank : -1;
     if (newest < 0 || transport_max(ow->transport, &holder, 1) != ONWARD_OK ||
-        transport_hand_out(ow->transport, (int)holder, copy->bytes, copy->size) != ONWARD_OK)
+        transport_hand_out(ow->transport, (int)holder, copy->bytes, copy->size) != ONWARD_OK ||
+        transport_hand_out(ow->transport, (int)holder, &copy->sum, sizeof copy->sum) != ONWARD_OK)
         return false;
     copy->step = newest;
     return true;

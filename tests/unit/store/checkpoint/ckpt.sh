@@ -40,6 +40,7 @@ ckpt 0 sum a 20; cp "$work/out" "$work/sum.20"; says '  / (all)$'; says '  all$'
 [ "$(wc -l <"$work/out")" = 5 ] || fail "expected a line for each array and one for all"
 tail -n 1 "$work/out" | grep -q '  / (all)$' || fail "the sum of all is not the last line"
 ckpt 0 sum a --step 20; cmp -s "$work/out" "$work/sum.20" || fail "the sums of step 20 differ"
+ckpt 0 --step 20 sum a; cmp -s "$work/out" "$work/sum.20" || fail "--step before the word: other sums"
 ckpt 0 sum a --json; json 'set(j["sums"]) == {"layer0/weights", "count", "empty", "all"} and j["step"] == 30'
 json 'len(j["all"]) == 32 and j["all"] not in j["sums"].values()' # the array all has its own
 ckpt 0 ls a; says ' 10 .* loss 10  *complete$'; ckpt 0 ls a --json; json '[c["metrics"]["loss"] for c in j] == [abs(c["step"] - 20) for c in j]'
