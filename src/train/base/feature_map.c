@@ -8,7 +8,7 @@
 
 #include "random.h"
 
-enum { CHUNK = 256 };
+enum { CHUNK = 256, COSINES = 2048, RANGES = 96 };
 enum stream { STREAM_DIRECTIONS = 1, STREAM_PHASES = 2 };
 
 struct features {
@@ -76,6 +76,26 @@ uint32_t features_waves(const struct features *features, const double **directio
     return features->plan.fourier ? features->plan.width : 0;
 }
 
+/* Replaces up to COSINES angles by their scaled cosines. The C library picks its formula by the
+ * range of the angle, and mispredicted branches take half of its time. So similar angles go
+ * together. A vectorized cosine would be faster, but would change the bits of a resumed task. */
+static void take_cosines(double *angles, int count, double scale)
+{
+    uint8_t ranges[COSINES];
+    uint16_t order[COSINES], starts[RANGES + 1] = {0};
+    for (int k = 0; k < count; k++) {
+        double range = fabs(angles[k]) * (RANGES / (4 * M_PI));
+        ranges[k] = range < INT32_MAX ? (uint8_t)((uint32_t)range % RANGES) : 0;
+        starts[ranges[k] + 1]++;
+    }
+    for (int range = 1; range < RANGES; range++)
+        starts[range] += starts[range - 1];
+    for (int k = 0; k < count; k++)
+        order[starts[ranges[k]]++] = (uint16_t)k;
+    for (int k = 0; k < count; k++)
+        angles[order[k]] = scale * cos(angles[order[k]]);
+}
+
 static void make_fourier(struct features *features, const float *x, int rows, double *z,
                          size_t stride)
 {
@@ -88,8 +108,9 @@ static void make_fourier(struct features *features, const float *x, int rows, do
     cblas_dgemm(CblasRowMajor, CblasNoTrans, CblasTrans, rows, width, inputs, 1.0,
                 features->samples, inputs, features->directions, inputs, 1.0, z, (int)stride);
     for (int i = 0; i < rows; i++)
-        for (int k = 0; k < width; k++)
-            z[(size_t)i * stride + (size_t)k] = scale * cos(z[(size_t)i * stride + (size_t)k]);
+        for (int k = 0; k < width; k += COSINES)
+            take_cosines(z + (size_t)i * stride + k, width - k < COSINES ? width - k : COSINES,
+                         scale);
 }
 
 void features_make(struct features *features, const float *x, uint64_t rows, double *z,
