@@ -33,7 +33,16 @@ const char *place_key(const char *host, char *key)
     return key;
 }
 
-/* What stands before one of these ends goes into name; false where that is nothing, or too much. */
+/* FNV-1a */
+uint32_t place_hash(const char *name)
+{
+    uint32_t number = 2166136261u;
+    for (const char *c = name; *c; c++)
+        number = (number ^ (unsigned char)*c) * 16777619u;
+    return number;
+}
+
+/* Copies the text before the first of `ends` into name. Fails if it is empty or too long. */
 static bool take_name(const char **text, const char *ends, char *name)
 {
     size_t length = strcspn(*text, ends);
@@ -179,7 +188,7 @@ static bool is_list(const char *hosts)
 static uint32_t changed_slots(const char *changes, const char *names, const struct slots *host)
 {
     struct slots other;
-    if (!find_host(changes, names, host->name, &other))
+    if (!*changes || !find_host(changes, names, host->name, &other))
         return host->free;
     return other.free == 0 || other.free > host->free ? other.free : host->free;
 }

@@ -34,6 +34,8 @@ bool place_same_host(const char *a, const char *b);
 /* Writes a key that is equal for all names of the same host, and returns it. key needs
  * PLACE_NAME_BYTES. */
 const char *place_key(const char *host, char *key);
+/* Returns a hash of the name that is the same in every process. */
+uint32_t place_hash(const char *name);
 
 /* Takes the first NAME:SLOTS off a list of them, as place_next_name() does. */
 bool place_next_host(const char **hosts, char *name, uint32_t *slots);

@@ -47,12 +47,9 @@ void beats_hurry(struct beats *beats, bool hurries)
     beats->hurries = hurries;
 }
 
-/* FNV-1a. */
 static uint32_t hash(const char *host, int32_t pid)
 {
-    uint32_t number = (2166136261u ^ (uint32_t)pid) * 16777619u;
-    for (const char *c = host; *c; c++)
-        number = (number ^ (unsigned char)*c) * 16777619u;
+    uint32_t number = (place_hash(host) ^ (uint32_t)pid) * 2654435761u; /* spreads close PIDs */
     return number ^ number >> 15;
 }
 
@@ -249,8 +246,15 @@ void beats_excuse(struct beats *beats, double pause_s, double now_s)
     }
 }
 
+/* All entries are searched only if the host and the process do not lead to the member. */
 void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t pid)
 {
+    const struct entry *known = find_process(beats, host, (int32_t)pid);
+    if (known && known->beat.member == member) {
+        struct entry *entry = &beats->entries[known - beats->entries];
+        entry->gone = entry->lost = true;
+        return;
+    }
     for (uint32_t i = 0; i < beats->count; i++) {
         const struct beat *beat = &beats->entries[i].beat;
         if ((member != 0 && beat->member == member) ||

@@ -18,6 +18,7 @@ void exits_begin(struct exits *exits, int64_t incarnation)
 {
     exits->incarnation = incarnation;
     exits->count = 0;
+    memset(exits->chains, 0, sizeof exits->chains);
 }
 
 void exits_clear(struct exits *exits)
@@ -26,15 +27,31 @@ void exits_clear(struct exits *exits)
     *exits = (struct exits){.list = NULL};
 }
 
+static uint32_t chain_of(const char *host)
+{
+    char key[PLACE_NAME_BYTES];
+    return place_hash(place_key(host, key)) % EXITS_CHAINS;
+}
+
+/* Iterates over the processes of one host. Pass NULL to get the first. */
+static struct process_exit *next_of_host(const struct exits *exits, const char *host,
+                                         const struct process_exit *process)
+{
+    uint32_t next = process ? process->next : exits->chains[chain_of(host)];
+    while (next != 0 && !place_same_host(exits->list[next - 1].notice.host, host))
+        next = exits->list[next - 1].next;
+    return next != 0 ? &exits->list[next - 1] : NULL;
+}
+
 static struct process_exit *find(const struct exits *exits, const char *host, int64_t pid)
 {
-    for (uint32_t i = 0; i < exits->count; i++)
-        if (exits->list[i].notice.pid == pid && place_same_host(exits->list[i].notice.host, host))
-            return &exits->list[i];
+    for (struct process_exit *each = NULL; (each = next_of_host(exits, host, each));)
+        if (each->notice.pid == pid)
+            return each;
     return NULL;
 }
 
-static struct process_exit *add(struct exits *exits)
+static struct process_exit *add(struct exits *exits, const char *host)
 {
     if (exits->count == BEATS_MAX_MEMBERS)
         return NULL;
@@ -46,7 +63,9 @@ static struct process_exit *add(struct exits *exits)
         exits->list = grown;
         exits->room = room;
     }
-    exits->list[exits->count] = (struct process_exit){.notice = {.rank = -1}};
+    uint32_t *chain = &exits->chains[chain_of(host)];
+    exits->list[exits->count] = (struct process_exit){.notice = {.rank = -1}, .next = *chain};
+    *chain = exits->count + 1;
     return &exits->list[exits->count++];
 }
 
@@ -56,7 +75,7 @@ void exits_take(struct exits *exits, const struct notice *notice, double now_s)
         return;
     struct process_exit *process = find(exits, notice->host, notice->pid);
     if (!process)
-        process = add(exits);
+        process = add(exits, notice->host);
     if (!process || process->ended_s > 0) /* each notice comes several times */
         return;
     int32_t rank = notice->rank >= 0 ? notice->rank : process->notice.rank;
@@ -79,8 +98,8 @@ bool exits_awaits(const struct exits *exits, const char *host, int64_t pid)
 
 bool exits_awaits_host(const struct exits *exits, const char *host)
 {
-    for (uint32_t i = 0; i < exits->count; i++)
-        if (exits->list[i].ended_s == 0 && place_same_host(exits->list[i].notice.host, host))
+    for (const struct process_exit *each = NULL; (each = next_of_host(exits, host, each));)
+        if (each->ended_s == 0)
             return true;
     return false;
 }
@@ -108,9 +127,8 @@ struct process_exit *exits_unnoticed(struct exits *exits, const struct beats *be
             process->is_settled = true;
             continue;
         }
-        double waited_s = now_s - process->ended_s;
-        double idle_s = beats_idle_s(beats, process->notice.host, process->notice.pid, now_s);
-        if (waited_s > limit_s && idle_s > limit_s)
+        if (now_s - process->ended_s > limit_s &&
+            beats_idle_s(beats, process->notice.host, process->notice.pid, now_s) > limit_s)
             return process;
     }
     return NULL;

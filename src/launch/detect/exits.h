@@ -9,17 +9,22 @@
 
 #include "beats.h"
 
+enum { EXITS_CHAINS = 4096 };
+
 struct process_exit {
     struct notice notice;
     double ended_s;  /* when the launcher heard of the end; 0: the process runs */
     bool is_settled; /* The other members continue without this process. */
     bool is_told;    /* The exit was already checked for a failed join. */
+    uint32_t next;   /* index + 1 of the next process in its chain; 0: the end */
 };
 
 struct exits {
     int64_t incarnation;
     uint32_t count, room;
     struct process_exit *list;
+    /* Each hash of a host maps to the index + 1 of its newest process, or to 0. */
+    uint32_t chains[EXITS_CHAINS];
 };
 
 /* Forgets all processes for a new incarnation. A zeroed struct is valid input. */

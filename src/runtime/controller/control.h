@@ -37,6 +37,7 @@ struct control {
     char worker_warning[WARNING_BYTES];
     int64_t request_ns, status_ns; /* when to look for a request, and write the status, next */
     int64_t busy_ns;               /* control_stay_awake() */
+    json_t *host_index;            /* control_index_hosts() */
     bool hosts_changed;            /* the hosts differ from the launcher's list */
 
     struct control_status status;

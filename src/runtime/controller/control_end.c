@@ -116,12 +116,12 @@ static bool newest_is_saved(const struct onward *ow)
     return step >= 0 && step >= best && is_witnessed(core, best);
 }
 
-static bool is_on_host(const struct seat *seats, int count, const char *host)
+/* Adds the host to the set. Returns false if it was there already. */
+static bool add_host(json_t *hosts, const char *host)
 {
-    for (int i = 0; i < count; i++)
-        if (seats[i].leaves && strcmp(seats[i].host, host) == 0)
-            return true;
-    return false;
+    bool is_new = json_object_get(hosts, host) == NULL;
+    json_object_set_new_nocheck(hosts, host, json_true());
+    return is_new;
 }
 
 /* Replicated state that is in the program's own memory ends with its processes. If the core ends
@@ -139,10 +139,11 @@ static void choose_leavers(struct onward *ow, const struct change_report *report
         code == ONWARD_ERR_TOO_FEW || code == ONWARD_ERR_STOPPED || code == ONWARD_ERR_GAVE_UP;
     if (!is_wanted || newest == 0 || newest <= saved)
         return;
+    json_t *hosts = json_object();
     for (int i = 0; i < count; i++)
         seats[i].leaves = reports[i].clean && reports[i].may_leave &&
-                          reports[i].complete_step == newest &&
-                          !is_on_host(seats, i, seats[i].host);
+                          reports[i].complete_step == newest && add_host(hosts, seats[i].host);
+    json_decref(hosts);
     opening->state_bytes = control_state_bytes(reports, count, opening);
     control_event(ow, "leave",
                   json_pack("{s:I, s:f}", "bytes", (json_int_t)opening->state_bytes, "limit_s",

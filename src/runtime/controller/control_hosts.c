@@ -104,13 +104,33 @@ static const char *drained_hosts(void)
     return hosts ? hosts : "";
 }
 
-const char *control_listed_host(const struct onward *ow, const char *name, char *own)
+/* Each own name is filed under the listed name, and under that name's key if the key is free. */
+json_t *control_index_hosts(void)
 {
-    const char *called = place_own_name(options_host_names(), name, own);
+    char name[PLACE_NAME_BYTES], own[PLACE_NAME_BYTES], key[PLACE_NAME_BYTES];
+    const char *names = options_host_names();
+    json_t *index = control_host_names();
+    while (place_next_name(&names, name, own))
+        if (!json_object_get(index, place_key(name, key)))
+            json_object_set_new(index, key, json_string(own));
+    return index;
+}
+
+static const char *own_name(const struct onward *ow, const char *name)
+{
+    char key[PLACE_NAME_BYTES];
+    const json_t *own = json_object_get(ow->control->host_index, name);
+    own = own ? own : json_object_get(ow->control->host_index, place_key(name, key));
+    return own ? json_string_value(own) : name;
+}
+
+const char *control_listed_host(const struct onward *ow, const char *name)
+{
+    const char *called = own_name(ow, name);
     return place_is_loopback(called) || !strchr(ow->options.hosts, ',') ? ow->host : called;
 }
 
-/* That very name goes before one that is similar. */
+/* An exact match takes priority over another name of the same host. */
 const char *control_seat_host(const struct onward *ow, const char *name)
 {
     const char *similar = NULL;
@@ -118,7 +138,7 @@ const char *control_seat_host(const struct onward *ow, const char *name)
         const char *host = ow->seats.list[i].host;
         if (strcmp(host, name) == 0)
             return host;
-        if (!similar && options_is_host(host, name))
+        if (!similar && place_same_host(own_name(ow, host), own_name(ow, name)))
             similar = host;
     }
     return similar;
@@ -153,13 +173,4 @@ json_t *control_host_names(void)
     while (place_next_name(&names, name, own))
         json_object_set_new(root, name, json_string(own));
     return root;
-}
-
-/* FNV-1a */
-uint32_t control_host_number(const char *host)
-{
-    uint32_t number = 2166136261u;
-    for (const char *c = host; *c; c++)
-        number = (number ^ (unsigned char)*c) * 16777619u;
-    return number;
 }

@@ -11,13 +11,13 @@
 struct onward;
 struct run_request;
 
-/* Returns the core's number for a host. Every member that takes over computes the same number. */
-uint32_t control_host_number(const char *host);
+/* Indexes the launcher's names of the hosts, so that no lookup reads their whole list. Returns
+ * NULL if memory is short. */
+json_t *control_index_hosts(void);
 
-/* Translates a name from the host list to the name that members use. `own` is a buffer of
- * PLACE_NAME_BYTES that may hold the result. The list's only host, or an otherwise unknown
- * localhost, means the controller's host, whatever its name. */
-const char *control_listed_host(const struct onward *ow, const char *name, char *own);
+/* Translates a name from the host list to the name that members use. The list's only host, or an
+ * otherwise unknown localhost, means the controller's host, whatever its name. */
+const char *control_listed_host(const struct onward *ow, const char *name);
 
 /* Returns whether mpirun was started without this host because it is drained. If so, *slots is the
  * number of members that the host would add. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control.h"
+#include "place.h"
 #include "traces.h"
 
 /* A member learns its ID only when all agree; in passes before that it is known by its process.
@@ -41,7 +42,7 @@ static void register_member(struct onward *ow, const struct change_report *repor
         seat->member = next;
     control_feed(ow, (struct controller_event){.type = EVENT_REGISTERED,
                                                .member = seat->member,
-                                               .host = control_host_number(report->host),
+                                               .host = place_hash(report->host),
                                                .is_controller = report->dedicated,
                                                .step = report->complete_step});
     if (controller_epoch(core) == 0)

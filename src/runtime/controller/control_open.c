@@ -79,6 +79,7 @@ static int install_control(struct onward *ow, struct controller *core, bool crea
         return code;
     }
     ow->control = control;
+    control->host_index = control_index_hosts();
     control_begin_status(ow);
     control_begin_saved(ow);
     rundir_read_told(control->rundir, &control->told, NULL);
@@ -143,6 +144,7 @@ void control_destroy(struct onward *ow)
     controller_destroy(ow->control->core);
     control_release_copies(ow);
     control_release_members(ow);
+    json_decref(ow->control->host_index);
     free(ow->control);
     ow->control = NULL;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control.h"
+#include "place.h"
 #include "rundir_request.h"
 
 struct request_name {
@@ -205,7 +206,7 @@ static void answer(struct onward *ow, struct run_request *request)
                                      .request = type_of(request->request),
                                      .count = count_for_core(ow, request),
                                      .member = (uint32_t)request->member,
-                                     .host = control_host_number(host ? host : request->host)};
+                                     .host = place_hash(host ? host : request->host)};
     if (event.request == REQUEST_DRAIN)
         event.count = control_slots_after_drain(ow, &event);
     enum request_verdict verdict = judge(ow, request, &event, reason, sizeof reason);

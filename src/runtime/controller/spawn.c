@@ -115,68 +115,75 @@ static bool is_draining(const struct onward *ow, uint32_t member)
     return found && found->state == MEMBER_DRAINING;
 }
 
-/* Workers and spares on a host; a dedicated controller takes no slot. A host that is being drained
- * has no free slot: what was just asked to leave it must not come back. */
-static uint32_t slots_used(const void *context, const char *name)
+static bool is_named(const struct seat *seat, const struct controller_event *drain)
 {
-    const struct onward *ow = context;
-    char own[PLACE_NAME_BYTES];
-    const char *host = control_listed_host(ow, name, own);
-    uint32_t used = 0;
-    for (uint32_t i = ow->dedicated ? 1 : 0; i < ow->seats.count; i++) {
-        if (!place_same_host(ow->seats.list[i].host, host))
-            continue;
-        if (is_draining(ow, ow->seats.list[i].member))
-            return UINT32_MAX;
-        used++;
-    }
-    return used;
+    return drain &&
+           (drain->member ? seat->member == drain->member : place_hash(seat->host) == drain->host);
 }
 
-static uint32_t slots_used_near(const void *context, const char *name)
+/* Returns {HOST: SLOTS IN USE}; a dedicated controller takes no slot. A host counts as full if one
+ * of its members drains, or is named by `drain`: a spawn there would undo the drain. */
+static json_t *count_slots_used(const struct onward *ow, const struct controller_event *drain)
 {
-    const struct onward *ow = context;
-    char own[PLACE_NAME_BYTES];
-    return place_same_host(ow->host, control_listed_host(ow, name, own)) ? slots_used(ow, name)
-                                                                         : UINT32_MAX;
-}
-
-struct drain {
-    const struct onward *ow;
-    const struct controller_event *request;
-};
-
-static uint32_t slots_used_after(const void *context, const char *name)
-{
-    const struct drain *drain = context;
-    const struct onward *ow = drain->ow;
-    char own[PLACE_NAME_BYTES];
-    const char *host = control_listed_host(ow, name, own);
+    char key[PLACE_NAME_BYTES];
+    json_t *table = json_object();
     for (uint32_t i = ow->dedicated ? 1 : 0; i < ow->seats.count; i++) {
         const struct seat *seat = &ow->seats.list[i];
-        bool is_meant = drain->request->member
-                            ? seat->member == drain->request->member
-                            : control_host_number(seat->host) == drain->request->host;
-        if (is_meant && place_same_host(seat->host, host))
-            return UINT32_MAX;
+        json_int_t used = json_integer_value(json_object_get(table, place_key(seat->host, key)));
+        bool is_full = used == UINT32_MAX || is_draining(ow, seat->member) || is_named(seat, drain);
+        json_object_set_new_nocheck(table, key, json_integer(is_full ? UINT32_MAX : used + 1));
     }
-    return slots_used_near(ow, name);
+    return table;
 }
 
-/* Without a list there is no host but those that are in use. */
+enum reach { OWN_HOST, ANY_HOST };
+
+struct usage {
+    const struct onward *ow;
+    enum reach reach;
+    json_t *table; /* count_slots_used() */
+};
+
+static uint32_t slots_used(const void *context, const char *name)
+{
+    const struct usage *usage = context;
+    char key[PLACE_NAME_BYTES];
+    const char *host = control_listed_host(usage->ow, name);
+    if (!usage->table || (usage->reach == OWN_HOST && !place_same_host(usage->ow->host, host)))
+        return UINT32_MAX;
+    return (uint32_t)json_integer_value(json_object_get(usage->table, place_key(host, key)));
+}
+
+/* Finds up to `wanted` free slots on one host. drain may be NULL. Returns false if the list of
+ * hosts cannot be read. */
+static bool find_slots(const struct onward *ow, enum reach reach,
+                       const struct controller_event *drain, uint32_t wanted,
+                       struct placement *place)
+{
+    struct usage usage = {ow, reach, count_slots_used(ow, drain)};
+    bool is_read = place_choose(ow->options.hosts, wanted, slots_used, &usage, place);
+    json_decref(usage.table);
+    return is_read;
+}
+
+static bool has_free_slot(const struct onward *ow, enum reach reach)
+{
+    struct placement place;
+    return !*ow->options.hosts || (find_slots(ow, reach, NULL, 1, &place) && place.count > 0);
+}
+
+/* A task without a list of hosts has no host to move to. */
 uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request)
 {
-    struct drain drain = {ow, request};
     struct placement place;
     uint32_t min_workers = controller_get_policy(ow->control->core)->min_workers;
-    if (!*ow->options.hosts ||
-        !place_choose(ow->options.hosts, min_workers, slots_used_after, &drain, &place))
+    if (!*ow->options.hosts || !find_slots(ow, OWN_HOST, request, min_workers, &place))
         return 0;
     return place.count;
 }
 
-/* What MPI refuses time and again it may not be able to do at all; no probe has to find that out
- * before. The launcher hears of it (control_is_barred); without one it may still come to work. */
+/* An MPI that refuses several spawns in a row may be unable to spawn at all. The launcher hears of
+ * that through control_is_barred(). The controller keeps trying, in case there is no launcher. */
 static void count_refusals(struct onward *ow, bool is_refused)
 {
     uint32_t *refusals = &ow->control->spawns.refusals;
@@ -192,49 +199,17 @@ int64_t control_present_count(const struct onward *ow)
     return (int64_t)controller_worker_count(core) + controller_spare_count(core);
 }
 
-/* {HOST: SLOTS}: what slots_used says of each host, in one pass over the seats. */
-static json_t *count_slots_used(const struct onward *ow)
-{
-    char key[PLACE_NAME_BYTES];
-    json_t *table = json_object();
-    for (uint32_t i = ow->dedicated ? 1 : 0; i < ow->seats.count; i++) {
-        const struct seat *seat = &ow->seats.list[i];
-        json_int_t used = json_integer_value(json_object_get(table, place_key(seat->host, key)));
-        used = used == UINT32_MAX || is_draining(ow, seat->member) ? UINT32_MAX : used + 1;
-        json_object_set_new_nocheck(table, key, json_integer(used));
-    }
-    return table;
-}
-
-static bool has_free_slot(const struct onward *ow)
-{
-    char name[PLACE_NAME_BYTES], own[PLACE_NAME_BYTES], key[PLACE_NAME_BYTES];
-    json_t *used = count_slots_used(ow);
-    const char *hosts = ow->options.hosts;
-    uint32_t slots;
-    bool is_free = false;
-    while (!is_free && place_next_host(&hosts, name, &slots)) {
-        place_key(control_listed_host(ow, name, own), key);
-        is_free = slots > json_integer_value(json_object_get(used, key));
-    }
-    json_decref(used);
-    return is_free;
-}
-
 /* Whether the only free slots are on hosts that no spawn reaches. Each status asks this. */
 static bool is_far_alone(const struct onward *ow)
 {
-    struct placement near;
-    return control_present_count(ow) < control_slot_count(ow, "") &&
-           place_choose(ow->options.hosts, 1, slots_used_near, ow, &near) && near.count == 0 &&
-           has_free_slot(ow);
+    return control_present_count(ow) < control_slot_count(ow, "") && !has_free_slot(ow, OWN_HOST) &&
+           has_free_slot(ow, ANY_HOST);
 }
 
-/* Beside the controller. */
 static int choose_place(const struct onward *ow, struct placement *place, struct error *error)
 {
     const char *hosts = ow->options.hosts;
-    if (!place_choose(hosts, 1, slots_used_near, ow, place))
+    if (!find_slots(ow, OWN_HOST, NULL, 1, place))
         return error_set(error, ONWARD_ERR_INPUT, "hosts '%.200s': expected NAME:SLOTS,...", hosts);
     if (place->count > 0)
         return ONWARD_OK;

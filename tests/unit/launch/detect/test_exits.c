@@ -1,4 +1,6 @@
 /* test_exits.c - whose end the others wait for in vain; with time as the test has it. */
+#include <stdio.h>
+
 #include "beats_fixture.h"
 #include "exits.h"
 #include "run_suite.h"
@@ -141,6 +143,25 @@ START_TEST(says_how_a_process_ended)
 }
 END_TEST
 
+/* With more hosts than chains, some hosts must share a chain. */
+START_TEST(tells_many_hosts_apart)
+{
+    struct notice notice = {.incarnation = 2, .pid = 7};
+    for (int i = 0; i <= EXITS_CHAINS; i++) {
+        snprintf(notice.host, sizeof notice.host, "n%d.site", i);
+        notice.ended = i % 2;
+        exits_take(&exits, &notice, now_s);
+    }
+    for (int i = 0; i <= EXITS_CHAINS; i++) {
+        snprintf(notice.host, sizeof notice.host, "n%d", i);
+        ck_assert_int_eq(exits_find(&exits, notice.host, 7) != NULL, i % 2);
+        ck_assert_int_ne(exits_awaits_host(&exits, notice.host), i % 2);
+    }
+    exits_begin(&exits, 3);
+    ck_assert_ptr_null(exits_find(&exits, "n1", 7));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("exits");
@@ -151,6 +172,7 @@ int main(void)
     tcase_add_test(test, waits_until_the_others_come_to_the_library);
     tcase_add_test(test, leaves_alone_whom_mpi_told_of);
     tcase_add_test(test, remembers_the_first_end);
+    tcase_add_test(test, tells_many_hosts_apart);
     tcase_add_loop_test(test, says_how_a_process_ended, 0, sizeof ends / sizeof *ends);
     suite_add_tcase(suite, test);
     return run_suite(suite);
