@@ -429,6 +429,16 @@ static int await_join(struct onward *ow)
     return code;
 }
 
+/* Members without a role sleep between polls, and the change cannot begin without them. */
+static void wake_idle_members(const struct onward *ow)
+{
+    for (uint32_t i = 0; i < ow->seats.count; i++) {
+        const struct seat *seat = &ow->seats.list[i];
+        if (seat->rank < 0 && seat->member != ow->member && strcmp(seat->host, ow->host) == 0)
+            bell_ring(&ow->bell, seat->pid);
+    }
+}
+
 int change_run(struct onward *ow)
 {
     if (ow->spawned && ow->role.epoch == 0 && await_join(ow) != ONWARD_OK)
@@ -438,6 +448,7 @@ int change_run(struct onward *ow)
                          "a member was lost, and MPI runs without fault tolerance: start with "
                          "mpirun --with-ft ulfm");
     watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
+    wake_idle_members(ow);
     int code = ONWARD_ERR_LOST;
     if (ow->control)
         control_tell_epoch(ow);

@@ -27,7 +27,7 @@ static void end_step(struct onward *ow)
     ow->complete_step++;
     mark_complete_step(ow);
     slots_commit(ow);
-    worker_note_step(ow);
+    epoch_note_step(ow, clock_ns());
 }
 
 static int begin_step(struct onward *ow, struct onward_role *role)
@@ -84,7 +84,7 @@ static void wait_a_little(struct onward *ow)
     if (is_at_end && !ow->options.service)
         sums_tell_end(ow);
     service_idle(ow);
-    sleep_ns(ow->role.rank >= 0 ? END_NS : SPARE_NS);
+    bell_sleep(&ow->bell, ow->role.rank >= 0 ? END_NS : SPARE_NS);
 }
 
 static int next(struct onward *ow, struct onward_role *role)
@@ -141,7 +141,7 @@ int onward_control(struct onward *ow)
         if (!ow->ended)
             worker_poll(ow);
         if (!ow->ended && !transport_loss_seen(ow->transport))
-            sleep_ns(control_pause_ns(ow));
+            bell_sleep(&ow->bell, control_pause_ns(ow));
     }
     return ow->end_code;
 }

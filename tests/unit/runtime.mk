@@ -14,6 +14,13 @@ unit_tests += tests/unit/runtime/verify/test_verify_host
 tests_unit_runtime_verify_test_verify_host_SOURCES = tests/unit/runtime/verify/test_verify_host.c src/runtime/verify/verify_host.c
 tests_unit_runtime_verify_test_verify_host_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
 tests_unit_runtime_verify_test_verify_host_LDADD = $(store_test_ldadd)
+unit_tests += tests/unit/runtime/member/test_bell tests/unit/mpi/test_outbox
+tests_unit_runtime_member_test_bell_SOURCES = tests/unit/runtime/member/test_bell.c src/runtime/member/bell.c
+tests_unit_runtime_member_test_bell_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_runtime_member_test_bell_LDADD = $(store_test_ldadd)
+tests_unit_mpi_test_outbox_SOURCES = tests/unit/mpi/test_outbox.c src/mpi/outbox.c
+tests_unit_mpi_test_outbox_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS) $(unit_cflags)
+tests_unit_mpi_test_outbox_LDADD = $(MPI_LIBS) $(CHECK_LIBS)
 # The public interface, as a program has it.
 unit_tests += tests/unit/runtime/test_options
 tests_unit_runtime_test_options_SOURCES = tests/unit/runtime/test_options.c tests/unit/runtime/released_program.c \

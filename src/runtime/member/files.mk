@@ -1,5 +1,7 @@
 # src/runtime/member: what every member has: its handle on the task, its options, the watchdog.
 libruntime_la_SOURCES += \
+	src/runtime/member/bell.c \
+	src/runtime/member/bell.h \
 	src/runtime/member/fault.c \
 	src/runtime/member/fault.h \
 	src/runtime/member/handle.c \

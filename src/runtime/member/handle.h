@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "bell.h"
 #include "checkpoint.h"
 #include "clock.h"
 #include "controller.h"
@@ -81,6 +82,7 @@ struct onward {
     uint32_t array_count;
 
     /* Each of these structs is private to the folder that defines it. */
+    struct bell bell;
     struct marks marks;
     struct watchdog *watchdog;
     struct faults *faults; /* NULL: there are none */
