@@ -16,7 +16,7 @@ enum { MAX_BEATS_AT_ONCE = 65536, MEMBER_BYTES = 160, WARNING_BYTES = 256 };
 
 /* A member sends eight heartbeats per detect_s, or at least two if detect_s is very short. */
 static const double unheard_detections = 2;
-static const double told_end_s = 0.2;
+static const double told_end_s = 0.2, end_look_s = 0.002;
 
 static void take_notice(void *context, const struct notice *notice)
 {
@@ -405,14 +405,16 @@ void detector_listen(struct detector *detector)
     hear(detector);
 }
 
-/* A dead host sends no exit notices, so all its lost processes share one wait. */
+/* A dead host sends no exit notices, so all its lost processes share one wait. The wait ends
+ * with mpirun, because it would then delay the restart. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
-                                              int64_t pid)
+                                              int64_t pid, struct child *mpirun)
 {
     double now_s = hear(detector);
     double deadline_s = now_s - detector->untold_s < told_end_s ? now_s : now_s + told_end_s;
-    while (exits_awaits(&detector->exits, host, pid) && now_s < deadline_s) {
-        sleep_s(told_end_s / 10);
+    while (exits_awaits(&detector->exits, host, pid) && now_s < deadline_s && !mpirun->ended) {
+        sleep_s(end_look_s);
+        child_reap(mpirun);
         now_s = hear(detector);
     }
     if (exits_awaits(&detector->exits, host, pid))

@@ -6,6 +6,7 @@
 #define LAUNCH_DETECTOR_H
 
 #include "beats.h"
+#include "child.h"
 #include "exits.h"
 #include "listen.h"
 #include "rundir.h"
@@ -61,7 +62,7 @@ void detector_listen(struct detector *detector);
 /* Returns how a lost process ended, or NULL. Waits briefly, because MPI may report the loss before
  * the notice arrives. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
-                                              int64_t pid);
+                                              int64_t pid, struct child *mpirun);
 /* Whether all members of the host are lost, and no parent was left there to tell how they ended. */
 bool detector_lost_host(const struct detector *detector, const char *host);
 

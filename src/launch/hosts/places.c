@@ -344,6 +344,14 @@ uint32_t places_probe(struct places *places, int64_t incarnation, bool patient)
     return slots;
 }
 
+uint32_t places_count_usable(const struct places *places)
+{
+    uint32_t usable = 0;
+    for (uint32_t i = 0; i < places->count; i++)
+        usable += places->list[i].usable ? 1 : 0;
+    return usable;
+}
+
 int places_usable(const struct places *places, struct hosts *hosts, struct error *error)
 {
     *hosts = (struct hosts){.list = NULL};

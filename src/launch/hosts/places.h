@@ -91,6 +91,7 @@ uint32_t places_probe(struct places *places, int64_t incarnation, bool patient);
 
 /* The hosts that can be used, in order; the caller's to clear. */
 int places_usable(const struct places *places, struct hosts *hosts, struct error *error);
+uint32_t places_count_usable(const struct places *places);
 
 /* Kills every process of the task on every host and here, at most limit_s; `clean`: and removes its
  * copies of the state there. `before` above 0: those of older incarnations alone, and no copies.

@@ -1,27 +1,29 @@
-/* early.c - mpirun is started again while the hosts are still being asked.
+/* early.c - restarts mpirun while the hosts are still being probed.
  *
- * To ask first and to start then would cost two round trips of the agent one after the other. So
- * the start goes to the hosts that are believed to live: they sent heartbeats to the last, and
- * mpirun did not name them as lost. Its controller waits until the incarnation is claimed, and that
- * happens when all have answered and nothing of the incarnation before is left on them. Where the
- * answers are others than was believed, the start is ended, and the next one follows from the
- * answers. The claim names the start that it is for: members of the other one may live for a moment
- * after it, and would take what the hosts hold and begin.
+ * A probe followed by a start would cost two round trips of the agent. So the start goes at once to
+ * the hosts that seem alive: their heartbeats were recent, and neither mpirun nor the members
+ * reported them lost. The new controller waits for the claim of its incarnation. The launcher
+ * claims it once the hosts have answered and hold no process of the previous incarnation.
+ *
+ * If the answers differ from the guess, the launcher kills this start and makes another. Members of
+ * the killed start may live for a moment longer, so the claim names the start that it is for.
  *
  * A program that does not use libonward waits for nothing: it is started when nothing of the
  * incarnation before can write its restart files any more. */
 #include "early.h"
 
+#include "lost_hosts.h"
 #include "supervise_internal.h"
 
-/* Makes the hosts that are believed in those that can be used. Are there enough? */
+/* Marks the hosts that seem alive as usable. Returns false if they have too few slots. */
 static bool choose(struct supervisor *s)
 {
     struct allotment *allotment = s->settings->allotment;
     struct places *places = &allotment->places;
     for (uint32_t i = 0; i < places->count; i++) {
         struct place *place = &places->list[i];
-        place->usable = place->is_expected && !place->retired && !place->drained;
+        place->usable = place->is_expected && !place->retired && !place->drained &&
+                        !lost_hosts_is_gone(s, place);
     }
     uint32_t slots = places_spare_unlisted(places, allotment->min_workers);
     return places->count > 0 && slots >= allotment->min_workers;

@@ -6,6 +6,9 @@
 #include "notify.h"
 #include "supervise_internal.h"
 
+/* Losses this soon after a restart count as part of the outage that caused the restart. */
+static const double same_outage_s = 1;
+
 static void give_up(struct supervisor *s, struct place *place)
 {
     char text[PLACES_REASON_BYTES];
@@ -20,7 +23,12 @@ static void give_up(struct supervisor *s, struct place *place)
                                                             .exit_code = -1});
 }
 
-/* mpirun names only the first host that it loses, so the members tell which ones are gone. */
+bool lost_hosts_is_gone(const struct supervisor *s, const struct place *place)
+{
+    const char *name = *place->own_name ? place->own_name : place->host.name;
+    return !place->is_local && !place->returned && detector_lost_host(&s->detector, name);
+}
+
 void lost_hosts_look(struct supervisor *s)
 {
     struct allotment *allotment = s->settings->allotment;
@@ -28,8 +36,33 @@ void lost_hosts_look(struct supervisor *s)
         return;
     for (uint32_t i = 0; i < allotment->places.count; i++) {
         struct place *place = &allotment->places.list[i];
-        const char *name = *place->own_name ? place->own_name : place->host.name;
-        if (place->usable && !place->is_local && detector_lost_host(&s->detector, name))
+        if (place->usable && lost_hosts_is_gone(s, place))
             give_up(s, place);
     }
+}
+
+void lost_hosts_expect_answers(struct supervisor *s)
+{
+    struct places *places = &s->settings->allotment->places;
+    for (uint32_t i = 0; i < places->count; i++) {
+        struct place *place = &places->list[i];
+        bool was_lost = mpirun_lost(&s->mpirun, place) && !place->returned;
+        bool was_good = place->usable || place->returned;
+        bool was_heard = detector_heard(&s->detector, place->host.name, s->timing.down_s) ||
+                         detector_heard(&s->detector, place->own_name, s->timing.down_s);
+        place->is_expected = !was_lost && ((s->restart.lost_nothing && was_good) || was_heard);
+    }
+}
+
+bool lost_hosts_spread(struct supervisor *s)
+{
+    struct allotment *allotment = s->settings->allotment;
+    bool was_brief =
+        s->watch.seen ? timing_ran_s(&s->timing) < same_outage_s : !timing_has_opened(s);
+    if (!was_brief || allotment->hosts.count < 2 ||
+        rundir_check_fence(s->settings->rundir, NULL) != ONWARD_OK)
+        return false;
+    lost_hosts_expect_answers(s);
+    allot_probe(allotment, s->incarnation + 1, false);
+    return places_count_usable(&allotment->places) < allotment->hosts.count;
 }

@@ -1,12 +1,27 @@
-/* lost_hosts.h - hosts that were lost while mpirun went on, as that of Open MPI 6 does.
- *
- * The members recover by themselves. The launcher has to stop counting on the host: otherwise it
- * would start mpirun again to fill the host's slots. returns.h takes the host back later. */
+/* lost_hosts.h - finds out which hosts were lost. returns.h takes them back later. */
 #ifndef LAUNCH_LOST_HOSTS_H
 #define LAUNCH_LOST_HOSTS_H
 
+#include <stdbool.h>
+
+struct place;
 struct supervisor;
 
+/* Drops hosts that were lost while mpirun went on, as in Open MPI 6. The members recover by
+ * themselves, and the launcher must not restart mpirun to fill the slots of such a host. */
 void lost_hosts_look(struct supervisor *s);
+
+/* Returns true if the controller lost all members of the host, and an exit notice is missing.
+ * mpirun itself names only the first host that it loses. */
+bool lost_hosts_is_gone(const struct supervisor *s, const struct place *place);
+
+/* Gives the full time of the next probe to each host that lived when mpirun went down. A busy host
+ * answers late, and must not lose its workers for that. */
+void lost_hosts_expect_answers(struct supervisor *s);
+
+/* Returns true if the incarnation ended at once, and a probe finds fewer hosts than it began with.
+ * A rack that fails host by host can cut several restarts short in this way. Each such restart
+ * has fewer hosts than the one before, which bounds their number. */
+bool lost_hosts_spread(struct supervisor *s);
 
 #endif

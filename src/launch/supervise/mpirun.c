@@ -1,6 +1,7 @@
 /* mpirun.c - see mpirun.h. */
 #include "mpirun.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +10,8 @@
 
 #include "file.h"
 #include "say.h"
+
+static const double kill_limit_s = 5;
 
 void mpirun_init(struct mpirun *mpirun)
 {
@@ -60,6 +63,16 @@ void mpirun_look(struct mpirun *mpirun)
     child_reap(&mpirun->child);
     output_pump(&mpirun->output, &mpirun->child.output);
     output_pump(&mpirun->error_output, &mpirun->child.error_output);
+}
+
+/* The launcher adopts all orphans. Without a child it therefore has no descendant, and need not
+ * read the table of processes. */
+bool mpirun_kill(struct mpirun *mpirun)
+{
+    siginfo_t info;
+    if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 && errno == ECHILD)
+        return true;
+    return child_kill_all(&mpirun->child, kill_limit_s);
 }
 
 void mpirun_close(struct mpirun *mpirun)

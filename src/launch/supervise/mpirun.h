@@ -28,6 +28,8 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, struct disp
 
 /* Reaps processes that ended and forwards mpirun's output. Never blocks. */
 void mpirun_look(struct mpirun *mpirun);
+/* Kills mpirun and all that it started on this host. Returns false if a process is left. */
+bool mpirun_kill(struct mpirun *mpirun);
 /* Shows the rest of mpirun's output. Call this once all its processes are gone. */
 void mpirun_close(struct mpirun *mpirun);
 

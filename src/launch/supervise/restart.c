@@ -15,6 +15,7 @@
 
 #include "early.h"
 #include "joins.h"
+#include "lost_hosts.h"
 #include "notify.h"
 #include "portable.h"
 #include "rehearsal.h"
@@ -34,13 +35,13 @@ static void end_result(struct supervisor *s, int exit_code, const char *state, c
     snprintf(result->text, sizeof result->text, "%.*s", (int)sizeof result->text - 1, text);
 }
 
-/* The controller did not say how it ended: the launcher does. */
+/* Records the end of a task whose controller did not record it. */
 static void record_end(struct supervisor *s)
 {
     struct run_status status = s->watch.status;
     const struct supervise_result *result = s->result;
     if (!s->watch.seen && rundir_read_status(s->settings->rundir, &status, NULL) != ONWARD_OK)
-        status = s->watch.status; /* else what an earlier start came to stands */
+        status = s->watch.status; /* No earlier start left a status. */
     snprintf(status.state, sizeof status.state, "%s", result->state);
     snprintf(status.text, sizeof status.text, "%.255s", result->text);
     status.exit_code = result->exit_code;
@@ -52,7 +53,7 @@ static void record_end(struct supervisor *s)
     if (!s->watch.seen && s->restart.best_checkpoint > status.checkpoint_step)
         status.checkpoint_step = s->restart.best_checkpoint;
     if (rundir_check_fence(s->settings->rundir, NULL) == ONWARD_ERR_FENCED)
-        return; /* both are another's */
+        return; /* The status and the log belong to another launcher. */
     struct run_told told;
     if (rundir_read_told(s->settings->rundir, &told, NULL) == ONWARD_OK)
         status.losses = told.lost_ever;
@@ -128,7 +129,7 @@ static void end_unsaved(struct supervisor *s, enum outcome outcome)
     record_end(s);
 }
 
-/* Nobody was there to stop the task: it stands as it is. */
+/* No controller runs during a wait for hosts, so the stop saves nothing new. */
 static void end_waiting(struct supervisor *s)
 {
     end_result(s, EXIT_RESUMABLE, "stopped",
@@ -147,7 +148,7 @@ static void end_too_few(struct supervisor *s, const char *cause, uint32_t member
     record_end(s);
 }
 
-/* Whether as many fit as are needed, at last; else that was said. */
+/* Waits for hosts if too few workers fit. Returns false if the task was ended instead. */
 static bool has_enough(struct supervisor *s, int64_t incarnation, const char *cause,
                        uint32_t members)
 {
@@ -165,20 +166,12 @@ static bool has_enough(struct supervisor *s, int64_t incarnation, const char *ca
     return false;
 }
 
-static uint32_t usable_hosts(const struct places *places)
-{
-    uint32_t usable = 0;
-    for (uint32_t i = 0; i < places->count; i++)
-        usable += places->list[i].usable ? 1 : 0;
-    return usable;
-}
-
 static int try_write(struct supervisor *s, struct error *error)
 {
     return rundir_try_write(s->settings->rundir, error);
 }
 
-/* What was started early waits for the claim, but not for long. */
+/* An early start cannot wait long for its claim, so it is killed if the claim fails. */
 static int try_claim(struct supervisor *s, struct error *error)
 {
     if (!s->mpirun.is_early)
@@ -213,7 +206,7 @@ static int claim_next(struct supervisor *s, const char *cause, json_t *lost, str
     if (code != ONWARD_OK)
         return code;
     s->result->restarts++;
-    if (!s->restart.is_planned)
+    if (!s->restart.is_free)
         budget_take(&s->budget);
     json_t *extra = json_pack("{s:s, s:i, s:O}", "cause", cause, "restarts", s->result->restarts,
                               "hosts_lost", lost);
@@ -222,7 +215,7 @@ static int claim_next(struct supervisor *s, const char *cause, json_t *lost, str
     json_t *event =
         json_pack("{s:s, s:I, s:I, s:s, s:I}", "event", "relaunch", "incarnation",
                   (json_int_t)s->incarnation, "step", (json_int_t)s->restart.best_step, "cause",
-                  cause, "hosts", (json_int_t)usable_hosts(&s->settings->allotment->places));
+                  cause, "hosts", (json_int_t)places_count_usable(&s->settings->allotment->places));
     char text[PROGRESS_LINE_BYTES];
     if (progress_event(&s->events, event, text, sizeof text))
         display_line(s->settings->display, text);
@@ -255,22 +248,7 @@ static json_t *add_lost_hosts(const struct supervisor *s, const struct hosts *ho
     return lost;
 }
 
-/* A host that lived when mpirun went down is worth waiting for: to leave it out because it answers
- * late, as a busy one does, would cost its workers. Not one that mpirun went down for. */
-static void expect_answers(struct supervisor *s)
-{
-    struct places *places = &s->settings->allotment->places;
-    for (uint32_t i = 0; i < places->count; i++) {
-        struct place *place = &places->list[i];
-        bool was_lost = mpirun_lost(&s->mpirun, place) && !place->returned;
-        bool was_good = place->usable || place->returned;
-        bool was_heard = detector_heard(&s->detector, place->host.name, s->timing.down_s) ||
-                         detector_heard(&s->detector, place->own_name, s->timing.down_s);
-        place->is_expected = !was_lost && ((s->restart.lost_nothing && was_good) || was_heard);
-    }
-}
-
-/* The next incarnation, and what starts it, unless that is on its way. */
+/* Claims the next incarnation, and builds its command unless mpirun was started early. */
 static int take_next(struct supervisor *s, const char *cause, json_t *lost, bool *again,
                      struct error *error)
 {
@@ -304,7 +282,7 @@ static int check_owner(const struct supervisor *s, struct error *error)
 static int prepare_restart(struct supervisor *s, char *cause, bool *again, struct error *error)
 {
     struct allotment *allotment = s->settings->allotment;
-    double pause_s = s->restart.is_planned ? 0 : budget_pause_s(&s->budget);
+    double pause_s = s->restart.is_free ? 0 : budget_pause_s(&s->budget);
     if (check_owner(s, error) != ONWARD_OK)
         return error->code;
     move_withdraw(s);
@@ -321,7 +299,7 @@ static int prepare_restart(struct supervisor *s, char *cause, bool *again, struc
         return ONWARD_OK;
     }
     joins_look(s, true);
-    expect_answers(s);
+    lost_hosts_expect_answers(s);
     if (check_owner(s, error) != ONWARD_OK) { /* the waits were long enough */
         hosts_clear(&before);
         return error->code;
@@ -341,8 +319,7 @@ static int prepare_restart(struct supervisor *s, char *cause, bool *again, struc
     return code;
 }
 
-/* What the controller said of the end; where losses came one after the other at one step, that they
- * did. */
+/* Ends the task with the controller's reason, and adds any repeated losses at the last step. */
 static void end_as_said(struct supervisor *s)
 {
     const struct run_status *status = &s->watch.status;
@@ -360,7 +337,7 @@ static void end_unrecorded(struct supervisor *s, int exit_code, const char *text
     end_result(s, exit_code, exit_code == EXIT_RESUMABLE ? "stopped" : "failed", text);
 }
 
-/* What is no reason for a new start. */
+/* Ends the task, and returns true, if the outcome rules out a restart. */
 static bool has_ended(struct supervisor *s, enum outcome outcome)
 {
     char text[CAUSE_BYTES];
@@ -385,6 +362,7 @@ static bool has_ended(struct supervisor *s, enum outcome outcome)
 int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, struct error *error)
 {
     char cause[CAUSE_BYTES], why[512];
+    bool was_recovery = s->result->restarts > 0 && !s->restart.is_planned;
     *again = false;
     s->restart.is_planned =
         outcome == OUTCOME_MOVE || (outcome == OUTCOME_ENDED && move_is_made(s));
@@ -397,7 +375,8 @@ int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, stru
     if (s->plain.settings)
         step = plain_account(s);
     cause_describe(s, outcome, cause, sizeof cause);
-    if (s->restart.is_planned)
+    s->restart.is_free = s->restart.is_planned || (was_recovery && lost_hosts_spread(s));
+    if (s->restart.is_free)
         return prepare_restart(s, cause, again, error);
     if (outcome != OUTCOME_UNSTARTED) /* which says nothing about the steps */
         budget_account(&s->budget, s->watch.seen ? step : -1, status->checkpoint_step,
@@ -425,8 +404,8 @@ static uint32_t probe_first(struct allotment *allotment, int64_t incarnation)
     return members;
 }
 
-/* Whether it is for want of answers, or of hosts that the file may name, that too few fit. A new
- * task waits where the user says so, and for no host of which nobody knows the name. */
+/* Returns true if waiting could bring enough hosts. A new task waits only with --wait, and never
+ * if a host name cannot be resolved. */
 static bool may_wait(const struct supervisor *s)
 {
     const struct allotment *allotment = s->settings->allotment;
@@ -438,7 +417,7 @@ static bool may_wait(const struct supervisor *s)
     return s->settings->hostfile || slots >= allotment->min_workers;
 }
 
-/* All in one line. */
+/* Refuses the first start, with all reasons in one line. */
 static int refuse_start(const struct supervisor *s, uint32_t members, const char *reasons,
                         struct error *error)
 {
@@ -447,7 +426,7 @@ static int refuse_start(const struct supervisor *s, uint32_t members, const char
                      "%.120s: %s%s%u of %u hosts can be used, with room for %u worker%s: expected "
                      "room for at least %u (--min)",
                      s->settings->hosts_where, reasons, *reasons ? "; " : "",
-                     usable_hosts(&allotment->places), allotment->places.count, members,
+                     places_count_usable(&allotment->places), allotment->places.count, members,
                      members == 1 ? "" : "s", allotment->min_workers);
 }
 
@@ -480,7 +459,7 @@ int restart_begin(struct supervisor *s, bool *starts, struct error *error)
     }
     if (!*starts)
         return check_owner(s, error);
-    uint32_t usable = usable_hosts(places); /* some may have come */
+    uint32_t usable = places_count_usable(places); /* some may have come */
     if (usable < places->count)
         say("going on with %u of %u hosts", usable, places->count);
     return allot_command(allotment, s->incarnation, error);

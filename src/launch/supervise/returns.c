@@ -15,10 +15,8 @@
 #include "supervise_internal.h"
 
 static const double ask_every_s = 10, grace_s = 5;
-static const double batch_every_s =
-    /* Probes are rarer in a batch job, because the batch controller must start a job step for
-     * each. */
-    60;
+/* Probes are rarer in a batch job, because the batch system must start a job step for each. */
+static const double batch_every_s = 60;
 
 void returns_start(struct returns *returns)
 {
@@ -173,13 +171,19 @@ void returns_end(struct supervisor *s)
     returns_start(&s->returns);
 }
 
+/* A start has just asked all hosts, so the lost ones are not asked again until the task is open. */
+static bool is_due(const struct supervisor *s, double now_s)
+{
+    return now_s > s->returns.next_s && !s->plain.settings && timing_has_opened(s) &&
+           move_missing_members(s) > 0 && count_lost(&s->settings->allotment->places) > 0;
+}
+
 void returns_look(struct supervisor *s)
 {
     struct returns *returns = &s->returns;
     double now_s = clock_now_s();
     if (returns->answers < 0) {
-        if (now_s > returns->next_s && !s->plain.settings && move_missing_members(s) > 0 &&
-            count_lost(&s->settings->allotment->places) > 0)
+        if (is_due(s, now_s))
             begin(s);
         return;
     }

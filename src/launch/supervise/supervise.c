@@ -40,7 +40,6 @@ static const double told_s = 3, untold_s = 0.3, epoch_limit_s = 5;
 static const double move_settle_s = 0.5;
 /* Prometheus scrapes at intervals of 15 s or more. */
 static const double metrics_s = 10, no_metrics_s = 1;
-static const double kill_s = 5;
 
 void supervise_defaults(struct supervise_settings *settings)
 {
@@ -71,8 +70,8 @@ static json_t *add_end(struct supervisor *s, const json_t *event)
     const char *what = json_string_value(json_object_get(event, "event"));
     if (!host || !what || strcmp(what, "lost") != 0)
         return whole;
-    const struct process_exit *process =
-        detector_await_end(&s->detector, host, json_integer_value(json_object_get(event, "pid")));
+    const struct process_exit *process = detector_await_end(
+        &s->detector, host, json_integer_value(json_object_get(event, "pid")), &s->mpirun.child);
     if (process) {
         exits_name(process, how, sizeof how);
         json_object_set_new(whole, "ended", json_string(how));
@@ -127,19 +126,24 @@ static void look_at_notify(struct supervisor *s)
         supervise_warn(s, text);
 }
 
-void supervise_turn(struct supervisor *s)
+static void turn_within(struct supervisor *s, int limit_ms)
 {
     struct pollfd fds[] = {{s->stopping.signal_fd, POLLIN, 0},
                            {s->mpirun.child.output, POLLIN, 0},
                            {s->mpirun.child.error_output, POLLIN, 0}};
-    if (poll(fds, sizeof fds / sizeof *fds, TURN_MS) < 0 && errno != EINTR)
-        sleep_s(TURN_MS / 1e3);
+    if (poll(fds, sizeof fds / sizeof *fds, limit_ms) < 0 && errno != EINTR)
+        sleep_s(limit_ms / 1e3);
     stopping_look(s);
     mpirun_look(&s->mpirun);
     requests_look_at_batch(s);
     rundir_live(s->settings->rundir);
     write_metrics(s);
     look_at_notify(s);
+}
+
+void supervise_turn(struct supervisor *s)
+{
+    turn_within(s, TURN_MS);
 }
 
 void supervise_pause(struct supervisor *s, double seconds)
@@ -273,9 +277,9 @@ static void settle(struct supervisor *s, enum outcome outcome)
 
 void supervise_kill(struct supervisor *s)
 {
-    if (!child_kill_all(&s->mpirun.child, kill_s))
+    if (!mpirun_kill(&s->mpirun))
         say("some processes of the task could not be killed");
-    supervise_turn(s);
+    turn_within(s, 0); /* The writers are dead, so their last output is in the pipes already. */
     mpirun_close(&s->mpirun);
 }
 
