@@ -1,10 +1,18 @@
 /* empty.c - an MPI program that does nothing: what a start of mpirun costs at least.
  *
  *     mpirun -n N bench-empty
- *     mpirun -n N bench-empty meet     prints when all ranks had met, in milliseconds since 1970 */
+ *     mpirun -n N bench-empty meet     prints when all ranks had met, in milliseconds since 1970
+ *     mpirun -n N bench-empty save DIR prints the seconds of a bare checkpoint in DIR */
+#include <fcntl.h>
+#include <limits.h>
 #include <mpi.h>
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
+
+#include "bench.h"
+
+enum { SAVES = 5, FILE_BYTES = 4096 };
 
 static void meet(void)
 {
@@ -17,10 +25,47 @@ static void meet(void)
         printf("%lld\n", now.tv_sec * 1000LL + now.tv_nsec / 1000000);
 }
 
+/* A file outlives a power loss only if its directory is synced, too. */
+static void write_file(const char *directory, int rank, int number)
+{
+    static const char bytes[FILE_BYTES];
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/saved.%d.%d", directory, number, rank);
+    int file = open(path, O_WRONLY | O_CREAT, 0666), parent = open(directory, O_RDONLY);
+    if (write(file, bytes, sizeof bytes) != FILE_BYTES || fsync(file) != 0 || fsync(parent) != 0) {
+        perror(path);
+        MPI_Abort(MPI_COMM_WORLD, 1);
+    }
+    close(file);
+    close(parent);
+}
+
+/* Each worker writes a shard. Rank 0 then writes the file that declares the shards complete. */
+static void save(const char *directory)
+{
+    int rank;
+    double seconds[SAVES];
+    MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    for (int i = 0; i < SAVES; i++) {
+        MPI_Barrier(MPI_COMM_WORLD);
+        double begin_s = bench_now_s();
+        if (rank > 0)
+            write_file(directory, rank, i);
+        MPI_Barrier(MPI_COMM_WORLD);
+        if (rank == 0)
+            write_file(directory, rank, i);
+        seconds[i] = bench_now_s() - begin_s;
+    }
+    if (rank == 0)
+        printf("%.6f\n", bench_median(seconds, SAVES));
+}
+
 int main(int argc, char **argv)
 {
     MPI_Init(&argc, &argv);
-    if (argc > 1)
+    if (argc > 2)
+        save(argv[2]);
+    else if (argc > 1)
         meet();
     MPI_Finalize();
     return 0;

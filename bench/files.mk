@@ -10,7 +10,7 @@ bench_cpu_CPPFLAGS = -D_GNU_SOURCE
 bench_cpu_SOURCES = bench/cpu.c
 bench_empty_CPPFLAGS = $(MPI_CFLAGS)
 bench_empty_LDADD = $(MPI_LIBS)
-bench_empty_SOURCES = bench/empty.c
+bench_empty_SOURCES = bench/empty.c bench/bench.h
 bench_loss_CPPFLAGS = -I$(srcdir)/src/mpi $(MPI_CFLAGS)
 bench_loss_LDADD = $(MPI_LIBS)
 bench_loss_SOURCES = bench/loss.c bench/bench.h src/mpi/ulfm.h
@@ -49,5 +49,5 @@ bench_ridge_SOURCES = bench/ridge.c bench/bench.h
 SCALE_HOSTS = 2 8 32 128
 bench-scale: all trial bench-empty bench-loss bench-members bench-step bench-sum
 	@$(SHELL) $(srcdir)/bench/members .
-	@for hosts in $(SCALE_HOSTS); do builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $$hosts || exit 1; done
-EXTRA_DIST += bench/members bench/scale
+	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/scale $(SCALE_HOSTS)
+EXTRA_DIST += bench/members bench/scale bench/scale-lab
