@@ -1,8 +1,8 @@
-/* agent.c - one command on many hosts at once. A window of them runs at a time, so that a thousand
- * hosts do not need a thousand descriptors. One that has not answered within its share of the time
- * does not keep the next one waiting any more, so that those that hang never cost others their
- * turn: all are begun in the first half of the time. Each is a process group of its own, which is
- * killed as a whole when its time is over. */
+/* agent.c - runs one command on many hosts at once.
+ *
+ * Only a window of calls runs at a time, so that a thousand hosts do not need a thousand
+ * descriptors. A slow call gives up its place in the window, so hosts that hang never cost other
+ * hosts their turn. Each call is a process group, which is killed when its time is over. */
 #include "agent.h"
 
 #include <errno.h>
@@ -110,7 +110,7 @@ static bool start(char *agent, char *const *command, char *quoted, struct agent_
     return false;
 }
 
-/* Keeps the last of what it says. */
+/* Keeps the end of the call's output. */
 static void take_output(struct agent_call *call)
 {
     char bytes[1024];
@@ -126,7 +126,6 @@ static void take_output(struct agent_call *call)
     }
 }
 
-/* True when it ended. */
 static bool has_ended(struct agent_call *call)
 {
     take_output(call);
@@ -160,13 +159,13 @@ struct window {
     struct agent_call *calls[MAX_IN_ALL];
     double begun_s[MAX_IN_ALL];
     uint32_t count;
-    double share_s; /* so long one keeps its place */
+    double share_s; /* A call counts against MAX_AT_ONCE for this long. */
 };
 
 /* When to stop waiting for the rest. */
 struct haste {
     double begin_s, grace_s, deadline_s;
-    double limit_s; /* the last moment, as the others on the clock */
+    double limit_s; /* the latest time to which hasten() may move the deadline */
     uint32_t left;
 };
 
@@ -183,16 +182,21 @@ static void wait_for_output(const struct window *window)
         }
 }
 
-static void drop_ended(struct window *window)
+/* Returns true if a call ended with success. */
+static bool drop_ended(struct window *window)
 {
+    bool has_answer = false;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < window->count; i++) {
-        if (has_ended(window->calls[i]))
+        if (has_ended(window->calls[i])) {
+            has_answer |= window->calls[i]->status == 0;
             continue;
+        }
         window->calls[kept] = window->calls[i];
         window->begun_s[kept++] = window->begun_s[i];
     }
     window->count = kept;
+    return has_answer;
 }
 
 /* Is there room for one more? Those that had their share make room; where even these are too many,
@@ -221,7 +225,7 @@ static void begin_more(struct window *window, char *agent, char *const *command,
     }
 }
 
-/* Of those under way, or of those that are not begun yet. */
+/* Looks at the running calls, and at those that have not begun. */
 static bool is_any_expected(const struct window *window, const struct agent_call *next,
                             uint32_t next_count)
 {
@@ -248,6 +252,16 @@ static void hasten(struct haste *haste, uint32_t left, uint32_t count)
     haste->deadline_s = next_s < haste->limit_s ? next_s : haste->limit_s;
 }
 
+/* Many agents share the cores of this host, so their answers trickle in. Hosts at the end of that
+ * queue are healthy, and must not be taken for silent. */
+static void extend(struct haste *haste, double limit_s)
+{
+    double next_s = clock_now_s() + limit_s, last_s = haste->begin_s + AGENT_MOST_LIMITS * limit_s;
+    haste->limit_s = next_s < last_s ? next_s : last_s;
+    if (haste->grace_s == 0)
+        haste->deadline_s = haste->limit_s;
+}
+
 int agent_run(const char *agent, char *const *command, struct agent_call *calls, uint32_t count,
               double limit_s, enum agent_patience patience, struct error *error)
 {
@@ -270,7 +284,8 @@ int agent_run(const char *agent, char *const *command, struct agent_call *calls,
            clock_now_s() < haste.deadline_s) {
         begin_more(&window, words, command, quoted, calls, &next, count);
         wait_for_output(&window);
-        drop_ended(&window);
+        if (drop_ended(&window))
+            extend(&haste, limit_s);
         if (patience == AGENT_QUICK && !is_any_expected(&window, calls + next, count - next))
             hasten(&haste, window.count + count - next, count);
     }

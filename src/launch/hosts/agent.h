@@ -8,7 +8,7 @@
 
 #include "error.h"
 
-enum { AGENT_OUTPUT_BYTES = 4096 };
+enum { AGENT_OUTPUT_BYTES = 4096, AGENT_MOST_LIMITS = 4 };
 
 /* One host to run it on, and how that went. */
 struct agent_call {
@@ -32,8 +32,9 @@ enum agent_patience {
 
 /* Runs `command` (a NULL-terminated argv) on every host of calls as AGENT HOST 'COMMAND', where
  * agent may hold arguments. Each is begun in the first half of limit_s, however many hang. Returns
- * as soon as all ended, at the latest after limit_s; what has not ended then is killed, and where
- * more than 512 hang, the first of them before. ONWARD_ERR_MEMORY alone. */
+ * when all calls have ended, or when none has succeeded for limit_s, and at the latest after
+ * AGENT_MOST_LIMITS times limit_s. The remaining calls are killed. If more than 512 hang, the
+ * oldest are killed sooner. The only error is ONWARD_ERR_MEMORY. */
 int agent_run(const char *agent, char *const *command, struct agent_call *calls, uint32_t count,
               double limit_s, enum agent_patience patience, struct error *error);
 

@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "agent.h"
 #include "say.h"
 #include "supervise_internal.h"
 
@@ -109,7 +110,8 @@ static void begin(struct supervisor *s)
     returns->answers = ends[0];
     returns->pid = pid;
     returns->used_bytes = 0;
-    returns->deadline_s = clock_now_s() + s->settings->allotment->places.limit_s + grace_s;
+    returns->deadline_s =
+        clock_now_s() + AGENT_MOST_LIMITS * s->settings->allotment->places.limit_s + grace_s;
 }
 
 /* Said once: it may answer later, and is taken in then. False: it was said. */

@@ -17,7 +17,8 @@ static void write_script(void)
 {
     FILE *file = fdopen(mkstemp(script), "w");
     ck_assert_ptr_nonnull(file);
-    fputs("[ \"$1\" = hang ] && kill -STOP $$\neval \"$2\"\n", file);
+    fputs("[ \"$1\" = hang ] && kill -STOP $$\ncase $1 in [0-9]*) sleep $1 ;; esac\neval \"$2\"\n",
+          file);
     ck_assert_int_eq(fclose(file), 0);
 }
 
@@ -64,6 +65,17 @@ START_TEST(who_hangs_costs_the_others_nothing)
 }
 END_TEST
 
+/* Each host is named after the seconds until its answer. The last one comes after the limit. */
+START_TEST(waits_while_answers_keep_coming)
+{
+    char agent[64];
+    struct agent_call calls[] = {{.host = "1"}, {.host = "2.5"}, {.host = "4.2"}};
+    snprintf(agent, sizeof agent, "sh %s", script);
+    ck_assert_int_eq(agent_run(agent, command, calls, 3, 4, AGENT_PATIENT, NULL), ONWARD_OK);
+    ck_assert_int_eq(calls[2].status, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("agent");
@@ -72,6 +84,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, who_hangs_costs_the_others_nothing, 0,
                         (int)(sizeof crowds / sizeof *crowds));
+    tcase_add_test(tests, waits_while_answers_keep_coming);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
