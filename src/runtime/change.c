@@ -86,7 +86,7 @@ static int decide(struct onward *ow, struct pass *pass, const struct change_repo
     return pass->holders ? ONWARD_OK : ONWARD_ERR_MEMORY;
 }
 
-/* The lists of all members, one behind the other, at the controller. */
+/* Gathers every member's list of copies at the controller, in rank order. */
 static int gather_copies(struct onward *ow, struct pass *pass, const struct change_report *all,
                          const struct copy_id *mine, uint32_t count)
 {
@@ -121,7 +121,7 @@ static int gather_and_decide(struct onward *ow, struct pass *pass)
     flight_listen(ow, &mine.partner);
     copies_find(ow, &copies, &mine.copy_count);
     memcpy(mine.unread, unread_text(ow, &mine.unread_code), sizeof mine.unread);
-    if (!mine.warning[0]) /* what was found just now may be one */
+    if (!mine.warning[0]) /* the search for copies may have raised a warning */
         memcpy(mine.warning, worker_warning(ow), sizeof mine.warning);
     int code = ONWARD_OK;
     if (pass->rank == 0) {
@@ -189,7 +189,7 @@ static int share_opening(struct onward *ow, struct pass *pass)
     return code;
 }
 
-/* Who failed says so, and frees those who wait for it. */
+/* A member that failed votes no, and revokes the communicators so that nobody waits for it. */
 static int end_pass(struct onward *ow, struct pass *pass, int code)
 {
     if (code != ONWARD_OK) {
@@ -235,10 +235,11 @@ static int pass_body(struct onward *ow, struct pass *pass)
     return code == ONWARD_OK && pass->lineup_rank >= 0 ? change_lay_out(ow, pass) : code;
 }
 
-/* What all agreed on at the end of the pass. State moves over communicators that a member whose
- * split failed does not have, and to parts that one whose layout is wrong does not have: it could
- * not free those who would wait for it there. So all agree before that they have them; who failed
- * already takes it for the agreement at the end. */
+/* Returns the flags that the members agreed on.
+ *
+ * Before state moves, the members agree that each has its communicators and its layout. A member
+ * without them could not release the members that wait for it. For a member that has already
+ * failed, this first agreement is the one that ends the pass. */
 static int walk_pass(struct onward *ow, struct pass *pass)
 {
     int code = pass_body(ow, pass);
@@ -335,7 +336,7 @@ static int end_bad_input(struct onward *ow, const struct pass *pass)
     return ONWARD_OK;
 }
 
-/* ONWARD_ERR_LOST: another pass. */
+/* Acts on the agreed flags. Returns ONWARD_ERR_LOST if another pass is needed. */
 static int settle(struct onward *ow, struct pass *pass, int agreed)
 {
     if (!(agreed & FLAG_PASS))
