@@ -146,6 +146,8 @@ static bool begin_saving(struct onward *ow, const struct checkpoint_id *id)
                                (uint32_t)ow->role.rank, (uint32_t)ow->role.size, &staged,
                                &error) != ONWARD_OK)
         return false;
+    if (ow->complete_step >= ow->options.step_count) /* no step is left that pauses would help */
+        checkpoint_hurry_staged(staged);
     uint64_t bytes = checkpoint_staged_bytes(staged);
     if (saving_begin(ow->run.path, staged, &ow->worker->checkpoint.saving, &error) != ONWARD_OK)
         return false;

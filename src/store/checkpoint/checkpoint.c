@@ -254,6 +254,7 @@ struct checkpoint_staged {
     struct image image;
     struct checkpoint_id id;
     struct checkpoint_shard shard;
+    bool is_urgent;
 };
 
 /* Validates the arguments and builds the shard's image. On failure there is nothing to close. */
@@ -261,6 +262,7 @@ static int lay_out_shard(struct checkpoint_staged *staged, const char *directory
                          const struct checkpoint_id *id, const struct checkpoint_array *arrays,
                          uint32_t array_count, uint32_t rank, uint32_t size, struct error *error)
 {
+    staged->is_urgent = false;
     if (size == 0 || size > CHECKPOINT_MAX_SHARDS || rank >= size)
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "shard %" PRIu32 " of %" PRIu32 ": expected 0 <= rank < size <= %d", rank,
@@ -288,7 +290,7 @@ int checkpoint_save_staged(struct checkpoint_staged *staged, const char *run,
 {
     char directory[PATH_MAX], path[PATH_MAX];
     staged->image.stop = stop;
-    staged->image.is_behind = stop != NULL;
+    staged->image.is_behind = stop != NULL && !staged->is_urgent;
     image_await_slot(&staged->image);
     int code = checkpoint_shards_path(directory, run, staged->id.step, error);
     if (code == ONWARD_OK)
@@ -343,6 +345,11 @@ int checkpoint_stage_shard(const char *directory, const struct checkpoint_id *id
 uint64_t checkpoint_staged_bytes(const struct checkpoint_staged *staged)
 {
     return staged->image.taken_bytes;
+}
+
+void checkpoint_hurry_staged(struct checkpoint_staged *staged)
+{
+    staged->is_urgent = true;
 }
 
 bool checkpoint_staged_has_slots(const struct checkpoint_staged *staged)

@@ -126,6 +126,8 @@ bool checkpoint_staged_has_slots(const struct checkpoint_staged *staged); /* see
 int checkpoint_save_staged(struct checkpoint_staged *staged, const char *run,
                            const atomic_bool *stop, struct checkpoint_shard *shard,
                            struct error *error);
+/* Makes a later checkpoint_save_staged write without pauses. */
+void checkpoint_hurry_staged(struct checkpoint_staged *staged);
 void checkpoint_free_staged(struct checkpoint_staged *staged); /* NULL is allowed */
 
 /* Returns whether HDF5 is thread-safe, so that a background thread may call these functions. */
