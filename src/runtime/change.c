@@ -1,10 +1,12 @@
-/* change.c - the one path of an epoch change, as every member walks it.
+/* change.c - the epoch change, which every member runs as a series of passes.
  *
- * A pass: gather reports, let the controller decide, broadcast the opening, split the team, bring
- * the state, agree. A member that meets a failure in a pass skips to the agreement (its error
- * handler has revoked the candidate, so nobody waits for it), and everyone starts the next pass
- * with a smaller candidate. The agreement is the only place where a pass is left, so all members
- * are always in the same pass. */
+ * A pass gathers reports, broadcasts the controller's decision (the opening), splits off the team,
+ * restores the state, and ends in an agreement. Each pass uses a communicator of the surviving
+ * members, the candidate.
+ *
+ * A member that sees a failure skips to the agreement. Its error handler has revoked the candidate,
+ * so no other member waits for it. The next pass then has a smaller candidate. Members leave a pass
+ * only through the agreement, so all are always in the same pass. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,8 +46,7 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.complete_step = ow->complete_step;
     report.seen_epoch = epoch_see(ow, 0);
     report.sharded = shards_any(ow);
-    report.clean =
-        slots_have_step(ow) && !report.sharded; /* a step may have changed a part in place */
+    report.clean = slots_have_step(ow) && !report.sharded; /* a step may modify shards in place */
     report.dedicated = ow->dedicated;
     report.may_leave = slots_may_leave(ow);
     report.signature = ow->dedicated ? 0 : state_signature(ow);
@@ -130,7 +131,7 @@ static int gather_and_decide(struct onward *ow, struct pass *pass)
     }
     if (code == ONWARD_OK)
         code = transport_gather(ow->transport, &mine, sizeof mine, all);
-    if (code == ONWARD_OK) { /* both were in the report */
+    if (code == ONWARD_OK) { /* the report has delivered the warning and the restore code */
         worker_forget_warning(ow);
         pass->change->restore_code = ONWARD_OK;
     }
@@ -218,7 +219,7 @@ static int pass_body(struct onward *ow, struct pass *pass)
         watchdog_arm(ow->watchdog, options_change_limit_s(&ow->options, pass->opening.state_bytes),
                      WATCHDOG_KILL);
     if (pass->opening.end.is_now) {
-        leave_state(ow, pass); /* all wait for it in the agreement, and end then */
+        leave_state(ow, pass); /* the other members wait in the agreement for this write */
         return ONWARD_OK;
     }
     fault_at_phase(ow, INJECT_PHASE_OPEN);
@@ -287,7 +288,7 @@ static void take_role(struct onward *ow, const struct pass *pass)
 
 static void commit(struct onward *ow, struct pass *pass)
 {
-    epoch_remember(ow, &pass->opening, &pass->seats); /* while this is the epoch before */
+    epoch_remember(ow, &pass->opening, &pass->seats); /* needs the old role and seats */
     ow->member = pass->seats.list[pass->rank].member;
     const struct seats before = ow->seats;
     free(ow->heritage.core);
@@ -357,7 +358,9 @@ static int settle(struct onward *ow, struct pass *pass, int agreed)
     else
         is_ruled_out = change_rule_out_held(ow, pass, agreed);
     if (is_ruled_out) {
-        pass->change->passes_left++; /* nobody was lost, and a source or size is ruled out once */
+        /* Do not count this pass. The loop still ends: each source or size is ruled out only
+         * once. */
+        pass->change->passes_left++;
         return ONWARD_ERR_LOST;
     }
     fault_at_phase(ow, INJECT_PHASE_COMMIT);
@@ -365,9 +368,9 @@ static int settle(struct onward *ow, struct pass *pass, int agreed)
     return ONWARD_OK;
 }
 
-/* A loss inside of MPI's part of a join leaves all waiting there for ever: Open MPI 5.0.7 looks for
- * none while it chooses a context ID. Then the next rung is faster than the usual limit, and a
- * relaunch finds the newest complete step. */
+/* Shortens the watchdog's limit for a join. Open MPI 5.0.7 ignores failures while it chooses a
+ * context ID, so a loss then hangs all members. A relaunch is faster than waiting for the usual
+ * limit, and still finds the newest complete step. */
 static void limit_join(struct onward *ow)
 {
     double limit_s = ow->options.reform_limit_s;
@@ -399,7 +402,7 @@ static int run_pass(struct onward *ow, struct change *change, bool first)
         return code;
     fault_at_phase(ow, INJECT_PHASE_SHRINK);
     if (pass.rank == 0 && !ow->control && (code = control_take_over(ow)) != ONWARD_OK)
-        return code; /* this member cannot be the controller; its end makes the next one try */
+        return code; /* this member exits, and the next one tries to take over */
     code = first ? ONWARD_OK : join_newcomers(ow, &pass);
     if (code == ONWARD_ERR_LOST)
         return code;
@@ -411,8 +414,8 @@ static int run_pass(struct onward *ow, struct change *change, bool first)
     return code;
 }
 
-/* A member that was spawned waits until the others take it in. It makes room for the state before
- * it says that it is ready. That takes a second for 200 MB, and the others work meanwhile. */
+/* Makes a newcomer wait until the members let it join. The newcomer allocates its state before it
+ * reports ready, so the workers keep working meanwhile. Allocating 200 MB takes a second. */
 static int await_join(struct onward *ow)
 {
     int code = slots_create(ow);

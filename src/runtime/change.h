@@ -1,4 +1,4 @@
-/* change.h - forms the lineup, again after each loss, with all other members. */
+/* change.h - forms the lineup together with all other members, at the start and after each loss. */
 #ifndef RUNTIME_CHANGE_H
 #define RUNTIME_CHANGE_H
 

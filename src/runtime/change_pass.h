@@ -1,23 +1,21 @@
-/* change_pass.h - one pass of an epoch change, for the files that make it up. */
+/* change_pass.h - one pass of an epoch change; shared by change.c and change_state.c. */
 #ifndef RUNTIME_CHANGE_PASS_H
 #define RUNTIME_CHANGE_PASS_H
 
 #include "control.h"
 
-/* What a member says in the agreement: the pass went well, the state could be had, what the program
- * gave fits, and its layouts can do so many workers. And of the local copy that the state came
- * from: none that this member has is another one, and none is the same. */
+/* A member's votes in the agreement. A flag stays set only if every member sets it. */
 enum {
-    FLAG_PASS = 1,
-    FLAG_STATE = 2,
-    FLAG_INPUT = 4,
-    FLAG_UNDISPUTED = 8,
-    FLAG_UNCONFIRMED = 16,
-    FLAG_LAYOUT = 32,
+    FLAG_PASS = 1,         /* the pass had no failure */
+    FLAG_STATE = 2,        /* the state was loaded */
+    FLAG_INPUT = 4,        /* the program's input is valid */
+    FLAG_UNDISPUTED = 8,   /* no local copy here differs from the loaded one */
+    FLAG_UNCONFIRMED = 16, /* no other local copy here matches the loaded one */
+    FLAG_LAYOUT = 32,      /* the program's layouts accept this many workers */
     FLAGS_ALL = 63
 };
 
-/* What one pass leaves for the next. */
+/* Data that is carried from one pass to the next. */
 struct change {
     int passes_left;
     int restore_code; /* why a state could not be read; a warning has the details */
@@ -29,26 +27,27 @@ struct pass {
     struct opening opening;
     struct seats seats;
     struct heritage heritage;
-    int32_t *holders; /* of the shards of opening.copy */
+    int32_t *holders; /* candidate rank that holds each shard of opening.copy */
     int32_t lineup_rank;
-    int flags; /* what this member says in the agreement */
+    int flags; /* this member's votes in the agreement */
 };
 
 /* change_state.c */
 /* Asks the program's layouts for the new lineup. */
 int change_lay_out(struct onward *ow, struct pass *pass);
-/* Each has a role, or none: now the state of opening.step comes to all who need it. */
+/* Delivers the state of opening.step to every member that needs it. Roles must be assigned
+ * first. */
 int change_bring_state(struct onward *ow, struct pass *pass);
-/* The state could not be had from where the opening said: the next pass goes without it. */
+/* Excludes the opening's source from the next pass, because its state could not be loaded. */
 void change_rule_out_source(struct onward *ow, const struct pass *pass);
-/* By what all agreed on, another local copy of the step differs from the one that came in, and none
- * is the same: the next pass goes without it, and takes another only if somebody has the same. What
- * two have is right. */
+/* Excludes the loaded local copy from the next pass if another copy differs and none matches it.
+ * Returns whether the copy was excluded. After such a dispute, a copy of that step is accepted only
+ * if a second copy matches it. */
 bool change_rule_out_held(struct onward *ow, const struct pass *pass, int agreed);
-/* All agreed that the program cannot be laid out for so many workers: the next pass has fewer. */
+/* Makes the next pass try fewer workers, because the program's layouts rejected this size. */
 void change_rule_out_size(struct onward *ow, const struct pass *pass);
-/* All agreed that what the program gave does not fit. Who knows why, the first of them, tells the
- * controller: ow->error there. */
+/* Collects the reason after the members agreed that the program's input or layout is invalid. The
+ * controller's ow->error gets the error of the lowest rank that has one. */
 void change_gather_reason(struct onward *ow, const struct pass *pass);
 
 #endif

@@ -19,7 +19,7 @@ static bool is_source(const struct pass *pass)
     return pass->opening.move_state && pass->rank == pass->opening.source_seat;
 }
 
-/* The source's, among those to whom the state goes. */
+/* Returns the source's rank in the communicator that moves the state. */
 static int source_rank(const struct pass *pass)
 {
     int rank = pass->opening.source_seat;
@@ -43,9 +43,9 @@ static bool holds_opened_step(const struct onward *ow, const struct opening *ope
     return opening->source == SOURCE_HELD && held_is(ow, &opening->held);
 }
 
-/* The state of the task is the same on all workers, so the copy of the step on this host says
- * whether the one that came in is right; one member looks for all of a host. Those of the source's
- * host were compared where they were loaded. */
+/* Checks the received state against this host's local copy; replicated state must be equal
+ * everywhere. One member per host compares. The source's host is skipped, because held_load() has
+ * compared its copies. */
 static void compare_held(struct onward *ow, struct pass *pass)
 {
     const struct seat *source = &pass->seats.list[pass->opening.source_seat];
@@ -54,15 +54,15 @@ static void compare_held(struct onward *ow, struct pass *pass)
         take_verdict(pass, held_compare(ow));
 }
 
-/* Every array from the source to the others. Members outside of the lineup take part only when the
- * source is one of them; they take the bits too, and are as good as any worker then. A dedicated
- * controller has no room for them. */
+/* Sends every replicated array from the source to the workers. If the source is outside the lineup,
+ * the other members outside it receive the state too. A dedicated controller never takes part,
+ * because it has no buffers. */
 static int move_state(struct onward *ow, struct pass *pass)
 {
     bool to_all = pass->opening.move_to_all;
     uint8_t source = pass->opening.source;
     bool from_memory = is_source(pass) && source != SOURCE_HELD &&
-                       !(source == SOURCE_FRESH && shards_any(ow)); /* put to where bits come in */
+                       !(source == SOURCE_FRESH && shards_any(ow)); /* see shards_put_initial() */
     if (!pass->opening.move_state || (to_all ? ow->dedicated : pass->lineup_rank < 0))
         return ONWARD_OK;
     if (!is_source(pass))
@@ -78,7 +78,7 @@ static int move_state(struct onward *ow, struct pass *pass)
     return code;
 }
 
-/* It is in the report of the next pass, and so in the event log, that a file could not be used. */
+/* Queues ow->error as a warning. The next pass's report carries it to the event log. */
 static void report_error(struct onward *ow)
 {
     worker_note_warning(ow, ow->error.text);
@@ -98,7 +98,7 @@ static void read_checkpoint(struct onward *ow, struct pass *pass)
     }
     int code =
         checkpoint_read(ow->run.path, pass->opening.step, incoming, ow->array_count, &ow->error);
-    if (code == ONWARD_ERR_IO) { /* a file server that stumbled gets a second chance */
+    if (code == ONWARD_ERR_IO) { /* a file server's error may be transient */
         sleep_ns(READ_AGAIN_NS);
         code = checkpoint_read(ow->run.path, pass->opening.step, incoming, ow->array_count,
                                &ow->error);
@@ -133,7 +133,7 @@ static int bring_copies(struct onward *ow, struct pass *pass)
     pass->flags &= ~FLAG_STATE;
     if (code == ONWARD_ERR_MEMORY)
         pass->change->restore_code = code;
-    if (code != ONWARD_ERR_NOT_FOUND) /* it is gone: who removed it names it */
+    if (code != ONWARD_ERR_NOT_FOUND) /* the member that removed the copy reports why */
         report_error(ow);
     return ONWARD_OK;
 }
@@ -162,7 +162,8 @@ int change_bring_state(struct onward *ow, struct pass *pass)
     }
     if (pass->opening.source == SOURCE_HELD && pass->opening.copy.shard_count > 0)
         return bring_copies(ow, pass);
-    /* Where the holder cannot load it, it sends what it has and says so in the agreement. */
+    /* A source that cannot load its copy still sends its buffers, because the receivers wait for
+     * them. The source then reports the failure in the agreement. */
     if (pass->opening.source == SOURCE_HELD && is_source(pass)) {
         expose(ow, &pass->opening);
         if (load_held(ow, pass) != ONWARD_OK)
@@ -180,7 +181,7 @@ int change_bring_state(struct onward *ow, struct pass *pass)
     return move_state(ow, pass);
 }
 
-/* That a layout cannot be all others learn from the agreement. */
+/* A rejected layout is not an error here: the other members learn of it in the agreement. */
 int change_lay_out(struct onward *ow, struct pass *pass)
 {
     int code = shards_lay_out(ow, pass->lineup_rank, (int)pass->opening.size);
@@ -192,14 +193,13 @@ int change_lay_out(struct onward *ow, struct pass *pass)
 void change_rule_out_size(struct onward *ow, const struct pass *pass)
 {
     change_gather_reason(ow, pass);
-    transport_agree(ow->transport, 0); /* nobody begins the next pass before it is gathered */
+    transport_agree(ow->transport, 0); /* the next pass must not interrupt the gather */
     if (ow->control)
         control_refuse_size(ow, pass->opening.size);
-    ow->error = (struct error){0}; /* it was not the end */
+    ow->error = (struct error){0}; /* the task continues, so the error is obsolete */
 }
 
-/* The state could not be had from where the opening said: the next pass goes without it. All who
- * share the host of a local copy forget it, since it is the same one. */
+/* All members on the source's host forget a failed local copy, because they share the file. */
 void change_rule_out_source(struct onward *ow, const struct pass *pass)
 {
     const struct opening *opening = &pass->opening;
@@ -209,7 +209,7 @@ void change_rule_out_source(struct onward *ow, const struct pass *pass)
             control_checkpoint_bad(ow, opening->step);
         return;
     }
-    if (opening->copy.shard_count > 0) { /* whoever could not use a copy removed it, or says so */
+    if (opening->copy.shard_count > 0) { /* each reader has removed or reported its bad copies */
         if (ow->control)
             control_warn(ow, "the local copies of step %lld could not all be used",
                          (long long)opening->step);
@@ -222,7 +222,7 @@ void change_rule_out_source(struct onward *ow, const struct pass *pass)
                      (long long)opening->step, source->host);
 }
 
-/* The copies of its host are kept: one of them may say the same as the next source. */
+/* The copies on the source's host are kept, because one of them may confirm the next source. */
 bool change_rule_out_held(struct onward *ow, const struct pass *pass, int agreed)
 {
     const struct opening *opening = &pass->opening;
@@ -246,8 +246,8 @@ void change_gather_reason(struct onward *ow, const struct pass *pass)
     if ((pass->flags & (FLAG_INPUT | FLAG_LAYOUT)) != (FLAG_INPUT | FLAG_LAYOUT))
         mine = ow->error;
     if (pass->rank == 0 && !(all = calloc((size_t)pass->size, sizeof *all)))
-        transport_interrupt(ow->transport); /* the others are not to wait */
-    else                                    /* who was lost just now tells nothing */
+        transport_interrupt(ow->transport); /* releases the other members from the gather */
+    else                                    /* a loss here only hides the reason */
         transport_gather(ow->transport, &mine, sizeof mine, all);
     for (int i = pass->size - 1; i >= 0 && all; i--)
         if (all[i].code == ONWARD_ERR_INPUT)

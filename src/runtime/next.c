@@ -10,7 +10,8 @@
 #include "verify.h"
 #include "worker.h"
 
-/* A spare sleeps under 1 % of a core; a worker at the end of its steps waits for a short while. */
+/* Pauses between polls. SPARE_NS keeps a spare below 1 % of a core. END_NS is shorter, because a
+ * worker never waits long. */
 enum { SPARE_NS = 10000000, END_NS = 1000000 };
 
 /* The step that just ended counts if no loss was seen in it. */
@@ -21,7 +22,7 @@ static void end_step(struct onward *ow)
     ow->in_step = false;
     mark_subtask(ow, TRACE_NO_SUBTASK);
     if (ow->options.service || has_given_up(ow) || transport_loss_seen(ow->transport))
-        return; /* by contract or in its slot, each array is still as after complete_step */
+        return; /* the state of complete_step survives, in the program's arrays or in a slot */
     if (!sums_are_whole(ow) || !sums_meet(ow))
         return;
     ow->complete_step++;
@@ -42,7 +43,7 @@ static int begin_step(struct onward *ow, struct onward_role *role)
     return ONWARD_STEP;
 }
 
-/* What there is to do now; ONWARD_DONE also stands for "wait". */
+/* Returns the verdict for onward_next. ONWARD_DONE here means: wait and ask again. */
 static int decide(struct onward *ow, struct onward_role *role)
 {
     if (ow->role.rank < 0 || has_given_up(ow) || refusals_end_task(ow))
@@ -50,8 +51,7 @@ static int decide(struct onward *ow, struct onward_role *role)
     copies_step(ow);
     if (transport_loss_seen(ow->transport) || copies_hold(ow))
         return ONWARD_DONE;
-    /* If this worker is also the controller, copies_hold() can itself start a change: test again.
-     */
+    /* If this worker is also the controller, copies_hold() can start a change: test again. */
     if (transport_loss_seen(ow->transport))
         return ONWARD_DONE;
     enum verify_way way = verify_between_steps(ow);
@@ -98,7 +98,7 @@ static int next(struct onward *ow, struct onward_role *role)
     }
     end_step(ow);
     for (;;) {
-        final_work_end(ow); /* again where it could not be said */
+        final_work_end(ow); /* in the loop, to retry a failed send */
         if (ow->role.epoch > 0)
             worker_poll(ow);
         /* The task's end takes priority over a loss: a member that dies after the end changes

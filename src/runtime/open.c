@@ -57,7 +57,7 @@ static int exchange_news(struct onward *ow, struct open_news *news)
     return transport_broadcast(ow->transport, news, sizeof *news);
 }
 
-/* Rank 0 opens the run directory; all learn how it went, those who are spawned later too. */
+/* Gives every member, including newcomers, the controller's result of opening the run directory. */
 static int share_news(struct onward *ow, int code)
 {
     struct open_news *news = calloc(1, sizeof *news);
@@ -135,10 +135,10 @@ static int prepare(struct onward *ow, const struct onward_options *options, size
 
 static void release(struct onward *ow)
 {
-    worker_checkpoint_release(ow); /* while the watchdog bounds it */
+    worker_checkpoint_release(ow); /* may block, so the watchdog must still exist */
     control_destroy(ow);
     transport_finish(ow->transport);
-    marks_end(ow); /* only now: to end MPI may take a while */
+    marks_end(ow); /* heartbeats must continue while MPI shuts down, which can be slow */
     partner_stop(flight_partner(ow));
     watchdog_destroy(ow->watchdog);
     bell_close(&ow->bell);

@@ -26,7 +26,7 @@ struct change_report {
     uint32_t trace_count;
     struct dead_trace traces[REPORT_TRACES];
     bool clean, dedicated, sharded;
-    bool may_leave; /* its state ends with its process, unless it is left on the host */
+    bool may_leave; /* the member's state dies with the process unless saved on the host */
     char host[HOST_BYTES];
     struct partner_address partner;
     char warning[WARNING_BYTES]; /* "": none */
@@ -43,7 +43,7 @@ struct change_report {
     int64_t reached_step;  /* step before the rollback to the verified state; -1: no rollback */
 };
 
-/* The task ends, and there is no epoch. */
+/* If is_now is set, the opening ends the task instead of starting an epoch. */
 struct opening_end {
     bool is_now;
     bool restarts; /* the launcher starts again at once, from the copies on the hosts */
@@ -57,7 +57,7 @@ struct opening {
     uint32_t magic;
     struct opening_end end;
     bool again;      /* no epoch yet: newcomers join in the next pass */
-    bool move_state; /* some worker's memory is not the state of step */
+    bool move_state; /* some worker lacks the state of `step` in memory */
     /* The state goes to every member except a dedicated controller, not just to the team. */
     bool move_to_all;
     bool saved;      /* A committed checkpoint holds `step`, or the newest step if the task ends. */

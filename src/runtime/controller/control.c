@@ -95,7 +95,7 @@ void control_take(struct onward *ow, const void *bytes, size_t size)
     const struct message *whole = bytes;
     if (size < sizeof *whole)
         return;
-    struct message message = *whole; /* feeding the core may come back here */
+    struct message message = *whole; /* a copy, because control_feed() may re-enter here */
     switch (message.kind) {
     case MESSAGE_REPORT:
         take_report(ow, &message);
@@ -156,7 +156,7 @@ void control_tick(struct onward *ow)
     if (now_ns >= control->request_ns) {
         control->request_ns = now_ns + REQUEST_NS;
         if (control_take_request(ow) && !controller_in_change(control->core))
-            control->request_ns = now_ns; /* more may be waiting */
+            control->request_ns = now_ns; /* more requests may be waiting */
     }
     if (now_ns >= control->status_ns) {
         control->status_ns = now_ns + STATUS_NS;
@@ -199,8 +199,8 @@ static void fill_source(struct onward *ow, const struct change_report *reports, 
         opening->held = reports[opening->source_seat].held;
 }
 
-/* A first start with a number of workers that cannot be laid out is bad input: the user chose it.
- */
+/* Returns whether fewer workers may be tried if the layouts reject this size. On a task's first
+ * start the user chose the size, so a rejection is an input error. */
 static bool may_shrink(const struct onward *ow, const struct opening *opening)
 {
     const struct control *control = ow->control;

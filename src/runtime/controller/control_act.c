@@ -57,7 +57,7 @@ static void note(struct onward *ow, const struct controller_action *action)
                  action->count, (long long)action->step);
         break;
     case NOTE_SPARE_WORKERS:
-        if (ow->options.service) /* a farm of few commands */
+        if (ow->options.service) /* a farm may well have fewer commands than workers */
             return;
         snprintf(text, sizeof text,
                  "%u members stay spare: there are fewer subtasks, or a lower "
@@ -103,7 +103,7 @@ static void act(struct onward *ow, const struct controller_action *action)
 {
     switch (action->type) {
     case ACTION_REFORM:
-        if (!epoch_is_changing(ow)) /* else everyone is in it already */
+        if (!epoch_is_changing(ow))
             control_plan_change(ow);
         break;
     case ACTION_OPEN_EPOCH:

@@ -1,17 +1,17 @@
-/* control_change.c - when a change of the lineup that was planned begins: between two steps.
+/* control_change.c - begins a planned change of the lineup between two steps, so that no work is
+ * lost. If that takes longer than reform_limit_s, the change interrupts the step.
  *
- * Nothing was lost when an operator asks for another lineup, so nobody is to be cut in the middle
- * of a step. Where no worker comes round in time (a very long step), the change begins at once.
+ * Replicated state stays in the workers' memory, so one worker simply begins the change between its
+ * steps.
  *
- * Replicated state is in the memory of those who go on, so one worker begins the change between its
- * own steps. Sharded state comes from copies, and the newest of these are of some steps ago; so the
- * workers are told to write one more, of a step that none of them has reached yet, and to wait
- * there. Once all have said that they did, the change begins, and costs no step. Where one was past
- * that step already a later one is tried, a few times. Where one cannot write, or all of this takes
- * too long, the change begins at once. */
+ * Sharded state is restored from copies, which are usually some steps old. The controller therefore
+ * picks a future step, where all workers write a copy and wait. The change begins when all have
+ * answered. If a worker is already past that step, a later step is tried, up to COPY_TRIES times.
+ * If a worker cannot write, the change begins at once. */
 #include "control.h"
 
-/* Of a checkpoint's margin: who is late holds up all others, and a planned change has time. */
+/* FIRST_MARGIN is the first try's lead, in the units of controller_order_step(). The lead is
+ * generous: a late worker delays all others, and a planned change is not urgent. */
 enum { COPY_TRIES = 4, FIRST_MARGIN = 4 };
 
 static void begin(struct onward *ow)
@@ -21,10 +21,10 @@ static void begin(struct onward *ow)
     if (first && transport_send(ow->transport, (int)(first - ow->seats.list), &order,
                                 sizeof order) == ONWARD_OK)
         return;
-    transport_interrupt(ow->transport); /* a worker that is the controller: between its own steps */
+    transport_interrupt(ow->transport); /* a controller that also works is between steps here */
 }
 
-/* Not reached yet, and in half of the time that the change may take to begin. */
+/* Returns whether the step lies ahead and should be reached within half of reform_limit_s. */
 static bool is_near(const struct onward *ow, int64_t step)
 {
     double rate = control_steps_per_s(ow);

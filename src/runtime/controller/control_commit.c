@@ -1,11 +1,11 @@
-/* control_commit.c - the checkpoint in flight: its order, the shards that came, its commit, and the
- * removal of old ones and of what failed.
+/* control_commit.c - orders a checkpoint, collects its shards, commits it, and removes old and
+ * failed checkpoints.
  *
- * A thread, of the least priority where it takes long, writes the master and removes old
- * checkpoints, out of copies of all that it needs: the controller shares its cores with workers,
- * who would wait for the one of them that it holds up. Its end is looked for at each tick, and told
- * to the core. That thread may be held up for long; so the fence is asked again right before it
- * puts the master in place, and before it removes anything. */
+ * A thread writes the master file and removes old checkpoints, using its own copy of the data. Long
+ * commits run at the lowest priority: the controller shares cores with workers, and one delayed
+ * worker delays all. Each tick polls the thread and passes its result to the core. The thread may
+ * stall for long, so it checks the fence again before it installs the master or removes
+ * anything. */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +24,7 @@ static void free_shards(struct attempt *attempt)
     attempt->shard_count = 0;
 }
 
-/* Without the room no shard is taken, and the checkpoint fails by its deadline. */
+/* If the allocation fails, all shards are ignored and the checkpoint times out. */
 void control_make_shards(struct onward *ow, uint32_t size, int64_t epoch)
 {
     struct attempt *attempt = &ow->control->attempt;
@@ -75,7 +75,8 @@ bool control_is_of_attempt(const struct onward *ow, const struct message *messag
            message->epoch == controller_epoch(ow->control->core);
 }
 
-/* The first of a shard take the place of what came for another attempt. */
+/* Appends the message's hyperslabs. A shard's first message replaces those of an earlier
+ * attempt. */
 static bool add_slabs(struct worker_shard *shard, const struct message *message)
 {
     uint32_t before = message->slab_first == 0 ? 0 : shard->slab_count;
@@ -100,8 +101,8 @@ bool control_take_slabs(struct onward *ow, const struct message *message, size_t
            add_slabs(shard, message);
 }
 
-/* Whether the worker that wrote this shard holds the same state as the others that wrote theirs. If
- * not, this is no checkpoint: the core is told, and the workers find out which of them is wrong. */
+/* Returns whether the sender's state checksum matches that of the attempt's first shard. A mismatch
+ * fails the checkpoint, and the workers are ordered to find the faulty one. */
 static bool states_agree(struct onward *ow, const struct message *message)
 {
     struct attempt *attempt = &ow->control->attempt;
@@ -123,7 +124,7 @@ static bool states_agree(struct onward *ow, const struct message *message)
 void control_take_shard(struct onward *ow, const struct message *received, size_t size)
 {
     struct attempt *attempt = &ow->control->attempt;
-    const struct message message = *received; /* feeding the core may come back here */
+    const struct message message = *received; /* a copy: control_feed() may re-enter here */
     if (!control_take_slabs(ow, received, size) || !states_agree(ow, &message))
         return;
     struct worker_shard *shard = shard_of(ow, &message);
@@ -141,7 +142,7 @@ void control_take_shard(struct onward *ow, const struct message *received, size_
                                                .took_us = (int64_t)(message.took_s * 1e6)});
 }
 
-/* The metric by which the best one is kept, as rank 0 saw it with its shard. */
+/* Returns the metric that selects the best checkpoint, with the value that rank 0 sent. */
 static struct checkpoint_metric best_metric(const struct onward *ow)
 {
     const struct control *control = ow->control;
@@ -157,16 +158,16 @@ static struct checkpoint_metric best_metric(const struct onward *ow)
     return metric;
 }
 
-/* Of the thread from when it begins until it is done. */
+/* The input and result of one commit. The commit thread owns this data while it runs. */
 struct commit {
     struct background_task task;
-    bool is_behind; /* there is such a thread */
-    bool is_there;  /* the checkpoint was committed before: it only removes the old ones */
-    bool is_told;   /* to the core: it is committed, and the thread may still remove the old ones */
-    atomic_bool is_written; /* the same, of the thread: what it removes, it removes after that */
+    bool is_behind;         /* the work runs in a background thread */
+    bool is_there;          /* the checkpoint already exists; only old ones are removed */
+    bool is_told;           /* the core knows of the commit; old ones may still be being removed */
+    atomic_bool is_written; /* set by the thread after the commit, before it removes anything */
     const char *run;
     int64_t attempt;
-    struct fence fence; /* of the run directory, which stays open until the thread has ended */
+    struct fence fence; /* refers to the run directory, which must outlive the thread */
     struct checkpoint_id id;
     struct checkpoint_metric metric;
     struct checkpoint_array arrays[ONWARD_MAX_ARRAYS];
@@ -219,7 +220,7 @@ static struct checkpoint_keep what_to_keep(const struct onward *ow)
     return keep;
 }
 
-/* NULL: memory is short. */
+/* Returns NULL if out of memory. */
 static struct commit *make_commit(const struct onward *ow, int64_t step)
 {
     struct commit *commit = calloc(1, sizeof *commit);
@@ -266,8 +267,9 @@ static int fill_commit(const struct onward *ow, struct commit *commit, struct er
     return take_shards(&control->attempt, commit, error);
 }
 
-/* Two milliseconds, in which a core is better taken than shared: at the least priority the thread
- * comes back to cold caches a dozen times. Not where masters are to be read, or much is removed. */
+/* Returns whether the commit should take only about 2 ms: no masters to read, little to remove.
+ * Such a commit runs at normal priority. At the lowest, it would be preempted a dozen times and
+ * resume with cold caches. */
 static bool is_quick(const struct commit *commit)
 {
     uint64_t bytes = 0;
@@ -277,7 +279,8 @@ static bool is_quick(const struct commit *commit)
            bytes <= QUICK_BYTES;
 }
 
-/* With the last one before the end all wait for it, and so does this thread. */
+/* Runs `work` in the background if possible. The task's last commit runs in the calling thread,
+ * because all members wait for it anyway. */
 static void run_commit(struct onward *ow, struct commit *commit, void (*work)(void *argument),
                        bool is_last)
 {
@@ -292,7 +295,7 @@ static void run_commit(struct onward *ow, struct commit *commit, void (*work)(vo
 static int begin_commit(struct onward *ow, int64_t step, struct error *error)
 {
     const struct commit *before = ow->control->attempt.commit;
-    if (before) /* it takes its time: this one is tried again later */
+    if (before) /* only one commit runs at a time; the core retries later */
         return error_set(error, ONWARD_ERR_LIMIT,
                          before->is_there || before->is_told
                              ? "old ones are being removed still"
@@ -333,9 +336,9 @@ static void tell_commit(struct onward *ow, const struct commit *commit)
         return;
     if (commit->code != ONWARD_OK && commit->attempt != ow->control->attempt.number) {
         control_warn(ow, "checkpoint of step %lld: %s", (long long)step, commit->error.text);
-        return; /* the core gave it up before */
+        return; /* the core has already abandoned that attempt */
     }
-    if (commit->code == ONWARD_ERR_INPUT) { /* the parts themselves: no other attempt does better */
+    if (commit->code == ONWARD_ERR_INPUT) { /* the layout is invalid, so a retry cannot help */
         control_end(ow, commit->code, commit->error.text);
         return;
     }
@@ -347,13 +350,14 @@ static void tell_commit(struct onward *ow, const struct commit *commit)
     tell_success(ow, step);
 }
 
-/* Of what it came to, a side that is fenced has nothing to say: the log is another's. */
+/* A fenced controller does not report the result, because the log belongs to another
+ * incarnation. */
 static void end_commit(struct onward *ow)
 {
     struct commit *commit = ow->control->attempt.commit;
     if (commit->is_behind)
         background_end(&commit->task);
-    ow->control->attempt.commit = NULL; /* feeding the core may come back here */
+    ow->control->attempt.commit = NULL; /* cleared first: control_feed() may re-enter here */
     if (!control_is_fenced(ow) && commit->code != ONWARD_ERR_FENCED) {
         if (commit->keep_code != ONWARD_OK)
             control_warn(ow, "old checkpoints: %s", commit->keep_error.text);
@@ -367,13 +371,14 @@ void control_settle_commit(struct onward *ow)
     struct commit *commit = ow->control->attempt.commit;
     if (!commit || commit->is_told || !atomic_load(&commit->is_written) || control_is_fenced(ow))
         return;
-    commit->is_told = true; /* feeding the core may come back here */
+    commit->is_told = true; /* set first: control_feed() may re-enter here */
     tell_success(ow, commit->id.step);
 }
 
-/* What an attempt that failed left, or the incarnation before that was cut in one, could be in the
- * way of all that come. Workers give up what they still write when they take the next. What is
- * under way beside this may be committing any step, or removes those below the newest one. */
+/* Removes the shards of failed or interrupted attempts, which could block every later checkpoint.
+ * Workers abandon an unfinished write when they get the next order. The sweep is skipped while a
+ * commit may still need such shards. While old checkpoints are being removed, only steps above
+ * `newest` are swept. */
 static void sweep_attempts(struct onward *ow, int64_t newest)
 {
     const struct commit *beside = ow->control->attempt.commit;
@@ -390,8 +395,9 @@ static bool is_last(const struct onward *ow, int64_t step)
     return controller_is_stopping(ow->control->core) || step >= ow->options.step_count;
 }
 
-/* An attempt at the last one would find no room, or be refused, while others are being removed, and
- * it has few; the core's deadline bounds the wait. */
+/* Orders the workers to write. The task's last checkpoint has few retries, so it waits for a
+ * running commit. Otherwise it could be refused or find the disk full. The core's deadline bounds
+ * the wait. */
 static void give_order(struct onward *ow, bool may_have_failed)
 {
     struct control *control = ow->control;
@@ -453,7 +459,7 @@ void control_make_room(struct onward *ow, int code, int64_t step)
         control->attempt.room_number == control->attempt.number || control_is_fenced(ow))
         return;
     struct commit *commit = make_commit(ow, newest);
-    if (!commit) /* the next one that fails tries it again */
+    if (!commit) /* the next failed attempt retries the removal */
         return;
     commit->is_there = true;
     control->attempt.room_number = control->attempt.number;

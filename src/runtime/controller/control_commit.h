@@ -1,5 +1,5 @@
-/* control_commit.h - checkpoints of the shared level as the controller leads them: the order to the
- * workers, their shards as these come, the commit, and the removal of old ones. */
+/* control_commit.h - the controller's part in shared checkpoints. The controller orders them,
+ * collects the shards, commits them, and removes old ones. */
 #ifndef RUNTIME_CONTROL_COMMIT_H
 #define RUNTIME_CONTROL_COMMIT_H
 

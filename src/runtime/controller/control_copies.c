@@ -20,7 +20,7 @@ static uint32_t rank_of(const struct copyset_entry *entry)
     return entry->holder & ~SENT_HERE;
 }
 
-/* Every member of a host lists the same files: the first of each host speaks for it. */
+/* All members of a host list the same files, so only the host's first non-empty list is used. */
 static bool speaks_for_host(const struct change_report *report, json_t *spoken_for)
 {
     if (report->copy_count == 0 || json_object_get(spoken_for, report->host))
@@ -131,7 +131,7 @@ static void add_shard(json_t **holder, const char *host, bool is_partner, uint32
                           json_integer(shard));
 }
 
-/* The rank of a holder is its seat. */
+/* A holder's candidate rank is also its index in ow->seats. */
 void control_tell_copies(const struct onward *ow, json_t *event)
 {
     const struct control_copies *copies = &ow->control->copies;

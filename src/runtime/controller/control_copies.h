@@ -23,8 +23,8 @@ bool control_chosen_copy(const struct onward *ow, struct copy_id *copy);
 /* Returns whether the member at this rank of the candidate communicator represents the chosen set
  * of copies. */
 bool control_copies_held(const struct onward *ow, int rank, int64_t *step);
-/* Adds to the event of an epoch which host gave which shards, its own or those of another. Only the
- * controller that chose them knows. */
+/* Adds to an epoch's event the shards that each host supplied, as local or partner copies. Only the
+ * controller that chose the copies knows this. */
 void control_tell_copies(const struct onward *ow, json_t *event);
 /* Returns the candidate rank that holds each shard, or NULL if out of memory. The caller frees the
  * array. */

@@ -13,14 +13,14 @@ struct control_end {
     char text[REPORT_TEXT_BYTES];
 };
 
-/* The task ends with this code before its last step. */
+/* Ends the task early with this code, and starts a change to tell the members. */
 void control_end(struct onward *ow, int code, const char *text);
 /* Works like control_end but starts no change. Use it when a change is running or will start in
  * another way. */
 void control_end_in_change(struct onward *ow, int code, const char *text);
 /* Ends the task because the core gave up. reason is an enum give_up_reason. */
 void control_give_up(struct onward *ow, uint8_t reason);
-/* The workers have done all their work. */
+/* Records the task's completion and tells all members. Call this when all work is done. */
 void control_complete(struct onward *ow);
 /* Returns whether the task is about to end, so that nothing new may begin. Members learn of the end
  * in a change. */
@@ -29,7 +29,7 @@ bool control_ends(const struct onward *ow);
  * more. */
 bool control_is_fenced(struct onward *ow);
 
-/* The final checkpoint failed for good. */
+/* Records that the final checkpoint failed for good, so that the task cannot complete. */
 void control_lack_final_state(struct onward *ow);
 /* Records a requested stop, and whether a restart follows it. */
 void control_note_stop(struct onward *ow, bool restarts);
@@ -38,8 +38,8 @@ enum behind control_behind_checkpoint(const struct onward *ow);
 
 /* Lets a new controller check whether its predecessor ended the task just before dying. */
 void control_inherit_end(struct onward *ow);
-/* The opening that ends the task. Marks the seats of members that leave their state on their hosts;
- * opening->state_bytes is its size then. */
+/* Fills in the opening that ends the task. Marks the seats of members that must save their state on
+ * their hosts, and sets opening->state_bytes to that state's size. */
 void control_fill_end(struct onward *ow, const struct change_report *reports, int count,
                       struct opening *opening, struct seat *seats);
 

@@ -17,7 +17,8 @@
 #include "place.h"
 #include "rundir_request.h"
 
-/* Merged with the changes, or NULL where one of them cannot be read. */
+/* Returns the host list with the changes applied; the caller frees it. Returns NULL if either list
+ * is malformed or memory is short. */
 static char *merge(const char *hosts, const char *changes, bool grows, uint32_t *added,
                    uint32_t *total)
 {
@@ -41,7 +42,7 @@ static int64_t grown_count(const struct onward *ow, uint32_t added, uint32_t tot
     const struct controller *core = ow->control->core;
     uint32_t there = controller_worker_count(core), desired = controller_desired_count(core);
     int64_t count =
-        (int64_t)(desired > there ? desired : there) + added; /* some may be on their way */
+        (int64_t)(desired > there ? desired : there) + added; /* desired includes pending workers */
     int64_t max = controller_get_policy(core)->max_workers;
     count = count < total ? count : total;
     return count < max ? count : max;
@@ -104,7 +105,8 @@ static const char *drained_hosts(void)
     return hosts ? hosts : "";
 }
 
-/* Each own name is filed under the listed name, and under that name's key if the key is free. */
+/* Maps each listed name to the name that the host calls itself. The short name (place_key) is
+ * mapped too, unless it is already taken. */
 json_t *control_index_hosts(void)
 {
     char name[PLACE_NAME_BYTES], own[PLACE_NAME_BYTES], key[PLACE_NAME_BYTES];

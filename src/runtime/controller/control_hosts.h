@@ -1,5 +1,5 @@
-/* control_hosts.h - the hosts of the task: the list, as it changes while the task runs, and what a
- * person, the list and the members call each of them. */
+/* control_hosts.h - the task's host list, which can change at run time. Also translates between the
+ * names that users, the list and the members have for a host. */
 #ifndef RUNTIME_CONTROL_HOSTS_H
 #define RUNTIME_CONTROL_HOSTS_H
 
@@ -48,7 +48,7 @@ void control_take_hosts(struct onward *ow, const char *changes);
  * the hosts match the launcher's list. */
 void *control_save_hosts(const struct onward *ow, size_t *size);
 
-/* A new controller takes over what the last opening carried. */
+/* Restores the host list from the last opening when a member takes over as the controller. */
 int control_load_hosts(struct onward *ow);
 
 #endif

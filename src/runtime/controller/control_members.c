@@ -9,8 +9,9 @@
 #include "place.h"
 #include "traces.h"
 
-/* A member learns its ID only when all agree; in passes before that it is known by its process.
- * Its rank can only have fallen since then. */
+/* Returns the reporter's member ID, or 0. A member learns its ID only when a pass succeeds; until
+ * then its host and PID identify it. The search starts at `rank`, because ranks only fall between
+ * passes. */
 static uint32_t known_member(const struct control_members *members,
                              const struct change_report *report, int rank)
 {
@@ -56,7 +57,7 @@ static void remember_seats(struct control_members *members, const struct seat *s
 {
     struct seat *given = realloc(members->given, (size_t)count * sizeof *given);
     if (!given)
-        return; /* a pass that fails now costs a member a new ID */
+        return; /* harmless: if this pass fails, new members get another ID */
     memcpy(given, seats, (size_t)count * sizeof *given);
     members->given = given;
     members->given_count = count;
@@ -84,7 +85,7 @@ static int64_t newest_step(const struct onward *ow, const struct change_report *
     return step;
 }
 
-/* What the reports of one pass say about all of its losses. */
+/* The newest step and the traces of dead members, collected once for all losses of a pass. */
 struct witnesses {
     int64_t step;
     json_t *traces;
@@ -160,7 +161,7 @@ void control_lose_missing(struct onward *ow, const struct change_report *reports
         struct core_member lost = *member;
         lose_member(ow, &lost, &witnesses);
         if (controller_member_count(core) == before)
-            i++; /* the core refused: never loop on it */
+            i++; /* the core kept the member; skip it to avoid an endless loop */
     }
     json_decref(witnesses.traces);
 }

@@ -1,5 +1,5 @@
-/* control_members.h - who the members are: their IDs, the seats that an opening gives to all, those
- * that are lost, and members.json. */
+/* control_members.h - assigns member IDs and seats, detects lost members, and writes
+ * members.json. */
 #ifndef RUNTIME_CONTROL_MEMBERS_H
 #define RUNTIME_CONTROL_MEMBERS_H
 
@@ -9,7 +9,7 @@
 struct control_members {
     struct seat *given; /* given_count seats from the newest pass, agreed to or not */
     int given_count;
-    bool is_unwritten; /* members.json is of an older epoch */
+    bool is_unwritten; /* the last write of members.json failed */
 };
 void control_release_members(struct onward *ow);
 

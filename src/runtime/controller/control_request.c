@@ -81,7 +81,7 @@ static void explain(const struct onward *ow, const struct run_request *request,
     }
 }
 
-/* What it would come to, and why it is refused where it is. */
+/* Returns the verdict on a request without applying it. Fills in `reason` for a refusal. */
 static enum request_verdict judge(const struct onward *ow, const struct run_request *request,
                                   const struct controller_event *event, char *reason,
                                   size_t reason_bytes)
@@ -102,8 +102,8 @@ static enum request_verdict judge(const struct onward *ow, const struct run_requ
     return verdict;
 }
 
-/* Workers that a scale leads to, when those come who are spawned or for whom mpirun is started
- * again. Hosts were named by the launcher, which does that. */
+/* Returns how many workers the request leads to, including those that a spawn or a relaunch adds. A
+ * host list implies a launcher, and so a possible relaunch. */
 static int64_t expected_workers(const struct onward *ow, const struct run_request *request)
 {
     const struct controller_policy *policy = controller_get_policy(ow->control->core);
@@ -112,13 +112,13 @@ static int64_t expected_workers(const struct onward *ow, const struct run_reques
         request->count < policy->subtask_count ? request->count : policy->subtask_count;
     bool may_come = policy->can_spawn || policy->can_relaunch || *ow->options.hosts;
     if (type_of(request->request) == REQUEST_UNDRAIN)
-        return expected; /* on a host that is not in the list */
+        return expected; /* the drained host's slots are not in the list */
     slots = may_come && slots > there ? slots : there;
     return expected < slots ? expected : slots;
 }
 
-/* Who is not there yet comes by a spawn, or by a start of mpirun where none is possible; for whom
- * no slot is free nobody waits, though a spawn was ordered. */
+/* Returns whether the request waits for new workers, from a spawn or a relaunch. A scale does not
+ * wait for workers that have no free slot, even if their spawn was ordered. */
 static bool is_awaited(const struct onward *ow, const struct run_request *request)
 {
     if (type_of(request->request) == REQUEST_SCALE)
@@ -126,7 +126,8 @@ static bool is_awaited(const struct onward *ow, const struct run_request *reques
     return control_awaits_newcomers(ow);
 }
 
-/* What the core is to reach by itself: those who come on new hosts do so in the next start. */
+/* Returns the worker count for the core. Workers on added hosts are left out, because they arrive
+ * only with the next relaunch. */
 static uint32_t count_for_core(const struct onward *ow, const struct run_request *request)
 {
     int64_t there = control_present_count(ow), slots = control_slot_count(ow, "");
@@ -157,7 +158,8 @@ static void tell(struct onward *ow, const struct run_request *request, bool acce
     control_event(ow, "request", extra);
 }
 
-/* False when there is nothing for the core to do, after an answer. */
+/* Applies the request's host changes. Returns false if the request is now answered and the core has
+ * nothing to do. */
 static bool take_hosts(struct onward *ow, struct run_request *request)
 {
     char reason[160] = "";
@@ -173,8 +175,9 @@ static bool take_hosts(struct onward *ow, struct run_request *request)
     return false;
 }
 
-/* A host that mpirun was started without, since it is drained: the launcher asks it and brings it
- * in by the next start, which it makes for that. */
+/* Answers a drain or undrain of a drained host that mpirun was started without. Returns false for
+ * any other request. After an undrain, the launcher probes the host and relaunches to include
+ * it. */
 static bool answer_drained_host(struct onward *ow, struct run_request *request)
 {
     uint32_t slots;
@@ -194,7 +197,7 @@ static bool answer_drained_host(struct onward *ow, struct run_request *request)
     return true;
 }
 
-/* The answer stands in the log before the epoch that it brings about, and a stop before its end. */
+/* Logs the answer before the event that the request causes: the new epoch, or the task's end. */
 static void answer(struct onward *ow, struct run_request *request)
 {
     struct control *control = ow->control;
@@ -216,7 +219,7 @@ static void answer(struct onward *ow, struct run_request *request)
     if (!changes_lineup(event.request)) {
         tell(ow, request, fits, false, reason);
         if (event.request == REQUEST_CHECKPOINT && ow->options.service)
-            control_event(ow, "checkpoint", /* what a service counted is in its files */
+            control_event(ow, "checkpoint", /* a service saves its own progress */
                           json_pack("{s:I}", "checkpoint_step",
                                     (json_int_t)controller_checkpoint_step(control->core)));
         else if (fits)
@@ -240,7 +243,7 @@ bool control_take_request(struct onward *ow)
     bool found = false;
     int code = rundir_take_request(ow->control->rundir, &request, &found, &error);
     if (code == ONWARD_ERR_FENCED)
-        return false; /* the log is another's */
+        return false; /* the log belongs to another incarnation */
     if (code != ONWARD_OK)
         control_warn(ow, "%s", error.text);
     else if (found)

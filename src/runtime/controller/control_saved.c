@@ -1,19 +1,20 @@
-/* control_saved.c - what the controller makes of the checkpoints that it finds in the run
- * directory: the newest that can be used, what becomes of those that cannot, and when there is
- * none, nor a local copy that can be read. */
+/* control_saved.c - finds the newest usable checkpoint in the run directory and marks unusable
+ * ones. Ends the task if stored state exists but none of it can be read. */
 #include <stdio.h>
 #include <string.h>
 
 #include "control.h"
 #include "options.h"
 
-/* A smaller state is there before anybody would ask for it. */
+/* A smaller state is restored too quickly to need a "restore" event. */
 #define TELL_STATE_BYTES ((uint64_t)32 << 20)
 
-/* One look at the run directory. */
+/* The context of one search for a checkpoint. */
 struct look {
     struct onward *ow;
-    bool has_waited; /* once is enough: who is waited for has all of them, and the members wait */
+    /* Pause only once per search: all checkpoints are on one file server, and all members are
+     * waiting. */
+    bool has_waited;
 };
 
 static void warn_of(void *context, const char *text)
@@ -71,13 +72,13 @@ void control_find_checkpoint(struct onward *ow)
             ow, (struct controller_event){.type = EVENT_CHECKPOINT_COMMITTED, .step = newest.step});
     else if (code != ONWARD_OK && code != ONWARD_ERR_NOT_FOUND) {
         control_warn(ow, "%s", error.text);
-        control->saved.unusable_count = 1; /* or more: nobody is to start over for that */
+        control->saved.unusable_count = 1; /* true count unknown; 1 forbids a fresh start */
     }
     control->saved.incarnation = newest.incarnation;
 }
 
-/* One that was committed since the decision may be why this one is gone: it is taken next. Else the
- * one before is to be found. */
+/* A newer commit may have removed this checkpoint; the next pass then uses the newer one. Otherwise
+ * the next pass searches for an older one. */
 void control_checkpoint_bad(struct onward *ow, int64_t step)
 {
     struct control *control = ow->control;
@@ -102,8 +103,8 @@ static const struct change_report *find_failure(const struct change_report *repo
     return NULL;
 }
 
-/* Damage is there for good; that a worker could not get at the file, or had no memory for it, says
- * nothing of the checkpoint. */
+/* Logs why the bad checkpoint is skipped. Only corruption marks it as failed for good: an I/O error
+ * or a lack of memory says nothing about the checkpoint. */
 static void pass_over(struct onward *ow, const struct change_report *reports, int count)
 {
     struct control *control = ow->control;
@@ -115,18 +116,18 @@ static void pass_over(struct onward *ow, const struct change_report *reports, in
     if (damaged && !control_is_fenced(ow))
         checkpoint_mark_failed(ow->run.path, control->saved.bad_step, why, NULL);
     else if (any && !control_is_fenced(ow))
-        checkpoint_clear_mark(ow->run.path, control->saved.bad_step, NULL); /* its reader lives */
+        checkpoint_clear_mark(ow->run.path, control->saved.bad_step, NULL); /* reader survived */
     control->saved.bad_step = -1;
 }
 
-/* What could not be read may be a copy of this run: in its first incarnation none is, before there
- * is an epoch. */
+/* Returns whether this run can have local copies. None exist before the first epoch of the first
+ * incarnation. */
 static bool may_be_held(const struct onward *ow)
 {
     return ow->run.incarnation > 1 || controller_epoch(ow->control->core) > 0;
 }
 
-/* Those who read it died in the changes before, and one time too many. */
+/* Rejects the checkpoint being restored if its readers have died too often in a row. */
 static void judge_restore(struct onward *ow)
 {
     char why[ERROR_TEXT_BYTES];
@@ -164,9 +165,9 @@ bool control_must_not_start_over(const struct onward *ow)
     return ow->control->saved.unusable_count > 0 || ow->control->saved.unread[0];
 }
 
-/* The next start may be able to read it; whether it can is for somebody to see, so that the task
- * failed: what is stopped is put back into the queue, and would come back and back. What could not
- * be read, and why, is said in full. */
+/* Ends the task because a local copy is unreadable. The task fails rather than stops: a stopped
+ * task is requeued, and could hit the same error for ever. If the text is too long, the advice is
+ * shortened to keep the cause. */
 static void fail_for_unread(struct onward *ow)
 {
     static const char in_short[] = "; resume without that host, or with another --local-dir";
@@ -187,8 +188,8 @@ static void fail_for_unread(struct onward *ow)
     control_end(ow, ow->control->saved.unread_code, text);
 }
 
-/* To begin at the initial values, and in time overwrite what may still be mended, is for the user
- * to decide. */
+/* Only the user may decide on a fresh start, because it would overwrite state that may be
+ * repairable. */
 void control_refuse_to_start_over(struct onward *ow)
 {
     struct control *control = ow->control;
@@ -219,7 +220,7 @@ uint64_t control_state_bytes(const struct change_report *reports, int count,
         sharded = reports[i].sharded_bytes > sharded ? reports[i].sharded_bytes : sharded;
     }
     if (opening->source == SOURCE_HELD && opening->copy.shard_count == 0)
-        replicated *= 4; /* it is read and compared with another, which is read, on two hosts */
+        replicated *= 4; /* two hosts each read two copies to compare them */
     return replicated + sharded / (opening->size > 0 ? opening->size : 1);
 }
 
@@ -228,17 +229,17 @@ static bool is_fenced(const struct onward *ow)
     return rundir_check_fence(ow->control->rundir, NULL) == ONWARD_ERR_FENCED;
 }
 
-/* Who reads it may die of it. */
 void control_count_restore(struct onward *ow, const struct opening *opening)
 {
     if (!ow->control || opening->source != SOURCE_CHECKPOINT || is_fenced(ow))
         return;
     ow->control->saved.restored_step = opening->step;
-    /* Where that cannot be written the launcher's limit of starts has to do. */
+    /* If the mark cannot be written, the launcher's restart limit still ends a crash loop. */
     checkpoint_mark_tried(ow->run.path, opening->step, NULL);
 }
 
-/* All agree on an epoch without those who died meanwhile; but each worker of it reports at once. */
+/* The agreement succeeds even if a reader has died, so it does not prove the restore safe. The
+ * workers' first reports do, and they are sent at once. */
 void control_end_restore(struct onward *ow, uint32_t member)
 {
     struct control *control = ow->control;
@@ -255,7 +256,7 @@ void control_end_restore(struct onward *ow, uint32_t member)
     control->saved.restored_step = -1;
 }
 
-/* The launcher is told for how long it may hear nothing. */
+/* The event tells the launcher how long the controller may be silent. */
 void control_tell_restore(struct onward *ow, const struct opening *opening)
 {
     if (opening->state_bytes < TELL_STATE_BYTES)

@@ -19,17 +19,18 @@ struct control_saved {
     int64_t restored_step; /* step of a checkpoint that workers may still be reading; or -1 */
 };
 
-/* A member becomes the controller. The epoch that is open may be from a checkpoint whose readers
- * have not all reported. */
+/* Initializes a new controller's view. If the open epoch began from a checkpoint, that restore
+ * counts as unfinished until all workers report. */
 void control_begin_saved(struct onward *ow);
 /* Tells the core the newest usable checkpoint and marks the unusable ones. The search is repeated
  * only if the chosen checkpoint could not be read. */
 void control_find_checkpoint(struct onward *ow);
 /* Records that this incarnation has committed a checkpoint. */
 void control_note_saved(struct onward *ow);
-/* Copies on hosts that are of an older incarnation than the newest checkpoint are not used. */
+/* Returns the newest checkpoint's incarnation. Local copies from older incarnations are not
+ * used. */
 int64_t control_saved_incarnation(const struct onward *ow);
-/* A worker could not read the checkpoint of this step: it is marked, and not used again. */
+/* Records that a worker could not read this step's checkpoint, so that it is not chosen again. */
 void control_checkpoint_bad(struct onward *ow, int64_t step);
 /* Takes the warnings that the reports carry from the previous pass or earlier. */
 void control_take_warnings(struct onward *ow, const struct change_report *reports, int count);

@@ -12,14 +12,14 @@ struct onward;
 struct control_status {
     struct run_status now;
     int64_t begin_ns;                       /* when this member became the controller */
-    int64_t rate_epoch, rate_ns, rate_step; /* where steps are counted from */
+    int64_t rate_epoch, rate_ns, rate_step; /* start of the current rate measurement */
 };
 
-/* A member becomes the controller. */
+/* Initializes the status when this member becomes the controller. */
 void control_begin_status(struct onward *ow);
 void control_fill_start(const struct onward *ow, struct controller_event *start);
 
-/* The newest metrics of the program, as rank 0 told them. */
+/* Stores the program's metrics from the message for the next status. */
 void control_take_metrics(struct onward *ow, const struct message *message);
 double control_steps_per_s(const struct onward *ow);
 void control_write_running(struct onward *ow, int64_t now_ns);

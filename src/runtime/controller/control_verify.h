@@ -10,10 +10,10 @@ struct control_verdicts {
     uint32_t wrong_member; /* the last faulty member for whose host a drain was requested */
 };
 
-/* A worker that computed wrong bits is gone, and its host is drained where the task can go on
- * without it. */
+/* Drains the host of a worker that computed wrong bits, if another host has a worker or spare. */
 void control_take_verdict(struct onward *ow, const struct change_report *reports, int count);
-/* Steps that were complete and are done again are counted as lost. */
+/* Tells the core how far the workers got before a rollback, so that repeated steps count as
+ * lost. */
 void control_count_repeated(struct onward *ow, const struct change_report *reports, int count,
                             const struct seat *seats);
 /* Returns whether workers rolled back to the verified state in this change. They have reported the

@@ -39,7 +39,7 @@ static bool works_on(const struct onward *ow, const struct seats *seats)
     return false;
 }
 
-/* How long no step was done, as far as this member can know. */
+/* Returns the time since the last step, as far as this member knows. */
 static double known_stall_s(const struct onward *ow)
 {
     int64_t since_ns = ow->role.rank >= 0 ? ow->epoch->step_end_ns : ow->epoch->change_ns;
@@ -82,7 +82,7 @@ static const char *host_of(const struct onward *ow, uint32_t member)
     return seat ? seat->host : "";
 }
 
-/* {HOST: WORKERS} */
+/* Returns {HOST: NUMBER OF WORKERS}. */
 static json_t *workers_of_hosts(const struct onward *ow)
 {
     json_t *hosts = json_object();

@@ -11,7 +11,7 @@
 struct epoch {
     struct controller_action action; /* what the controller decided */
     char cause[CAUSE_BYTES];
-    bool is_of_copies;     /* its state is from copies of shards */
+    bool is_of_copies;     /* the state was restored from shard copies */
     double stall_s;        /* stall before the epoch opened, as far as this member knows */
     double untold_stall_s; /* stall to send in the next report; -1: none */
     int64_t step_end_ns;   /* when the last complete step ended */
@@ -30,13 +30,13 @@ int64_t epoch_see(struct onward *ow, int64_t epoch);
  * the opening and before it takes effect. */
 void epoch_remember(struct onward *ow, const struct opening *opening, const struct seats *seats);
 const struct controller_action *epoch_action(const struct onward *ow);
-/* A step ended, or the first one can begin. */
+/* Records when a step ended or an epoch opened. The next stall is measured from that time. */
 void epoch_note_step(struct onward *ow, int64_t now_ns);
 /* Returns the stall to report to the controller. Returns -1 if other members know it better or it
  * was already taken. */
 double epoch_take_stall(struct onward *ow);
 
-/* Why the lineup changes; the newest reason counts. */
+/* Records why the lineup changes, replacing any earlier cause. */
 void control_note_cause(struct onward *ow, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Copies out the cause of the change for the opening. */

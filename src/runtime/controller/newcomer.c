@@ -9,7 +9,8 @@
 #include "process.h"
 #include "spawned.h"
 
-/* If MPI notices the newcomer's death at all, it does so within this one second. */
+/* The looks add up to one second. If MPI notices the newcomer's death at all, it does so by
+ * then. */
 enum { LOOK_NS = 20000000, LOOKS_WITHOUT_IT = 50 };
 
 static void watch_newcomer(void *argument)

@@ -18,7 +18,7 @@
 enum { TELL_NS = 100000000, SERVE_NS = 30000000 };
 
 struct program_head {
-    uint32_t kind, member; /* as of a struct message */
+    uint32_t kind, member; /* must match the start of struct message */
 };
 
 _Static_assert(ONWARD_MAX_MESSAGE_BYTES + sizeof(struct program_head) <=
@@ -83,7 +83,8 @@ static void tell_core(struct onward *ow)
     fault_of_controller(ow, control->served.step);
 }
 
-/* Those who have not said that they know; what does not get through is sent again. */
+/* Sends the service's step to each worker that has not confirmed it. Rank 0 always gets the step,
+ * because tell_core() reports in its name. The next call repeats any failed send. */
 static void tell_workers(struct onward *ow)
 {
     struct control *control = ow->control;
@@ -150,7 +151,7 @@ void service_idle(struct onward *ow)
         service->idle(service->context);
 }
 
-/* Where in control a member is; -1: nowhere. */
+/* Returns the member's rank in the control communicator, or -1. */
 static int rank_of(const struct onward *ow, uint32_t member)
 {
     const struct seat *seat = seats_find(&ow->seats, member);

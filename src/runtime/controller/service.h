@@ -1,5 +1,5 @@
-/* service.h - a task whose work is given out in messages, by a service of the program beside the
- * controller. Nothing happens here where the task has no service. */
+/* service.h - supports a service: program code that runs in the controller and hands out work in
+ * messages. These functions do nothing if the task has no service. */
 #ifndef RUNTIME_SERVICE_H
 #define RUNTIME_SERVICE_H
 
@@ -15,13 +15,13 @@ struct served {
 /* Call this in a change, before the decision. The service's step overrides the steps in all
  * reports. */
 void control_lead_service(struct onward *ow, struct change_report *reports, int count);
-void control_tell_service(struct onward *ow); /* an epoch opened */
+void control_tell_service(struct onward *ow); /* gives the service a new epoch's members */
 void control_serve(struct onward *ow);
 
 /* Handles a message of the program. Returns false for any other kind of message. */
 bool service_take(struct onward *ow, const void *bytes, size_t size);
-void service_changed(struct onward *ow); /* an epoch opened */
-/* What onward_next does while it waits. */
+void service_changed(struct onward *ow); /* tells the worker's side that an epoch opened */
+/* Calls the service's idle callback while onward_next waits. */
 void service_idle(struct onward *ow);
 
 #endif

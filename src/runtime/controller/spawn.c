@@ -34,7 +34,7 @@ enum {
     MAX_REFUSALS = 3,
     LOOK_NS = 5000000,
     SPAWN_AFTER_NS = 1000000000,
-    READY_NS = 1000000000 /* of a newcomer that does not load much */
+    READY_NS = 1000000000 /* fast polling after a spawn; a small program is ready by then */
 };
 enum { COMMAND_BYTES = 128 * 1024, MAX_ARGUMENTS = 1024, PROGRAM_BYTES = 4096 };
 
@@ -95,7 +95,8 @@ static int read_command(struct command *command, struct error *error)
     return ONWARD_OK;
 }
 
-/* MPI hands down no more than a few hundred bytes: the newcomers find the rest in a file. */
+/* Writes the environment to a file, because MPI passes only a few hundred bytes to a newcomer.
+ * `variable` gets the NAME=PATH that points to the file. */
 static int write_environment(const char *path, char *variable, size_t variable_bytes,
                              struct error *error)
 {
@@ -141,7 +142,7 @@ enum reach { OWN_HOST, ANY_HOST };
 struct usage {
     const struct onward *ow;
     enum reach reach;
-    json_t *table; /* count_slots_used() */
+    json_t *table; /* result of count_slots_used() */
 };
 
 static uint32_t slots_used(const void *context, const char *name)
@@ -199,7 +200,8 @@ int64_t control_present_count(const struct onward *ow)
     return (int64_t)controller_worker_count(core) + controller_spare_count(core);
 }
 
-/* Whether the only free slots are on hosts that no spawn reaches. Each status asks this. */
+/* Returns whether the only free slots are on hosts that no spawn reaches. Every status write calls
+ * this, so it must be cheap. */
 static bool is_far_alone(const struct onward *ow)
 {
     return control_present_count(ow) < control_slot_count(ow, "") && !has_free_slot(ow, OWN_HOST) &&
@@ -272,7 +274,7 @@ static int start_newcomers(struct onward *ow, struct error *error)
     return code;
 }
 
-/* Whether this controller is inside of a spawn. In a change nobody can be told. */
+/* Tells all members that a spawn begins or has ended. No orders can be sent during a change. */
 static void announce(struct onward *ow, bool spawns)
 {
     if (!epoch_is_changing(ow))
@@ -344,7 +346,7 @@ void control_inherit_spawn(struct onward *ow)
     struct controller *core = ow->control->core;
     if (!ow->heritage.is_spawning || !controller_get_policy(core)->can_spawn)
         return;
-    controller_stop_spawns(core); /* each one that hangs costs a member more than it brings */
+    controller_stop_spawns(core); /* another hung spawn would kill this controller too */
     control_warn(ow,
                  "the controller before this one did not return from a spawn: members come when "
                  "mpirun starts again");
@@ -356,8 +358,8 @@ bool control_is_barred(const struct onward *ow)
            ow->control->spawns.refusals >= MAX_REFUSALS || is_far_alone(ow);
 }
 
-/* The controller is blocked while it spawns: outside of a change it first hears from the workers of
- * the epoch that has just opened. */
+/* A spawn blocks the controller. Outside a change it is therefore put off until a worker of the new
+ * epoch has reported, for at most SPAWN_AFTER_NS. */
 void control_order_spawn(struct onward *ow, uint32_t count)
 {
     struct control *control = ow->control;
@@ -367,7 +369,7 @@ void control_order_spawn(struct onward *ow, uint32_t count)
         return;
     start_ordered(ow);
     watchdog_arm(ow->watchdog, IN_CHANGE_LIMIT_S + ow->options.reform_limit_s, WATCHDOG_KILL);
-    mark_spawning(ow, true); /* until they are there */
+    mark_spawning(ow, true); /* waiting for the newcomers also blocks status updates */
     while (control->spawns.newcomer_count > 0) {
         control_look_at_newcomers(ow);
         if (control->spawns.newcomer_count > 0)

@@ -14,7 +14,7 @@ struct spawns {
     int64_t after_ns;        /* when the wanted spawns start even without that event */
     uint32_t refusals;       /* consecutive spawns that MPI refused */
     bool lacks_slots;        /* the newest spawn found no slot, and the event log says so */
-    uint32_t newcomer_count; /* spawned, and the core does not know yet how many came */
+    uint32_t newcomer_count; /* spawned processes whose outcome the core does not know yet */
     int64_t deadline_ns;     /* when the wait for the newcomers ends */
 };
 
@@ -28,7 +28,7 @@ void control_look_at_newcomers(struct onward *ow);
 bool control_awaits_newcomers(const struct onward *ow);
 /* Returns, during a change, whether newcomers that the core expects can join now. */
 bool control_offers_newcomers(struct onward *ow);
-/* The newest spawn failed for want of slots, and the event log says so. */
+/* Returns whether the newest spawn found no free slot. That failure is already in the event log. */
 bool control_lacks_slots(const struct onward *ow);
 /* Makes a new controller stop spawning for good if its predecessor never returned from a spawn. */
 void control_inherit_spawn(struct onward *ow);

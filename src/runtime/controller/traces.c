@@ -1,5 +1,5 @@
-/* traces.c - which subtask a lost worker was in: each leaves a trace on its host (store's trace.h),
- * and in a change those who live there tell what the dead left. */
+/* traces.c - finds the subtask in which a worker died. Each worker keeps a trace on its host
+ * (trace.h). In a change, the survivors on that host report the traces of the dead. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -13,8 +13,8 @@
 
 enum { CLOSE_LOOKS = 16, KEY_BYTES = HOST_BYTES + 16 };
 
-/* One that is dead and not waited for by mpirun's daemon yet is gone, too: its sockets told of it
- * already. */
+/* A zombie counts as gone: its closed sockets reveal the loss before mpirun's daemon reaps it.
+ * Detecting a zombie needs a read of /proc, which uses one of *looks_left. */
 static bool is_gone(uint32_t pid, uint32_t *looks_left)
 {
     if (kill((pid_t)pid, 0) != 0)
@@ -26,8 +26,8 @@ static bool is_gone(uint32_t pid, uint32_t *looks_left)
     return !process_read((pid_t)pid, &process);
 }
 
-/* To open the trace of every neighbour would cost more than to ask the kernel who is gone; and of
- * many neighbours only some are looked at closely. */
+/* Asks the kernel which members of this host are dead, which is cheaper than opening every trace.
+ * At most CLOSE_LOOKS members are also checked for being zombies. */
 void traces_of_dead(const struct onward *ow, struct change_report *report)
 {
     struct local_id id = marks_trace_id(ow);

@@ -18,8 +18,8 @@ struct wait {
 struct waits {
     int64_t epoch;
     uint32_t count;
-    uint64_t news;    /* how often a worker told of another place than before */
-    uint32_t settled; /* workers with ENOUGH_ROUNDS since then */
+    uint64_t news;    /* counts the reports of a changed wait point */
+    uint32_t settled; /* workers that reached ENOUGH_ROUNDS since news last grew */
     struct wait of[]; /* by rank */
 };
 
@@ -98,7 +98,8 @@ static void end_if_they_differ(struct onward *ow, const struct waits *waits)
         behind = compare(&waits->of[i].point, &waits->of[behind].point) < 0 ? i : behind;
         ahead = compare(&waits->of[i].point, &waits->of[ahead].point) > 0 ? i : ahead;
     }
-    for (uint32_t i = 0; i < waits->count && behind == ahead; i++) /* the same sum of two sizes */
+    /* Workers in the same sum may still differ in its length or type. */
+    for (uint32_t i = 0; i < waits->count && behind == ahead; i++)
         if (waits_number(&waits->of[i].point) != waits_number(&waits->of[ahead].point))
             behind = i;
     if (behind == ahead)

@@ -1,8 +1,8 @@
-/* waits.h - workers that wait for each other at different places of the program wait for ever.
+/* waits.h - detects workers that deadlock by waiting at different points of the program.
  *
- * A worker that has waited for a second tells the controller where, and tells it again each second.
- * When all workers have told the same place twice in a row, nobody moves any more. If the places
- * differ, the program left out a call on some worker: the task ends, and the text names both. */
+ * A blocked worker reports its wait point to the controller every second. The task is stuck once
+ * each worker has reported an unchanged point twice in a row. If the points differ, some worker
+ * skipped a call. The task then ends with an error that names two of the points. */
 #ifndef RUNTIME_WAITS_H
 #define RUNTIME_WAITS_H
 
@@ -11,7 +11,7 @@
 
 struct message;
 struct onward;
-struct wait_point; /* handle.h */
+struct wait_point; /* messages.h */
 struct waits;      /* the controller's list of all workers */
 
 /* Returns a number that identifies the wait point. Workers at the same point get the same

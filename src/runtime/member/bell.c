@@ -11,8 +11,8 @@
 
 #include "clock.h"
 
-/* A ring can overtake MPI's own news, so short sleeps follow it. These sleeps ignore the socket,
- * so that a flood of rings cannot make the member spin. */
+/* A ring can arrive before MPI reports the change, so the next sleeps are short. These sleeps
+ * ignore the socket, so that a flood of rings cannot make the member spin. */
 enum { ALERT_NS = 20000000, ALERT_PAUSE_NS = 1000000, RINGS_AT_ONCE = 1024 };
 
 static struct sockaddr_un address_of(uint64_t run, uint32_t pid)

@@ -42,7 +42,7 @@ int fault_open(struct onward *ow)
                         &ow->error);
 }
 
-/* The next fault from *i on that has not happened; NULL: there is none. */
+/* Advances *i to the next fault that has not happened. Returns that fault, or NULL. */
 static const struct inject_fault *next_due(const struct onward *ow, int *i)
 {
     for (; ow->faults && *i < ow->faults->count; (*i)++)

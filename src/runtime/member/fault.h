@@ -8,8 +8,9 @@
 /* Reads the faults from the options, and from the environment which of them have happened. */
 int fault_open(struct onward *ow);
 
-/* These hooks trigger faults. They run at the start of a step, while steps are counted elsewhere,
- * and in a phase (enum inject_phase). The last one runs in the controller after a complete step. */
+/* These hooks trigger the faults that are due. In order, they run at the start of a step, when the
+ * program polls, and in a phase (enum inject_phase). The last runs in the controller after a
+ * complete step. */
 void fault_at_step(struct onward *ow);
 void fault_at_progress(struct onward *ow);
 void fault_at_phase(struct onward *ow, int phase);

@@ -19,15 +19,16 @@ struct marks {
 
 int marks_begin(struct onward *ow);
 void marks_end(struct onward *ow);
-/* This process ends by a signal, and would have exited with that status. */
+/* Tells the launcher the intended exit status of this process, which is about to end by a
+ * signal. */
 void marks_tell_exit(const struct onward *ow, int status);
 
 /* The main thread is now at `place` (enum beat_place). */
 void mark_place(struct onward *ow, enum beat_place place);
-/* A step begins, a subtask in it, or no subtask is worked on any more (TRACE_NO_SUBTASK). */
+/* Record the current step and subtask in the trace. TRACE_NO_SUBTASK means that no subtask runs. */
 void mark_step(struct onward *ow, int64_t step);
 void mark_subtask(struct onward *ow, int64_t subtask);
-/* The step ended; the place is the same. */
+/* Publishes ow->complete_step without changing the place. */
 void mark_complete_step(struct onward *ow);
 /* Declares that a main thread without progress is not hung before until_ns. */
 void mark_busy(struct onward *ow, int64_t until_ns);

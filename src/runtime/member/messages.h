@@ -16,7 +16,7 @@ enum message_kind {
     MESSAGE_REPORT = 1, /* worker: complete_step, metrics; after a change stall_s */
     MESSAGE_SHARD,      /* worker: its shard of step is written; the last hyperslabs follow */
     MESSAGE_SLABS,      /* worker: carries hyperslabs that do not fit in the coming MESSAGE_SHARD */
-    MESSAGE_MISSED,     /* worker: it was past step */
+    MESSAGE_MISSED,     /* worker: the order to checkpoint step came too late */
     MESSAGE_FAILED,     /* worker: its shard could not be written; text */
     MESSAGE_FINAL_DONE, /* worker: its final work is done */
     MESSAGE_ARRAYS,     /* worker 0: descriptions of the protected arrays, behind the message */
@@ -31,9 +31,9 @@ enum message_kind {
     ORDER_COPY,         /* controller: copy the shard when step is complete, and await the change */
     ORDER_SAVED,        /* controller: the checkpoint of step is committed */
     ORDER_PROGRESS,     /* controller: the service counts step as complete */
-    MESSAGE_WAITS,      /* worker: it has waited for the others for a while; wait */
-    ORDER_COMPARE,      /* controller: compare your states soon: they differed */
-    MESSAGE_PROGRAM     /* of the program, behind a struct program_head; see service.c */
+    MESSAGE_WAITS,      /* worker: it is blocked on other workers at the point `wait` */
+    ORDER_COMPARE,      /* controller: the workers' states differed; compare them soon */
+    MESSAGE_PROGRAM     /* the program's own data, after a struct program_head (service.c) */
 };
 
 /* What comes after a checkpoint that was ordered. */
@@ -52,9 +52,9 @@ enum wait_place {
 
 struct wait_point {
     int64_t step;
-    uint64_t length;     /* of the sum */
-    uint32_t place, sum; /* enum wait_place; how many sums of the step were ended before */
-    uint32_t type;       /* of the sum */
+    uint64_t length;     /* number of elements in the sum */
+    uint32_t place, sum; /* enum wait_place; number of earlier sums in this step */
+    uint32_t type;       /* element type of the sum */
     uint32_t is_final;   /* in the final work */
 };
 
@@ -66,7 +66,7 @@ struct message {
     int64_t epoch, step;
     int64_t attempt; /* number of the checkpoint order; answers to other orders are ignored */
     double cost_s;   /* how long the checkpoint held up the step */
-    double took_s;   /* from then to when the shard was written */
+    double took_s;   /* how long writing the shard took */
     double stall_s;
     uint64_t state_sum; /* with a shard: checksum of all replicated state; 0: not known */
     struct run_flight partner, shared; /* in a report: the worker's transfers in progress */

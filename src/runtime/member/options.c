@@ -60,7 +60,7 @@ static void fill_in(struct onward_options *options)
                                        .reform_limit_s = default_reform_limit_s(),
                                        .program = "mpirun",
                                        .size = sizeof *options};
-    settings_read_environment(options, NULL); /* options_take says what cannot be read */
+    settings_read_environment(options, NULL); /* options_take reports invalid variables */
 }
 
 void onward_options_init_sized(struct onward_options *options, size_t size)

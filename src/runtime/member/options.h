@@ -13,7 +13,7 @@ enum { RELEASED_OPTIONS_BYTES = offsetof(struct onward_options, size) };
  * Checks ranges and the environment, and applies ONWARD_STEPS. The strings stay the program's. */
 int options_take(struct onward_options *options, const struct onward_options *given, size_t size,
                  struct error *error);
-/* Replaces the borrowed strings by own copies (never NULL), and frees those. */
+/* options_own replaces the borrowed strings with copies, never NULL. options_release frees them. */
 int options_own(struct onward_options *options, struct error *error);
 void options_release(struct onward_options *options);
 /* Returns the silence after which the launcher considers a member lost, or 0 without a launcher. */
@@ -21,7 +21,7 @@ double options_detect_s(void);
 /* Returns how long a change waits for a member that receives state_bytes. This is the usual limit
  * plus the transfer time on the slowest tolerated file system or network. */
 double options_change_limit_s(const struct onward_options *options, uint64_t state_bytes);
-/* How long a call of MPI that spawns may take. */
+/* Returns the time limit for MPI_Comm_spawn. */
 double options_spawn_limit_s(void);
 /* Returns NAME=OWN,... for each host whose listed name differs from its own name. */
 const char *options_host_names(void);

@@ -4,8 +4,8 @@
 #include <stddef.h>
 #include <string.h>
 
-/* IDs are given in the order of the seats. Only a change of the controller in the middle of a join
- * can break that order, and so a miss is checked seat by seat. */
+/* Seats are normally sorted by member ID. A takeover during a join can break that order, so a
+ * linear search follows a failed binary search. */
 const struct seat *seats_find(const struct seats *seats, uint32_t member)
 {
     if (member == 0)

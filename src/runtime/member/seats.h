@@ -17,7 +17,7 @@ struct seat {
      * counted. */
     bool reported;
     bool dedicated; /* the member is a dedicated controller */
-    bool leaves;    /* the task ends here: its state goes to its host, see slots_leave */
+    bool leaves;    /* the member saves its state on its host as the task ends (slots_leave) */
     int64_t epoch;  /* the epoch in which the member joined */
     char host[HOST_BYTES];
     struct partner_address partner;
@@ -34,8 +34,8 @@ struct seats {
 const struct seat *seats_find(const struct seats *seats, uint32_t member);
 const struct seat *seats_of_rank(const struct seats *seats, int32_t rank);
 uint32_t seats_count_workers(const struct seats *seats, const char *host);
-/* Whether no worker of a lower rank is on the host; rank -1, a member outside of the lineup, is
- * higher than all. */
+/* Returns whether the host has no worker below this rank. Rank -1 (no role) counts as the
+ * highest. */
 bool seats_is_first_of_host(const struct seats *seats, const char *host, int32_t rank);
 
 #endif

@@ -26,7 +26,7 @@ enum setting_kind {
     KIND_CHECKPOINT /* three fields in one text, as the launcher's --checkpoint */
 };
 
-/* A setting whose minimum is ANY accepts every number from a program, as it always has. */
+/* settings_check() skips a setting whose minimum is ANY. */
 #define ANY INT64_MIN
 
 static const struct setting {
@@ -256,8 +256,8 @@ int settings_check(const struct onward_options *options, struct error *error)
     return ONWARD_OK;
 }
 
-/* The caller's text may be gone when the task is opened, so a copy is kept as long as the process
- * lives. The same text is kept once: to set the same values again takes no more memory. */
+/* Returns a copy that lives as long as the process, because the caller may free its text before
+ * onward_open. Equal texts share one copy, so repeated calls use no more memory. */
 static const char *keep_text(const char *text)
 {
     static struct kept {
