@@ -323,8 +323,8 @@ static void commit(struct onward *ow, struct pass *pass)
 static int end_bad_input(struct onward *ow, const struct pass *pass)
 {
     change_gather_reason(ow, pass);
-    ow->ended = true;
-    ow->end_code = ONWARD_ERR_INPUT;
+    ow->end.is_known = true;
+    ow->end.code = ONWARD_ERR_INPUT;
     if (ow->control) {
         if (ow->error.code != ONWARD_ERR_INPUT)
             error_set(&ow->error, ONWARD_ERR_INPUT,

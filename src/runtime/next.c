@@ -73,7 +73,7 @@ static int decide(struct onward *ow, struct onward_role *role)
 
 static int ended(struct onward *ow)
 {
-    return ow->end_code == ONWARD_OK ? ONWARD_DONE : ow->end_code;
+    return ow->end.code == ONWARD_OK ? ONWARD_DONE : ow->end.code;
 }
 
 static void wait_a_little(struct onward *ow)
@@ -89,7 +89,7 @@ static void wait_a_little(struct onward *ow)
 
 static int next(struct onward *ow, struct onward_role *role)
 {
-    if (ow->ended)
+    if (ow->end.is_known)
         return ended(ow);
     if (ow->dedicated) {
         int code = onward_control(ow);
@@ -103,12 +103,12 @@ static int next(struct onward *ow, struct onward_role *role)
             worker_poll(ow);
         /* The task's end takes priority over a loss: a member that dies after the end changes
          * nothing. */
-        if (!ow->ended && (ow->role.epoch == 0 || transport_loss_seen(ow->transport))) {
+        if (!ow->end.is_known && (ow->role.epoch == 0 || transport_loss_seen(ow->transport))) {
             int code = change_run(ow);
             if (code != ONWARD_OK && !ending_was_missed(ow))
                 return code;
         }
-        if (ow->ended)
+        if (ow->end.is_known)
             return ended(ow);
         int verdict = decide(ow, role);
         if (verdict != ONWARD_DONE)
@@ -123,7 +123,7 @@ int onward_next(struct onward *ow, struct onward_role *role)
     int verdict = next(ow, role);
     if (verdict > ONWARD_DONE)
         mark_place(ow, verdict == ONWARD_STEP ? BEAT_STEP : BEAT_FINAL);
-    ending_note_error(ow, verdict < 0 && !ow->ended);
+    ending_note_error(ow, verdict < 0 && !ow->end.is_known);
     return verdict;
 }
 
@@ -132,16 +132,16 @@ int onward_control(struct onward *ow)
     if (!ow->dedicated)
         return error_set(&ow->error, ONWARD_ERR_ORDER,
                          "onward_control was called on a worker; call onward_next");
-    while (!ow->ended) {
+    while (!ow->end.is_known) {
         if (ow->role.epoch == 0 || transport_loss_seen(ow->transport)) {
             int code = change_run(ow);
             if (code != ONWARD_OK)
                 return code;
         }
-        if (!ow->ended)
+        if (!ow->end.is_known)
             worker_poll(ow);
-        if (!ow->ended && !transport_loss_seen(ow->transport))
+        if (!ow->end.is_known && !transport_loss_seen(ow->transport))
             bell_sleep(&ow->bell, control_pause_ns(ow));
     }
-    return ow->end_code;
+    return ow->end.code;
 }

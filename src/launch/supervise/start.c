@@ -280,7 +280,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     else if (requeues && batch)
         batch->requeue();
     else if (requeues)
-        say("--requeue: this is no job of Slurm (SLURM_JOB_ID)");
+        say("--requeue: this is no job of Slurm, PBS or LSF");
     return exit_code;
 }
 

@@ -144,22 +144,22 @@ void control_tick(struct onward *ow)
 {
     struct control *control = ow->control;
     int64_t now_ns = clock_ns();
-    if (!control->started || ow->ended || control_ends(ow))
+    if (!control->started || ow->end.is_known || control_ends(ow))
         return;
-    if (now_ns >= control->status_ns && control_is_fenced(ow))
+    if (now_ns >= control->timers.status_ns && control_is_fenced(ow))
         return;
     control_look_at_commit(ow);
     control_feed(ow, (struct controller_event){.type = EVENT_TICK});
     control_serve(ow);
     control_look_at_newcomers(ow);
     control_change_overdue(ow);
-    if (now_ns >= control->request_ns) {
-        control->request_ns = now_ns + REQUEST_NS;
+    if (now_ns >= control->timers.request_ns) {
+        control->timers.request_ns = now_ns + REQUEST_NS;
         if (control_take_request(ow) && !controller_in_change(control->core))
-            control->request_ns = now_ns; /* more requests may be waiting */
+            control->timers.request_ns = now_ns; /* more requests may be waiting */
     }
-    if (now_ns >= control->status_ns) {
-        control->status_ns = now_ns + STATUS_NS;
+    if (now_ns >= control->timers.status_ns) {
+        control->timers.status_ns = now_ns + STATUS_NS;
         control_look_at_world(ow);
         control_write_running(ow, now_ns);
     }
@@ -243,7 +243,7 @@ static bool are_same_arrays(const struct change_report *reports, int count)
     return true;
 }
 
-void control_check_arrays(struct onward *ow, const struct change_report *reports, int count)
+static void check_arrays(struct onward *ow, const struct change_report *reports, int count)
 {
     int refused = 0;
     while (refused < count && reports[refused].refusal[0] == '\0')
@@ -270,7 +270,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     control_register_new(ow, reports, count, seats);
     control_take_verdict(ow, reports, count);
     control_count_repeated(ow, reports, count, seats);
-    control_check_arrays(ow, reports, count);
+    check_arrays(ow, reports, count);
     report_all(ow, reports, count, seats);
     control->opened = (struct controller_action){0};
     if (!control_ends(ow))
@@ -325,11 +325,11 @@ void control_opened(struct onward *ow, const struct seats *before)
 void control_stay_awake(struct onward *ow, int64_t for_ns)
 {
     int64_t until_ns = clock_ns() + for_ns;
-    if (until_ns > ow->control->busy_ns)
-        ow->control->busy_ns = until_ns;
+    if (until_ns > ow->control->timers.busy_ns)
+        ow->control->timers.busy_ns = until_ns;
 }
 
 int64_t control_pause_ns(const struct onward *ow)
 {
-    return clock_ns() < ow->control->busy_ns ? BUSY_NS : IDLE_NS;
+    return clock_ns() < ow->control->timers.busy_ns ? BUSY_NS : IDLE_NS;
 }

@@ -20,6 +20,12 @@
 #include "spawn.h"
 #include "waits.h"
 
+struct control_timers {
+    int64_t request_ns; /* the next look for a request */
+    int64_t status_ns;  /* the next write of the status */
+    int64_t busy_ns;    /* the controller polls quickly until then */
+};
+
 /* Each nested struct is private to the module that declares it. Other files call that module's
  * functions. */
 struct control {
@@ -35,10 +41,9 @@ struct control {
     char cause[CAUSE_BYTES];         /* cause of the current change (epoch.h); "": not known yet */
     /* The newest warning from a worker. The workers of a host may all send the same one. */
     char worker_warning[WARNING_BYTES];
-    int64_t request_ns, status_ns; /* when to look for a request, and write the status, next */
-    int64_t busy_ns;               /* control_stay_awake() */
-    json_t *host_index;            /* control_index_hosts() */
-    bool hosts_changed;            /* the hosts differ from the launcher's list */
+    struct control_timers timers;
+    json_t *host_index; /* made by control_index_hosts() */
+    bool hosts_changed; /* the hosts differ from the launcher's list */
 
     struct control_status status;
     struct control_members members;

@@ -144,6 +144,6 @@ void control_feed(struct onward *ow, struct controller_event event)
     event.now_us = clock_ns() / 1000;
     if (controller_step(ow->control->core, &event, &actions) != 0)
         return;
-    for (uint32_t i = 0; i < actions.count && !ow->ended; i++)
+    for (uint32_t i = 0; i < actions.count && !ow->end.is_known; i++)
         act(ow, &actions.items[i]);
 }

@@ -52,8 +52,8 @@ void control_complete(struct onward *ow)
 {
     struct error error = {0};
     int code = record_completion(ow, &error);
-    ow->ended = true;
-    ow->end_code = code;
+    ow->end.is_known = true;
+    ow->end.code = code;
     if (code == ONWARD_OK && ow->options.step_count < RUNDIR_ENDLESS_STEPS)
         snprintf(error.text, sizeof error.text, "%lld step%s complete",
                  (long long)ow->options.step_count, ow->options.step_count == 1 ? "" : "s");

@@ -151,7 +151,7 @@ void control_take_warnings(struct onward *ow, const struct change_report *report
         if (unread[0] != '\0' || !reports[i].unread[0] || !may_be_held(ow))
             continue;
         ow->control->saved.unread_code = reports[i].unread_code;
-        snprintf(unread, unread_bytes, "%s: %s", reports[i].host, reports[i].unread);
+        snprintf(unread, unread_bytes, "%s: %.250s", reports[i].host, reports[i].unread);
     }
     const struct change_report *short_of = find_failure(reports, count, ONWARD_ERR_MEMORY);
     if (short_of && !control_ends(ow))

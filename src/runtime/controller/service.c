@@ -73,7 +73,7 @@ static void tell_core(struct onward *ow)
     control->served.told_step = control->served.step;
     control_feed(ow, (struct controller_event){.type = EVENT_CHECKPOINT_COMMITTED,
                                                .step = control->served.step});
-    if (ow->ended || control_ends(ow))
+    if (ow->end.is_known || control_ends(ow))
         return;
     control_feed(ow, (struct controller_event){.type = EVENT_REPORT,
                                                .member = first ? first->member : 0,
@@ -115,7 +115,7 @@ void control_serve(struct onward *ow)
     if (control->served.step != control->served.told_step)
         tell_core(ow);
     bool at_end = control->served.step >= ow->options.step_count;
-    if (!ow->ended && !control_ends(ow) && (now_ns >= control->served.tell_ns || at_end)) {
+    if (!ow->end.is_known && !control_ends(ow) && (now_ns >= control->served.tell_ns || at_end)) {
         tell_workers(ow);
         control->served.tell_ns = now_ns + TELL_NS;
     }
@@ -147,7 +147,7 @@ void service_changed(struct onward *ow)
 void service_idle(struct onward *ow)
 {
     const struct onward_service *service = ow->options.service;
-    if (service && service->idle && ow->role.epoch > 0 && !ow->ended)
+    if (service && service->idle && ow->role.epoch > 0 && !ow->end.is_known)
         service->idle(service->context);
 }
 

@@ -61,6 +61,11 @@ struct held_id {
     int64_t incarnation, epoch, step; /* step -1: none */
 };
 
+struct task_end {
+    bool is_known; /* this member knows that the task has ended */
+    int code;      /* enum onward_error; valid once the end is known */
+};
+
 struct onward {
     struct transport *transport;
     struct onward_options options; /* strings owned, see options.c */
@@ -76,8 +81,7 @@ struct onward {
     struct onward_role role; /* epoch 0: none has opened yet; rank -1: none in this epoch */
     bool in_step;            /* onward_next returned ONWARD_STEP and the step has not ended */
     int64_t complete_step;   /* -1: no state */
-    bool ended;              /* this member knows that the task has ended */
-    int end_code;            /* enum onward_error; valid once ended is set */
+    struct task_end end;
     struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* the program's protected arrays */
     uint32_t array_count;
 

@@ -16,10 +16,10 @@ static const int64_t tell_pause_ns = 100000000;
 
 void ending_set(struct onward *ow, int code, const char *text)
 {
-    if (ow->ended)
+    if (ow->end.is_known)
         return;
-    ow->ended = true;
-    ow->end_code = code;
+    ow->end.is_known = true;
+    ow->end.code = code;
     error_set(&ow->error, code, "%s", text);
 }
 
@@ -33,7 +33,7 @@ void ending_set_stop(struct onward *ow, const struct opening *opening)
 bool ending_has_state(const struct onward *ow, bool *restarts)
 {
     *restarts = ow->worker->ending.restarts;
-    return ow->ended && (ow->end_code == ONWARD_OK || ow->worker->ending.is_saved);
+    return ow->end.is_known && (ow->end.code == ONWARD_OK || ow->worker->ending.is_saved);
 }
 
 void ending_note_error(struct onward *ow, bool in_error)
@@ -78,7 +78,7 @@ bool ending_was_missed(struct onward *ow)
 
 bool ending_is_near(const struct onward *ow)
 {
-    return ow->ended || (final_work_has_begun(ow) && ow->options.wants_finish);
+    return ow->end.is_known || (final_work_has_begun(ow) && ow->options.wants_finish);
 }
 
 /* Waits for the task's end after the final work, as ending_leave_early does. The program's memory
@@ -86,7 +86,7 @@ bool ending_is_near(const struct onward *ow)
 static void await_end(struct onward *ow)
 {
     mark_place(ow, BEAT_INSIDE);
-    while (!ow->ended && !transport_loss_seen(ow->transport)) {
+    while (!ow->end.is_known && !transport_loss_seen(ow->transport)) {
         final_work_end(ow);
         worker_poll(ow);
         sleep_ns(LOOK_NS);
@@ -115,7 +115,7 @@ static void leave_step(struct onward *ow, const char *call)
 void ending_leave_early(struct onward *ow, const char *call)
 {
     struct onward_role role;
-    if (ow->ended || ow->worker->ending.in_error || ow->options.service ||
+    if (ow->end.is_known || ow->worker->ending.in_error || ow->options.service ||
         (ow->role.epoch == 0 && ow->spawned) || !transport_has_fault_tolerance(ow->transport))
         return;
     if (ow->role.epoch > 0 && ending_is_near(ow)) {
@@ -188,9 +188,9 @@ void onward_give_up(struct onward *ow, int code, const char *text)
 {
     struct ending *ending = &ow->worker->ending;
     ending->gave_up = !ow->options.service;
-    if (ow->control && !ow->ended && !control_ends(ow))
+    if (ow->control && !ow->end.is_known && !control_ends(ow))
         control_end(ow, code, text);
-    if (ow->control || ow->ended)
+    if (ow->control || ow->end.is_known)
         return;
     ending->give_up_code = code;
     snprintf(ending->give_up_text, sizeof ending->give_up_text, "%s", text);

@@ -11,7 +11,7 @@ static bool poll_at(struct onward *ow, enum beat_place place)
     mark_place(ow, place);
     worker_poll(ow);
     fault_at_progress(ow);
-    if (ow->ended || transport_loss_seen(ow->transport))
+    if (ow->end.is_known || transport_loss_seen(ow->transport))
         return false;
     worker_note_step(ow);
     return ow->complete_step < ow->options.step_count;

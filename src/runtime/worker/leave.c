@@ -74,7 +74,7 @@ static void remove_copies(struct onward *ow)
 
 static int end_code(const struct onward *ow)
 {
-    return ow->ended                     ? ow->end_code
+    return ow->end.is_known              ? ow->end.code
            : ow->error.code != ONWARD_OK ? ow->error.code
                                          : ONWARD_ERR_ORDER;
 }
@@ -94,7 +94,7 @@ int leave_task(struct onward *ow, const char *call)
     ending_leave_early(ow, call);
     /* These MPI calls have no timeout. The work is done, so the watchdog may end the process. */
     watchdog_arm(ow->watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
-    if (ow->ended) {
+    if (ow->end.is_known) {
         if (ow->role.epoch > 0)
             transport_leave_together(ow->transport);
         member = 0; /* an exit is no loss any more */

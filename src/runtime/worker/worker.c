@@ -167,7 +167,7 @@ static void take_messages(struct onward *ow)
     } received;
     size_t size;
     int source;
-    while (!ow->ended && transport_receive(ow->transport, &received, &size, &source)) {
+    while (!ow->end.is_known && transport_receive(ow->transport, &received, &size, &source)) {
         if (service_take(ow, &received, size))
             continue;
         if (ow->control)
