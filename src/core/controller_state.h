@@ -12,8 +12,12 @@
 #include "roster.h"
 
 enum {
-    FAILURE_LIMIT = 3, /* after this many failures in a row, nothing waits for a checkpoint */
-    MISS_LIMIT = 16,   /* a stop is not delayed by more orders in a row that came too late */
+    /* After this many failed checkpoints in a row, requests, stops and the finish no longer wait
+     * for one. */
+    FAILURE_LIMIT = 3,
+    /* A checkpoint order misses if a worker is already past its step. After this many misses in a
+     * row, a stop no longer waits for a checkpoint. */
+    MISS_LIMIT = 16,
     MAX_MISS_FACTOR = 1 << 16
 };
 
@@ -41,7 +45,7 @@ struct checkpoint_planner {
     int64_t not_before_us;     /* back-off after failures */
     uint32_t failures, misses; /* consecutive failed checkpoints, and orders that came too late */
     uint32_t final_failures;   /* failed attempts at the final checkpoint */
-    uint32_t miss_factor;      /* multiplies the margin of an order */
+    uint32_t miss_factor;      /* scales how far ahead checkpoints are ordered */
     int64_t front_step;        /* newest complete step of this epoch */
     int64_t front_us;          /* when front_step was reported */
     int64_t step_us;           /* moving average of a step's time; 0: unknown */
@@ -61,7 +65,7 @@ struct change_progress {
 };
 
 struct spawn_progress {
-    uint32_t asked; /* the count of the ACTION_SPAWN that has no result yet */
+    uint32_t asked; /* processes requested by the unanswered ACTION_SPAWN */
     uint32_t goal;  /* the number of usable members once all newcomers have joined */
     uint8_t pending, tried;
     uint8_t is_free;  /* the next spawn is planned growth, and is not taken from the budget */
@@ -71,7 +75,7 @@ struct spawn_progress {
 
 /* How near the task is to its completion, or to a stop. */
 struct end_progress {
-    int64_t stop_step;     /* the checkpoint before a stop is of this step or a later one */
+    int64_t stop_step;     /* a stop needs a checkpoint of at least this step */
     int64_t deadline_us;   /* when the job's time is over; 0: never */
     uint32_t at_end_count; /* workers that completed step_count */
     uint32_t final_done_count;
@@ -105,7 +109,7 @@ struct controller_plain {
     uint8_t in_change;  /* from the first sign of a change until OPENED */
     uint8_t has_worked; /* an epoch was opened in this start */
     uint8_t spare_noted;
-    uint8_t holds; /* the workers begin no step of this epoch before a checkpoint is ordered */
+    uint8_t holds; /* workers wait for a checkpoint order before this epoch's first step */
 };
 
 struct controller {

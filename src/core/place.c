@@ -1,4 +1,4 @@
-/* place.c - new members go to the host that has the most free slots; of equals the first. */
+/* place.c - new members go to the host with the most free slots. The first host wins a tie. */
 #include "place.h"
 
 #include <stdlib.h>
@@ -95,7 +95,7 @@ bool place_is_loopback(const char *name)
     return strcmp(name, "localhost") == 0 || strncmp(name, "127.", 4) == 0;
 }
 
-/* NAME:SLOTS at *text, which then stands behind it and its comma. */
+/* Parses NAME:SLOTS, and advances *text past the entry and its comma. */
 static bool read_host(const char **text, struct slots *host)
 {
     const char *at = *text;
@@ -164,7 +164,7 @@ bool place_choose(const char *hosts, uint32_t wanted,
     return true;
 }
 
-/* The host of that name in the list; false when there is none, or the list is bad before it. */
+/* Finds `name` in the list. Returns false if it is missing or follows a malformed entry. */
 static bool find_host(const char *hosts, const char *names, const char *name, struct slots *host)
 {
     char own[PLACE_NAME_BYTES], other[PLACE_NAME_BYTES];

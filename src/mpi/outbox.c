@@ -25,8 +25,8 @@ int outbox_reserve(struct outbox *outbox, int count)
     return ONWARD_OK;
 }
 
-/* The search goes on where the last one ended. A message to each of n members so takes about n
- * tests, even if none of them leaves at once. */
+/* Each search resumes where the last one ended. Sending to n members therefore takes about n tests,
+ * even if no send completes at once. */
 static struct outbox_slot *find_free_slot(struct outbox *outbox)
 {
     for (int i = 0; i < outbox->count; i++) {

@@ -13,7 +13,7 @@ struct outbox {
 
 /* Makes room for `count` pending messages. Returns ONWARD_OK or ONWARD_ERR_MEMORY. */
 int outbox_reserve(struct outbox *outbox, int count);
-/* Returns ONWARD_ERR_LIMIT when all room is taken by messages that are still under way. */
+/* Returns ONWARD_ERR_LIMIT if every slot holds a pending message. */
 int outbox_send(struct outbox *outbox, MPI_Comm comm, int rank, int tag, const void *bytes,
                 size_t size);
 /* Gives up the messages of a communicator that was revoked. */

@@ -1,5 +1,5 @@
-/* transport.c - control and team, their error handler, messages, and the parts of an epoch change
- * that are MPI calls. How they fit together is in transport.h. */
+/* transport.c - the control and team communicators, their error handler, messages, and the MPI
+ * calls of an epoch change. See transport.h for an overview. */
 #include "transport.h"
 
 #include <assert.h>
@@ -13,8 +13,8 @@
 
 enum { MOVE_CHUNK_BYTES = 16 * 1024 * 1024, ORDERS_PER_MEMBER = 8 };
 
-/* MPI hands an error handler nothing but the communicator, and that may be one that the user
- * derived from the team; hence the one static pointer. */
+/* The error handler finds the transport here. MPI passes it only a communicator, which may be one
+ * that the user derived from the team. */
 static struct transport *the_transport;
 
 void transport_revoke(MPI_Comm comm)
@@ -89,8 +89,8 @@ static int duplicate_base(struct transport *transport, MPI_Comm base, struct err
     return ONWARD_OK;
 }
 
-/* The TCP layer of Open MPI writes to sockets of processes that may be dead by then; the signal of
- * that would end this one. A handler of the program's own stays. */
+/* Open MPI may write to the socket of a dead process, and SIGPIPE would then kill the writer. A
+ * handler that the program installed is kept. */
 static void ignore_broken_pipes(void)
 {
     struct sigaction action;
@@ -125,7 +125,8 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
     return ONWARD_OK;
 }
 
-/* A newcomer that never joined has no control. */
+/* Returns whether MPI can be shut down without the risk of a hang. A newcomer that never joined has
+ * no control communicator. */
 static bool is_quiet(const struct transport *transport)
 {
     return !transport->ever_changed && !transport->loss_seen && transport->control != MPI_COMM_NULL;
@@ -251,7 +252,7 @@ static int code_of(int mpi_code)
 
 int transport_candidate(struct transport *transport, bool first, int *rank, int *size)
 {
-    if (first && transport->candidate == MPI_COMM_NULL) { /* a newcomer has joined one already */
+    if (first && transport->candidate == MPI_COMM_NULL) { /* A newcomer already has a candidate. */
         transport->candidate = transport->control;
     } else if (!first) {
         if (!transport->fault_tolerant)
@@ -268,7 +269,7 @@ int transport_candidate(struct transport *transport, bool first, int *rank, int 
         MPI_Comm_set_errhandler(shrunk, transport->handler);
     }
     transport->candidate_team = transport->movers = MPI_COMM_NULL;
-    transport->loss_seen = false; /* of the candidate, from here on */
+    transport->loss_seen = false; /* From here on, the flag refers to the candidate. */
     MPI_Comm_rank(transport->candidate, rank);
     MPI_Comm_size(transport->candidate, size);
     return ONWARD_OK;
@@ -287,8 +288,8 @@ int transport_broadcast(struct transport *transport, void *bytes, size_t size)
     return code_of(MPI_Bcast(bytes, (int)size, MPI_BYTE, 0, transport->candidate));
 }
 
-/* *part is set when all is well: the error handler, which may be called inside of the split,
- * revokes what it finds there. */
+/* *part is set only on success. The error handler may run inside the split, and revokes every
+ * stored communicator. */
 static int split_candidate(struct transport *transport, bool takes_part, int key, MPI_Comm *part)
 {
     MPI_Comm split = MPI_COMM_NULL;
@@ -343,7 +344,7 @@ int transport_agree(struct transport *transport, int flags)
 void transport_adopt(struct transport *transport)
 {
     if (transport->candidate != transport->control) {
-        transport->loss_seen = true; /* keeps the error handler quiet about the dead pair */
+        transport->loss_seen = true; /* The error handler must ignore the old communicators. */
         outbox_abandon(&transport->outbox);
     }
     transport->control = transport->candidate;

@@ -1,17 +1,18 @@
-/* transport.h - the communicators of a task, and everything that onward asks of MPI but the sum.
+/* transport.h - the communicators of a task, and all of onward's MPI calls except the sum.
  *
- * Two communicators live: `control` over all members, and `team` over the workers of the epoch.
+ * The communicator `control` spans all members, and `team` spans the workers of the epoch.
  * An error handler on both notes that a loss was seen and revokes both, so that no member waits
- * for one that has left. An epoch change builds the next pair beside them:
+ * for one that has left. An epoch change builds the next pair; the future `control` is called the
+ * candidate:
  *
  *     transport_candidate -> gather, broadcast, split, move state -> transport_agree
  *     -> transport_adopt, or transport_candidate again
  *
  * Communicators of a dead epoch are never freed: a revoke can be lost when its communicator is
- * freed at once (measured), a few kilobytes an epoch are the price, and restarts are bounded.
+ * freed at once (measured). This costs a few kilobytes per epoch, and restarts are bounded.
  *
- * One transport a process (the error handler finds it there). Not thread-safe. Functions return
- * enum onward_error; ONWARD_ERR_LOST wherever a loss came between. */
+ * A process has only one transport, which is not thread-safe. Functions return enum onward_error.
+ * ONWARD_ERR_LOST means that a loss interrupted the call. */
 #ifndef MPI_TRANSPORT_H
 #define MPI_TRANSPORT_H
 
@@ -26,17 +27,18 @@ enum {
     TRANSPORT_MAX_MESSAGE_BYTES = 64 * 1024,
     TRANSPORT_SEND_SLOTS = 128,
     TRANSPORT_MAX_ORDERS = 8,
-    TRANSPORT_INFO_BYTES = 250 /* of a text that goes to MPI_Comm_spawn, with NUL */
+    TRANSPORT_INFO_BYTES = 250 /* the limit for an MPI_Comm_spawn info value, with its NUL */
 };
 
 struct transport;
 
-/* base: the caller's, or MPI_COMM_NULL to initialise MPI here. Collective over base. spawned: this
- * process was started by transport_spawn; it meets the controller, and has no rank yet. */
+/* The call is collective over base. MPI_COMM_NULL selects MPI_COMM_WORLD, and initialises MPI if
+ * needed. Set `spawned` if transport_spawn started this process, which then connects to the
+ * controller and has no rank yet. */
 int transport_start(MPI_Comm base, bool spawned, struct transport **transport, struct error *error);
 
-/* Ends MPI where transport_start began it: with MPI_Finalize if nothing was ever lost, else by
- * leaving it alone, since it may hang. Frees the handle. NULL is allowed. */
+/* Frees the transport, which may be NULL. Calls MPI_Finalize if transport_start initialised MPI.
+ * After a loss, change or spawn, MPI_Finalize is skipped because it may hang. */
 void transport_finish(struct transport *transport);
 
 bool transport_has_fault_tolerance(const struct transport *transport);
@@ -53,17 +55,17 @@ int transport_add_order(struct transport *transport, int rank, int *order);
  * is local. */
 void transport_use_order(struct transport *transport, int order);
 
-/* Whether an MPI call on control or team reported a loss since the last adopt. Does not progress.
- */
+/* Returns whether an MPI call on control or team reported a loss since transport_adopt. The call
+ * does not drive MPI progress. */
 bool transport_loss_seen(const struct transport *transport);
 void transport_note_loss(struct transport *transport);
-/* Whether the lineup is to change: control was revoked, or a member is known to be lost. Does not
- * progress either: it comes behind transport_receive, which does. */
+/* Returns whether the lineup must change, because control was revoked or a member is lost. Call
+ * transport_receive first to drive MPI progress. */
 bool transport_change_due(struct transport *transport);
-/* Makes every member notice: revokes team and control. */
+/* Revokes team and control, so that every member notices the change. */
 void transport_interrupt(struct transport *transport);
 
-/* The largest of each value over the team, on all of it. Collective over the team. */
+/* Replaces each value with its maximum over the team. The call is collective over the team. */
 int transport_max(struct transport *transport, int64_t *values, int count);
 /* Broadcasts bytes from one rank of the team. The call is collective over the team. */
 int transport_hand_out(struct transport *transport, int rank, void *bytes, size_t size);
@@ -75,11 +77,11 @@ int transport_share(struct transport *transport, void *bytes, size_t size);
 /* Collective over control: every member exchanges a message with every other. */
 void transport_connect_all(struct transport *transport);
 
-/* Messages on control. send copies and does not wait; ONWARD_ERR_LIMIT when too many are under way.
- */
+/* Sends a copy of the message on control, without waiting. Returns ONWARD_ERR_LIMIT if too many
+ * messages are pending. */
 int transport_send(struct transport *transport, int rank, const void *bytes, size_t size);
-/* One message if there is one: true, with its size and source. bytes: TRANSPORT_MAX_MESSAGE_BYTES.
- */
+/* Receives one message on control, or returns false if none has arrived. bytes needs
+ * TRANSPORT_MAX_MESSAGE_BYTES. */
 bool transport_receive(struct transport *transport, void *bytes, size_t *size, int *source);
 
 /* Returns a rank whose message on MPI_COMM_WORLD this process has not received, for example from a
@@ -94,59 +96,66 @@ bool transport_has_send_in_world(void);
 void transport_call_off(struct transport *transport);
 bool transport_is_called_off(const struct transport *transport);
 
-/* The epoch change. first: begin takes control as the candidate; later ones shrink. */
+/* Begins a pass, which is one attempt at an epoch change. With `first`, control itself is the
+ * candidate. Otherwise the candidate is made by shrinking to the survivors. */
 int transport_candidate(struct transport *transport, bool first, int *rank, int *size);
 int transport_gather(struct transport *transport, const void *mine, size_t bytes, void *all);
-/* Of each rank so many bytes, to rank 0, one behind the other; sizes: there, of all. */
+/* Concatenates lists of unequal length on rank 0. `sizes` holds every rank's byte count on rank 0,
+ * and is NULL elsewhere. */
 int transport_gather_lists(struct transport *transport, const void *mine, size_t bytes, void *all,
                            const size_t *sizes);
-/* Bytes from one rank of the candidate to another; both wait. */
+/* A blocking send and receive between two ranks of the candidate. */
 int transport_put(struct transport *transport, int rank, const void *bytes, size_t size);
 int transport_take(struct transport *transport, int rank, void *bytes, size_t size);
 int transport_broadcast(struct transport *transport, void *bytes, size_t size);
 int transport_split(struct transport *transport, int lineup_rank); /* -1: not in the lineup */
-/* Collective over the candidate: who takes part gets a place among the movers. */
+/* Creates the communicator of the movers, the members that send or receive the state. The call is
+ * collective over the candidate. */
 int transport_split_movers(struct transport *transport, bool takes_part);
 /* Sends bytes from root to all of the new team, or of the movers. */
 int transport_move(struct transport *transport, bool over_movers, int root, void *bytes,
                    size_t size);
-/* Bitwise and of flags over the survivors: the same value on each, whatever failed meanwhile. */
+/* Returns the bitwise AND of the survivors' flags. All survivors get the same value, even if
+ * members fail during the call. */
 int transport_agree(struct transport *transport, int flags);
 /* The candidate and its team become control and team; the loss is forgotten. */
 void transport_adopt(struct transport *transport);
-/* Newcomers: processes that the controller spawns alone, while the others work (transport_spawn.c).
- * They meet it on a communicator of their own, the bridge, get ready in their own time, and are
- * joined to the others in a later pass. One group of them at a time. */
+/* The controller spawns newcomers while the workers continue (transport_spawn.c). The newcomers
+ * share a communicator with the controller, called the bridge. Once ready, they join the members in
+ * a later pass. Only one group of newcomers exists at a time. */
 struct transport_spawn {
     const char *program;
     char **arguments; /* without the program's name; NULL at the end */
     uint32_t count;
-    const char *host;        /* where: comma separated, as mpirun's --host; NULL: anywhere */
-    const char *environment; /* NAME=VALUE; both texts below TRANSPORT_INFO_BYTES */
+    const char *host;        /* a list as for mpirun's --host; NULL for any host */
+    const char *environment; /* NAME=VALUE; this and host must each fit TRANSPORT_INFO_BYTES */
 };
 enum transport_newcomers { NEWCOMERS_NONE, NEWCOMERS_PREPARE, NEWCOMERS_READY, NEWCOMERS_LOST };
-/* Controller: starts them and hands each the news. Blocks until they have started MPI; the caller
- * bounds it from outside. ONWARD_ERR_MPI with MPI's text. */
+/* The controller spawns newcomers and sends `news` to each. The call blocks until they have
+ * initialised MPI, so the caller must enforce a time limit. ONWARD_ERR_MPI carries MPI's
+ * message. */
 int transport_spawn(struct transport *transport, const struct transport_spawn *spawn,
                     const void *news, size_t size, struct error *error);
 enum transport_newcomers transport_newcomers(struct transport *transport); /* controller */
-void transport_dismiss(struct transport *transport); /* controller: they end themselves */
-/* Newcomer: the news, then that it is ready and the wait (asleep) for its turn, then the join. LOST
- * when the controller is gone, TIMEOUT after limit_s. */
+void transport_dismiss(struct transport *transport); /* controller; the newcomers then exit */
+/* A newcomer calls these three in order. It receives the news, reports ready and sleeps until
+ * called, then joins. ONWARD_ERR_LOST means that the bridge broke or the join failed.
+ * ONWARD_ERR_TIMEOUT means that limit_s passed. */
 int transport_take_news(struct transport *transport, void *news, size_t size, double limit_s);
 int transport_await_join(struct transport *transport, double limit_s);
 int transport_enter(struct transport *transport);
-/* In a pass, behind transport_candidate, on all but newcomers: whether the controller offers any,
- * all of whom are ready. MPI: this member has to say in the agreement that it failed. */
+/* Broadcasts whether the controller has newcomers ready. All members call this after
+ * transport_candidate; newcomers do not. After ONWARD_ERR_MPI, the member must report failure in
+ * transport_agree. */
 int transport_offer(struct transport *transport, bool *offers);
-/* Then, where it does, joins them: the candidate holds them too, behind the others. LOST: all have
- * agreed that this pass fails. */
+/* Adds the offered newcomers to the candidate, ranked after the members. ONWARD_ERR_LOST means that
+ * all members agreed that this pass failed. */
 int transport_join(struct transport *transport, int *rank, int *size);
 
 /* Registers a callback that runs when the program calls MPI_Finalize, which waits for it. NULL
  * removes the callback. */
 void transport_watch_finalize(void (*call)(void *context), void *context);
-/* The program ends MPI now: the transport makes no further call. */
+/* Call this when the program finalises MPI. The transport makes no MPI calls afterwards. */
 void transport_retire(struct transport *transport);
 
 /* Waits for all living members of control; bounded by the caller's watchdog. */

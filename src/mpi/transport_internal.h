@@ -6,7 +6,7 @@
 #include "transport.h"
 
 enum { CONTROL_TAG = 1, STATE_TAG, CALL_OFF_TAG };
-enum bridge_tag { /* of messages on the bridge */
+enum bridge_tag { /* message tags on the bridge */
                   BRIDGE_NEWS = 11,
                   BRIDGE_READY,
                   BRIDGE_GO,
@@ -18,11 +18,11 @@ enum bridge_tag { /* of messages on the bridge */
 struct transport {
     MPI_Comm control, team;
     MPI_Comm candidate, candidate_team;
-    MPI_Comm movers; /* of the candidate: those who move the state, where not just the team does */
+    MPI_Comm movers; /* the members that transfer the state, if more than the team do */
     MPI_Comm orders[TRANSPORT_MAX_ORDERS]; /* reordered teams; see transport_add_order */
     int order_count, order;                /* order: the one in use, from 1; 0: the team */
-    MPI_Comm own;    /* of this process alone (controller), or of its group (newcomer) */
-    MPI_Comm bridge; /* controller and newcomers, while there are any */
+    MPI_Comm own;                          /* the controller alone, or a newcomer's spawn group */
+    MPI_Comm bridge;                       /* controller and newcomers, while there are any */
     uint32_t newcomer_count, ready_count;
     MPI_Errhandler handler;
     bool owns_mpi; /* transport_start initialised MPI */
@@ -34,13 +34,13 @@ struct transport {
     struct outbox outbox; /* pending messages on control */
 };
 
-/* Unless it is MPI_COMM_NULL, or revoked already. */
+/* Does nothing if comm is MPI_COMM_NULL or already revoked. */
 void transport_revoke(MPI_Comm comm);
 void transport_revoke_all(struct transport *transport);
 int transport_fail_mpi(struct error *error, const char *call, int code);
-/* Of the bridge: whether it saw a loss; one message from a rank there, asleep until it comes; from
- * the controller to every newcomer. */
+/* Returns whether the bridge was revoked or has lost a process. */
 bool transport_bridge_is_broken(const struct transport *transport);
+/* Sleeps until the message arrives on the bridge, for at most limit_s. */
 int transport_bridge_receive(struct transport *transport, int from, int tag, void *bytes,
                              size_t size, double limit_s);
 int transport_tell_newcomers(struct transport *transport, int tag, const void *bytes, size_t size);

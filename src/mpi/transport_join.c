@@ -9,16 +9,18 @@
  *     did it go well?                              <- word: it did
  *
  * At each question the controller hears the newcomers, all members agree, and the controller tells
- * the newcomers the verdict: they take no part in the agreement, which runs over the communicator
- * that was there before them. The exchange connects each newcomer with every member while all are
- * known to be alive. A later connection to a process that has died can hang.
+ * the newcomers the verdict. The agreement runs on the members' communicator, so newcomers cannot
+ * take part. The exchange connects each newcomer with every member while all are known to be alive.
+ * A later connection to a process that has died can hang.
  *
- * Somebody may be lost at any point, and others leave because of it. So whoever fails revokes all
- * that anybody may be waiting on for it: members the candidate, newcomers their own communicator;
- * the controller and the newcomers the bridge. Nobody goes on to the merge, which waits on the new
- * communicator, before all have that. What none of this frees is who waits inside of MPI for the
- * choice of a context ID: Open MPI 5.0.7 looks neither for a loss nor for a revoke there. The
- * caller bounds that, and the first question keeps it to losses within a few milliseconds. */
+ * A process may be lost at any point. A process that sees a failure revokes every communicator on
+ * which others may wait for it. Members revoke the candidate, and newcomers their own communicator.
+ * The controller and the newcomers also revoke the bridge. The merge waits on the
+ * intercommunicator, so it begins only when every process has that communicator.
+ *
+ * A process can still hang while MPI chooses a context ID, where Open MPI 5.0.7 ignores losses and
+ * revokes. The caller enforces a time limit for that case. The first question narrows the risk to
+ * losses within a few milliseconds. */
 #include <sched.h>
 #include <stdlib.h>
 #include <time.h>
@@ -30,12 +32,12 @@ enum { LINGER_TURNS = 200, TURN_NS = 1000000 };
 static const double word_limit_s = 4; /* below the time after which members kill themselves */
 static const double verdict_limit_s = 30;
 
-/* What is there of the join; the later ones come of the first. */
+/* The communicators that the join has created so far. */
 struct join {
     MPI_Comm inter, merged;
 };
 
-/* On behalf of this process nobody is to wait any more. */
+/* Revokes every communicator on which others may be waiting for this process. */
 static void call_off(struct transport *transport, const struct join *join)
 {
     bool is_newcomer = transport->candidate == MPI_COMM_NULL;
@@ -56,7 +58,7 @@ static bool is_called_off(const struct transport *transport)
            (ulfm_is_revoked(transport->candidate) || ulfm_failed_count(transport->candidate) > 0);
 }
 
-/* local: the group on this side. */
+/* `local` is the caller's own group: the members or the newcomers. */
 static bool create(struct transport *transport, MPI_Comm local, int remote_leader,
                    struct join *join)
 {
@@ -125,7 +127,7 @@ static void enter_merged(struct transport *transport, MPI_Comm merged)
     transport->ever_changed = true;
 }
 
-/* It ends now, and what it revoked has to be on its way before. */
+/* Drives MPI progress for a moment, so that this newcomer's revokes are sent before it exits. */
 static void linger(const struct transport *transport)
 {
     int flag;
@@ -135,7 +137,7 @@ static void linger(const struct transport *transport)
     }
 }
 
-/* A newcomer's end of a stage. */
+/* Ends a stage on a newcomer: reports success to the controller and returns the verdict. */
 static bool say_word(struct transport *transport, bool good, const struct join *join)
 {
     char word = 1, verdict = 0;
@@ -170,8 +172,9 @@ static bool hear_newcomers(struct transport *transport)
     return true;
 }
 
-/* A member's end of a stage: the same on every member that was there before. One that left at the
- * offer says no in this same agreement, by the lowest bit of its flags. */
+/* Ends a stage on a member, and returns the same verdict on all members. A member whose
+ * transport_offer failed joins this agreement through transport_agree, and votes no with its lowest
+ * flag bit. */
 static bool agree(struct transport *transport, bool is_controller, bool good,
                   const struct join *join)
 {
@@ -217,7 +220,7 @@ int transport_join(struct transport *transport, int *rank, int *size)
             transport_dismiss(transport);
         return ONWARD_ERR_LOST;
     }
-    transport->bridge = MPI_COMM_NULL; /* they are members now; it is of no use any more */
+    transport->bridge = MPI_COMM_NULL; /* The newcomers are members now. */
     transport->newcomer_count = transport->ready_count = 0;
     enter_merged(transport, join.merged);
     MPI_Comm_rank(join.merged, rank);

@@ -1,4 +1,4 @@
-/* transport_spawn.c - members that are spawned while the others work, until they are ready to join.
+/* transport_spawn.c - spawns newcomers and tracks them until they are ready to join.
  *
  *     controller                        newcomers
  *     MPI_Comm_spawn, merge: bridge     MPI_Init, merge: bridge
@@ -7,8 +7,8 @@
  *     <------------------------- ready  sleep
  *     a change begins: transport_join.c
  *
- * The spawn is the controller's alone: it costs the team nothing, and one that hangs endangers
- * nobody else. A bridge that saw a loss is given up with all newcomers on it. */
+ * Only the controller takes part in a spawn, so a slow or hanging spawn does not block the team.
+ * After a loss on the bridge, all its newcomers are dismissed. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +31,7 @@ bool transport_bridge_is_broken(const struct transport *transport)
     return ulfm_is_revoked(transport->bridge) || ulfm_failed_count(transport->bridge) > 0;
 }
 
-/* Asleep until a message from there is there. */
+/* Sleeps between probes, because a blocking receive would spin and has no time limit. */
 static int await_message(struct transport *transport, int from, int tag, double limit_s)
 {
     double deadline_s = now_s() + limit_s;
@@ -82,7 +82,7 @@ int transport_greet(struct transport *transport, MPI_Comm base, struct error *er
     MPI_Comm parent = MPI_COMM_NULL;
     MPI_Comm_get_parent(&parent);
     transport->rank = -1;
-    transport->ever_changed = true; /* to end MPI, this process needs its parents to end it too */
+    transport->ever_changed = true; /* MPI_Finalize would wait for the parent processes. */
     if (parent == MPI_COMM_NULL)
         return error_set(error, ONWARD_ERR_ORDER,
                          "ONWARD_SPAWNED is set, but this process was not spawned");

@@ -51,7 +51,8 @@ void transport_use_order(struct transport *transport, int order)
     transport->order = order;
 }
 
-/* Counts and places for MPI, from sizes. False: they do not fit. */
+/* Computes the counts and displacements for MPI_Gatherv. Returns false if the total exceeds
+ * INT_MAX. */
 static bool lay_lists(const size_t *sizes, int count, int *counts, int *places)
 {
     size_t total = 0;

@@ -1,4 +1,4 @@
-/* batch.h - the batch system in whose job onward runs, as the supervisor and the verbs know it.
+/* batch.h - the interface through which the launcher uses a batch system.
  *
  * To support another system, add a folder beside slurm/ that defines a struct batch_system. Then
  * list that struct in the table of batch.c. */
@@ -11,8 +11,7 @@
 #include "places.h"
 #include "rundir.h"
 
-/* One message of the batch system about the job: a signal, or that a host is being drained or not.
- */
+/* An event from the batch system: a signal for the job, or a host being drained or undrained. */
 struct batch_news {
     int signal; /* 0 if the news is about a host */
     char host[HOSTS_NAME_BYTES];
@@ -23,7 +22,7 @@ struct batch_news {
 struct batch_listener {
     void (*start)(const struct places *places, bool gives_back);
     bool (*take)(struct batch_news *news); /* Returns false if there is no news. Never blocks. */
-    bool (*may_signal)(void);              /* can a signal still come? */
+    bool (*may_signal)(void);              /* Returns whether a signal can still arrive. */
     void (*stop)(void);
 };
 
@@ -44,7 +43,7 @@ struct batch_script {
     const char *settings;      /* script lines that let a task outlive its hosts */
     const char *lending; /* script lines for a job that lends its hosts; NULL if unsupported */
     const char *exclude; /* the option that keeps hosts out of the job */
-    const char *begin;   /* lines of the shell before the command */
+    const char *begin;   /* shell lines that run before the command */
     bool names_task;     /* The script must name the task, because its next job has another ID. */
 };
 

@@ -1,4 +1,4 @@
-/* job_file.c - the file of a batch system in a run directory, and the search for it by job ID. */
+/* job_file.c - records a task's batch job in its run directory, and finds a task by its job ID. */
 #include "job_file.h"
 
 #include <ctype.h>

@@ -18,7 +18,7 @@
 #include "quote.h"
 #include "say.h"
 
-#ifndef AGENT_AT_ONCE /* a test has fewer */
+#ifndef AGENT_AT_ONCE /* Tests define a smaller window. */
 #define AGENT_AT_ONCE 256
 #endif
 enum {
@@ -31,7 +31,7 @@ enum {
 
 static const double least_grace_s = 0.5;
 
-/* The command as a shell on the other side reads it: every word in quotes. NULL: out of memory. */
+/* Quotes every word for the remote shell. Returns NULL if out of memory. */
 static char *quote(char *const *command)
 {
     char *text = NULL;
@@ -49,7 +49,8 @@ static char *quote(char *const *command)
     return NULL;
 }
 
-/* In the child: never returns. It must not be taken for a process of the task (leftovers.h). */
+/* Runs in the child and never returns. ONWARD_INCARNATION is unset so that leftovers.h does not
+ * take the child for a process of the task. */
 static void become(char *agent, char *const *command, char *quoted, const struct agent_call *call,
                    int output)
 {
@@ -83,8 +84,8 @@ static void become(char *agent, char *const *command, char *quoted, const struct
     _exit(NOT_EXECUTED);
 }
 
-/* False: the system has no process or descriptor for it; it may have one soon, which is no fault of
- * the host's. */
+/* Returns false if this machine has no free process or descriptor. The remote host is not at fault,
+ * so the caller tries again. */
 static bool start(char *agent, char *const *command, char *quoted, struct agent_call *call)
 {
     int pipe_fds[2];
@@ -154,7 +155,7 @@ static void give_up(struct agent_call *call)
     call->status = -1;
 }
 
-/* The calls that are on their way, in the order in which they were begun. */
+/* The running calls, oldest first. */
 struct window {
     struct agent_call *calls[MAX_IN_ALL];
     double begun_s[MAX_IN_ALL];
@@ -162,7 +163,7 @@ struct window {
     double share_s; /* A call counts against MAX_AT_ONCE for this long. */
 };
 
-/* When to stop waiting for the rest. */
+/* Tracks the deadline for the remaining calls. */
 struct haste {
     double begin_s, grace_s, deadline_s;
     double limit_s; /* the latest time to which hasten() may move the deadline */
@@ -176,7 +177,7 @@ static void wait_for_output(const struct window *window)
         fds[i] = (struct pollfd){window->calls[i]->fd, POLLIN, 0};
     poll(fds, window->count, TURN_MS);
     for (uint32_t i = 0; i < window->count; i++)
-        if (fds[i].revents & POLLHUP) { /* it closed its output, and ends any moment */
+        if (fds[i].revents & POLLHUP) { /* The call closed its output and is about to end. */
             sleep_s(0.001);
             return;
         }
@@ -199,8 +200,8 @@ static bool drop_ended(struct window *window)
     return has_answer;
 }
 
-/* Is there room for one more? Those that had their share make room; where even these are too many,
- * the first of them is given up. */
+/* Returns whether another call may start. Calls older than share_s do not count against
+ * MAX_AT_ONCE. If MAX_IN_ALL calls are running, the oldest is killed to make room. */
 static bool has_room(struct window *window)
 {
     double now_s = clock_now_s();
@@ -238,7 +239,8 @@ static bool is_any_expected(const struct window *window, const struct agent_call
     return false;
 }
 
-/* Without patience: each answer from the second half on gives the others a little more time. */
+/* Implements AGENT_QUICK. Once half of the calls have ended, the deadline is one grace period after
+ * the latest end. */
 static void hasten(struct haste *haste, uint32_t left, uint32_t count)
 {
     double now_s = clock_now_s();

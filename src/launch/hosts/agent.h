@@ -1,4 +1,5 @@
-/* agent.h - runs one command on many hosts at once, through the command that reaches a host. */
+/* agent.h - runs one command on many hosts at once. The agent is the program that reaches a host,
+ * such as ssh. */
 #ifndef LAUNCH_AGENT_H
 #define LAUNCH_AGENT_H
 
@@ -10,24 +11,25 @@
 
 enum { AGENT_OUTPUT_BYTES = 4096, AGENT_MOST_LIMITS = 4 };
 
-/* One host to run it on, and how that went. */
+/* One run of the command on one host, and its result. */
 struct agent_call {
     const char *host; /* borrowed */
-    bool is_local;    /* this host: without the agent */
-    bool is_expected; /* to answer: it has the whole time in any case */
+    bool is_local;    /* The command runs on this machine, without the agent. */
+    bool is_expected; /* The host should answer, so even AGENT_QUICK waits for it. */
     bool timed_out;
-    int status;                      /* of waitpid; -1: it was not started, or timed out */
-    char output[AGENT_OUTPUT_BYTES]; /* the last of standard output and error, with a NUL */
-    /* its own affair: */
+    int status;                      /* from waitpid; -1 if not started or timed out */
+    char output[AGENT_OUTPUT_BYTES]; /* the end of stdout and stderr, NUL-terminated */
+    /* Private to agent.c: */
     pid_t pid;
     int fd;
     uint32_t output_bytes;
 };
 
 enum agent_patience {
-    AGENT_PATIENT, /* every host has the whole time */
-    AGENT_QUICK    /* once half of them answered, the next must answer within half a second, or
-                      within as long as that half took, unless one is expected to answer */
+    AGENT_PATIENT, /* Every host gets the full time limit. */
+    /* Once half of the hosts have answered, each further answer must come within a grace period.
+     * That period is the time the first half took, and at least half a second. */
+    AGENT_QUICK
 };
 
 /* Runs `command` (a NULL-terminated argv) on every host of calls as AGENT HOST 'COMMAND', where
@@ -38,7 +40,7 @@ enum agent_patience {
 int agent_run(const char *agent, char *const *command, struct agent_call *calls, uint32_t count,
               double limit_s, enum agent_patience patience, struct error *error);
 
-/* The last line of the output that is not empty; "" when there is none. Into text. */
+/* Copies the last non-empty line of the output into text, or "" if there is none. */
 void agent_last_line(const struct agent_call *call, char *text, size_t text_bytes);
 
 #endif

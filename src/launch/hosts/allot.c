@@ -15,7 +15,8 @@ uint32_t allot_probe(struct allotment *allotment, int64_t incarnation, bool pati
     return slots < allotment->member_count ? slots : allotment->member_count;
 }
 
-/* Has a host more ranks than cores? The first may have the controller too. */
+/* Returns whether any host has more ranks than cores. The controller counts on the first usable
+ * host. */
 static bool is_crowded(const struct places *places, bool has_controller)
 {
     bool first = has_controller;
@@ -28,7 +29,7 @@ static bool is_crowded(const struct places *places, bool has_controller)
     return false;
 }
 
-/* Takes over the text. */
+/* Frees text. A NULL text means that its allocation failed. */
 static int set_text(const char *variable, char *text, struct error *error)
 {
     int code = ONWARD_OK;
@@ -38,8 +39,8 @@ static int set_text(const char *variable, char *text, struct error *error)
     return code;
 }
 
-/* What members and verbs are to know of hosts besides: what they call themselves, and which are not
- * used because they were drained, with the slots that would be filled there. */
+/* Exports the hosts' own names and the drained hosts, for members and onward's subcommands. A
+ * drained host is listed with no more slots than the task lacks. */
 static int set_names(const struct allotment *allotment, struct error *error)
 {
     uint32_t slots = hosts_slots(&allotment->hosts), wanted = allotment->member_count;

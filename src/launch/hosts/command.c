@@ -42,7 +42,7 @@ static const char *const fault_tolerant[] = {"--with-ft", "ulfm",
  * connection. */
 static const char *const all_addresses[] = {"--mca", "mpi_add_procs_cutoff", "1000000"};
 
-/* The arguments, and the text of those that are made here. */
+/* The argv under construction, with a buffer for formatted arguments. */
 struct list {
     const struct dialect *dialect;
     char **items;
@@ -83,7 +83,7 @@ static void add_parameter(struct list *list, const char *name, const char *value
     add(list, value);
 }
 
-/* NAME:SLOTS,...; the first host has a slot more for the controller, where there is one. */
+/* Adds NAME:SLOTS,... With a controller, the first host gets one extra slot. */
 static void add_hosts(struct list *list, const char *option, const struct hosts *hosts,
                       bool has_controller)
 {
@@ -116,9 +116,9 @@ static void add_keepalive(struct list *list, const struct command_hosts *over)
     }
 }
 
-/* " NAME=VALUE" of each variable that OpenBLAS or its threads look at as they start, which is
- * before a program could set it. All processes on a host inherit them from its daemon, those too
- * that are spawned later. One with signs that a shell knows is left out. */
+/* Lists the OpenBLAS and OpenMP variables as " NAME=VALUE". The libraries read them on loading,
+ * before the program could set them. Every process inherits them from its host's daemon, even if
+ * spawned later. Variables with shell metacharacters are skipped. */
 static void list_variables(char *text, size_t text_bytes)
 {
     static const char plain[] =
@@ -134,7 +134,8 @@ static void list_variables(char *text, size_t text_bytes)
     }
 }
 
-/* PRRTE cuts this at blanks and joins it again, for the shell on the other side. */
+/* PRRTE splits the daemon command at blanks and rejoins it for the remote shell. A path with a
+ * quote or two blanks in a row would not survive that. */
 static void add_daemon(struct list *list, const struct command_hosts *over)
 {
     if (strchr(over->base, '\'') || strstr(over->base, "  "))
@@ -147,7 +148,7 @@ static void add_daemon(struct list *list, const struct command_hosts *over)
              over->base, (long long)over->incarnation, variables, list->dialect->daemon);
 }
 
-/* The environment reaches other hosts by name. */
+/* mpirun forwards a variable to other hosts only if -x names it. */
 static void add_environment(struct list *list)
 {
     static const char prefix[] = "ONWARD_";
@@ -177,7 +178,7 @@ static void add_place(struct list *list, const struct command_settings *settings
     if (*over->subnets) {
         add(list, "--mca");
         add(list, "btl_tcp_if_include");
-        add_text(list, "%s", over->subnets); /* the caller's does not live as long */
+        add_text(list, "%s", over->subnets); /* copied, because argv outlives the string */
     }
     if (command_recovers_in_place(settings))
         add_all(list, all_addresses, 3);
@@ -200,7 +201,8 @@ static size_t text_room(const struct command_settings *settings)
            strlen(settings->over->subnets) + settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
 }
 
-/* The user says so; mpirun refuses a second one, or takes either. */
+/* An option that the user gave must not be added again: mpirun would refuse the duplicate, or pick
+ * either value. */
 static bool has_argument(const struct command_settings *settings, const char *argument)
 {
     for (uint32_t i = 0; i < settings->mpirun_argument_count; i++)

@@ -11,15 +11,15 @@
 
 enum { COMMAND_PREFIX_BYTES = 64 };
 
-/* What it takes to run over hosts. */
+/* The settings for a run with a host list. */
 struct command_hosts {
-    const struct hosts *hosts; /* with slots; the controller takes none */
+    const struct hosts *hosts; /* The slot counts exclude the controller. */
     const char *agent;
     const char *subnets; /* ADDRESS/BITS,... that join the hosts; "": Open MPI chooses */
-    const char *task;    /* with base and incarnation: marks the daemons (leftovers.h) */
+    const char *task;    /* task, base and incarnation mark the daemons (leftovers.h). */
     const char *base;
     int64_t incarnation;
-    double detect_s;       /* a host that is silent for so long is lost */
+    double detect_s;       /* A host counts as lost after this much silence. */
     const char *keepalive; /* command_keepalive_prefix() */
 };
 
@@ -27,29 +27,29 @@ struct command_settings {
     const char *mpirun;
     const struct dialect *dialect; /* NULL stands for Open MPI 5. */
     uint32_t rank_count;           /* workers, spares and the controller */
-    uint32_t core_count; /* a program without libonward yields where there are more ranks */
+    uint32_t core_count; /* With more ranks than this, even a plain program yields its core. */
     bool is_root;
     bool is_plain; /* the program does not use libonward: no controller, no fault tolerance */
     bool restarts; /* Each loss restarts mpirun, so fault tolerance is off and any network works. */
-    bool in_allocation; /* of a batch system, which says nothing about where to run */
-    const char *const *mpirun_arguments; /* handed through; may be NULL when there are none */
+    bool in_allocation; /* mpirun runs in a batch job, and must ignore the job's hosts. */
+    const char *const *mpirun_arguments; /* passed on unchanged; may be NULL if there are none */
     uint32_t mpirun_argument_count;
     /* This is the path of onward-rank for a program that uses libonward. It is NULL if `program`
      * already includes onward-rank. */
     const char *parent;
     const char *const *program; /* the program and its arguments */
     uint32_t program_count;
-    const char *session; /* directory for mpirun's session files; NULL: its own choice */
-    const struct command_hosts *over; /* NULL: this machine alone */
+    const char *session;              /* mpirun's session directory; NULL for its default */
+    const struct command_hosts *over; /* NULL to run only on this machine */
 };
 
-/* A NULL-terminated argv; *command is the caller's to free() in one piece; the strings are
- * borrowed from settings, but for those that *command holds itself, the subnets among them. Over
- * hosts the variables ONWARD_... of the environment are handed on by name. */
+/* Builds a NULL-terminated argv, which the caller releases with one free(). Some strings are
+ * borrowed from settings; the subnets are copied. With a host list, the command forwards the
+ * ONWARD_ variables. */
 int command_build(const struct command_settings *settings, char ***command, struct error *error);
 
-/* How this mpirun names what bounds the silence of a host: "oob_tcp" (PRRTE 3), "prte" (4 and
- * later), or "" where it cannot be found out. Asks the prte_info beside mpirun, or in PATH. */
+/* Finds the prefix of mpirun's keepalive parameters: "oob_tcp" in PRRTE 3, "prte" from PRRTE 4, or
+ * "" if unknown. Asks the prte_info beside mpirun, or else the one in PATH. */
 void command_keepalive_prefix(const char *mpirun, char *prefix, size_t prefix_bytes);
 
 /* The first tells whether the other processes survive the loss of a process. The second tells

@@ -1,9 +1,9 @@
-/* host_names.c - looks through the names that members.json has. */
+/* host_names.c - see host_names.h. */
 #include "host_names.h"
 
 #include "place.h"
 
-/* That very name goes before one that means the same host. */
+/* An exact match wins over another name of the same host. */
 static const char *own_name(const json_t *names, const char *name)
 {
     const char *listed, *own = json_string_value(json_object_get(names, name));

@@ -1,5 +1,5 @@
-/* host_watch.c - a version of the file is told by its time, size and number, so that one that is
- * renamed into its place is seen as well as one that is written over. */
+/* host_watch.c - compares the file's modification time, size and inode. This detects both
+ * overwriting and replacement by rename. */
 #include "host_watch.h"
 
 #include <string.h>

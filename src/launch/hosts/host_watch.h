@@ -1,4 +1,4 @@
-/* host_watch.h - the file of --hostfile while the task runs: whether it changed, and in what. */
+/* host_watch.h - watches the --hostfile for changes while the task runs. */
 #ifndef LAUNCH_HOST_WATCH_H
 #define LAUNCH_HOST_WATCH_H
 
@@ -7,20 +7,21 @@
 
 #include "hosts.h"
 
-/* Zeroed, but for the path: nothing is known yet. */
+/* To initialise a watch, set path and zero the rest. */
 struct host_watch {
-    const char *path; /* borrowed; NULL: there is none to watch */
+    const char *path; /* borrowed; NULL if there is no host file */
     double next_s;    /* when to look again */
-    struct stat seen; /* of the version that was looked at */
+    struct stat seen; /* the file's status at the last check */
 };
 
 enum host_watch_result { HOST_WATCH_SAME, HOST_WATCH_CHANGED, HOST_WATCH_BAD };
 
-/* Takes the file as it is for known. */
+/* Records the current version of the file, so that only later changes are reported. */
 void host_watch_start(struct host_watch *watch);
 
-/* Looks every two seconds. CHANGED: the new list is in hosts, which is the caller's to clear. BAD:
- * the file changed and cannot be read; error says why, once for each version of it. */
+/* Checks the file at most every two seconds. HOST_WATCH_CHANGED stores the new list in hosts, which
+ * the caller clears. HOST_WATCH_BAD sets error, and is returned once for each unreadable
+ * version. */
 enum host_watch_result host_watch_look(struct host_watch *watch, double now_s, struct hosts *hosts,
                                        struct error *error);
 

@@ -1,6 +1,5 @@
-/* hosts.c - lists of hosts: a name with ranges is expanded from left to right, one bracket after
- * the other. Every number, name and list has a bound, so a slip of the pen (n[1-99999999]) is an
- * error and not a full memory. */
+/* hosts.c - parses host lists, expanding bracketed ranges from left to right. Numbers, names and
+ * lists are bounded, so a typo such as n[1-99999999] is an error and cannot exhaust memory. */
 #include "hosts.h"
 
 #include <ctype.h>
@@ -23,7 +22,7 @@ struct parse {
     struct error *error;
 };
 
-/* Some text that stands in what is being read. */
+/* A slice of the input, not NUL-terminated. */
 struct span {
     const char *text;
     size_t size;
@@ -70,7 +69,8 @@ static int add_host(struct parse *parse, const char *name, size_t size, uint32_t
     return ONWARD_OK;
 }
 
-/* Digits at the start of span, which move its start; how many, or 0 where they are no number. */
+/* Consumes a number from the start of span. Returns its digit count, or 0 if the number is missing
+ * or too long. */
 static size_t take_number(struct span *span, uint32_t *number)
 {
     size_t digits = 0;
@@ -85,10 +85,10 @@ static size_t take_number(struct span *span, uint32_t *number)
 
 struct range {
     uint32_t low, high;
-    int width; /* zeros in front make it up to so many digits */
+    int width; /* Numbers are zero-padded to this many digits. */
 };
 
-/* A or A-B, up to a comma or the end; moves the start of span behind it. */
+/* Consumes "A" or "A-B" from span, and the following comma if there is one. */
 static int take_range(const struct parse *parse, struct span *span, struct range *range)
 {
     struct span item = *span;
@@ -122,7 +122,7 @@ struct name {
 
 static int expand(struct parse *parse, struct span pattern, struct name *name, uint32_t slots);
 
-/* Every number of one bracket, each with what stands behind the bracket. */
+/* For each number in the bracket, appends the number to `name` and expands `rest`. */
 static int expand_bracket(struct parse *parse, struct span inside, struct span rest,
                           struct name *name, uint32_t slots)
 {
@@ -150,8 +150,8 @@ static bool is_of_name(char c)
     return isalnum((unsigned char)c) || c == '.' || c == '_' || c == '-';
 }
 
-/* Puts `pattern` behind `name`, in every way that its ranges allow. Each bracket makes the name
- * longer, so its bound is that of the recursion too. */
+/* Adds one host for each expansion of `pattern`, with `name` as its prefix. Each bracket lengthens
+ * the name, so the limit on names also bounds the recursion. */
 static int expand(struct parse *parse, struct span pattern, struct name *name, uint32_t slots)
 {
     size_t before = name->size, plain = 0;
@@ -183,7 +183,7 @@ static int read_slots(const struct parse *parse, struct span text, uint32_t *slo
     return ONWARD_OK;
 }
 
-/* NAME or NAME:SLOTS; slots: what was said of them elsewhere, else 0. */
+/* Parses NAME or NAME:SLOTS. `slots` is the value of the line's slots=N, or 0. */
 static int take_entry(struct parse *parse, struct span entry, uint32_t slots)
 {
     struct name name = {.size = 0};
@@ -226,7 +226,7 @@ static int finish(struct parse *parse, int code, struct hosts *hosts)
     return ONWARD_OK;
 }
 
-/* How long the first entry of text is: up to a comma that stands in no bracket. */
+/* Returns the length of the first entry, which ends at a comma outside brackets. */
 static size_t entry_size(const char *text)
 {
     size_t size = 0;

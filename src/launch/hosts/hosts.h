@@ -1,5 +1,5 @@
-/* hosts.h - lists of hosts and their slots, as users write them: NAME[:SLOTS],... with ranges in
- * brackets as Slurm has them, or a file with one host a line. */
+/* hosts.h - parses lists of hosts and their slots. A list is either NAME[:SLOTS],... with
+ * Slurm-style ranges, or a file with one host per line. */
 #ifndef LAUNCH_HOSTS_H
 #define LAUNCH_HOSTS_H
 
@@ -15,34 +15,36 @@ struct host {
     uint32_t slots; /* 0: not given */
 };
 
-/* Zeroed: none. The list is its owner's to clear. */
+/* A zeroed struct is an empty list. The owner calls hosts_clear(). */
 struct hosts {
     struct host *list;
     uint32_t count;
 };
 
-/* `text` is NAME[:SLOTS],...; each NAME may hold ranges: n[0-3,7], rack[1-2]n[01-04] (zeros in
- * front are kept). Letters, digits, dot, underscore and hyphen make a name, which starts with a
- * letter or digit. ONWARD_ERR_INPUT says what is wrong, `where` (such as --hosts), and what was
- * expected; then hosts are as they were. Else the old list is given up for the new. */
+/* Parses NAME[:SLOTS],... and replaces the list in hosts. A name may have ranges, such as n[0-3,7]
+ * or rack[1-2]n[01-04]; leading zeros are kept. A name starts with a letter or digit, and may also
+ * contain dots, underscores and hyphens.
+ *
+ * Bad input returns ONWARD_ERR_INPUT and leaves hosts unchanged. The message begins with `where`,
+ * such as "--hosts". */
 int hosts_parse_list(const char *text, const char *where, struct hosts *hosts, struct error *error);
 
-/* One host a line: NAME, NAME:SLOTS or NAME slots=SLOTS, with the same ranges; # starts a comment.
- * `path` is for messages, which have the line behind it. Otherwise as hosts_parse_list. */
+/* Works like hosts_parse_list, but each line is NAME, NAME:SLOTS or NAME slots=SLOTS. A # starts a
+ * comment. Error messages begin with `path` and the line number. */
 int hosts_parse_file(const char *text, size_t size, const char *path, struct hosts *hosts,
                      struct error *error);
 int hosts_read_file(const char *path, struct hosts *hosts, struct error *error);
 
-/* "n0:2,n1" (what hosts_parse_list reads), the caller's to free(). NULL: out of memory. */
+/* Formats the list as "n0:2,n1". The caller frees the text. Returns NULL if out of memory. */
 char *hosts_text(const struct hosts *hosts);
 
-/* Slots of all together. */
+/* Returns the total number of slots. */
 uint32_t hosts_slots(const struct hosts *hosts);
 
-/* The same of a list as hosts_parse_list reads it; one without slots counts `otherwise`. */
+/* Totals the slots of a list in text form. A host without a slot count adds `otherwise`. */
 int hosts_text_slots(const char *text, uint32_t otherwise, uint32_t *slots, struct error *error);
 
-/* Hosts without slots get the rank_count ranks in equal parts, rounded up. */
+/* Sets each missing slot count to rank_count divided by the number of all hosts, rounded up. */
 void hosts_fill_slots(struct hosts *hosts, uint32_t rank_count);
 
 void hosts_clear(struct hosts *hosts);

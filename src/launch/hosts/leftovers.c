@@ -1,6 +1,7 @@
-/* leftovers.c - reads the environment of every process in /proc. What a process does to its own
- * environment later does not show there, so the launcher, which only hands the variables down, is
- * not found; the processes of other users cannot be read, and are none of ours. */
+/* leftovers.c - reads the environment of every process in /proc.
+ *
+ * /proc shows only the initial environment. The launcher sets the variables after it starts, so it
+ * never matches. Other users' processes are unreadable, but cannot belong to the task. */
 #include "leftovers.h"
 
 #include <dirent.h>
@@ -58,7 +59,7 @@ static bool is_meant(const struct leftover_choice *choice, pid_t pid, char *pair
     return true;
 }
 
-/* The calling process and those above it. */
+/* The list includes the calling process. */
 static int find_ancestors(pid_t *ancestors)
 {
     int count = 0;
@@ -89,7 +90,7 @@ int leftovers_find(const struct leftover_choice *choice, struct leftover **list)
     *list = malloc(MAX_LEFTOVERS * sizeof **list);
     bool works = table && pairs && *list;
     while (works && count < MAX_LEFTOVERS && (entry = readdir(table)) != NULL) {
-        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10); /* 0: what is no process */
+        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10); /* 0 if the entry is not a process */
         if (pid > 0 && !is_among(pid, ancestors, above) &&
             is_meant(choice, pid, pairs, &(*list)[count]))
             count++;
@@ -100,8 +101,8 @@ int leftovers_find(const struct leftover_choice *choice, struct leftover **list)
     return works ? count : -1;
 }
 
-/* A program may have taken the variables from what it started, and a keeper of commands that is
- * killed first would leave those behind, so that nobody would find them any more. */
+/* Signals the descendants of the listed processes. A descendant may lack the task's variables, so
+ * it could not be found once its parent is dead. */
 static void kill_below(const struct leftover *list, int count, int signal)
 {
     pid_t ancestors[MAX_ANCESTORS];

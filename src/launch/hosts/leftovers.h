@@ -1,5 +1,5 @@
-/* leftovers.h - the processes of a task on this host, told by the variables ONWARD_TASK, ONWARD_DIR
- * and ONWARD_INCARNATION that they were started with. */
+/* leftovers.h - finds and signals a task's processes on this host. They are recognised by
+ * ONWARD_TASK, ONWARD_DIR and ONWARD_INCARNATION in their initial environment. */
 #ifndef LAUNCH_LEFTOVERS_H
 #define LAUNCH_LEFTOVERS_H
 
@@ -12,20 +12,20 @@ struct leftover {
     const char *kind; /* member, daemon (of mpirun, or mpirun itself) or other */
 };
 
-/* Which processes are meant. */
+/* A filter for processes. */
 struct leftover_choice {
     const char *task, *base; /* as in ONWARD_TASK and ONWARD_DIR */
-    int64_t before;          /* of older incarnations alone; 0: of any */
-    pid_t pid;               /* this process alone; 0: all */
+    int64_t before;          /* matches only incarnations below this; 0 matches all */
+    pid_t pid;               /* matches only this process; 0 matches all */
 };
 
-/* All that are meant, but never the calling process or one that it descends from; *list is the
- * caller's to free(). Returns how many, or -1 when the process table cannot be read. */
+/* Lists the matching processes, except the caller and its ancestors. The caller frees *list.
+ * Returns their number, or -1 if the process table cannot be read. */
 int leftovers_find(const struct leftover_choice *choice, struct leftover **list);
 
-/* Signals them; SIGKILL and SIGTERM again and again until none is left, at most limit_s, and these
- * go to all that is below them as well, unless one process alone is meant.
- * *signalled: how many there were. Returns how many are left, or -1 as above. */
+/* Signals the matching processes, and stores their number in *signalled. SIGKILL and SIGTERM are
+ * repeated until no process is left or limit_s is over. These two signals also go to all
+ * descendants, unless choice->pid is set. Returns how many processes are left, or -1 as above. */
 int leftovers_signal(const struct leftover_choice *choice, int signal, double limit_s,
                      int *signalled);
 

@@ -1,5 +1,5 @@
-/* places.c - asks the hosts by onward-host, through the agent, all at once. An answer is the line
- * of JSON in what comes back; anything else is a reason not to use the host. */
+/* places.c - runs onward-host on all hosts at once, through the agent. A host answers with one line
+ * of JSON; a host without such an answer is not used. */
 #include "places.h"
 
 #include <arpa/inet.h>
@@ -16,13 +16,13 @@
 
 enum { NUMBER_BYTES = 24, MAX_BITS = 32, NOT_EXECUTED = 127, KILL_ARGUMENTS = 8 };
 
-/* What ssh says of a name that no host has. */
+/* These parts of ssh's messages tell an unknown host name from a temporary DNS failure. */
 static const char unresolved[] = "Could not resolve hostname", for_now[] = "Temporary failure";
 
 bool places_is_local(const char *host)
 {
     char own[HOSTS_NAME_BYTES] = "";
-    const char *node = getenv("SLURMD_NODENAME"); /* Slurm may have a name of its own for it */
+    const char *node = getenv("SLURMD_NODENAME"); /* Slurm's name may differ from the kernel's. */
     if (!strcmp(host, "localhost") || !strncmp(host, "127.", 4) || (node && !strcmp(node, host)))
         return true;
     gethostname(own, sizeof own - 1);
@@ -33,7 +33,7 @@ bool places_is_local(const char *host)
 
 int places_open(struct places *places, const struct hosts *hosts, struct error *error)
 {
-    /* Nobody is there to type a password: ssh is to say at once that a key is missing. */
+    /* Nobody can type a password, so ssh must fail at once if a key is missing. */
     if (places->agent && !strcmp(places->agent, "ssh"))
         places->agent = "ssh -o BatchMode=yes";
     places->count = hosts->count;
@@ -180,8 +180,8 @@ static bool is_wanted(const struct place *place)
     return !place->retired && !place->drained;
 }
 
-/* Runs onward-host with these arguments on all; one call more than hosts is for this machine, where
- * that is none of them. NULL: out of memory. */
+/* Runs onward-host with these arguments on every host. here_too adds a call for this machine if it
+ * is not listed. Returns NULL if out of memory. */
 static struct agent_call *ask(const struct places *places, const char *const *arguments,
                               uint32_t argument_count, enum agent_patience patience, bool here_too,
                               uint32_t *count)
@@ -213,7 +213,7 @@ static struct agent_call *ask(const struct places *places, const char *const *ar
     return NULL;
 }
 
-/* The object in what a call brought back, or NULL. */
+/* Returns the first JSON object in the call's output, or NULL. */
 static json_t *answer_of(const struct agent_call *call)
 {
     const char *line = call->output;
@@ -302,7 +302,7 @@ static void judge(const struct places *places, struct place *place, const struct
     json_decref(answer);
 }
 
-/* A name that several hosts would have is of no use. */
+/* An own name that also matches another host cannot identify this one. */
 static bool is_ambiguous(const struct places *places, const struct place *place)
 {
     for (uint32_t i = 0; i < places->count; i++)
@@ -366,7 +366,8 @@ int places_usable(const struct places *places, struct hosts *hosts, struct error
     return ONWARD_OK;
 }
 
-/* The arguments of a kill; options: two at most with their values, then NULL. Returns how many. */
+/* Builds the arguments of `onward-host kill` and returns their number. `options` is
+ * NULL-terminated, and holds at most two options with their values. */
 static uint32_t kill_arguments(const struct places *places, const char *const *options,
                                const char *arguments[KILL_ARGUMENTS])
 {
@@ -411,7 +412,7 @@ uint32_t places_sweep(struct places *places, int64_t before, bool clean, char *t
     return silent;
 }
 
-/* A kill on one host, after which nothing that it was meant for is left there. */
+/* Runs `onward-host kill` on one host. Returns true if no matching process is left. */
 static bool kill_by(const struct places *places, const char *host, const char *const *options)
 {
     const char *command[KILL_ARGUMENTS + 2] = {places->program};
@@ -447,8 +448,8 @@ bool places_clear(const struct places *places, const char *host, int64_t incarna
     return kill_by(places, host, options);
 }
 
-/* Has the place an address in that network? A network in which two hosts have the same address is
- * not one that joins them (a bridge of containers, for one). */
+/* Returns whether the host has an address in this network. If two hosts have the same address, as
+ * on a container bridge, the network does not connect them. */
 static bool is_in(const struct place *place, struct place_address network, bool same_allowed)
 {
     for (uint32_t i = 0; i < place->address_count; i++) {

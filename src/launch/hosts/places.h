@@ -1,5 +1,5 @@
-/* places.h - the hosts of a task as the launcher knows them: which can be used now, why others
- * cannot, and that nothing of the task is left on any of them. */
+/* places.h - probes a task's hosts, and cleans up the task's processes on them. A place is the
+ * launcher's record of one host: whether it is usable, and if not, why. */
 #ifndef LAUNCH_PLACES_H
 #define LAUNCH_PLACES_H
 
@@ -14,119 +14,119 @@ enum {
     PLACES_JOB_BYTES = 64
 };
 
-/* An IPv4 address of a host and its network, in the byte order of this machine. */
+/* An IPv4 address and its netmask, in host byte order. */
 struct place_address {
     uint32_t address, mask;
 };
 
 struct place {
     struct host host;
-    uint32_t listed_slots;           /* as the list says, whoever asked for more since */
-    char own_name[HOSTS_NAME_BYTES]; /* as it calls itself, where that is another; "": not known */
+    uint32_t listed_slots;           /* the count in the host list; host.slots may have grown */
+    char own_name[HOSTS_NAME_BYTES]; /* the name the host reports; "" if the same or unknown */
     bool is_local;
-    bool usable;                /* at the last probe */
-    bool is_unknown;            /* it did not answer, and the agent does not know its name */
-    bool is_blind;              /* it answered, and does not see the run directory */
+    bool usable;                /* the result of the last probe */
+    bool is_unknown;            /* The agent could not resolve the host's name. */
+    bool is_blind;              /* The host answered, but does not see the run directory. */
     bool sees_lock;             /* The host sees this process's lock on the run directory. */
-    bool is_expected;           /* to answer the next one */
-    bool retired;               /* it was taken out of the list: never usable, but swept */
-    bool unlisted;              /* the same, but it is used where too few fit without it */
-    bool drained;               /* by the operator: as well, until it is asked for again */
-    bool returned;              /* it was not usable, and could be by now */
-    bool is_asked_for;          /* an operator named it, and is to hear if it cannot be used */
-    bool has_copies;            /* of the state, from a start that used it */
-    bool leaves;                /* the next start is to be without it; then it is let go */
-    char job[PLACES_JOB_BYTES]; /* of Slurm that it came with; "": with the task's own, if any */
-    char reason[PLACES_REASON_BYTES]; /* why not: "h1 does not answer ..." */
+    bool is_expected;           /* The host should answer, so even a quick probe waits for it. */
+    bool retired;               /* The host left the list. It is swept, but never used. */
+    bool unlisted;              /* The host left the list, but is used if slots are too few. */
+    bool drained;               /* The operator drained the host; it is unused until requested. */
+    bool returned;              /* The host was unusable, and has since answered again. */
+    bool is_asked_for;          /* The operator requested the host, and is told if it fails. */
+    bool has_copies;            /* The host was used, so it may hold copies of the state. */
+    bool leaves;                /* The next start omits the host, which is then released. */
+    char job[PLACES_JOB_BYTES]; /* the Slurm job that lent the host; "" if it is not lent */
+    char reason[PLACES_REASON_BYTES]; /* why the host is unusable, for the user */
     struct place_address addresses[PLACES_ADDRESSES];
     uint32_t address_count;
     uint32_t cores;
 };
 
 struct places {
-    const char *agent, *program; /* onward-host */
+    const char *agent, *program; /* program is the path of onward-host. */
     const char *task, *base, *local_directory;
     struct place *list;
     uint32_t count;
-    double limit_s; /* of a probe or sweep */
+    double limit_s; /* the time limit that probes, sweeps and kills pass to agent_run() */
 };
 
-/* Takes over the hosts, all usable so far; the other fields are the caller's to set. Without hosts
- * there are no places, and probe and sweep do nothing. */
+/* Copies the hosts and marks them usable. The caller sets the other fields of places. With no
+ * hosts, probes and sweeps do nothing. */
 int places_open(struct places *places, const struct hosts *hosts, struct error *error);
-/* Whether some place has a name that is none of a host, as the last probe found. */
+/* Returns whether the last probe failed to resolve any host name. */
 bool places_has_unknown(const struct places *places);
-/* Whether the agent is there, where some place is to be reached by it. */
+/* Checks that the agent is installed, unless all hosts are local. */
 int places_find_agent(const struct places *places, struct error *error);
 void places_close(struct places *places);
 
-/* One place more, or that place anew where there is one of its name. */
+/* Adds a place, or replaces the place of the same name. */
 int places_add(struct places *places, const struct place *place, struct error *error);
-/* The place that is meant by a name, that of the list or one that a person or a member gives the
- * host: the one of that very name, else one that it may mean; NULL: none. */
+/* Finds a place by its listed name or its own name, or returns NULL. An exact match wins over a
+ * match up to the first dot. */
 struct place *places_find(const struct places *places, const char *host);
-/* Whether a name means that place. */
+/* Returns whether `name` matches the place's listed name or its own name. */
 bool places_is(const struct place *place, const char *name);
-/* Whether it is in the list, used or not. */
+/* Returns whether the host is in the host list, even if it is unused. */
 bool place_is_listed(const struct place *place);
-/* Somebody names it, with that many slots; one that is in the list keeps as many as it had. It is
- * in the list again, and is to be asked where it was not usable. */
+/* Records a request for a known host, which becomes listed and undrained again. The request can
+ * lower the slot count only of a retired host. An unusable host is marked is_asked_for. */
 void places_ask_for(struct places *places, const struct host *host);
-/* That host is not to be used any more. */
+/* Stops using the host. Sweeps still include it. */
 void places_retire(struct places *places, const char *host);
-/* Of those that can be used, such as are not in the list any more are used where the others have
- * fewer slots than that alone. Returns how many slots can be used. */
+/* Marks unlisted hosts unusable, provided that the listed hosts have least_slots usable slots.
+ * Returns the number of usable slots. */
 uint32_t places_spare_unlisted(struct places *places, uint32_t least_slots);
-/* A start goes on without those that it spared. */
+/* Retires the unlisted hosts that the next start does not use. */
 void places_retire_unlisted(struct places *places);
-/* Forgets it: it is not even swept. */
+/* Forgets the host, so that even sweeps skip it. */
 void places_remove(struct places *places, const char *host);
-/* An operator drained that host, or asks for it again; by the name that it or the list gives it. */
+/* Marks a host as drained or undrained, by its listed name or its own name. */
 void places_drain(struct places *places, const char *host, bool drained);
 
-/* Asks every host, at most limit_s, and kills what incarnations before `incarnation` left there.
- * Without patience, hosts that take much longer than half of the others count as dead, unless they
- * are expected to answer. Returns how many slots can be used. */
+/* Probes every host, and kills the processes of earlier incarnations there. Unless `patient` is
+ * set, hosts much slower than the median count as dead (AGENT_QUICK). Returns the number of usable
+ * slots. */
 uint32_t places_probe(struct places *places, int64_t incarnation, bool patient);
 
-/* The hosts that can be used, in order; the caller's to clear. */
+/* Lists the usable hosts in order. The caller clears hosts. */
 int places_usable(const struct places *places, struct hosts *hosts, struct error *error);
 uint32_t places_count_usable(const struct places *places);
 
-/* Kills every process of the task on every host and here, at most limit_s; `clean`: and removes its
- * copies of the state there. `before` above 0: those of older incarnations alone, and no copies.
- * Returns how many hosts did not answer, with the names of the first of them in text. */
+/* Kills the task's processes on every host and on this machine. `clean` also removes the copies of
+ * the state. A positive `before` kills only earlier incarnations, and overrides `clean`. Returns
+ * how many hosts did not confirm success; text receives as many of their names as fit. */
 uint32_t places_sweep(struct places *places, int64_t before, bool clean, char *text,
                       size_t text_bytes);
 
-/* Kills what incarnations before `incarnation` left on a host that this one does not use, and
- * removes the task's copies of its state there, at most limit_s. mpirun itself may run there. False
- * when the host is not known or did not say so. */
+/* Cleans a host that `incarnation` does not use: kills earlier incarnations and removes the copies
+ * of the state. The current mpirun may run there, and is spared. Returns false if the host is
+ * unknown or does not confirm success. */
 bool places_clear(const struct places *places, const char *host, int64_t incarnation);
 
-/* Kills one process of the task on a host, at most limit_s. False when the host is not known or did
- * not say that the process is gone. */
+/* Kills one process of the task. Returns false if the host is unknown or does not confirm that the
+ * process is gone. */
 bool places_kill(const struct places *places, const char *host, int32_t pid);
 
-/* Puts "ADDRESS/BITS ADDRESS/BITS ..." into the addresses of the place; what is no such pair, or
- * too much, is passed over. */
+/* Parses "ADDRESS/BITS ADDRESS/BITS ..." into place->addresses. Malformed and surplus entries are
+ * skipped. */
 void places_take_addresses(struct place *place, const char *text);
 
-/* NAME:SLOTS,... of those that an operator drained and may ask for again, with no more slots than
- * that; the caller's to free. NULL: out of memory. */
+/* Returns NAME:SLOTS,... for the drained hosts that the operator may request again, or NULL if out
+ * of memory. Each count is capped at most_slots. The caller frees the text. */
 char *places_drained(const struct places *places, uint32_t most_slots);
 
-/* NAME=OWN,... of those whose own name is another one; the caller's to free. NULL: out of memory.
- */
+/* Returns NAME=OWN,... for the hosts whose own name differs from the listed one, or NULL if out of
+ * memory. The caller frees the text. */
 char *places_names(const struct places *places);
 
-/* Why hosts cannot be used, of the first of them that cannot; "": all can. */
+/* Writes the reasons of the first few unusable hosts into text, or "" if there are none. */
 void places_reasons(const struct places *places, char *text, size_t text_bytes);
 
 /* The networks that all usable hosts share, as ADDRESS/BITS,...; "" where that is not known. */
 void places_subnets(const struct places *places, char *text, size_t text_bytes);
 
-/* Is it this machine? */
+/* Returns whether the name refers to this machine. */
 bool places_is_local(const char *host);
 
 #endif

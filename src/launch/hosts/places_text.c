@@ -1,5 +1,4 @@
-/* places_text.c - what is said of the places: to members and verbs in their environment, to people
- * in a line. */
+/* places_text.c - formats places for environment variables and for messages to the user. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,18 +1,19 @@
-/* rank_main.c - onward-rank: the program of one rank, under mpirun. Only the parent of a process
- * learns how it ended, and mpirun does not say.
+/* rank_main.c - onward-rank: runs the program of one rank under mpirun. Only the parent of a
+ * process learns how it ended, and mpirun does not pass that on.
  *
  *     onward-rank [--elastic] PROGRAM [ARGUMENT...]
  *     onward-rank --spawned FILE ARGV...              as MPI_Comm_spawn starts it; see spawned.h
  *
- * It is two processes. The outer one is what mpirun knows: it hands signals on, and ends as the
- * program ended. The inner one is the program's parent and has its own session. So it survives a
- * kill of the outer process group, cleans up, and reports how the program ended (rank_report.h).
+ * onward-rank is two processes. mpirun sees the outer one, which forwards signals and exits with
+ * the program's status. The inner one is the program's parent and has its own session. So it
+ * survives a kill of the outer process group, cleans up, and reports how the program ended
+ * (rank_report.h).
  *
- * A program that does not use libonward knows nothing of onward. All that it starts stays below the
- * inner process (PR_SET_CHILD_SUBREAPER) and is killed when the program has ended, or the outer
- * process, or mpirun's daemon. ONWARD_RESTART_CMD, where it is not empty, is run by the shell in
- * its place. The launcher requests a stop with SIGUSR2, which mpirun forwards to all ranks. The
- * program receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
+ * A program that does not use libonward has its orphans adopted by the inner process
+ * (PR_SET_CHILD_SUBREAPER). All its descendants are killed when the program, the outer process or
+ * mpirun's daemon ends. A non-empty ONWARD_RESTART_CMD is run by the shell instead of the program.
+ * The launcher requests a stop with SIGUSR2, which mpirun forwards to all ranks. The program
+ * receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
  *
  * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
  * the program leaves behind are not killed. */

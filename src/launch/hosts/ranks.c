@@ -1,4 +1,4 @@
-/* ranks.c - see ranks.h. A rank whose line is not whole yet has not reported it. */
+/* ranks.c - see ranks.h. A line without a newline is still being written, and is ignored. */
 #include "ranks.h"
 
 #include <dirent.h>

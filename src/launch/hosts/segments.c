@@ -1,6 +1,7 @@
-/* segments.c - finds the segments first, then looks through all processes: whoever made one before
- * has it open or mapped for as long as it lives. It is opened, then mapped, then closed; so what a
- * process has open is looked at before what it has mapped. */
+/* segments.c - lists the segments first, then searches all processes for users of them.
+ *
+ * A living owner always has its segment open or mapped: it opens, maps, then closes the file.
+ * Checking descriptors before mappings therefore cannot miss an owner. */
 #include "segments.h"
 
 #include <dirent.h>
@@ -30,7 +31,8 @@ struct segments {
     uint32_t count, used;
 };
 
-/* Of this host: another that shares the memory has processes that are not seen here. */
+/* Accepts only this host's segments. Another host may share /dev/shm, and its processes are
+ * invisible here. */
 static bool is_ours(const char *name)
 {
     char host[HOST_NAME_MAX + 1] = "";

@@ -1,7 +1,7 @@
-/* session.h - a directory of its own for each mpirun's session files.
+/* session.h - gives each mpirun a private directory for its session files.
  *
- * PRRTE names them by its process number below /tmp and leaves them there when it is killed; a
- * later mpirun that gets the same number refuses to start. */
+ * By default PRRTE keeps these files in /tmp under its PID, and leaves them there when killed. A
+ * later mpirun with the same PID then refuses to start. */
 #ifndef LAUNCH_SESSION_H
 #define LAUNCH_SESSION_H
 
@@ -17,7 +17,7 @@ int session_renew(char path[SESSION_PATH_BYTES], struct error *error);
  * daemons. */
 void session_remove_strays(void);
 
-/* Removes it with all that is in it; "" is allowed, and what path is then. */
+/* Removes the directory tree and sets path to "". Does nothing if path is already empty. */
 void session_remove(char path[SESSION_PATH_BYTES]);
 
 #endif
