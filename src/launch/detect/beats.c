@@ -1,6 +1,8 @@
-/* beats.c - the members as their heartbeats tell of them: a bounded array, found by host and
- * process through a hash table of twice its size. Nothing is taken out before the next incarnation;
- * who is gone is marked, so that a beat that comes late does not bring it back. */
+/* beats.c - tracks the members by their heartbeats, in a fixed array with a hash index on host and
+ * process ID.
+ *
+ * Entries stay until the next incarnation. A member that is gone is only marked, so that a late
+ * heartbeat cannot bring it back. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +13,7 @@
 /* After this many detection periods, a slow member no longer excuses an unnoticed loss. */
 enum { OVERDUE_DETECTIONS = 10 };
 
-/* Of one pause of the launcher that counts as silence: this part of detect_s. */
+/* A pause of the launcher counts as silence only up to this fraction of detect_s. */
 static const double counted_share = 0.25;
 
 struct beats *beats_create(const struct beats_settings *settings)
@@ -70,7 +72,7 @@ static const struct entry *next_of_host(const struct beats *beats, const char *h
     return next != 0 ? &beats->entries[next - 1] : NULL;
 }
 
-/* The entry of the beat's process, a new one where there is none; NULL: one too many. */
+/* Finds or creates the entry of the heartbeat's process. Returns NULL if the table is full. */
 static struct entry *find(struct beats *beats, const struct beat *beat, bool *is_new)
 {
     uint32_t slot = hash(beat->host, beat->pid) % BEATS_SLOTS;
@@ -227,9 +229,9 @@ static double earlier(double a, double b)
     return a < b ? a : b;
 }
 
-/* What came meanwhile waits in the socket and is taken next. Only where members were held up as
- * well, or the socket was full, is a member that lives not heard, and such pauses are long. If
- * short ones were excused too, a launcher whose every turn is slow would find nobody. */
+/* Heartbeats queue in the socket during a pause. A live member goes unheard only in a long pause,
+ * when it was paused too or the socket filled up. Short pauses are not excused, or a launcher that
+ * is always slow would never detect silence. */
 void beats_excuse(struct beats *beats, double pause_s, double now_s)
 {
     double excused_s = pause_s - counted_share * beats->settings.detect_s;
@@ -246,7 +248,7 @@ void beats_excuse(struct beats *beats, double pause_s, double now_s)
     }
 }
 
-/* All entries are searched only if the host and the process do not lead to the member. */
+/* Tries the fast lookup by host and process ID before searching all entries. */
 void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t pid)
 {
     const struct entry *known = find_process(beats, host, (int32_t)pid);
@@ -336,8 +338,8 @@ struct beats_finding beats_make_finding(const struct beats *beats, enum beats_ki
     return finding;
 }
 
-/* When the host of the silent entry last said anything. The members of a host that dies fall silent
- * within one pause between two beats; detect_s / 2 is four of them. */
+/* Decides whether one member is silent, or its whole host. The members of a dead host fall silent
+ * within one heartbeat interval, and detect_s / 2 spans four intervals. */
 static enum beats_kind judge_host(const struct beats *beats, const struct entry *silent,
                                   double now_s)
 {
@@ -348,12 +350,12 @@ static enum beats_kind judge_host(const struct beats *beats, const struct entry 
             newest_s = entry->beat_s;
     double silent_s = now_s - newest_s, detect_s = beats->settings.detect_s;
     return silent_s > detect_s       ? BEATS_SILENT_HOST
-           : silent_s > detect_s / 2 ? BEATS_NOTHING /* soon to be seen */
+           : silent_s > detect_s / 2 ? BEATS_NOTHING /* too early to tell */
                                      : BEATS_SILENT;
 }
 
-/* While the disk is full nobody can read which members were lost; an epoch that it is not in tells
- * it too. */
+/* Losses cannot be logged while the disk is full. A silent member in an older epoch than the
+ * controller's is then taken as already lost. */
 static bool is_left_out(const struct beats *beats, const struct entry *silent)
 {
     return beats->telling.disk_errno != 0 && silent->beat.epoch > 0 &&

@@ -1,14 +1,14 @@
-/* beats.h - who of the task is silent, and who hangs, by the heartbeats of its members.
+/* beats.h - finds silent and hanging members from their heartbeats.
  *
  * Four things can be found:
- *     silent       a member said nothing for detect_s, although it had not said that it leaves
- *     silent host  all members of another host did
+ *     silent       a member sent no heartbeat for detect_s, and had not announced its exit
+ *     silent host  all members of another host are silent
  *     hang         a member's heartbeats come, but its main thread has been in the program's step
  *                  for hang_s, in which no worker of the lineup moved and some waited for it
- *     stuck        every worker has been in the program for hang_s, which was given: nobody knows
- *                  who hangs
- * Whoever calls deals with it and says so (beats_forget, beats_defer, beats_killed). Time is passed
- * in. */
+ *     stuck        every worker has been in the program for an explicit hang_s, so no single worker
+ *                  can be blamed
+ * The caller handles each finding, then calls beats_forget, beats_defer, beats_missing or
+ * beats_killed. This module reads no clock: the caller passes the time in. */
 #ifndef LAUNCH_BEATS_H
 #define LAUNCH_BEATS_H
 
@@ -20,7 +20,7 @@ struct beats;
 
 struct beats_settings {
     double detect_s;
-    double hang_s;    /* 0: never; below 0: at least a minute and 20 of the longest steps seen */
+    double hang_s;    /* 0: no limit; negative: 20 times the longest step, at least 60 s */
     const char *host; /* of the launcher; copied */
 };
 
@@ -33,42 +33,41 @@ struct beats_finding {
     int32_t pid;
     int32_t rank;   /* the rank in the lineup, or -1 */
     int64_t step;   /* the step that the member is in, or begins next */
-    double limit_s; /* that was exceeded */
+    double limit_s; /* the limit that was exceeded */
     /* beats_find_late sets the time after which the worker is killed; 0 means never. */
     double kill_s;
     bool is_local; /* on the launcher's host */
-    bool again;    /* it was killed before, and did not go */
+    bool again;    /* The process was already killed or found missing. */
     char host[BEAT_HOST_BYTES];
 };
 
 struct beats *beats_create(const struct beats_settings *settings); /* NULL: out of memory */
 void beats_destroy(struct beats *beats);
 
-/* A new incarnation: forgets all members, and takes no others' beats. */
+/* Forgets all members. Only heartbeats of the given incarnation are accepted from now on. */
 void beats_begin(struct beats *beats, int64_t incarnation);
 
 /* Shortens the limit for a hanging worker, regardless of hang_s. This is for a task that was asked
  * to stop. */
 void beats_hurry(struct beats *beats, bool hurries);
 
-/* One beat, its token checked. Of another incarnation, older than the newest of its process, or of
- * one too many: ignored. */
+/* Records a heartbeat whose token the caller has checked. The heartbeat is ignored if it is out of
+ * order, belongs to another incarnation, or the table is full. */
 void beats_take(struct beats *beats, const struct beat *beat, double now_s);
 
-/* A member is there, on a host that is heard, and may never have said anything: it ended before its
- * first beat, say. It has detect_s for that from now on. */
+/* Registers a member that may have died before its first heartbeat. An unknown member counts as
+ * silent after detect_s from now. */
 void beats_expect(struct beats *beats, const char *host, int32_t pid, int64_t epoch, double now_s);
 
-/* The launcher did not listen for so long: of that no more than a quarter of detect_s counts as
- * silence. What came meanwhile is to be taken after this, and before the next finding. */
+/* Discounts a pause in which the launcher did not listen. At most a quarter of detect_s counts as
+ * silence. Read the queued heartbeats after this call and before beats_find. */
 void beats_excuse(struct beats *beats, double pause_s, double now_s);
 
-/* MPI noticed itself that the member is lost. Its process may have stopped before it could say in a
- * beat which member it is: host and pid tell it as well (pid 0: not known). */
+/* Records a logged loss. host and pid identify a process that died before a heartbeat carried its
+ * member ID. pid is 0 if unknown. */
 void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t pid);
 
-/* The next finding; BEATS_NOTHING when all is well. The same one comes back until it is dealt with.
- */
+/* Returns the next finding, or BEATS_NOTHING. A finding repeats until the caller has handled it. */
 struct beats_finding beats_find(const struct beats *beats, double now_s);
 
 /* Finds a worker that deserves a warning because its step takes much longer than earlier steps.
@@ -83,19 +82,20 @@ bool beats_workers_work(const struct beats *beats, double now_s);
  * limit. */
 bool beats_await_step(const struct beats *beats, double now_s);
 
-/* The newest of what controllers told, in beats, of how the task stands. */
+/* The newest status update that a controller announced in a heartbeat. */
 struct beats_telling {
-    double when_s;  /* 0: none did yet */
-    int disk_errno; /* why it is not in the run directory; 0: it is */
+    double when_s;  /* when the update came, or 0 if none has */
+    int disk_errno; /* errno of the controller's status write, or 0 */
 };
 struct beats_telling beats_telling(const struct beats *beats);
 
-/* Do the others know that this process is lost, and go on without it? */
+/* Returns true if the other members know that this process is lost. */
 bool beats_is_lost(const struct beats *beats, const char *host, int32_t pid);
-/* Did the host have members, and are all of them lost? */
+/* Returns true if all members of the host are gone, and at least one was lost. */
 bool beats_are_lost(const struct beats *beats, const char *host);
 
-/* Has this process been in an epoch, or was it killed for its silence? */
+/* Returns true if the process has been in an epoch, was killed by the detector, or was found
+ * missing. */
 bool beats_is_accounted(const struct beats *beats, const char *host, int32_t pid);
 /* Returns true if a heartbeat of this process has arrived. */
 bool beats_knows(const struct beats *beats, const char *host, int32_t pid);
@@ -110,28 +110,30 @@ int64_t beats_epoch(const struct beats *beats);
  * wait there have received any news of that process. */
 double beats_idle_s(const struct beats *beats, const char *host, int32_t pid, double now_s);
 
-/* Has every member that is not lost said that it leaves? */
+/* Returns true if every surviving member has announced its exit. */
 bool beats_have_left(const struct beats *beats);
 
-/* The newest step that a member has the state of; -1: none. */
+/* Returns the newest step that any member has completed, or -1. */
 int64_t beats_newest_step(const struct beats *beats);
 
-/* Did any member on that host say anything at that time or later? */
+/* Returns true if a heartbeat came from the host at since_s or later. */
 bool beats_heard(const struct beats *beats, const char *host, double since_s);
-/* Its process is gone. */
+/* Stops watching a process that is gone. */
 void beats_forget(struct beats *beats, uint32_t index);
-/* It has a reason to be silent, and detect_s more. */
+/* Gives another detect_s to a process with a reason for its silence, such as a debugger. */
 void beats_defer(struct beats *beats, uint32_t index, double now_s);
-/* It was killed, and has detect_s to be gone: from beats_lost or its next finding. */
+/* Records a kill. The finding repeats after detect_s, unless beats_lost is called first. */
 void beats_killed(struct beats *beats, uint32_t index, double now_s);
-/* Its process was gone when it was to be killed: it has detect_s to be missed. */
+/* Records that the process was gone before it could be killed. MPI gets detect_s to report the
+ * loss. */
 void beats_missing(struct beats *beats, uint32_t index, double now_s);
 /* Applies beats_missing to every member of a silent host. */
 void beats_host_missing(struct beats *beats, const char *host, double now_s);
-/* Have all others been speaking for detect_s? A loss is noticed late where one of them holds the
- * others up. */
+/* Returns true if all remaining members have sent heartbeats steadily for detect_s. A stalled
+ * member can keep the others from noticing a loss. */
 bool beats_are_settled(const struct beats *beats, double now_s);
-/* Has its process been missing for so long that whatever holds others up is no reason? */
+/* Returns true if the process has been missing for too long for a stalled member to explain the
+ * unnoticed loss. */
 bool beats_is_overdue(const struct beats *beats, uint32_t index, double now_s);
 
 #endif

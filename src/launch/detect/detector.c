@@ -207,7 +207,7 @@ static bool leaves_to_mpi(const struct detector *detector, const struct beats_fi
            (!finding->again || beats_workers_work(detector->beats, clock_now_s()));
 }
 
-/* False when the finding cannot be dealt with: *cause says why. */
+/* Returns false, and fills cause, if only a restart of mpirun can resolve the finding. */
 static bool deal_with(struct detector *detector, const struct beats_finding *finding,
                       const struct run_status *status, char *cause, size_t cause_bytes)
 {
@@ -405,8 +405,8 @@ void detector_listen(struct detector *detector)
     hear(detector);
 }
 
-/* A dead host sends no exit notices, so all its lost processes share one wait. The wait ends
- * with mpirun, because it would then delay the restart. */
+/* A dead host sends no exit notices, so all its lost processes share one wait. The wait ends when
+ * mpirun exits, so that it does not delay the restart. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
                                               int64_t pid, struct child *mpirun)
 {

@@ -1,7 +1,8 @@
-/* detector.h - the failure detector: hears the members' heartbeats (listen.h), finds who is silent
- * or hangs (beats.h), and kills it, so that its death reaches the others through MPI and they go on
- * without it. What cannot be killed, a whole host that is silent, and workers of which nobody knows
- * which one hangs are a reason to take mpirun down and start it again. */
+/* detector.h - the failure detector. It receives heartbeats (listen.h) and kills silent or hanging
+ * members (beats.h). MPI then reports the loss, and the other members continue.
+ *
+ * Three findings need a restart of mpirun: a process that cannot be killed, a silent host, and a
+ * hang of all workers. */
 #ifndef LAUNCH_DETECTOR_H
 #define LAUNCH_DETECTOR_H
 
@@ -16,9 +17,9 @@ struct detector_settings {
     struct rundir *rundir;
     bool hears_nobody; /* the program does not use libonward */
     bool is_local;     /* all members run on this host */
-    bool awaits_mpi;   /* MPI may go on without a silent host, and gets detect_s more for that */
-    /* Kills a process on another host, in bounded time (everything waits for it); false when that
-     * could not be done. NULL: there is no means to. */
+    bool awaits_mpi;   /* MPI may survive a silent host, and gets another detect_s to do so. */
+    /* This optional callback kills a process on another host, and returns false on failure. It
+     * blocks the launcher, so it needs a time limit. */
     bool (*kill_on_host)(void *context, const char *host, int32_t pid);
     void *context;
 };
@@ -31,23 +32,23 @@ struct detector {
     bool is_stuck;               /* mpirun is taken down since no worker comes back from its step */
     struct process_exit culprit; /* the process whose end took mpirun down; ended_s 0: none */
     double heard_s;              /* when the detector last listened in this incarnation, or 0 */
-    double unheard_s; /* when to see which hosts were never heard; 0: no epoch is to be seen */
+    double unheard_s; /* when to check for hosts without heartbeats; 0: no check is due */
     double untold_s;  /* when detector_await_end last waited in vain */
     int64_t incarnation;
-    json_t *unheard; /* {HOST: true} of those that a warning named in this incarnation */
+    json_t *unheard; /* {HOST: true} for each host warned about in this incarnation */
 };
 
-/* Hands down to the members where heartbeats go and how often. Without it (zeroed, with the
- * listener's fd at -1) detector_close may be called. */
+/* Opens the socket, and exports the heartbeats' address and timing to the members. detector_close
+ * is safe without this call if the struct is zeroed and listener.fd is -1. */
 int detector_open(struct detector *detector, const struct detector_settings *settings,
                   struct error *error);
 void detector_begin(struct detector *detector, int64_t incarnation);
-/* A start was given up, and the next one has the same incarnation. The end of its processes must
- * not be taken for a failure of that next start. */
+/* Ignores the processes of an abandoned start from now on. The next start has the same incarnation,
+ * so their exits would otherwise count as its failures. */
 void detector_disown(struct detector *detector);
 
-/* Hears, judges and kills. True when mpirun has to be taken down: *cause says why. status: where
- * the task stands, for the event log. */
+/* Reads heartbeats and kills silent or hanging members. Returns true, and fills cause, if mpirun
+ * must be killed. status supplies the epoch and step for the event log. */
 bool detector_look(struct detector *detector, const struct run_status *status, char *cause,
                    size_t cause_bytes);
 
@@ -63,12 +64,13 @@ void detector_listen(struct detector *detector);
  * the notice arrives. */
 const struct process_exit *detector_await_end(struct detector *detector, const char *host,
                                               int64_t pid, struct child *mpirun);
-/* Whether all members of the host are lost, and no parent was left there to tell how they ended. */
+/* Returns true if the host's members are lost and an exit notice is missing, which suggests that
+ * the host died. */
 bool detector_lost_host(const struct detector *detector, const char *host);
 
-/* Was that host, as its members tell, alive within half of detect_s before then? */
+/* Returns true if the host's last heartbeat came no earlier than half of detect_s before then_s. */
 bool detector_heard(const struct detector *detector, const char *host, double then_s);
-/* A line of the event log. */
+/* Call this for each logged event, so that the detector learns of epochs and losses. */
 void detector_event(struct detector *detector, const json_t *event);
 
 void detector_close(struct detector *detector);

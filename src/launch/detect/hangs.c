@@ -69,7 +69,8 @@ static double limit_s(struct limit limit, const struct lineup_view *view)
     return fmax(limit.least_s, limit.steps * (double)view->longest_ms / 1e3);
 }
 
-/* The final work writes results, and nothing is gained by ending it early. */
+/* A stopping task's final work gets the longer hurried limit, because that work writes the
+ * results. */
 static double hang_limit_s(const struct beats *beats, const struct lineup_view *view)
 {
     double given_s = beats->settings.hang_s;
@@ -79,7 +80,8 @@ static double hang_limit_s(const struct beats *beats, const struct lineup_view *
     return beats->hurries ? fmin(usual_s, hurried_s) : usual_s;
 }
 
-/* The first worker that is in its step, or, where a limit was given, in its final work. */
+/* Finds the first worker that is in its step. With is_given, a worker in its final work counts
+ * too. */
 static struct beats_finding find_in_step(const struct beats *beats, enum beats_kind kind,
                                          double hang_s, bool is_given)
 {

@@ -1,4 +1,4 @@
-/* listen.c - the socket, its addresses, and the token, which the kernel's random numbers make. */
+/* listen.c - see listen.h. */
 #include "listen.h"
 
 #include <arpa/inet.h>
@@ -24,7 +24,8 @@ static int open_loopback(struct listener *listener)
     return is_bound ? AF_INET : -1;
 }
 
-/* For both families where there is IPv6, else for IPv4. Returns the family, or -1 with errno. */
+/* Binds to all IPv6 and IPv4 addresses, or to IPv4 alone if that fails. Returns the family, or -1
+ * with errno. */
 static int open_everywhere(struct listener *listener)
 {
     struct sockaddr_in6 any6 = {.sin6_family = AF_INET6};
@@ -57,7 +58,7 @@ static bool read_port(const struct listener *listener, uint16_t *port)
     return true;
 }
 
-/* An address that reaches this machine from elsewhere. */
+/* Returns true if other hosts may be able to reach this address. */
 static bool is_useful(const struct ifaddrs *item, int family)
 {
     if (!item->ifa_addr || !(item->ifa_flags & IFF_UP) || (item->ifa_flags & IFF_LOOPBACK) ||
@@ -82,7 +83,7 @@ static void add_addresses(const struct ifaddrs *list, int family, struct beat_ta
     }
 }
 
-/* IPv4 first: the bound may cut the rest off. */
+/* IPv4 addresses come first, because the list is cut at BEAT_MAX_ADDRESSES. */
 static int fill_target(const struct listener *listener, int family, bool is_local,
                        struct beat_target *target)
 {

@@ -1,5 +1,5 @@
-/* unheard.h - the hosts of the task from which no heartbeat has come, although members of it run
- * there: beats.h knows only members that it heard. */
+/* unheard.h - finds hosts that run members but whose heartbeats never arrive. beats.h cannot find
+ * them, because it knows only the hosts that it has heard. */
 #ifndef LAUNCH_UNHEARD_H
 #define LAUNCH_UNHEARD_H
 
@@ -8,8 +8,8 @@
 
 enum { UNHEARD_BYTES = 256 };
 
-/* Puts those that are not in `told` yet, {HOST: true}, into it, and the names of the first few, as
- * "host h2", "hosts h2, h3 and 5 more", into text. Returns how many there are. */
+/* Adds the unheard hosts to `told` as {HOST: true}, and returns how many were new. Names the first
+ * few in text, as in "hosts h2, h3, h4 and 5 more". */
 uint32_t unheard_hosts(const struct run_members *members, const struct beats *beats, json_t *told,
                        char *text, size_t text_bytes);
 

@@ -8,8 +8,8 @@
  * If the answers differ from the guess, the launcher kills this start and makes another. Members of
  * the killed start may live for a moment longer, so the claim names the start that it is for.
  *
- * A program that does not use libonward waits for nothing: it is started when nothing of the
- * incarnation before can write its restart files any more. */
+ * A program without libonward cannot wait for the claim, so it is never started early. The
+ * previous incarnation might still be writing its restart files. */
 #include "early.h"
 
 #include "lost_hosts.h"

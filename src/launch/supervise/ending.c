@@ -1,4 +1,4 @@
-/* ending.c - the last words about a task, and those about one that had come to its end before. */
+/* ending.c - see ending.h. */
 #include "ending.h"
 
 #include <jansson.h>
@@ -140,7 +140,8 @@ void ending_tell_faults(const struct launch_options *options, const struct rundi
     }
 }
 
-/* With fewer steps than it has there is no way back for it. */
+/* Prints an error and returns true if --steps is below the step of the newest checkpoint. A task
+ * cannot go backward. */
 static bool is_beyond(const struct launch_options *options, const struct rundir *rundir,
                       const struct task_record *record)
 {

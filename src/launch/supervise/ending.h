@@ -1,4 +1,4 @@
-/* ending.h - what a task came to, in a line or as JSON. */
+/* ending.h - reports how a task ended, as a line of text or as JSON. */
 #ifndef LAUNCH_ENDING_H
 #define LAUNCH_ENDING_H
 
@@ -17,12 +17,12 @@ int ending_report(const struct launch_options *options, struct supervise_result 
 void ending_notify(struct notify *notify, const struct supervise_result *result, int exit_code);
 int ending_refuse(const struct error *error, struct notify *notify);
 
-/* A line for each rehearsed fault that did not happen since that incarnation. */
+/* Prints a line for each fault of --inject that has not happened since the given incarnation. */
 void ending_tell_faults(const struct launch_options *options, const struct rundir *rundir,
                         int64_t incarnation, const struct supervise_result *result);
 
-/* True when there is nothing left to do, after saying so: the task was complete before, or has done
- * more steps than are asked for. */
+/* Returns true if the task must not start: it is complete, is past --steps, or has an unreadable
+ * completion record. Prints the reason and sets *exit_code in that case. */
 bool ending_is_there(const struct launch_options *options, const struct rundir *rundir,
                      const struct task_record *record, int *exit_code);
 

@@ -1,4 +1,4 @@
-/* farm_environment.h - what the commands of a farm or a gang are to find in their environment. */
+/* farm_environment.h - prepares the environment for the commands of a farm or a gang. */
 #ifndef LAUNCH_FARM_ENVIRONMENT_H
 #define LAUNCH_FARM_ENVIRONMENT_H
 

@@ -1,10 +1,11 @@
-/* host_changes.c - hosts that come and go while the task runs: what the file of --hostfile or an
- * operator says becomes requests to the task, and the places of the next incarnation.
+/* host_changes.c - applies edits of the host file and operators' requests to the list of hosts.
  *
- * Hosts that go are drained, not killed; they stay among the places, retired, so that what is left
- * there can be found and ended. One that the task cannot do without (--min) is asked for again with
- * each change of the lineup, and left out by a start that has enough others. Hosts that come are
- * asked first, as before a start. */
+ * A removed host is drained. It stays in the list, marked as retired, so that the launcher can
+ * still kill leftover processes there. The task refuses a drain that would leave fewer workers than
+ * --min. The launcher then repeats the request at each new lineup, and a restart omits the host if
+ * enough others exist.
+ *
+ * A new host is probed before mpirun starts on it. */
 #include "host_changes.h"
 
 #include <stdio.h>
@@ -16,12 +17,12 @@
 #include "say.h"
 #include "supervise_internal.h"
 
-enum { SLOTS_BYTES = 16 }; /* of a number of slots, with the signs around it and the end */
+enum { SLOTS_BYTES = 16 }; /* room for a slot count, its separators and the final NUL */
 
 static const char of_file[] = "--hostfile";
 
-/* NAME:SLOTS,... for the task's own table of hosts. Who asks tells it from an operator's request.
- */
+/* Sends NAME:SLOTS,... to the controller's table of hosts. The field `by` distinguishes this
+ * request from an operator's. */
 static void put_hosts(struct supervisor *s, const char *hosts)
 {
     struct run_request request = {.request = "hosts"};
@@ -56,7 +57,8 @@ static void note_members(struct allotment *allotment)
         allotment->member_count = slots < allotment->most_members ? slots : allotment->most_members;
 }
 
-/* It is asked beside the supervisor, and is used once it answers. */
+/* Adds the host to the list. A background process probes it (returns.h), so that a dead host cannot
+ * block the supervisor. */
 static void want_host(struct supervisor *s, const struct host *host)
 {
     struct places *places = &s->settings->allotment->places;
@@ -68,7 +70,7 @@ static void want_host(struct supervisor *s, const struct host *host)
     returns_hurry(&s->returns);
 }
 
-/* Asks for the hosts in words, which are none then. */
+/* Sends the hosts collected in words as one request, and empties words. */
 static void put_words(struct supervisor *s, struct words *words)
 {
     if (words->used > 0)
@@ -81,8 +83,8 @@ static bool has_more_slots(const struct place *place, uint32_t slots)
     return slots > place->listed_slots && slots > place->host.slots && !place->drained;
 }
 
-/* NAME:SLOTS,... of those that came, or got slots, goes into requests, of which each holds as many
- * as it can. */
+/* Tells the controller about hosts that are new or have gained slots. A long list is split over
+ * several requests. */
 static void add_hosts(struct supervisor *s, const struct hosts *list)
 {
     char text[RUNDIR_HOSTS_BYTES];
@@ -104,8 +106,8 @@ static void add_hosts(struct supervisor *s, const struct hosts *list)
     put_words(s, &words);
 }
 
-/* MPI cannot take slots away from a host that it runs on, and nobody is sent away for it: whom to
- * drain is for the operator to say. */
+/* Lowers a host's slots from the next start on, because a running mpirun cannot give up slots. No
+ * member is drained, since that choice is the operator's. */
 static void take_fewer(struct supervisor *s, struct place *place, uint32_t slots)
 {
     char text[PLACES_REASON_BYTES];
@@ -129,7 +131,7 @@ static void take_fewer(struct supervisor *s, struct place *place, uint32_t slots
     supervise_warn(s, text);
 }
 
-/* Those that came or got more slots have them by now. */
+/* Applies the changes of slot counts that add_hosts has not applied. */
 static void take_slots(struct supervisor *s, const struct hosts *list)
 {
     for (uint32_t i = 0; i < list->count; i++) {
@@ -144,7 +146,7 @@ static void take_slots(struct supervisor *s, const struct hosts *list)
     }
 }
 
-/* A host for which the file says no number keeps its own. */
+/* A host that the file lists without a slot count keeps its current count. */
 static void keep_slots(const struct places *places, struct hosts *list)
 {
     for (uint32_t i = 0; i < list->count; i++) {
@@ -155,8 +157,8 @@ static void keep_slots(const struct places *places, struct hosts *list)
     }
 }
 
-/* What the file does not name any more is drained, and is a place as before until the task has
- * agreed to that: with too few workers it would end. Where nobody works nobody has to agree. */
+/* Handles hosts that the file no longer lists. An unused host is retired at once. A host in use is
+ * only marked until the task accepts its drain, because too few workers would end the task. */
 static void remove_hosts(struct supervisor *s, const struct hosts *list)
 {
     struct allotment *allotment = s->settings->allotment;
@@ -172,7 +174,8 @@ static void remove_hosts(struct supervisor *s, const struct hosts *list)
     }
 }
 
-/* Those that it did not agree to may go by now. */
+/* Requests a drain of each unlisted host that is still in use. A drain that was refused earlier may
+ * succeed now. */
 static void ask_to_leave(struct supervisor *s)
 {
     const struct allotment *allotment = s->settings->allotment;
@@ -183,7 +186,7 @@ static void ask_to_leave(struct supervisor *s)
     }
 }
 
-/* The task has agreed. */
+/* Retires an unlisted host after the task has accepted its drain. */
 static void let_go(struct supervisor *s, struct place *place)
 {
     char text[HOSTS_NAME_BYTES + 2];
@@ -226,7 +229,7 @@ bool host_changes_parse(const char *text, struct hosts *hosts)
     return !strstr(text, ":0") && hosts_parse_list(text, "hosts", hosts, NULL) == ONWARD_OK;
 }
 
-/* An operator named hosts: the next incarnation uses them too. */
+/* Records the hosts that an operator named, so that later incarnations use them too. */
 static void take_named(struct supervisor *s, const char *text)
 {
     struct places *places = &s->settings->allotment->places;
@@ -240,7 +243,7 @@ static void take_named(struct supervisor *s, const char *text)
     hosts_clear(&hosts);
 }
 
-/* More than --max allowed, if an operator says so. */
+/* An operator's request may exceed --max, and then raises that limit. */
 static void scale(struct allotment *allotment, uint32_t workers)
 {
     char text[16];
@@ -253,9 +256,8 @@ static void scale(struct allotment *allotment, uint32_t workers)
         say("out of memory: a new start will have the workers of --max at most");
 }
 
-/* The lineup that an operator asked for, with new hosts or without, is that of the next
- * incarnation, too, however many slots there are. A single member that was sent away is gone with
- * its process; what stays is that there is one fewer. */
+/* Records the number of members that an operator asked for, so that it survives a restart. A
+ * member's ID does not survive one, so draining a single member only lowers the number. */
 static void take_width(struct supervisor *s, const char *verb, const json_t *event)
 {
     struct allotment *allotment = s->settings->allotment;
@@ -274,8 +276,8 @@ static void take_width(struct supervisor *s, const char *verb, const json_t *eve
         allotment->member_count++;
 }
 
-/* It was drained and is asked for again: one that mpirun was started without is asked, and comes by
- * a start. */
+/* Probes an undrained host that the current mpirun was started without. A planned restart then
+ * brings the host in. */
 static void ask_for_drained(struct supervisor *s, const char *host)
 {
     struct places *places = &s->settings->allotment->places;
@@ -286,7 +288,8 @@ static void ask_for_drained(struct supervisor *s, const char *host)
     s->refill.is_asked = true;
 }
 
-/* A host that is drained is not needed any more, where --give-back says so. */
+/* Records a drain or an undrain. With --give-back, a drained host is also marked for return to the
+ * batch system. */
 static void drain(struct supervisor *s, const char *host, bool drains)
 {
     struct places *places = &s->settings->allotment->places;
@@ -307,7 +310,8 @@ static void drain(struct supervisor *s, const char *host, bool drains)
     }
 }
 
-/* The members that hosts of the file make room for were noted when they were found. */
+/* A request from the host file must not set the number of members, because add_hosts has done
+ * so. */
 static bool is_of_file(const json_t *event)
 {
     const char *by = json_string_value(json_object_get(event, "by"));
@@ -329,7 +333,8 @@ void host_changes_accepted(struct supervisor *s, const char *verb, const json_t 
         s->refill.is_asked = true;
     if (s->settings->allotment->places.count == 0 || !strcmp(verb, "join"))
         return;
-    if (hosts && *hosts && !is_of_file(event)) /* what the file says was taken when it was read */
+    /* take_list has already applied the hosts of the file. */
+    if (hosts && *hosts && !is_of_file(event))
         take_named(s, hosts);
     else if (host && *host && (!strcmp(verb, "drain") || !strcmp(verb, "undrain")))
         drain(s, host, !strcmp(verb, "drain"));

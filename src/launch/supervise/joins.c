@@ -1,4 +1,4 @@
-/* joins.c - the files in joins/, and what they come to among the places of the task. */
+/* joins.c - reads and writes the files in joins/, and updates the task's hosts to match. */
 #include "joins.h"
 
 #include <dirent.h>
@@ -83,7 +83,7 @@ void joins_left(struct supervisor *s, const char *job)
     tell(s, "leave", job, "", NULL);
 }
 
-/* The job's hosts can be used: among the places with them. */
+/* Adds the job's usable hosts to the task. Fails if none is usable. */
 static int take_places(struct supervisor *s, struct places *fresh, const char *job,
                        struct error *error)
 {
@@ -144,8 +144,8 @@ static int take_hosts(struct supervisor *s, const char *job, const char *text, s
     return code;
 }
 
-/* The hosts that the file names; the caller's to json_decref. Only a file of the task's own user
- * counts. */
+/* Returns the parsed file, which the caller releases. Returns NULL if the file names no hosts or
+ * belongs to another user. */
 static json_t *read_file(const char *path)
 {
     struct stat status;
@@ -158,7 +158,7 @@ static json_t *read_file(const char *path)
     return NULL;
 }
 
-/* One that is refused is not asked for again: its file goes. */
+/* Handles a job's offer of hosts. The file of a refused offer is deleted, so it is not retried. */
 static void take(struct supervisor *s, const char *job)
 {
     char path[PATH_MAX];
@@ -190,7 +190,7 @@ static void leave(struct supervisor *s, const char *job)
     }
 }
 
-/* The jobs that have a file, up to MAX_JOBS; false: they are not known. */
+/* Lists up to MAX_JOBS jobs that have a file. Returns false if the directory cannot be read. */
 static bool list_jobs(const struct rundir *rundir, char (*jobs)[PLACES_JOB_BYTES], uint32_t *count)
 {
     char path[PATH_MAX];

@@ -10,14 +10,15 @@
 
 struct supervisor;
 
-/* Puts the file there, or takes it away; what was not there is no error. */
+/* These functions create and delete the job's file. Deleting a missing file is not an error. */
 int joins_put(const struct rundir *rundir, const char *job, const char *hosts, struct error *error);
 void joins_withdraw(const struct rundir *rundir, const char *job);
 
-/* The launcher: looks now and then (`now`: at once) which jobs came and went, and marks their hosts
- * as coming and as leaving. */
+/* Adds the hosts of new jobs, and marks those of withdrawn jobs as leaving. The check runs every
+ * two seconds. With `now` it runs at once, but handles only withdrawals. */
 void joins_look(struct supervisor *s, bool now);
-/* A host of that job was let go of: says so, where it was the last one of it. */
+/* Call this after releasing a host of the job. After the last host, it logs that the job has
+ * left. */
 void joins_left(struct supervisor *s, const char *job);
 
 #endif

@@ -15,13 +15,12 @@ void lost_hosts_look(struct supervisor *s);
  * mpirun itself names only the first host that it loses. */
 bool lost_hosts_is_gone(const struct supervisor *s, const struct place *place);
 
-/* Gives the full time of the next probe to each host that lived when mpirun went down. A busy host
- * answers late, and must not lose its workers for that. */
+/* Gives the full probe timeout to each host that was alive when mpirun went down. Otherwise a busy
+ * host would be dropped for answering late. */
 void lost_hosts_expect_answers(struct supervisor *s);
 
 /* Returns true if the incarnation ended at once, and a probe finds fewer hosts than it began with.
- * A rack that fails host by host can cut several restarts short in this way. Each such restart
- * has fewer hosts than the one before, which bounds their number. */
+ * A rack that fails host by host can cut several restarts short in this way. */
 bool lost_hosts_spread(struct supervisor *s);
 
 #endif

@@ -1,10 +1,12 @@
-/* move.c - looks at the places: one that is wanted and not in use, or in use and to be left, is a
- * reason to start again. What comes within a second is done by one start.
+/* move.c - decides when to make a planned restart.
  *
- * So is a lineup that lacks members that were asked for and cannot spawn anybody; the start has all
- * of them. That waits, since a host may come, or mpirun go down, which fills it up for nothing; and
- * longer each time, so that a task that loses workers all the time still gets on (refill.h). A farm
- * is never started again for that: its commands would be begun anew. */
+ * A restart is due if a wanted host is unused, or if a host in use must be released. Changes within
+ * one second share a restart.
+ *
+ * A restart is also due if members are missing and cannot be spawned. That restart is delayed,
+ * because a restart for another reason may replace them first. The delay grows each time, so that a
+ * task with constant losses still progresses (refill.h). A farm is refilled only on request,
+ * because its running commands would start over. */
 #include "move.h"
 
 #include <stdio.h>
@@ -47,8 +49,8 @@ static void add_names(struct words *words, const struct allotment *allotment, co
         words_add(words, " %s%s", what, count == 1 ? "s" : "");
 }
 
-/* Those that were asked for, and no more than there is room for: on all hosts, or on those that
- * answered when they were asked last. */
+/* Returns the requested number of members, capped by the available slots. With on_all, hosts that
+ * failed their last probe count too. */
 static uint32_t asked_members(const struct allotment *allotment, bool on_all)
 {
     const struct places *places = &allotment->places;
@@ -74,8 +76,8 @@ static uint32_t usable_slots(const struct places *places, bool unlisted)
     return slots;
 }
 
-/* Members on hosts that are to go once others can take their place: those for whom there is no room
- * elsewhere, so that nobody counts as missing whose place is taken by one of them. */
+/* Counts the members on unlisted hosts that do not fit on the usable listed hosts. The caller
+ * treats these members as missing, so that replacements are sought. */
 static uint32_t leaving_members(const struct places *places, uint32_t present)
 {
     uint32_t stay = usable_slots(places, false), leave = usable_slots(places, true);
@@ -134,8 +136,9 @@ static void ask_to_stop(struct supervisor *s)
     snprintf(s->move.request, sizeof s->move.request, "%s", request.name);
 }
 
-/* A controller that does not take the request is busy with a change, which others watch over: it is
- * asked again later. */
+/* Returns true if the task accepted the restart request but did not stop in time. A request that
+ * was not taken is withdrawn and repeated later. The controller is then busy with a change of the
+ * lineup, which has its own time limits. */
 static bool is_overdue(struct supervisor *s)
 {
     struct move *move = &s->move;
@@ -144,7 +147,8 @@ static bool is_overdue(struct supervisor *s)
         return false;
     if (move->is_taken)
         return true;
-    move->is_taken = !move_withdraw(s); /* it was taken, and the event is not seen yet */
+    /* If the withdrawal fails, the controller has just taken the request. */
+    move->is_taken = !move_withdraw(s);
     if (!move->is_taken) {
         move->request[0] = '\0';
         move->due_s = now_s + s->settings->stop_s;
@@ -192,7 +196,7 @@ void move_tell(struct supervisor *s, bool is_on)
         snprintf(status.text, sizeof status.text, "%s", s->move.cause);
         status.exit_code = -1;
     }
-    rundir_write_status(s->settings->rundir, &status, NULL); /* without room it stays as it was */
+    rundir_write_status(s->settings->rundir, &status, NULL); /* A full disk keeps the old status. */
 }
 
 bool move_withdraw(struct supervisor *s)
@@ -226,9 +230,9 @@ void move_begin(struct supervisor *s)
     s->move = (struct move){.due_s = 0};
 }
 
-/* A restart leaves the copies where they are. Once the start has an epoch it has the state, and
- * those on hosts that it is without are of no use. A host that was lost is not asked: it may not
- * answer. */
+/* Deletes the state copies on a host that the task has left. This waits for the first epoch,
+ * because the new incarnation may restore from those copies. Lost hosts are skipped, since they may
+ * not answer. */
 static void clear_left(struct supervisor *s, struct place *place)
 {
     bool is_left = place->has_copies && (place->leaves || place->drained || place->retired) &&

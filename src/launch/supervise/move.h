@@ -17,37 +17,37 @@ struct supervisor;
 
 enum { MOVE_CAUSE_BYTES = 256 };
 
-/* Zeroed: none is on its way. */
+/* A zeroed struct means that no planned restart is pending. */
 struct move {
     double due_s;     /* when to ask the task to stop; 0: not yet */
-    double asked_s;   /* when it was asked */
-    bool is_taken;    /* and has begun to stop */
-    char request[64]; /* the name of the request; "": it was not asked */
+    double asked_s;   /* when the task was asked to stop */
+    bool is_taken;    /* The task has begun to stop. */
+    char request[64]; /* the name of the request, or "" if none was sent */
     char cause[MOVE_CAUSE_BYTES];
 };
 
-/* How many of the members that were asked for are not there. */
+/* Returns how many of the requested members are missing. */
 uint32_t move_missing_members(const struct supervisor *s);
 
-/* Looks whether a move is wanted, and asks the task to stop for it. True when the task has begun to
- * stop and does not come to its end: then mpirun is to be started again all the same. */
+/* Asks the task to stop if a planned restart is due. Returns true if the task began to stop but did
+ * not finish in time. The caller then restarts mpirun anyway. */
 bool move_look(struct supervisor *s);
 
-/* Did the task stop for the move, and for nothing else? */
+/* Returns true if the task stopped only for the planned restart. */
 bool move_is_made(const struct supervisor *s);
 
-/* Between the two starts the status of the task tells that it goes on, not that it stopped: with
- * is_on until the next start, else what the controller said stands again. */
+/* With is_on, sets the status to "restarting", so that readers do not take the task for stopped.
+ * Otherwise restores the controller's last status. */
 void move_tell(struct supervisor *s, bool is_on);
 
-/* Does a request to stop still wait that was made for the move? It is not for the next start. True
- * when it did. */
+/* Withdraws a pending restart request, so that the next incarnation does not act on it. Returns
+ * true if one was pending. */
 bool move_withdraw(struct supervisor *s);
 
-/* A start, planned or not, is about to be made. */
+/* Resets the move. Call this before every restart, planned or not. */
 void move_begin(struct supervisor *s);
 
-/* After the start: hosts that the task has left are let go, and who joined is told. */
+/* Releases the hosts that the task has left, and informs the jobs that lent them. */
 void move_settle(struct supervisor *s);
 
 #endif

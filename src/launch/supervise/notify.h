@@ -22,10 +22,8 @@ struct notify;
 
 /* The command receives these fields in its environment. Texts that are too long are cut. */
 struct notification {
-    const char
-        /* The event is complete, stopped, failed, waiting, host-lost, or interrupted (the launcher
-         * died). */
-        *event;
+    /* complete, stopped, failed, waiting, host-lost, or interrupted (the launcher died) */
+    const char *event;
     const char *text;  /* the event, described for a person */
     const char *hosts; /* the lost hosts as NAME,..., or NULL */
     int64_t step;

@@ -18,7 +18,8 @@
 #include "supervise_internal.h"
 
 static const double look_every_s = 0.2, report_limit_s = 3;
-static const double long_run_s = 60; /* progress, where no restart files are to be seen */
+/* A run of this length counts as progress if no restart files exist. */
+static const double long_run_s = 60;
 
 static int set(const char *name, const char *value, struct error *error)
 {
@@ -44,7 +45,8 @@ int plain_open(struct supervisor *s, struct error *error)
         code = file_make_directories(directory, error);
     if (code == ONWARD_OK)
         code = set("ONWARD_RESTART_DIR", directory, error);
-    /* These are handed on by name (command.h), so that they have to be there from the start. */
+    /* mpirun forwards variables by name (command.h), so these must exist before its command is
+     * built. */
     if (code == ONWARD_OK)
         code = set("ONWARD_RESTART_FILE", "", error);
     if (code == ONWARD_OK)
@@ -61,8 +63,8 @@ void plain_close(struct plain *plain)
     ranks_clear(&plain->ranks);
 }
 
-/* A restart file that a host's loss cut short makes the program fail on it: then it is the turn of
- * the one before. */
+/* Chooses the command and the restart file. The loss of a host may truncate the newest file, so
+ * each failed start falls back to the next older one. */
 static int choose(struct plain *plain, int64_t incarnation, struct error *error)
 {
     const struct plain_settings *settings = plain->settings;
@@ -99,7 +101,7 @@ int plain_prepare(struct supervisor *s, int64_t incarnation, struct error *error
     return code == ONWARD_OK ? choose(plain, incarnation, error) : code;
 }
 
-/* Seconds that the task has run, with those of the incarnations before. */
+/* Returns the seconds that the task has run, including earlier incarnations. */
 static int64_t run_s(const struct supervisor *s)
 {
     const struct plain *plain = &s->plain;
@@ -157,7 +159,7 @@ static void write_status(struct supervisor *s, const char *state, int exit_code,
     if (code == ONWARD_OK && plain->members_unwritten)
         write_members(s);
     s->plain.disk_errno = error.errno_value;
-    s->watch.changed_s = clock_now_s(); /* as everywhere: a full disk must not stop the program */
+    s->watch.changed_s = clock_now_s(); /* A full disk must not look like a silent controller. */
 }
 
 static void tell(struct supervisor *s, const char *event, json_t *extra)
@@ -178,7 +180,7 @@ static json_t *ranks_of_hosts(const struct ranks *ranks)
     return hosts;
 }
 
-/* All ranks have begun. */
+/* Logs the start of the program, once all ranks have begun. */
 static void open_epoch(struct supervisor *s)
 {
     struct plain *plain = &s->plain;
@@ -196,8 +198,8 @@ static void open_epoch(struct supervisor *s)
     write_status(s, "running", -1, "");
 }
 
-/* SIGUSR2 reaches all ranks through mpirun (rank_main.c). One that has not begun has nothing to
- * write. */
+/* mpirun forwards SIGUSR2 to all ranks (rank_main.c). A program that has not fully started has
+ * nothing to save, so it gets no time to stop. */
 static void ask_to_stop(struct supervisor *s)
 {
     struct plain *plain = &s->plain;
@@ -260,7 +262,7 @@ static void stop(struct supervisor *s)
     write_status(s, "stopped", EXIT_RESUMABLE, text);
 }
 
-/* No rank runs any more. True: mpirun does not end. */
+/* Handles the end of all ranks or of mpirun. Returns true if mpirun lingers and must be killed. */
 static bool conclude(struct supervisor *s, bool is_gone)
 {
     struct plain *plain = &s->plain;
@@ -317,7 +319,7 @@ bool plain_turn(struct supervisor *s, bool is_gone)
     if (!plain->settings || (now_s < plain->look_s && !is_gone))
         return false;
     plain->look_s = now_s + look_every_s;
-    /* What cannot be read now is looked at again; in the end it counts as not reported. */
+    /* A read error is ignored, because the next turn reads again. */
     ranks_read(&plain->ranks, plain->directory, NULL);
     add_notices(s);
     if (!plain->opened && plain->ranks.begun == plain->ranks.count)

@@ -1,26 +1,27 @@
-/* refill.h - how long a lineup that lacks members waits for the planned start that fills it up. The
- * first wait is 10 s where a quarter of the members or more is missing, and longer the fewer are,
- * since a start costs the work of all. Each such start doubles the next wait, up to 640 s; an
- * incarnation that ran for ten waits lets it begin anew. */
+/* refill.h - sets the delay before a planned restart replaces missing members.
+ *
+ * The first delay is 10 s if at least a quarter of the members are missing. Fewer missing members
+ * mean a longer delay, because a restart interrupts all workers. Each such restart doubles the base
+ * delay, up to 640 s. The delay is reset once an incarnation has run ten times as long. */
 #ifndef LAUNCH_REFILL_H
 #define LAUNCH_REFILL_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Zeroed: as many members as fit are there. */
+/* A zeroed struct means that no member is missing. */
 struct refill {
-    double since_s;     /* when members were first seen to be missing; 0: they are not */
-    bool is_asked;      /* an operator asked for as many, and waits */
-    uint32_t doublings; /* of the next wait */
+    double since_s;     /* when members were first found missing, or 0 */
+    bool is_asked;      /* An operator is waiting for the members, so no delay applies. */
+    uint32_t doublings; /* how often the base delay has been doubled */
 };
 
-/* The wait where a quarter or more is missing. ran_s: for so long the incarnation has run. */
+/* Returns the base delay. ran_s is how long the incarnation has run. */
 double refill_wait_s(struct refill *refill, double ran_s);
-/* Where so many of those that were asked for are missing, of such a wait. */
+/* Lengthens the base delay wait_s if fewer than a quarter of the requested members are missing. */
 double refill_wait_for_s(double wait_s, uint32_t missing, uint32_t asked);
-/* A start is made. fills: it was planned, and fills the lineup up. What an operator asked for does
- * not count. */
+/* Call this at each restart. fills says that the restart was planned and replaces missing members.
+ * Such a restart doubles the delay, unless an operator asked for it. */
 void refill_begin(struct refill *refill, bool fills);
 
 #endif

@@ -1,5 +1,5 @@
-/* rehearsal.h - which of the faults of --inject have happened: members note each of them in the run
- * directory, by its number in the list (the runtime's fault.c). */
+/* rehearsal.h - tracks which faults of --inject have happened. Members record each fault in the run
+ * directory under its index in the list (the runtime's fault.c). */
 #ifndef LAUNCH_REHEARSAL_H
 #define LAUNCH_REHEARSAL_H
 
@@ -7,13 +7,13 @@
 
 #include "rundir.h"
 
-/* Of those that were asked for since the incarnation first, did this one happen, until last? */
+/* Returns true if the fault happened in any incarnation from first to last. */
 bool rehearsal_has_happened(const struct rundir *rundir, int64_t first, int64_t last,
                             uint32_t fault);
 
-/* Before the members of another incarnation are started: tells them by ONWARD_INJECTED, in the
- * environment, what happened until last. Where all did, or it is not known which, since the run
- * directory could not be written of late, there is nothing to rehearse any more. */
+/* Exports the faults that have happened in ONWARD_INJECTED, so that the next incarnation skips
+ * them. Turns injection off if no fault is left or is_known is false. Pass false if the run
+ * directory was unwritable, because records may then be missing. */
 void rehearsal_hand_on(const struct rundir *rundir, int64_t first, int64_t last, bool is_known);
 
 #endif

@@ -1,9 +1,9 @@
-/* restart.c - what comes after an incarnation: the end of the task, or the next one.
+/* restart.c - ends the task or prepares its next incarnation.
  *
- * When mpirun went down, every host is asked at once, and what is left of the task there is killed
- * on the way; the next incarnation gets those that answer. The budget (budget.h) bounds how often;
- * incarnations without progress end the task with an error that names the step, and where losses
- * came one after the other at that step, whose they were. */
+ * After mpirun goes down, the launcher probes all hosts in parallel and kills the task's leftovers
+ * there. The next incarnation uses the hosts that answer. budget.h limits the number of restarts.
+ * Several incarnations without progress end the task, with an error that names the step and the
+ * workers lost at it. */
 #include "restart.h"
 
 #include <limits.h>
@@ -236,7 +236,7 @@ static void end_without_room(struct supervisor *s, const char *cause, const stru
     record_end(s);
 }
 
-/* The hosts that went missing are part of the cause. */
+/* Appends the lost hosts to cause, and returns their names. The caller releases the array. */
 static json_t *add_lost_hosts(const struct supervisor *s, const struct hosts *hosts, char *cause,
                               size_t cause_bytes)
 {
@@ -275,10 +275,9 @@ static int check_owner(const struct supervisor *s, struct error *error)
     return code == ONWARD_ERR_FENCED ? code : ONWARD_OK;
 }
 
-/* A new start is allowed: finds hosts for it and takes the next incarnation. False in *again when
- * there are none or no time is left. A task that was to stop when mpirun went down is started again
- * to write the checkpoint that it was asked for: its newest steps are in the hosts' memory alone.
- */
+/* Finds hosts and claims the next incarnation. Leaves *again false if the task ends instead. Even a
+ * stopping task is restarted to write its checkpoint, because its newest steps exist only in the
+ * hosts' memory. */
 static int prepare_restart(struct supervisor *s, char *cause, bool *again, struct error *error)
 {
     struct allotment *allotment = s->settings->allotment;
@@ -286,7 +285,8 @@ static int prepare_restart(struct supervisor *s, char *cause, bool *again, struc
     if (check_owner(s, error) != ONWARD_OK)
         return error->code;
     move_withdraw(s);
-    if (allotment->places.count == 0) /* else onward-host does it, on each host */
+    /* With a list of hosts, onward-host removes the segments on each. */
+    if (allotment->places.count == 0)
         segments_remove();
     struct hosts before = allotment->hosts;
     allotment->hosts = (struct hosts){.list = NULL};
@@ -300,7 +300,8 @@ static int prepare_restart(struct supervisor *s, char *cause, bool *again, struc
     }
     joins_look(s, true);
     lost_hosts_expect_answers(s);
-    if (check_owner(s, error) != ONWARD_OK) { /* the waits were long enough */
+    /* Another launcher may have taken over during the waits above. */
+    if (check_owner(s, error) != ONWARD_OK) {
         hosts_clear(&before);
         return error->code;
     }
@@ -387,7 +388,8 @@ int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, stru
     s->restart.is_free = s->restart.is_planned || (was_recovery && is_same_outage(s));
     if (s->restart.is_free)
         return prepare_restart(s, cause, again, error);
-    if (outcome != OUTCOME_UNSTARTED) /* which says nothing about the steps */
+    /* A failure to start mpirun does not show that the task is stuck. */
+    if (outcome != OUTCOME_UNSTARTED)
         budget_account(&s->budget, s->watch.seen ? step : -1, status->checkpoint_step,
                        timing_ran_s(&s->timing));
     cause_refuses(s, outcome, why, sizeof why);
@@ -395,7 +397,7 @@ int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, stru
         return prepare_restart(s, cause, again, error);
     bool is_program = s->budget.stuck >= BUDGET_STUCK_LIMIT && s->losses.crashes > 0;
     if (outcome == OUTCOME_ENDED && !is_program)
-        end_as_said(s); /* other hosts may help */
+        end_as_said(s); /* Keep the status "too few workers": other hosts may help. */
     else if (s->stopping.signal)
         end_by_signal(s);
     else
@@ -403,7 +405,7 @@ int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, stru
     return ONWARD_OK;
 }
 
-/* Nobody waits for a recovery yet: a host that is busy gets more time than later on. */
+/* The first probe gives busy hosts extra time, because it delays no recovery. */
 static uint32_t probe_first(struct allotment *allotment, int64_t incarnation)
 {
     double limit_s = allotment->places.limit_s;
@@ -455,7 +457,8 @@ int restart_begin(struct supervisor *s, bool *starts, struct error *error)
         return refuse_start(s, members, reasons, error);
     if (s->settings->begins)
         say("%s", s->settings->begins);
-    bool goes_on = is_enough || s->settings->wait_s > 0; /* else they are named as it ends */
+    /* If the task ends here, its last message names the unusable hosts. */
+    bool goes_on = is_enough || s->settings->wait_s > 0;
     for (uint32_t i = 0; goes_on && i < places->count; i++)
         if (!places->list[i].usable)
             say("%s", places->list[i].reason);
@@ -468,7 +471,7 @@ int restart_begin(struct supervisor *s, bool *starts, struct error *error)
     }
     if (!*starts)
         return check_owner(s, error);
-    uint32_t usable = places_count_usable(places); /* some may have come */
+    uint32_t usable = places_count_usable(places); /* Hosts may have come during the wait. */
     if (usable < places->count)
         say("going on with %u of %u hosts", usable, places->count);
     return allot_command(allotment, s->incarnation, error);

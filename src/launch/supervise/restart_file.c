@@ -12,7 +12,7 @@ struct candidate {
     int64_t written_ns;
 };
 
-/* The newest first; of two from the same moment the one whose name is the last. */
+/* Sorts the newest file first. In a tie, the name that sorts last comes first. */
 static int compare(const void *left, const void *right)
 {
     const struct candidate *a = left, *b = right;
@@ -21,7 +21,7 @@ static int compare(const void *left, const void *right)
     return strcmp(b->path, a->path);
 }
 
-/* The candidates among the paths, sorted; NULL: out of memory. */
+/* Returns the non-empty files, newest first, or NULL if out of memory. */
 static struct candidate *list_candidates(const glob_t *found, size_t *count)
 {
     struct candidate *list = calloc(found->gl_pathc + 1, sizeof *list);
@@ -37,7 +37,7 @@ static struct candidate *list_candidates(const glob_t *found, size_t *count)
     return list;
 }
 
-/* Its moment; 0: there is none. */
+/* Returns the modification time of the chosen file, or 0 if there is no file. */
 static int64_t pick(const char *pattern, uint32_t skip, char *path, size_t path_bytes)
 {
     glob_t found = {0};

@@ -1,6 +1,8 @@
-/* returns.c - see returns.h. The process that asks writes the names of the hosts that can be used
- * to a pipe, then why those cannot that an operator named, and ends; whoever reaps the launcher's
- * children may reap it, its end is that of the pipe. */
+/* returns.c - see returns.h.
+ *
+ * The probe process writes the names of the usable hosts to a pipe. It then writes a reason for
+ * each unusable host that an operator named. The launcher waits for the end of the pipe, because
+ * any call of child_reap may reap the process. */
 #include "returns.h"
 
 #include <errno.h>
@@ -63,7 +65,8 @@ static void drop_taken(struct places *lost, int answers)
     hosts_clear(&hosts);
 }
 
-/* In the process that asks. Its parent has the lock of the task, which must not outlive it. */
+/* Runs in the probe process. The process inherits the task's lock, so it must die with the
+ * launcher. */
 __attribute__((noreturn)) static void ask(const struct supervisor *s, int answers, pid_t parent)
 {
     struct places lost = s->settings->allotment->places;
@@ -114,7 +117,8 @@ static void begin(struct supervisor *s)
         clock_now_s() + AGENT_MOST_LIMITS * s->settings->allotment->places.limit_s + grace_s;
 }
 
-/* Said once: it may answer later, and is taken in then. False: it was said. */
+/* Warns once that a requested host is unusable; the host may still join later. Returns false if no
+ * warning was given. */
 static bool take_reason(struct supervisor *s, char *line)
 {
     const char *name = strsep(&line, " ");
@@ -126,7 +130,8 @@ static bool take_reason(struct supervisor *s, char *line)
     return true;
 }
 
-/* An operator who hears that no host that was named can be used waits no more. */
+/* Marks the hosts that answered. If the probe brought only refusals, the operator's request no
+ * longer counts as pending. */
 static void take_names(struct supervisor *s)
 {
     struct returns *returns = &s->returns;
@@ -143,7 +148,7 @@ static void take_names(struct supervisor *s)
     s->refill.is_asked &= has_answer || !has_reason;
 }
 
-/* True at the end of the answer. */
+/* Returns true when no more of the answer can be read. */
 static bool read_answer(struct returns *returns)
 {
     ssize_t got = 1;
@@ -167,7 +172,7 @@ void returns_end(struct supervisor *s)
     for (uint32_t i = 0; i < places->count; i++)
         places->list[i].returned = false;
     if (s->returns.answers >= 0) {
-        kill(s->returns.pid, SIGKILL); /* it holds the pipe open, so it was not reaped */
+        kill(s->returns.pid, SIGKILL);
         close(s->returns.answers);
     }
     returns_start(&s->returns);

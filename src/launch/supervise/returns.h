@@ -14,19 +14,19 @@ struct supervisor;
 enum { RETURNS_ANSWER_BYTES = 4096 };
 
 struct returns {
-    int answers;                       /* of the process that asks; -1: none does */
-    pid_t pid;                         /* that process */
-    double next_s, deadline_s;         /* when to ask again, and when to wait no more */
+    int answers;                       /* the pipe from the probe process, or -1 */
+    pid_t pid;                         /* the probe process */
+    double next_s, deadline_s;         /* when to probe next, and when to give a probe up */
     char answer[RETURNS_ANSWER_BYTES]; /* a line each: the name of a host, or "! NAME REASON" */
     uint32_t used_bytes;
 };
 
 void returns_start(struct returns *returns);
-/* Asks, and takes the answer: sets `returned` of the places that can be used again. */
+/* Starts a probe when one is due, and reads its answer. Sets `returned` for each usable host. */
 void returns_look(struct supervisor *s);
-/* The next question is due now: an operator named hosts. */
+/* Makes the next probe due at once, for newly named hosts. */
 void returns_hurry(struct returns *returns);
-/* A start asks all hosts itself. */
+/* Cancels the probe and forgets its results, because a restart probes all hosts itself. */
 void returns_end(struct supervisor *s);
 
 #endif

@@ -1,5 +1,5 @@
-/* room.c - see room.h. A disk at its limit fails and succeeds in turn: both are said only when they
- * have lasted. */
+/* room.c - see room.h. Writes to a nearly full disk fail and succeed in turn, so a failure or a
+ * recovery is reported only once it has lasted. */
 #include "room.h"
 
 #include <stdio.h>
@@ -39,7 +39,7 @@ static void tell_recovery(struct supervisor *s)
     supervise_warn(s, text);
 }
 
-/* Why the newest status is not in the run directory; 0: it is. */
+/* Returns the errno of the last status write, or 0 if that write succeeded. */
 static int current_problem(const struct supervisor *s)
 {
     return s->plain.settings ? s->plain.disk_errno : beats_telling(s->detector.beats).disk_errno;
@@ -69,7 +69,8 @@ static int try(struct supervisor *s, int (*attempt)(struct supervisor *s, struct
                struct error *error)
 {
     int code = attempt(s, error);
-    if (code != ONWARD_OK && rundir_may_recover(error)) /* whichever file it was */
+    /* Name the directory, since the file does not matter. */
+    if (code != ONWARD_OK && rundir_may_recover(error))
         error_set_errno(error, code, error->errno_value, "cannot write into %s",
                         rundir_path(s->settings->rundir));
     return code;

@@ -1,9 +1,7 @@
-/* room.h - a run directory that cannot be written for a while: its file system is full, or was made
- * read-only.
+/* room.h - handles a run directory that is full or read-only for a while.
  *
- * The training goes on without it: that the controller lives is heard in its beats. What cannot go
- * on is a new start, whose incarnation has to be in the run directory before anything of it runs.
- */
+ * A running task continues, because heartbeats show that its controller is alive. A restart must
+ * wait, because the new incarnation has to be claimed in the run directory. */
 #ifndef LAUNCH_ROOM_H
 #define LAUNCH_ROOM_H
 
@@ -15,21 +13,21 @@
 struct supervisor;
 
 struct room {
-    int problem;    /* errno of the newest failure; 0: it can be written */
-    double since_s; /* the first of these failures */
-    double bad_s;   /* the newest */
+    int problem;    /* errno of the last failed write, or 0 after recovery */
+    double since_s; /* when writes began to fail */
+    double bad_s;   /* when a write last failed */
     bool is_told;
 };
 
 /* Says once that the run directory cannot be written, and once that it can be again. */
 void room_look(struct supervisor *s);
 
-/* Calls attempt until it succeeds, fails for another reason, or the time for it is over; returns
- * what it returned last. */
+/* Retries attempt while the run directory is unwritable, until room_limit_s passes or a signal
+ * comes. Returns the last result. */
 int room_wait(struct supervisor *s, int (*attempt)(struct supervisor *s, struct error *error),
               struct error *error);
 
-/* For so long a new start waits for room. */
+/* Returns how long a restart waits for the run directory to become writable. */
 double room_limit_s(const struct supervisor *s);
 
 /* Returns how long the record of the task's end waits for room. If the record is never written, a

@@ -1,5 +1,5 @@
-/* settings.c - see settings.h. A variable that is not ours to set is taken away: it would be
- * another task's. */
+/* settings.c - see settings.h. Unused variables are unset, because an inherited value would belong
+ * to another task. */
 #include "settings.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
-/* start.c - from what was asked for to a supervised task: finds the programs, opens and claims the
- * run directory, hands the settings down in the environment, supervises, says what it came to. */
+/* start.c - finds the programs, claims the run directory and exports the settings. It then
+ * supervises the task and reports the result. */
 #include "start.h"
 
 #include <ctype.h>
@@ -33,11 +33,11 @@ enum { MAX_STALE_REQUESTS = 1000, NAME_BYTES = 32 };
 
 static const double answer_limit_s = 5;
 
-/* Programs that a start needs, and what the allocation gives that it runs in. */
+/* The programs that a start needs, and the values taken from the batch job. */
 struct start_paths {
-    char mpirun[PATH_MAX], helper[PATH_MAX]; /* helper: onward-host, where there are hosts */
+    char mpirun[PATH_MAX], helper[PATH_MAX]; /* helper is onward-host */
     char parent[PATH_MAX];                   /* onward-rank */
-    char *hosts, *agent;                     /* of the allocation; NULL: there is none */
+    char *hosts, *agent;                     /* from the batch job, or NULL */
     uint32_t recorded_workers;               /* 0: as many as fit */
 };
 
@@ -72,7 +72,7 @@ void start_make_task(const char *program, char *task, size_t task_bytes)
         snprintf(task, task_bytes, "%s-%s-%ld", name, moment, (long)getpid());
 }
 
-/* What was given, else what is recorded, else the default. */
+/* A given option overrides the recorded value, which overrides the default. */
 static void override_text(char **recorded, const char *given, const char *otherwise)
 {
     if (given)
@@ -113,7 +113,7 @@ void start_override(const struct launch_options *options, struct task_record *re
         record->wait_s = options->hosts.wait_s;
 }
 
-/* The same program with the same arguments: then a second start goes on with the first. */
+/* A second start may continue a task only with the same program, config and arguments. */
 static int check_same_start(const struct rundir *rundir, const struct task_record *record,
                             int64_t *step_count, struct error *error)
 {
@@ -148,7 +148,6 @@ static void drop_stale_requests(struct rundir *rundir)
     }
 }
 
-/* The hosts of the record, with slots, or none. */
 int start_open_places(struct places *places, const struct task_record *record, const char *base,
                       const char *helper, struct error *error)
 {
@@ -167,7 +166,8 @@ int start_open_places(struct places *places, const struct task_record *record, c
                               .limit_s = answer_limit_s};
     code = places_open(places, &hosts, error);
     hosts_clear(&hosts);
-    if (code == ONWARD_OK) /* it is one that is recorded, or nobody's choice */
+    /* The agent may come from the record or the default, so check that it exists. */
+    if (code == ONWARD_OK)
         code = places_find_agent(places, error);
     return code;
 }
@@ -203,8 +203,8 @@ static int open_allotment(const struct launch_options *options, const struct tas
     return start_open_places(&allotment->places, record, base, paths->helper, error);
 }
 
-/* A signal, the end of the job's time, and the loss of too many hosts are nobody's wish to stop the
- * task; `onward stop' is. */
+/* Returns true if a signal, the job's time limit or a loss of hosts cut the task short. A task
+ * ended by `onward stop' is not requeued. */
 static bool has_more_to_do(const struct supervise_result *result, int exit_code)
 {
     if (result->signal)
@@ -312,8 +312,8 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     return exit_code;
 }
 
-/* Opens the run directory; a task that is there must be the same. What came from an allocation is
- * not recorded: the next start has another one. */
+/* Opens the run directory, and checks that an existing task matches the record. The batch job's
+ * hosts and agent are not recorded, because the next job will have others. */
 static int open_task(const struct launch_options *options, struct task_record *record,
                      const struct start_paths *paths, const char *base, bool again,
                      struct rundir **rundir, struct error *error)
@@ -385,7 +385,7 @@ static int start_program(const struct launch_options *options, struct task_recor
     return exit_code;
 }
 
-/* As many as the hosts have slots; without hosts, as many as there are cores. */
+/* Defaults to one worker per slot, less the spares. Without hosts, uses one worker per core. */
 static int default_workers(struct task_record *record, struct error *error)
 {
     uint32_t slots = start_core_count();
@@ -401,7 +401,7 @@ static int default_workers(struct task_record *record, struct error *error)
     return ONWARD_OK;
 }
 
-/* A program of onward's own, and how it is started: with the config, or with arguments. */
+/* Starts one of onward's own programs. Passes the config if there is one, else the arguments. */
 static int start_own(const struct launch_options *options, struct task_record *record, bool again,
                      struct start_paths *paths, const char *name, const char *variable)
 {
@@ -441,7 +441,7 @@ static int take_allocation(struct launch_options *options, struct task_record *r
     return code;
 }
 
-/* Where the task is to run and how many workers that makes. */
+/* Determines the task's hosts and its number of workers. */
 static int find_place(struct launch_options *options, struct task_record *record,
                       struct start_paths *paths, struct error *error)
 {
@@ -477,7 +477,7 @@ static int start_placed(const struct launch_options *options, struct task_record
 int start_task(const struct launch_options *options, struct task_record *record, bool again)
 {
     struct start_paths paths = {.hosts = NULL};
-    struct launch_options here = *options; /* the caller's are as they were */
+    struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
     struct task_record placed = *record;
     struct error error;
     python_prepare(record->arguments, record->argument_count);

@@ -1,4 +1,4 @@
-/* start.h - from what was asked for to a supervised task. */
+/* start.h - turns the launch options into a supervised task. */
 #ifndef LAUNCH_START_H
 #define LAUNCH_START_H
 
@@ -6,15 +6,15 @@
 #include "places.h"
 #include "rundir.h"
 
-/* Starts the task of record (whose strings and arguments are borrowed), or goes on with it where it
- * is there already, and returns the exit status when it ended. `again`: a resume, which may not be
- * a new task. */
+/* Starts the task of record, or continues it if it exists. Returns the exit status when the task
+ * ends. The record's strings are borrowed. Set `again` for a resume, which never creates a task. */
 int start_task(const struct launch_options *options, struct task_record *record, bool again);
 
-/* Puts what the options say over the record. */
+/* Overrides the record with the given options, and fills in defaults. */
 void start_override(const struct launch_options *options, struct task_record *record);
 
-/* A task ID from a program's name, the time and the process. */
+/* Builds a task ID from the program's name and the batch job's ID. Outside a batch job, uses the
+ * time and the process ID. */
 void start_make_task(const char *program, char *task, size_t task_bytes);
 
 /* Cores that this process may use. */

@@ -243,7 +243,7 @@ static void tell_fatal_loss(struct supervisor *s)
         detector_tell_first_loss(&s->detector, &s->watch.status, WEXITSTATUS(status));
 }
 
-/* Gives mpirun its time to end, then ends whatever is left, and shows the last of its output. */
+/* Waits for mpirun to exit, kills the remaining processes, and shows their last output. */
 static void settle(struct supervisor *s, enum outcome outcome)
 {
     bool waits = outcome == OUTCOME_COMPLETE || outcome == OUTCOME_ENDED;

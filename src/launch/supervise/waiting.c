@@ -1,6 +1,5 @@
-/* waiting.c - fewer hosts answer than the task needs, and it waits for others: those that were lost
- * may be back, the file of --hostfile or an operator may name new ones. There is no controller
- * meanwhile, so the launcher answers requests itself. */
+/* waiting.c - see waiting.h. Lost hosts may return, and the host file or an operator may name new
+ * ones. No controller runs during the wait, so the launcher answers requests itself. */
 #include "waiting.h"
 
 #include <stdio.h>
@@ -17,7 +16,7 @@ enum { MAX_PAUSE_S = 15 };
 
 static const double turn_s = 0.5;
 
-/* Readers of the status see that nothing runs, and why. */
+/* Announces the wait on the display, through --notify and in the status. */
 static void tell(struct supervisor *s, const char *text)
 {
     struct run_status status;
@@ -31,7 +30,7 @@ static void tell(struct supervisor *s, const char *text)
     snprintf(status.state, sizeof status.state, "waiting");
     snprintf(status.text, sizeof status.text, "%.255s", text);
     status.exit_code = -1;
-    rundir_write_status(s->settings->rundir, &status, NULL); /* without room it stays as it was */
+    rundir_write_status(s->settings->rundir, &status, NULL); /* A full disk keeps the old status. */
 }
 
 static bool is_list_of_hosts(const char *text)
@@ -42,7 +41,7 @@ static bool is_list_of_hosts(const char *text)
     return is_one;
 }
 
-/* Why it cannot be done; NULL: it is done. */
+/* Returns the reason to refuse the request, or NULL to accept it. */
 static const char *refusal(const struct supervisor *s, const struct run_request *request)
 {
     bool has_hosts = !strcmp(request->request, "hosts");
@@ -62,7 +61,7 @@ static void answer(struct supervisor *s, const struct run_request *request)
     s->waiting.is_stopped |= !reason && !strcmp(request->request, "stop");
 }
 
-/* Whether there is a reason to ask the hosts at once. */
+/* Returns true if a request or a new host calls for an immediate probe. */
 static bool hears_news(struct supervisor *s)
 {
     struct run_request request;
@@ -75,7 +74,8 @@ static bool hears_news(struct supervisor *s)
     return found || s->settings->allotment->places.count != before;
 }
 
-/* A stop from before the wait is for the next incarnation, which has the state to be saved. */
+/* An operator's stop from before the wait does not end it, because the next incarnation must still
+ * save the state. */
 static bool is_to_end(const struct supervisor *s)
 {
     return s->stopping.signal || s->waiting.is_stopped ||
