@@ -11,4 +11,10 @@ double clock_since_1970_s(void);
 int64_t clock_ns(void);
 void sleep_ns(int64_t ns);
 
+/* Converts a duration. One of more than 30 years is cut, so that a deadline cannot overflow. */
+static inline int64_t duration_ns(double duration_s)
+{
+    return (int64_t)((duration_s < 1e9 ? duration_s : 1e9) * 1e9);
+}
+
 #endif

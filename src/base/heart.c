@@ -99,7 +99,7 @@ static void *beat(void *argument)
         struct timespec next;
         send_beat(heart, false);
         clock_gettime(CLOCK_MONOTONIC, &next);
-        int64_t ns = next.tv_nsec + (int64_t)(heart->interval_s * 1e9);
+        int64_t ns = next.tv_nsec + duration_ns(heart->interval_s);
         next.tv_sec += ns / 1000000000;
         next.tv_nsec = ns % 1000000000;
         while (!heart->ended &&

@@ -284,7 +284,7 @@ static void write_results(struct onward *ow, const char *run, const struct farm_
         if (!rundir_may_recover(&error))
             return;
         pause_s = pause_s < MOST_PAUSE_S ? 2 * pause_s : MOST_PAUSE_S;
-        next_ns = clock_ns() + (int64_t)(pause_s * 1e9);
+        next_ns = clock_ns() + duration_ns(pause_s);
         if ((double)(next_ns - begin_ns) / 1e9 > limit_s)
             break;
         while (clock_ns() < next_ns) {

@@ -125,7 +125,7 @@ static void kill_once(void)
 
 bool keeper_kill_below(double limit_s)
 {
-    int64_t deadline_ns = clock_ns() + (int64_t)(limit_s * 1e9);
+    int64_t deadline_ns = clock_ns() + duration_ns(limit_s);
     while (has_children()) {
         kill_once();
         while (waitpid(-1, NULL, WNOHANG) > 0)

@@ -185,7 +185,7 @@ void gang_idle(void *context)
  * time. */
 static void finish(struct gang_worker *worker)
 {
-    int64_t limit_ns = (int64_t)((worker->settings->grace_s + KILL_S) * 1e9);
+    int64_t limit_ns = duration_ns(worker->settings->grace_s + KILL_S);
     int64_t deadline_ns = clock_ns() + limit_ns;
     if (worker->standing.running > 0)
         end(worker);

@@ -160,7 +160,8 @@ struct window {
     struct agent_call *calls[MAX_IN_ALL];
     double begun_s[MAX_IN_ALL];
     uint32_t count;
-    double share_s; /* A call counts against MAX_AT_ONCE for this long. */
+    double share_s;    /* A call counts against MAX_AT_ONCE for this long. */
+    double answered_s; /* when a call last ended with success */
 };
 
 /* Tracks the deadline for the remaining calls. */
@@ -197,11 +198,14 @@ static bool drop_ended(struct window *window)
         window->begun_s[kept++] = window->begun_s[i];
     }
     window->count = kept;
+    if (has_answer)
+        window->answered_s = clock_now_s();
     return has_answer;
 }
 
 /* Returns whether another call may start. Calls older than share_s do not count against
- * MAX_AT_ONCE. If MAX_IN_ALL calls are running, the oldest is killed to make room. */
+ * MAX_AT_ONCE. If MAX_IN_ALL calls are running and answers have stopped coming, the oldest is
+ * killed to make room. */
 static bool has_room(struct window *window)
 {
     double now_s = clock_now_s();
@@ -212,6 +216,8 @@ static bool has_room(struct window *window)
         return false;
     if (window->count < MAX_IN_ALL)
         return true;
+    if (now_s - window->answered_s < window->share_s)
+        return false;
     give_up(window->calls[0]);
     drop_ended(window);
     return true;

@@ -64,5 +64,6 @@ bool lost_hosts_spread(struct supervisor *s)
         return false;
     lost_hosts_expect_answers(s);
     allot_probe(allotment, s->incarnation + 1, false);
+    /* The number of hosts must fall each time, so hosts that come and go get no free restarts. */
     return places_count_usable(&allotment->places) < allotment->hosts.count;
 }

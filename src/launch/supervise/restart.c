@@ -360,15 +360,6 @@ static bool has_ended(struct supervisor *s, enum outcome outcome)
     return true;
 }
 
-/* Hosts that fail and return in turn must not give free restarts without end. */
-static bool is_same_outage(struct supervisor *s)
-{
-    enum { MAX_REPEATS = 3 };
-    bool is_same = s->restart.repeats < MAX_REPEATS && lost_hosts_spread(s);
-    s->restart.repeats = is_same ? s->restart.repeats + 1 : 0;
-    return is_same;
-}
-
 int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, struct error *error)
 {
     char cause[CAUSE_BYTES], why[512];
@@ -385,7 +376,7 @@ int restart_decide(struct supervisor *s, enum outcome outcome, bool *again, stru
     if (s->plain.settings)
         step = plain_account(s);
     cause_describe(s, outcome, cause, sizeof cause);
-    s->restart.is_free = s->restart.is_planned || (was_recovery && is_same_outage(s));
+    s->restart.is_free = s->restart.is_planned || (was_recovery && lost_hosts_spread(s));
     if (s->restart.is_free)
         return prepare_restart(s, cause, again, error);
     /* A failure to start mpirun does not show that the task is stuck. */

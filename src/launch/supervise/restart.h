@@ -13,7 +13,6 @@ struct supervisor;
 struct restart {
     bool is_planned;   /* The coming start was not caused by a failure. */
     bool is_free;      /* The coming start has no pause, and costs nothing of the budget. */
-    int repeats;       /* free restarts in a row for one outage */
     bool lost_nothing; /* No host has failed: the start is planned, or mpirun never ran. */
     int64_t best_step, best_checkpoint; /* the furthest that earlier incarnations got */
 };

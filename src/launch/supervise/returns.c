@@ -172,7 +172,8 @@ void returns_end(struct supervisor *s)
     for (uint32_t i = 0; i < places->count; i++)
         places->list[i].returned = false;
     if (s->returns.answers >= 0) {
-        kill(s->returns.pid, SIGKILL);
+        if (!read_answer(&s->returns)) /* A probe that has ended may have passed its PID on. */
+            kill(s->returns.pid, SIGKILL);
         close(s->returns.answers);
     }
     returns_start(&s->returns);

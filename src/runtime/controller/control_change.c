@@ -52,7 +52,7 @@ void control_plan_change(struct onward *ow)
 {
     struct control *control = ow->control;
     control->change.epoch = controller_epoch(control->core);
-    control->change.limit_ns = clock_ns() + (int64_t)(ow->options.reform_limit_s * 1e9);
+    control->change.limit_ns = clock_ns() + duration_ns(ow->options.reform_limit_s);
     control->change.copy_tries = 0;
     if (control_has_shards(control) && !ow->options.service)
         order_copy(ow);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "background.h"
+#include "clock.h"
 
 struct watchdog {
     pthread_t thread;
@@ -91,7 +92,7 @@ void watchdog_arm(struct watchdog *watchdog, double limit_s, int exit_code)
 {
     pthread_mutex_lock(&watchdog->mutex);
     clock_gettime(CLOCK_MONOTONIC, &watchdog->deadline);
-    int64_t ns = watchdog->deadline.tv_nsec + (int64_t)(limit_s * 1e9);
+    int64_t ns = watchdog->deadline.tv_nsec + duration_ns(limit_s);
     watchdog->deadline.tv_sec += ns / 1000000000;
     watchdog->deadline.tv_nsec = ns % 1000000000;
     watchdog->exit_code = exit_code;
