@@ -35,7 +35,7 @@ static void at_exit(int status, void *context)
     if ((is_over || is_before) && pthread_equal(thread, pthread_self())) {
         snprintf(call, sizeof call, "exit(%d)", status);
         ending_leave_early(handle, call);
-        if (handle->ended)
+        if (handle->end.is_known)
             onward_close(handle);
     }
     if (member == 0)
