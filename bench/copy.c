@@ -2,9 +2,7 @@
  * beside the same loop on memory of the program's own, which it changes in place as one does with
  * an array that is ONWARD_ATOMIC.
  *
- *     mpirun -n W+1 bench-copy STEPS ELEMENTS [two]      prints "copy ALLOC_S OWN_S"
- *
- * With `two` the program's own memory has two slots too, the least that can outlive a cut step.
+ *     mpirun -n W+1 bench-copy STEPS ELEMENTS      prints "copy ALLOC_S OWN_S"
  *
  * A step is that of a small network: PASSES times it goes over the ELEMENTS parameters to
  * accumulate a gradient, as the forward and backward passes over so many samples would; then it
@@ -17,11 +15,16 @@
 #include "bench.h"
 #include "onward.h"
 
-enum { REDUCED = 1000, PASSES = 16, WARM_UP_STEPS = 20, MAX_STEPS = 100000 };
+enum {
+    REDUCED = 1000,
+    PASSES = 16,
+    WARM_UP_STEPS = 20,
+    MAX_STEPS = 100000,
+    HALF_PAGE_FLOATS = 512
+};
 
 struct loop {
     int steps, elements;
-    bool has_two_slots;
     float *own_parameters, *own_momentum, *gradient, *total;
 };
 
@@ -49,14 +52,6 @@ static double do_step(const struct loop *loop, MPI_Comm comm, const float *param
     return bench_now_s() - begin_s;
 }
 
-static double do_own_step(const struct loop *loop, const struct onward_role *role)
-{
-    int second = loop->has_two_slots ? loop->elements : 0;
-    int from = role->step % 2 ? second : 0, to = second - from;
-    return do_step(loop, role->comm, loop->own_parameters + from, loop->own_momentum + from,
-                   loop->own_parameters + to, loop->own_momentum + to);
-}
-
 static int work(struct onward *ow, const struct loop *loop)
 {
     static double next_s[MAX_STEPS], alloc_s[MAX_STEPS], own_s[MAX_STEPS];
@@ -74,7 +69,8 @@ static int work(struct onward *ow, const struct loop *loop)
         alloc_s[done] =
             do_step(loop, role.comm, onward_read(ow, parameters), onward_read(ow, momentum),
                     onward_write(ow, parameters), onward_write(ow, momentum));
-        own_s[done] = do_own_step(loop, &role);
+        own_s[done] = do_step(loop, role.comm, loop->own_parameters, loop->own_momentum,
+                              loop->own_parameters, loop->own_momentum);
         done += role.step >= WARM_UP_STEPS;
     }
     if (role.rank == 0 && done > 0) {
@@ -107,14 +103,16 @@ static int run(const struct loop *loop)
 int main(int argc, char **argv)
 {
     struct loop loop = {.steps = argc > 1 ? atoi(argv[1]) : 500,
-                        .elements = argc > 2 ? atoi(argv[2]) : 235000,
-                        .has_two_slots = argc > 3};
+                        .elements = argc > 2 ? atoi(argv[2]) : 235000};
     if (loop.steps < 1 || loop.steps > MAX_STEPS || loop.elements < REDUCED)
         return 2;
     size_t count = (size_t)loop.elements;
-    loop.own_parameters = calloc(2 * count, sizeof(float));
-    loop.own_momentum = calloc(2 * count, sizeof(float));
-    loop.gradient = calloc(count, sizeof(float));
+    loop.own_parameters = calloc(count, sizeof(float));
+    loop.own_momentum = calloc(count, sizeof(float));
+    /* Arrays at nearly the same place in their pages slow a loop by a few percent (4K aliasing). So
+     * the gradient lies half a page away from the state, on both sides of the comparison. */
+    float *room = calloc(count + HALF_PAGE_FLOATS, sizeof(float));
+    loop.gradient = room ? room + HALF_PAGE_FLOATS : NULL;
     loop.total = calloc(REDUCED, sizeof(float));
     if (!loop.own_parameters || !loop.own_momentum || !loop.gradient || !loop.total)
         exit(1);
@@ -123,7 +121,7 @@ int main(int argc, char **argv)
     MPI_Finalize();
     free(loop.own_parameters);
     free(loop.own_momentum);
-    free(loop.gradient);
+    free(room);
     free(loop.total);
     return code;
 }

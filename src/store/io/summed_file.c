@@ -282,7 +282,10 @@ int summed_file_read(struct summed_file *file, void *data, uint64_t size, uint64
         uint64_t rest = file->bytes - block * SUMMED_BLOCK_BYTES;
         uint64_t block_bytes = rest < SUMMED_BLOCK_BYTES ? rest : SUMMED_BLOCK_BYTES;
         uint64_t piece = size < block_bytes - skipped ? size : block_bytes - skipped;
-        bool is_direct = piece == block_bytes && file->window_block != block;
+        /* On AMD processors the kernel copies to an unaligned address at less than half the speed.
+         */
+        bool is_direct =
+            (uintptr_t)next % 32 == 0 && piece == block_bytes && file->window_block != block;
         int code = is_direct ? read_block(file, block, next, block_bytes, error)
                              : fill_window(file, block, block_bytes, error);
         if (code != ONWARD_OK)
