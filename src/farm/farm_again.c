@@ -34,11 +34,7 @@ static int copy_piece(int from, uint64_t at, uint64_t size, const char *path, st
         if (code == ONWARD_OK)
             code = file_write_at(fd, bytes, part, done, path, error);
     }
-    if (code == ONWARD_OK)
-        return file_publish(fd, temporary, path, error);
-    close(fd);
-    unlink(temporary);
-    return code;
+    return file_finish(code, fd, temporary, path, NULL, error);
 }
 
 /* Splits a joined output into one file per command. If the file is missing, there is nothing to

@@ -139,11 +139,7 @@ int commands_publish(struct commands_writer *writer, const char *path, struct er
     if (code != ONWARD_OK)
         return code;
     code = copy_all(from, fd, false, &same, path, error);
-    if (code == ONWARD_OK)
-        return file_publish(fd, temporary, path, error);
-    close(fd);
-    unlink(temporary);
-    return code;
+    return file_finish(code, fd, temporary, path, NULL, error);
 }
 
 struct commands {

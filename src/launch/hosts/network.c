@@ -41,7 +41,9 @@ static bool has_uct(const char *mpirun)
     return quick_run(command, INFO_LIMIT_S, &result, NULL) == ONWARD_OK && result.exit_status == 0;
 }
 
-bool network_survives(const char *devices, const char *mpirun)
+/* Whether recovery in place uses one of these devices. The Open MPI of this mpirun needs the
+ * component uct for that, which by default takes only the devices mlx4_0 and mlx5_0. */
+static bool network_survives(const char *devices, const char *mpirun)
 {
     return (strstr(devices, "mlx5_0") || strstr(devices, "mlx4_0")) && has_uct(mpirun);
 }

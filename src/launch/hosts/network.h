@@ -9,10 +9,6 @@
  * kernel's directory of device classes, normally /sys/class. */
 void network_find(const char *root, char *devices, size_t devices_bytes);
 
-/* Whether recovery in place uses one of these devices. The Open MPI of this mpirun needs the
- * component uct for that, which by default takes only the devices mlx4_0 and mlx5_0. */
-bool network_survives(const char *devices, const char *mpirun);
-
 /* Returns the words that complete "messages go over". If restarts is set, MPI chooses the network
  * as it would without onward. */
 const char *network_text(const char *devices, const char *mpirun, bool restarts);

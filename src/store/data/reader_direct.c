@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "file.h"
 #include "read_queue.h"
 
 /* Linux cuts a longer request to the disk's read-ahead size, which is 128 KiB by default. */
@@ -15,7 +16,7 @@ enum { FETCH_BYTES = 128 << 10 };
 struct direct {
     int descriptor;
     hid_t stored; /* the type of the elements in the file */
-    int type;     /* the same as an enum onward_type, or -1 if the bytes need a conversion */
+    int type;     /* the same as an enum onward_type, or 0 if the bytes need a conversion */
     uint64_t offset, row_length, row_bytes;
     struct read_queue *queue; /* NULL unless the page cache is bypassed */
 };
@@ -37,15 +38,6 @@ static int open_again(hid_t dataset)
     return descriptor;
 }
 
-static int find_type(hid_t stored)
-{
-    static const int types[] = {ONWARD_BYTE, ONWARD_INT32, ONWARD_FLOAT, ONWARD_DOUBLE};
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-        if (H5Tequal(stored, h5_type(types[i])) > 0)
-            return types[i];
-    return -1;
-}
-
 struct direct *direct_open(hid_t dataset, uint64_t row_length)
 {
     haddr_t offset = H5Dget_storage_size(dataset) > 0 ? H5Dget_offset(dataset) : HADDR_UNDEF;
@@ -55,7 +47,7 @@ struct direct *direct_open(hid_t dataset, uint64_t row_length)
     hid_t stored = H5Dget_type(dataset);
     *direct = (struct direct){.descriptor = open_again(dataset),
                               .stored = stored,
-                              .type = find_type(stored),
+                              .type = h5_type_of(stored),
                               .offset = offset,
                               .row_length = row_length,
                               .row_bytes = row_length * H5Tget_size(stored)};
@@ -79,10 +71,10 @@ void direct_close(struct direct *direct)
 static bool read_stored(const struct direct *direct, uint64_t first, uint64_t count, void *rows)
 {
     size_t bytes = count * direct->row_bytes;
-    off_t offset = (off_t)(direct->offset + first * direct->row_bytes);
-    if (direct->queue && read_queue_take(direct->queue, (uint64_t)offset, bytes, rows))
+    uint64_t offset = direct->offset + first * direct->row_bytes;
+    if (direct->queue && read_queue_take(direct->queue, offset, bytes, rows))
         return true;
-    return pread(direct->descriptor, rows, bytes, offset) == (ssize_t)bytes;
+    return file_read_at(direct->descriptor, rows, bytes, offset, "", NULL) == ONWARD_OK;
 }
 
 bool direct_read(const struct direct *direct, uint64_t first, uint64_t count, int type, void *rows)

@@ -1,6 +1,8 @@
 /* shuffle.c - see shuffle.h. */
 #include "shuffle.h"
 
+#include "dataset.h"
+
 void shuffle_init(struct shuffle *shuffle, const struct shuffle_plan *plan, uint64_t pass)
 {
     shuffle->plan = *plan;
@@ -12,9 +14,9 @@ uint64_t shuffle_at(const struct shuffle *shuffle, uint64_t place)
     const struct shuffle_plan *plan = &shuffle->plan;
     if (plan->block_rows == 1)
         return random_order_at(&shuffle->blocks, place);
-    uint64_t stream = place % plan->stream_count, longer = plan->rows % plan->stream_count;
-    uint64_t start =
-        stream * (plan->rows / plan->stream_count) + (stream < longer ? stream : longer);
+    uint64_t start, length;
+    dataset_part(plan->rows, (uint32_t)plan->stream_count, (uint32_t)(place % plan->stream_count),
+                 &start, &length);
     uint64_t position = start + place / plan->stream_count, index = position / plan->block_rows;
     if (index == shuffle->blocks.size) /* the rows behind the last whole block keep their place */
         return position;

@@ -211,11 +211,7 @@ static int write_file(struct model *model, struct reader *reader, const char *pa
                 : error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
     if (file)
         fclose(file);
-    if (code == ONWARD_OK)
-        return file_publish(fd, temporary, path, error);
-    close(fd);
-    unlink(temporary);
-    return code;
+    return file_finish(code, fd, temporary, path, NULL, error);
 }
 
 static int predict_alone(struct arguments *arguments, struct model *model, struct error *error)

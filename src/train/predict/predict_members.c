@@ -106,11 +106,7 @@ static int join_parts(const struct parts *parts, struct error *error)
                 : error_set(error, ONWARD_ERR_IO, "%s: cannot write: %m", parts->output);
     if (file)
         fclose(file);
-    if (code == ONWARD_OK)
-        return file_publish(fd, temporary, parts->output, error);
-    close(fd);
-    unlink(temporary);
-    return code;
+    return file_finish(code, fd, temporary, parts->output, NULL, error);
 }
 
 static int work(struct parts *parts, struct error *error)
