@@ -4,7 +4,7 @@
  * restores the state, and ends in an agreement. Each pass uses a communicator of the surviving
  * members, the candidate.
  *
- * A member that sees a failure skips to the agreement. Its error handler has revoked the candidate,
+ * A member that sees a failure skips to the agreement. The error handler has revoked the candidate,
  * so no other member waits for it. The next pass then has a smaller candidate. Members leave a pass
  * only through the agreement, so all are always in the same pass. */
 #include <stdio.h>

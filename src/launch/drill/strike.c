@@ -56,8 +56,8 @@ static int signal_here(const struct strike *strike, int64_t pid, int signal, str
                   : ONWARD_OK;
 }
 
-/* Returns the child's exit status, or -1 after a signal or timeout. Its background processes are
- * left alone, because they may be the host that it booted. */
+/* Returns the child's exit status, or -1 after a signal or timeout. The child's background
+ * processes are left alone, because they may be the host that it booted. */
 static int wait_bounded(pid_t pid)
 {
     int status = 0;

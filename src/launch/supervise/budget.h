@@ -17,7 +17,7 @@ struct budget {
     int max, used;
     int stuck;               /* incarnations in a row without progress */
     int64_t best_step;       /* the furthest step that any incarnation completed */
-    int64_t best_checkpoint; /* A newer checkpoint is progress even while steps are redone. */
+    int64_t best_checkpoint; /* The highest step in a checkpoint. A rise counts as progress. */
 };
 
 /* Credits the progress of an incarnation that has ended. step is the step it reached, or negative

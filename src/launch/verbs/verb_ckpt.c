@@ -260,7 +260,8 @@ struct summing {
     bool failed;
 };
 
-/* A NULL name marks the sum over all arrays. Its label cannot collide with an array's name. */
+/* A NULL name marks the sum over all arrays. That sum's label cannot collide with an array's name.
+ */
 static void print_sum(void *context, const char *sum, const char *name)
 {
     struct summing *summing = context;

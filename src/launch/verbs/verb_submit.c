@@ -41,7 +41,8 @@ struct submit_input {
     int word_count;
 };
 
-/* This table serves only help and completion. read_own parses, since other options go to sbatch. */
+/* This table serves only help and completion. read_own() parses these options instead of argp,
+ * because all other options must pass through to sbatch. */
 static const struct argp_option option_table[] = {
     {"print", 0, NULL, 0, "print the script, and submit nothing", 0},
     {"join", 0, "TASK", 0, "lend the nodes of the job to TASK, which runs in another job", 0},
@@ -296,7 +297,7 @@ static int submit(const struct submit_input *input, const char *onward)
     return exit_code;
 }
 
-/* Checks the task to be joined. Its directory is made absolute, because the job may start in
+/* Checks the task to be joined. The task's directory is made absolute, because the job may start in
  * another one. */
 static int check_join(struct submit_input *input, struct error *error)
 {

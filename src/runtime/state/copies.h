@@ -41,7 +41,7 @@ struct copies {
 
 struct copy_place copies_place(const struct onward *ow);
 /* Call this when an epoch opens with the state of complete_step. `from` is the set that supplied
- * the state. Its shard_count is 0 if the state did not come from copies. */
+ * the state. The field shard_count is 0 if the state did not come from copies. */
 void copies_opened(struct onward *ow, const struct copy_id *from);
 /* Between two steps: writes this worker's copy when it is time. A loss is noted in transport. */
 void copies_step(struct onward *ow);

@@ -16,7 +16,7 @@
  * master names. It is whole if all checksums match too.
  *
  * The master is sealed (image.h). It names shards by relative paths, so that a run directory can be
- * moved. Its datasets may have DIMENSION_LABELS and units. Its attributes are:
+ * moved. The master's datasets may have DIMENSION_LABELS and units. The master's attributes are:
  *
  *     format_version, task, epoch, incarnation, step, time, onward_version
  *     shard_names, shard_bytes, shard_xxh128   one element per shard, by rank

@@ -181,7 +181,7 @@ static int check_there(const char *path, const struct stat *status, bool replace
     return ONWARD_OK;
 }
 
-/* Resolves a path that does not exist yet. Its directory must exist. */
+/* Resolves a path that does not exist yet. The parent directory must exist. */
 static int resolve_free(char *place, const char *path, struct error *error)
 {
     char parent[PATH_MAX], directory[PATH_MAX];

@@ -67,7 +67,7 @@ void local_remove(struct local *local); /* like local_close, but removes the fil
 
 /* Returns the array's current slot, aligned to 4096 bytes. It is valid until the next commit. */
 void *local_current(const struct local *local, uint32_t array);
-/* Returns the array's other slot, which the next commit makes current. Its contents are
+/* Returns the array's other slot, which the next commit makes current. The slot's contents are
  * undefined. */
 void *local_next(struct local *local, uint32_t array);
 /* Commits the state after `step`: the slots that local_next returned become current. */

@@ -9,7 +9,7 @@
 
 struct streams;
 
-/* Returns NULL without memory. A stream takes the memory for its block when it is first read. */
+/* Returns NULL if out of memory. A stream takes the memory for its block when it is first read. */
 struct streams *streams_create(struct reader *reader, uint64_t stream_count, uint64_t block_rows);
 void streams_destroy(struct streams *streams);
 

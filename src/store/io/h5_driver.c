@@ -1,6 +1,6 @@
 /* h5_driver.c - see h5_driver.h.
  *
- * HDF5's own drivers cannot lay out an image. Its file driver needs a path, which a memfd lacks.
+ * HDF5's own drivers cannot lay out an image. The file driver needs a path, which a memfd lacks.
  * Its memory driver allocates every byte of every dataset, where a memfd leaves holes. A driver is
  * registered for one call; the open file keeps it alive. */
 #include "h5_driver.h"

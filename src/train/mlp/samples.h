@@ -12,7 +12,7 @@
 
 struct samples;
 
-/* Returns NULL without memory. No read may be of more than max_rows rows. */
+/* Returns NULL if out of memory. No read may be of more than max_rows rows. */
 struct samples *samples_create(const struct config *config, struct reader *reader,
                                uint32_t max_rows);
 void samples_destroy(struct samples *samples);
