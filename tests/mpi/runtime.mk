@@ -39,6 +39,8 @@ mpi_tests += \
 	tests/mpi/respawn_pair.mpi \
 	tests/mpi/slow_state.mpi \
 	tests/mpi/spare.mpi \
+	tests/mpi/host_requests.mpi \
+	tests/mpi/mpirun_crash.mpi \
 	tests/mpi/spawn_hangs.mpi \
 	tests/mpi/spawned.mpi \
 	tests/mpi/stencil.mpi \

@@ -42,8 +42,9 @@ struct control {
     /* The newest warning from a worker. The workers of a host may all send the same one. */
     char worker_warning[WARNING_BYTES];
     struct control_timers timers;
-    json_t *host_index; /* made by control_index_hosts() */
-    bool hosts_changed; /* the hosts differ from the launcher's list */
+    json_t *host_index;     /* made by control_index_hosts() */
+    bool hosts_changed;     /* the hosts differ from the launcher's list */
+    bool had_several_hosts; /* before the list changed */
 
     struct control_status status;
     struct control_members members;

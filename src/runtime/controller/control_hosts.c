@@ -29,12 +29,22 @@ static char *merge(const char *hosts, const char *changes, bool grows, uint32_t 
     return NULL;
 }
 
-uint32_t control_slot_count(const struct onward *ow, const char *changes)
+static uint32_t count_slots(const struct onward *ow, const char *changes, bool grows)
 {
     uint32_t added, total = CONTROLLER_MAX_MEMBERS;
     if (*ow->options.hosts)
-        free(merge(ow->options.hosts, changes, true, &added, &total));
+        free(merge(ow->options.hosts, changes, grows, &added, &total));
     return total;
+}
+
+uint32_t control_slot_count(const struct onward *ow, const char *changes)
+{
+    return count_slots(ow, changes, true);
+}
+
+uint32_t control_known_slot_count(const struct onward *ow, const char *changes)
+{
+    return count_slots(ow, changes, false);
 }
 
 static int64_t grown_count(const struct onward *ow, uint32_t added, uint32_t total)
@@ -66,6 +76,15 @@ bool control_judge_hosts(const struct onward *ow, struct run_request *request, b
     return is_good;
 }
 
+/* Takes ownership of `hosts`. */
+static void replace_hosts(struct onward *ow, char *hosts)
+{
+    ow->control->had_several_hosts |= strchr(ow->options.hosts, ',') != NULL;
+    ow->control->hosts_changed = true;
+    free((char *)ow->options.hosts);
+    ow->options.hosts = hosts;
+}
+
 void control_take_hosts(struct onward *ow, const char *changes)
 {
     uint32_t added, total;
@@ -74,9 +93,7 @@ void control_take_hosts(struct onward *ow, const char *changes)
         control_warn(ow, "no memory for the changes of hosts");
         return;
     }
-    free((char *)ow->options.hosts);
-    ow->options.hosts = merged;
-    ow->control->hosts_changed = true;
+    replace_hosts(ow, merged);
 }
 
 void *control_save_hosts(const struct onward *ow, size_t *size)
@@ -93,9 +110,7 @@ int control_load_hosts(struct onward *ow)
     char *hosts = strndup(ow->heritage.hosts, ow->heritage.host_size);
     if (!hosts)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory for the hosts");
-    free((char *)ow->options.hosts);
-    ow->options.hosts = hosts;
-    ow->control->hosts_changed = true;
+    replace_hosts(ow, hosts);
     return ONWARD_OK;
 }
 
@@ -129,7 +144,8 @@ static const char *own_name(const struct onward *ow, const char *name)
 const char *control_listed_host(const struct onward *ow, const char *name)
 {
     const char *called = own_name(ow, name);
-    return place_is_loopback(called) || !strchr(ow->options.hosts, ',') ? ow->host : called;
+    bool is_only_host = !ow->control->had_several_hosts && !strchr(ow->options.hosts, ',');
+    return place_is_loopback(called) || is_only_host ? ow->host : called;
 }
 
 /* An exact match takes priority over another name of the same host. */

@@ -15,8 +15,8 @@ struct run_request;
  * NULL if memory is short. */
 json_t *control_index_hosts(void);
 
-/* Translates a name from the host list to the name that members use. The list's only host, or an
- * otherwise unknown localhost, means the controller's host, whatever its name. */
+/* Translates a name from the host list to the name that members use. An otherwise unknown localhost
+ * means the controller's host. So does any name if the task was started on a single host. */
 const char *control_listed_host(const struct onward *ow, const char *name);
 
 /* Returns whether mpirun was started without this host because it is drained. If so, *slots is the
@@ -35,6 +35,9 @@ const char *control_seat_host(const struct onward *ow, const char *name);
 
 /* Returns how many workers the hosts can hold after `changes`, as far as is known. */
 uint32_t control_slot_count(const struct onward *ow, const char *changes);
+
+/* As control_slot_count(), but without the hosts that `changes` adds. */
+uint32_t control_known_slot_count(const struct onward *ow, const char *changes);
 
 /* Returns whether a request to change hosts can be met, and fills in reason if not. A count of 0 is
  * replaced by the count that the added slots give. *grows tells whether a member may be spawned. */

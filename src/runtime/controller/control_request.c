@@ -130,7 +130,7 @@ static bool is_awaited(const struct onward *ow, const struct run_request *reques
  * only with the next relaunch. */
 static uint32_t count_for_core(const struct onward *ow, const struct run_request *request)
 {
-    int64_t there = control_present_count(ow), slots = control_slot_count(ow, "");
+    int64_t there = control_present_count(ow), slots = control_known_slot_count(ow, request->hosts);
     int64_t most = slots > there ? slots : there;
     return (uint32_t)(request->hosts[0] && request->count > most ? most : request->count);
 }
@@ -158,21 +158,21 @@ static void tell(struct onward *ow, const struct run_request *request, bool acce
     control_event(ow, "request", extra);
 }
 
-/* Applies the request's host changes. Returns false if the request is now answered and the core has
- * nothing to do. */
-static bool take_hosts(struct onward *ow, struct run_request *request)
+/* Answers a request whose host changes are malformed or ask for no workers. Returns false for any
+ * other request. */
+static bool answer_hosts(struct onward *ow, struct run_request *request)
 {
     char reason[160] = "";
     bool grows;
     if (!request->hosts[0])
-        return true;
+        return false;
     bool good = control_judge_hosts(ow, request, &grows, reason, sizeof reason);
+    if (good && grows)
+        return false;
     if (good)
         control_take_hosts(ow, request->hosts);
-    if (good && grows)
-        return true;
     tell(ow, request, good, false, reason);
-    return false;
+    return true;
 }
 
 /* Answers a drain or undrain of a drained host that mpirun was started without. Returns false for
@@ -202,7 +202,7 @@ static void answer(struct onward *ow, struct run_request *request)
 {
     struct control *control = ow->control;
     char reason[160], cause[CAUSE_BYTES];
-    if (!take_hosts(ow, request) || answer_drained_host(ow, request))
+    if (answer_hosts(ow, request) || answer_drained_host(ow, request))
         return;
     const char *host = control_seat_host(ow, request->host);
     struct controller_event event = {.type = EVENT_REQUEST,
@@ -213,7 +213,9 @@ static void answer(struct onward *ow, struct run_request *request)
     if (event.request == REQUEST_DRAIN)
         event.count = control_slots_after_drain(ow, &event);
     enum request_verdict verdict = judge(ow, request, &event, reason, sizeof reason);
-    bool fits = verdict == REQUEST_FITS;
+    bool fits = verdict == REQUEST_FITS, is_accepted = fits || verdict == REQUEST_ALREADY;
+    if (is_accepted && request->hosts[0])
+        control_take_hosts(ow, request->hosts);
     if (event.request == REQUEST_STOP)
         control_note_stop(ow, strcmp(request->request, "restart") == 0);
     if (!changes_lineup(event.request)) {
@@ -233,7 +235,7 @@ static void answer(struct onward *ow, struct run_request *request)
         describe(request, cause, sizeof cause);
         control_note_cause(ow, "%s", cause);
     }
-    tell(ow, request, fits || verdict == REQUEST_ALREADY, changes, reason);
+    tell(ow, request, is_accepted, changes, reason);
 }
 
 bool control_take_request(struct onward *ow)
