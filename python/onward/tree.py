@@ -52,7 +52,7 @@ def plain(value: Any, take: Callable[[str, Any], int], path: str = "") -> Any:
         return items if isinstance(value, list) else _mark("tuple", items)
     if isinstance(value, dict):
         # Functions are the program's, not its state; some schedules list one that holds their optimizer.
-        value = {key: item for key, item in value.items() if not inspect.isroutine(item)}
+        value = {key: item for key, item in value.items() if not (callable(item) and inspect.isroutine(item))}
         if all(type(key) is str for key in value) and _KIND not in value:
             return {key: plain(item, take, _join(path, key)) for key, item in value.items()}
         return _mark("dict", [[plain(key, take, path), plain(item, take, _join(path, key))]

@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clock.h"
 #include "pages.h"
 #include "shards.h"
 #include "state.h"
+
+enum { REMOVAL_CHECK_NS = 20000000 };
 
 /* The program itself keeps an ONWARD_ATOMIC array consistent. A sharded array has no single-step
  * state to go back to. */
@@ -148,6 +151,17 @@ static void renew(struct onward *ow)
     worker_note_warning(ow, error.text);
 }
 
+/* The check is a system call, which is too slow to follow each short step. */
+static void renew_if_removed(struct onward *ow)
+{
+    int64_t now_ns = clock_ns();
+    if (now_ns < ow->state->slots.check_ns)
+        return;
+    ow->state->slots.check_ns = now_ns + REMOVAL_CHECK_NS;
+    if (local_is_removed(ow->state->slots.local))
+        renew(ow);
+}
+
 void slots_commit(struct onward *ow)
 {
     ow->state->slots.has_step = true;
@@ -158,8 +172,7 @@ void slots_commit(struct onward *ow)
             memcpy(local_next(ow->state->slots.local, i), ow->arrays[i].data,
                    ow->state->protected[i].bytes);
     local_commit(ow->state->slots.local, ow->role.epoch, ow->complete_step);
-    if (local_is_removed(ow->state->slots.local))
-        renew(ow);
+    renew_if_removed(ow);
     for (uint32_t i = 0; i < ow->array_count; i++)
         if (ow->state->protected[i].is_ours)
             ow->arrays[i].data = local_current(ow->state->slots.local, i);

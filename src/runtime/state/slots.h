@@ -16,6 +16,7 @@ struct slots {
     struct local *left;  /* the state for a start that follows; NULL: none, see slots_leave */
     bool has_step;       /* the program's memory is the state after complete_step */
     bool lost_initial;   /* the program's memory holds neither that state nor the initial values */
+    int64_t check_ns;    /* when to check next whether the file was removed */
 };
 
 /* Returns whether slots_create has made the slots. */
