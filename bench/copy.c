@@ -2,14 +2,17 @@
  * beside the same loop on memory of the program's own, which it changes in place as one does with
  * an array that is ONWARD_ATOMIC.
  *
- *     mpirun -n W+1 bench-copy STEPS ELEMENTS      prints "copy ALLOC_S OWN_S"
+ *     mpirun -n W+1 bench-copy STEPS ELEMENTS [slots]      prints "copy ALLOC_S OWN_S"
  *
  * A step is that of a small network: PASSES times it goes over the ELEMENTS parameters to
  * accumulate a gradient, as the forward and backward passes over so many samples would; then it
  * adds REDUCED of it up over the workers, and updates parameters and momentum. Steps of the two
  * alternate in the same processes. As in step.c a step on the array of onward_alloc costs the mean
  * time in onward_next and the median of its work, one on the program's own memory the median of its
- * work. */
+ * work.
+ *
+ * With `slots` the program's own loop does the least that keeps its last complete step: it writes
+ * to two sets of arrays in turn, and ends each step with a barrier. */
 #include <stdio.h>
 
 #include "bench.h"
@@ -25,6 +28,7 @@ enum {
 
 struct loop {
     int steps, elements;
+    int slots; /* of the program's own arrays: 1 or 2 */
     float *own_parameters, *own_momentum, *gradient, *total;
 };
 
@@ -52,9 +56,30 @@ static double do_step(const struct loop *loop, MPI_Comm comm, const float *param
     return bench_now_s() - begin_s;
 }
 
+static double do_own_step(const struct loop *loop, const struct onward_role *role)
+{
+    int64_t from = role->step % loop->slots * loop->elements;
+    int64_t to = (role->step + 1) % loop->slots * loop->elements;
+    return do_step(loop, role->comm, loop->own_parameters + from, loop->own_momentum + from,
+                   loop->own_parameters + to, loop->own_momentum + to);
+}
+
+static double time_barrier(MPI_Comm comm)
+{
+    double begin_s = bench_now_s();
+    MPI_Barrier(comm);
+    return bench_now_s() - begin_s;
+}
+
+static double cost_s(double *work_s, const double *between_s, int count)
+{
+    double median_s = bench_median(work_s, count);
+    return median_s + bench_capped_mean(between_s, count, median_s);
+}
+
 static int work(struct onward *ow, const struct loop *loop)
 {
-    static double next_s[MAX_STEPS], alloc_s[MAX_STEPS], own_s[MAX_STEPS];
+    static double next_s[MAX_STEPS], alloc_s[MAX_STEPS], own_s[MAX_STEPS], barrier_s[MAX_STEPS];
     struct onward_role role;
     uint64_t dims[] = {(uint64_t)loop->elements};
     int parameters, momentum, done = 0;
@@ -69,15 +94,12 @@ static int work(struct onward *ow, const struct loop *loop)
         alloc_s[done] =
             do_step(loop, role.comm, onward_read(ow, parameters), onward_read(ow, momentum),
                     onward_write(ow, parameters), onward_write(ow, momentum));
-        own_s[done] = do_step(loop, role.comm, loop->own_parameters, loop->own_momentum,
-                              loop->own_parameters, loop->own_momentum);
+        barrier_s[done] = loop->slots > 1 ? time_barrier(role.comm) : 0;
+        own_s[done] = do_own_step(loop, &role);
         done += role.step >= WARM_UP_STEPS;
     }
-    if (role.rank == 0 && done > 0) {
-        double work_s = bench_median(alloc_s, done);
-        printf("copy %.9f %.9f\n", bench_capped_mean(next_s, done, work_s) + work_s,
-               bench_median(own_s, done));
-    }
+    if (role.rank == 0 && done > 0)
+        printf("copy %.9f %.9f\n", cost_s(alloc_s, next_s, done), cost_s(own_s, barrier_s, done));
     return 0;
 }
 
@@ -103,12 +125,13 @@ static int run(const struct loop *loop)
 int main(int argc, char **argv)
 {
     struct loop loop = {.steps = argc > 1 ? atoi(argv[1]) : 500,
-                        .elements = argc > 2 ? atoi(argv[2]) : 235000};
+                        .elements = argc > 2 ? atoi(argv[2]) : 235000,
+                        .slots = argc > 3 ? 2 : 1};
     if (loop.steps < 1 || loop.steps > MAX_STEPS || loop.elements < REDUCED)
         return 2;
     size_t count = (size_t)loop.elements;
-    loop.own_parameters = calloc(count, sizeof(float));
-    loop.own_momentum = calloc(count, sizeof(float));
+    loop.own_parameters = calloc(2 * count, sizeof(float));
+    loop.own_momentum = calloc(2 * count, sizeof(float));
     /* Arrays at nearly the same place in their pages slow a loop by a few percent (4K aliasing). So
      * the gradient lies half a page away from the state, on both sides of the comparison. */
     float *room = calloc(count + HALF_PAGE_FLOATS, sizeof(float));
