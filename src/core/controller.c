@@ -71,7 +71,8 @@ static bool is_of_another_epoch(const struct controller_plain *plain,
     return event->epoch != 0 && event->epoch != plain->epoch_opened;
 }
 
-/* Outside a change, a report is ignored if it is from another epoch or its step goes backwards. */
+/* Returns whether a report is stale: it is from another epoch, or its step goes backwards. A report
+ * made in a change is never stale. */
 static bool report_is_late(const struct controller_plain *plain, const struct core_member *member,
                            const struct controller_event *event)
 {

@@ -45,7 +45,7 @@ enum {
 enum member_state {
     MEMBER_READY = 1, /* usable: in the lineup or spare */
     MEMBER_DRAINING   /* registered, but leaves the lineup at the next epoch */
-    /* a lost member leaves the roster; its member ID is never used again */
+    /* There is no state for a lost member: it leaves the roster. */
 };
 
 enum replace_policy { REPLACE_NONE, REPLACE_SPARE, REPLACE_SPAWN };
@@ -56,7 +56,7 @@ enum state_level { LEVEL_MEMORY = 1, LEVEL_LOCAL, LEVEL_PARTNER, LEVEL_SHARED };
 enum state_source {
     SOURCE_FRESH = 1, /* no step is complete anywhere: initial values */
     SOURCE_MEMBER,    /* one member sends its replicated state */
-    SOURCE_HELD, /* sharded: every shard of resume_step is held at LEVEL_LOCAL or LEVEL_PARTNER */
+    SOURCE_HELD,      /* every shard of resume_step has a copy at LEVEL_LOCAL or LEVEL_PARTNER */
     SOURCE_CHECKPOINT /* the shared checkpoint of resume_step */
 };
 
@@ -115,7 +115,7 @@ enum event_type {
     EVENT_REPORT,           /* member, step, clean, held, in_change */
     EVENT_CHECKPOINT_SHARD, /* member, step, cost_us, took_us: its shard is written and synced */
     EVENT_CHECKPOINT_COMMITTED, /* step: found in the run directory, or ACTION_COMMIT succeeded */
-    EVENT_CHECKPOINT_FAILED,    /* step, member or 0: missed, disk full, commit failed ... */
+    EVENT_CHECKPOINT_FAILED,    /* step; member: got the order too late; member 0: an error */
     EVENT_CHECKPOINT_BAD,       /* step: it does not verify; not to be used again */
     EVENT_SIZE_REFUSED,         /* count: the program has no layout for this many workers */
     EVENT_FINAL_WORK_DONE,      /* member: it called onward_next after ONWARD_FINISH */
@@ -127,7 +127,7 @@ enum request_type {
     REQUEST_CHECKPOINT = 1,
     REQUEST_STOP,  /* take a checkpoint if needed, then end so that the task can resume */
     REQUEST_SCALE, /* count workers from now on */
-    /* Drains `member`, or all members of `host`; count: free slots for spawns on other hosts. */
+    /* Drains `member`; if that is 0, all members of `host`. count: slots left for spawns. */
     REQUEST_DRAIN,
     REQUEST_UNDRAIN
 };
@@ -139,7 +139,7 @@ enum request_verdict {
     REQUEST_NOBODY,        /* the request names no worker or spare */
     REQUEST_BELOW_MINIMUM, /* fewer than min_workers would be left */
     REQUEST_BEYOND_LIMIT,  /* more than CONTROLLER_MAX_MEMBERS */
-    REQUEST_ENDING,        /* the task is about to complete, or to stop */
+    REQUEST_ENDING,        /* the task is already finishing or stopping */
     REQUEST_UNKNOWN        /* no such type */
 };
 
@@ -274,7 +274,7 @@ struct controller_interval {
 };
 struct controller_interval controller_get_interval(const struct controller *state);
 uint32_t controller_worker_count(const struct controller *state);  /* of the newest epoch */
-uint32_t controller_desired_count(const struct controller *state); /* reached or asked for */
+uint32_t controller_desired_count(const struct controller *state); /* target lineup size */
 uint32_t controller_spare_count(const struct controller *state);
 uint32_t controller_draining_count(const struct controller *state);
 bool controller_in_change(const struct controller *state);

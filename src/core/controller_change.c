@@ -167,8 +167,8 @@ int change_spawn_result(struct controller *state, const struct controller_event 
     return 0;
 }
 
-/* A spawn counts as failed if its newcomers died before they got a role. The back-off then prevents
- * a tight loop of spawns. */
+/* Updates the back-off after a spawn. The spawn counts as failed if its newcomers died before they
+ * got a role, which prevents a tight loop of spawns. */
 static void judge_spawn(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
@@ -182,7 +182,7 @@ static void judge_spawn(struct controller *state)
         policy_spawn_failed(&plain->policy, &plain->budget, plain->now_us);
 }
 
-/* Every worker has the state of resume_step now. */
+/* Records that every worker now has the state of resume_step, and which members stay spare. */
 static void enter_epoch(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;

@@ -150,8 +150,8 @@ static const char *check_roster(const struct controller *state)
     return controllers > 1 ? "there is more than one controller" : NULL;
 }
 
-/* A lineup holds lost or draining members only during a change. It never holds a dedicated
- * controller. */
+/* Checks that the lineup matches the members' ranks. A lineup holds lost or draining members only
+ * during a change. It never holds a dedicated controller. */
 static const char *check_lineup(const struct controller *state)
 {
     const struct controller_plain *plain = &state->plain;
@@ -218,7 +218,7 @@ static const char *check_counters(const struct controller *state)
     return NULL;
 }
 
-/* While an epoch is open no worker is behind the step it resumed from. */
+/* Checks that each worker of an open epoch is between resume_step and front_step. */
 static const char *check_steps(const struct controller *state)
 {
     const struct controller_plain *plain = &state->plain;

@@ -48,7 +48,7 @@ static int64_t next_step(const struct controller_plain *plain)
     return step > committed ? step : committed + 1;
 }
 
-/* During a change, reports advance known_step but not front_step, so the larger one counts. */
+/* Returns the later of `front` and known_step. During a change, reports advance only known_step. */
 static int64_t ahead_of_known(const struct controller_plain *plain, int64_t front)
 {
     return front > plain->known_step ? front : plain->known_step;

@@ -110,7 +110,8 @@ static uint32_t next_in_pool(const struct roster *roster, uint32_t *next)
     }
 }
 
-/* Survivors keep their order. Other members fill the gaps first, and are then appended. */
+/* Fills `chosen` with the next lineup. Survivors keep their order. Other members first fill the
+ * gaps, and the rest are appended. */
 static void choose_workers(const struct controller *state, uint32_t survivors, uint32_t size,
                            uint32_t *chosen)
 {

@@ -85,11 +85,11 @@ struct end_progress {
     uint8_t final_noted;  /* NOTE_NO_FINAL_CHECKPOINT was given */
 };
 
-/* Everything but the members and the lineup. */
+/* The part of the state without pointers, which is saved and loaded as one block. */
 struct controller_plain {
     struct controller_policy policy;
     int64_t now_us;
-    int64_t epoch_given;  /* the newest epoch that was given out */
+    int64_t epoch_given;  /* the newest epoch "given out": named in ACTION_OPEN_EPOCH */
     int64_t epoch_opened; /* the newest epoch that all agreed to */
     int64_t resume_step;  /* where epoch_given begins */
     int64_t best_step;    /* the newest step ever reported complete; -1: none */
@@ -98,7 +98,7 @@ struct controller_plain {
     int64_t known_step;
     int64_t progress_step; /* best_step when the newest epoch was given out */
     uint32_t stalled;      /* unplanned changes in a row without a new complete step */
-    uint32_t desired;      /* the number of workers that was reached or asked for */
+    uint32_t desired;      /* target lineup size; spares and spawns refill up to it */
     uint32_t max_workers;
     struct policy_budget budget;
     struct checkpoint_planner checkpoint;
@@ -107,7 +107,7 @@ struct controller_plain {
     struct end_progress end;
     uint8_t started, ended;
     uint8_t in_change;  /* from the first sign of a change until OPENED */
-    uint8_t has_worked; /* an epoch was opened in this start */
+    uint8_t has_worked; /* an epoch was opened in this incarnation */
     uint8_t spare_noted;
     uint8_t holds; /* workers wait for a checkpoint order before this epoch's first step */
 };
@@ -130,7 +130,8 @@ void controller_give_up(struct controller *state, uint8_t reason,
 /* controller_change.c */
 /* Begins a change. If an epoch is already opening, another change follows it. */
 void change_want(struct controller *state, bool planned, struct controller_actions *actions);
-/* Begins a change, or marks the one under way as unplanned; O(members). */
+/* Begins a change unless one is under way; O(members). If `planned` is false, the change is marked
+ * as unplanned in both cases. */
 void change_begin(struct controller *state, bool planned, struct controller_actions *actions);
 int change_start(struct controller *state, const struct controller_event *event,
                  struct controller_actions *actions);
@@ -190,8 +191,8 @@ int end_final_work(struct controller *state, const struct controller_event *even
 bool end_all_at_end(const struct controller *state);
 /* Makes the task stop after a checkpoint. */
 void end_ask_stop(struct controller_plain *plain);
-/* Call this when an epoch opens. A stopping task stops with the state that the epoch opened
- * with. */
+/* Call this when an epoch opens. If a stopping task has lost steps, this lowers stop_step to the
+ * step that the epoch resumes from. */
 void end_epoch_opened(struct controller_plain *plain);
 /* Returns when the task must begin to stop for the job's time limit; 0: never. */
 int64_t end_stop_us(const struct controller_plain *plain);

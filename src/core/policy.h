@@ -17,7 +17,7 @@ struct policy_supply {
     uint32_t usable;      /* members that may be workers */
     uint32_t survivors;   /* usable members of the previous lineup */
     uint32_t joiners;     /* usable members that were neither workers nor spares before */
-    uint32_t desired;     /* size that was reached or asked for; 0: there was no lineup yet */
+    uint32_t desired;     /* target lineup size; 0: there was no lineup yet */
     uint32_t max_workers; /* the current maximum, which `scale` may have changed */
     bool scaled;          /* the operator asked for `desired` in this change */
 };
@@ -30,7 +30,7 @@ uint32_t policy_size(const struct controller_policy *policy, const struct policy
 
 /* How often lost workers were replaced, and when the next attempt may be. */
 struct policy_budget {
-    uint32_t used;            /* spawns that answered a failure */
+    uint32_t used;            /* spawns ordered, except those for planned growth */
     uint32_t failures_in_row; /* consecutive failed spawns */
     int64_t not_before_us;    /* back-off */
 };

@@ -166,8 +166,8 @@ bool queue_done(struct queue *queue, uint32_t slot, uint32_t subtask)
     return true;
 }
 
-/* Settles a subtask that has reached a limit, or reopens it. A subtask ahead of the cursor needs no
- * list, since the cursor will reach it. */
+/* Settles the subtask if it has reached a limit, and otherwise reopens it. A subtask ahead of the
+ * cursor needs no list, since the cursor will reach it. */
 static void come_back(struct queue *queue, uint32_t subtask)
 {
     const struct entry *entry = &queue->entries[subtask];

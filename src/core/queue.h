@@ -46,7 +46,7 @@ bool queue_give(struct queue *queue, uint32_t slot, uint32_t *subtask);
  * with a late result of a lost worker. */
 bool queue_done(struct queue *queue, uint32_t slot, uint32_t subtask);
 
-/* The attempt failed. Returns as queue_done. */
+/* Counts an attempt that ended with an error while its worker survived. Returns as queue_done. */
 bool queue_failed(struct queue *queue, uint32_t slot, uint32_t subtask);
 
 /* Takes the subtask back without counting an attempt. Returns as queue_done. */
@@ -73,7 +73,7 @@ uint32_t queue_next(const struct queue *queue, uint32_t slot, uint32_t subtask);
 uint32_t queue_slot_count(const struct queue *queue, uint32_t slot);
 
 enum queue_state queue_state(const struct queue *queue, uint32_t subtask);
-/* Attempts that ended in a failure or in the loss of the worker. */
+/* Counts the attempts that ended with an error, plus the worker deaths blamed on the subtask. */
 uint32_t queue_attempts(const struct queue *queue, uint32_t subtask);
 uint32_t queue_count(const struct queue *queue, enum queue_state state);
 /* Returns whether every subtask is settled. */

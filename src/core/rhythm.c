@@ -7,8 +7,9 @@
 /* By default, comparisons and doubled steps may each take 1/DIVISOR of the time, together 0.08 %.
  * The rest of the promised 0.1 % covers costs that cannot be measured. */
 enum { COMPARISON_DIVISOR = 4000, DOUBLED_DIVISOR = 1800 };
-/* Doubled steps are at least max_pause_ns apart once the epoch is eight times that old. The program
- * sees another communicator in each doubled step, and may keep data for it that it never frees. */
+/* The pause between doubled steps is at least an eighth of the epoch's age; this minimum stops
+ * growing at max_pause_ns. Each doubled step shows the program a new communicator, for which it may
+ * keep data that it never frees. */
 static const int64_t max_pause_ns = 600000000000, pauses_of_age = 8;
 static const int64_t max_interval = 1000000000;
 

@@ -7,7 +7,7 @@
 
 #include "controller.h"
 
-/* A member's public record, with the controller's private flags (0 or 1). */
+/* A member's public record (`shown`), with the controller's private flags (0 or 1). */
 struct roster_member {
     struct core_member shown;
     uint8_t is_worker;     /* registered as a worker: stays one when it takes over control */

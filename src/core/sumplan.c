@@ -1,8 +1,8 @@
 /* sumplan.c - see sumplan.h. Every worker computes the same plan, so no part of it is sent. */
 #include "sumplan.h"
 
-/* A slice is made of whole cache lines. Below SLICE_BYTES a message costs more than its bytes do,
- * so a short vector is cut into fewer slices than there are workers. */
+/* Slices are cut at whole cache lines, at least SLICE_BYTES apart: latency dominates the cost of a
+ * smaller message. A short vector therefore has fewer slices than there are workers. */
 enum { LINE_BYTES = 64, SLICE_BYTES = 16384 };
 
 static size_t divide_up(size_t dividend, size_t divisor)
@@ -10,8 +10,8 @@ static size_t divide_up(size_t dividend, size_t divisor)
     return (dividend + divisor - 1) / divisor;
 }
 
-/* The smallest groups are as large as they may be, because neighbouring ranks often share a host.
- */
+/* Splits so that the groups at the bottom of the tree are as large as the radix allows. Their ranks
+ * are neighbours, which often share a host. */
 uint32_t sumplan_subgroup_count(const struct sumplan *plan, struct lineup_range group)
 {
     size_t count = group.count;

@@ -10,7 +10,8 @@
 
 #include "lineup.h"
 
-/* A subgroup has at most half of its group's workers, rounded up. */
+/* The most rounds of a sum. Each level of the tree at least halves a group (rounding up), so 32
+ * levels are enough for any uint32_t number of workers. */
 enum { SUMPLAN_MAX_ROUNDS = 32 };
 
 struct sumplan {
@@ -19,12 +20,12 @@ struct sumplan {
     uint32_t radix; /* the largest number of subgroups of one group, at least 2 */
 };
 
-/* The elements from begin to before end. A slice is empty where both are equal. */
+/* The elements [begin, end) of the vector; may be empty. */
 struct sumplan_slice {
     size_t begin, end;
 };
 
-/* Both functions need a group of at least two workers. */
+/* These return the number of subgroups, and one subgroup. The group needs at least two workers. */
 uint32_t sumplan_subgroup_count(const struct sumplan *plan, struct lineup_range group);
 struct lineup_range sumplan_subgroup(const struct sumplan *plan, struct lineup_range group,
                                      uint32_t index);

@@ -45,8 +45,8 @@ uint32_t verdict_worker(const struct verdict_trial *trial, const struct verdict_
     return worker == lineup->left_out ? size : worker; /* without worker 0, workers are 1 to size */
 }
 
-/* Returns whether the workers other than `worker` gave at least one opinion, and all their opinions
- * agree. */
+/* Returns whether the workers other than `worker` gave at least one opinion, and all agree. An
+ * opinion is one worker's checksum of a value in one pass. */
 static bool others_agree(const struct verdict_opinion *opinions, uint32_t count, uint32_t worker)
 {
     const struct verdict_opinion *first = NULL;
@@ -61,7 +61,8 @@ static bool others_agree(const struct verdict_opinion *opinions, uint32_t count,
     return first != NULL;
 }
 
-/* A lone worker computes the value several times, and the majority result counts as right. */
+/* Judges a lone worker whose results differ. Blames the worker if one result has a majority, and
+ * otherwise the program. */
 static struct verdict judge_alone(const struct verdict_opinion *opinions, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
@@ -74,8 +75,8 @@ static struct verdict judge_alone(const struct verdict_opinion *opinions, uint32
     return (struct verdict){.kind = VERDICT_PROGRAM};
 }
 
-/* Only two workers can be the faulty one. One gave the first opinion, and the other gave the first
- * different opinion. */
+/* Judges the first `count` opinions. Only two workers can be the faulty one: the one that gave the
+ * first opinion, and the one that first contradicted it. */
 static struct verdict judge_opinions(const struct verdict_trial *trial, uint32_t count)
 {
     const struct verdict_opinion *opinions = trial->opinions;
@@ -127,7 +128,8 @@ static struct verdict judge_subtask(const struct verdict_trial *trial, uint32_t 
     return verdict;
 }
 
-/* Combines the verdicts on two subtasks. A single fault does not hit two workers at once. */
+/* Combines the verdicts on two subtasks. If they blame different workers, the program is blamed
+ * instead: a single fault does not hit two workers at once. */
 static struct verdict join(struct verdict a, struct verdict b)
 {
     if (a.kind == VERDICT_AGREED)
@@ -141,8 +143,8 @@ static struct verdict join(struct verdict a, struct verdict b)
     return a.kind == VERDICT_UNCLEAR ? b : a;
 }
 
-/* A wrong contribution corrupts everything after it, so the first sum that differs decides. The
- * states decide only if no contribution differs. */
+/* Judges a doubled step by the first sum that differs, since a wrong contribution corrupts
+ * everything after it. The states decide only if no contribution differs. */
 static struct verdict judge_step(const struct verdict_trial *trial)
 {
     for (uint32_t sum = 0; sum < trial->sum_count; sum++) {
@@ -198,8 +200,8 @@ static uint32_t odd_one(const struct verdict_trial *trial, uint32_t pass)
     return verdict.kind == VERDICT_WORKER ? verdict.worker : VERDICT_NONE;
 }
 
-/* All workers ended the second pass with the same state, so that state is right. If the wrong bit
- * did not spread, only one worker's first-pass state differs from it. */
+/* Finds the worker that was wrong in the first pass. All agreed after the second pass, so that
+ * state is right. If the wrong bit did not spread, only one first-pass state differs from it. */
 static struct verdict judge_once_wrong(const struct verdict_trial *trial)
 {
     uint64_t right = trial->sums[1][0];
@@ -215,7 +217,7 @@ static struct verdict judge_once_wrong(const struct verdict_trial *trial)
     return (struct verdict){.kind = kind, .worker = wrong, .subtask = VERDICT_NONE};
 }
 
-/* Whether two passes left the same states, by worker or by rank. */
+/* Returns whether each worker (with by_rank: each rank) ended both passes with the same state. */
 static bool is_repeated(const struct verdict_trial *trial, uint32_t pass, uint32_t other,
                         bool by_rank)
 {
@@ -229,8 +231,8 @@ static bool is_repeated(const struct verdict_trial *trial, uint32_t pass, uint32
     return true;
 }
 
-/* All passes so far ended with different states. Two workers need a third pass, in the lineup of
- * the first: a processor that always makes the same mistake repeats it then. */
+/* Judges a trial whose states differed after every pass. A team of two needs a third pass, in the
+ * lineup of the first: a processor that always makes the same mistake repeats it then. */
 static struct verdict judge_always_wrong(const struct verdict_trial *trial)
 {
     struct verdict verdict = {.kind = VERDICT_PROGRAM, .is_lasting = true, .subtask = VERDICT_NONE};

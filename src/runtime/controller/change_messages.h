@@ -60,11 +60,11 @@ struct opening {
     bool move_state; /* some worker lacks the state of `step` in memory */
     /* The state goes to every member except a dedicated controller, not just to the team. */
     bool move_to_all;
-    bool saved;       /* true if a checkpoint has reached `step`, or an ending task's newest step */
-    bool may_shrink;  /* fewer workers are tried if the layouts reject this size */
-    bool is_disputed; /* not all local copies of step are the same */
-    bool holds;       /* the task is to stop: a checkpoint of step is ordered at once */
-    uint8_t source;   /* enum state_source */
+    bool saved;          /* a checkpoint has reached `step` (if the task ends: its newest step) */
+    bool may_shrink;     /* fewer workers are tried if the layouts reject this size */
+    bool is_disputed;    /* not all local copies of step are the same */
+    bool holds;          /* the task is to stop: a checkpoint of step is ordered at once */
+    uint8_t source;      /* enum state_source */
     int32_t source_seat; /* the member that sends the state */
     uint32_t size, seat_count;
     int64_t epoch, step, incarnation;

@@ -34,8 +34,8 @@ static void take_report(struct onward *ow, const struct message *message)
     fault_of_controller(ow, controller_best_step(control->core));
 }
 
-/* A message that may end the task also updates the worker's step, because its last report is
- * several steps old. */
+/* Tells the core the sender's step, before a message that may end the task is handled. The sender's
+ * last report can be several steps old. */
 static void note_step(struct onward *ow, const struct message *message, int64_t step)
 {
     control_feed(ow, (struct controller_event){.type = EVENT_REPORT,

@@ -21,8 +21,8 @@
 #include "waits.h"
 
 struct control_timers {
-    int64_t request_ns; /* the next look for a request */
-    int64_t status_ns;  /* the next write of the status */
+    int64_t request_ns; /* when to poll for a request next */
+    int64_t status_ns;  /* when to write the status next */
     int64_t busy_ns;    /* the controller polls quickly until then */
 };
 
@@ -35,8 +35,8 @@ struct control {
     uint32_t array_count;
     /* The previous incarnation's last status. before.task is "" if there is none. */
     struct run_status before;
-    struct run_told told; /* what the event log has of this incarnation, and all losses */
-    bool started;         /* the core has had EVENT_START */
+    struct run_told told;            /* the losses and the epoch that are already logged */
+    bool started;                    /* the core has had EVENT_START */
     struct controller_action opened; /* the newest ACTION_OPEN_EPOCH */
     char cause[CAUSE_BYTES];         /* cause of the current change (epoch.h); "": not known yet */
     /* The newest warning from a worker. The workers of a host may all send the same one. */
@@ -44,7 +44,7 @@ struct control {
     struct control_timers timers;
     json_t *host_index;     /* made by control_index_hosts() */
     bool hosts_changed;     /* the hosts differ from the launcher's list */
-    bool had_several_hosts; /* before the list changed */
+    bool had_several_hosts; /* an earlier host list had more than one host */
 
     struct control_status status;
     struct control_members members;
@@ -62,7 +62,7 @@ struct control {
 /* control_open.c */
 /* Opens the run directory and the core. Member 0 calls this before the first epoch. */
 int control_create(struct onward *ow);
-/* A worker becomes the controller: the core's state is that of the last opening. */
+/* Makes this member the controller, with the core's state from the last opening. */
 int control_take_over(struct onward *ow);
 void control_destroy(struct onward *ow);
 
@@ -85,18 +85,18 @@ bool control_has_shards(const struct control *control); /* the task has sharded 
  * in the candidate communicator. */
 void control_decide(struct onward *ow, const struct change_report *reports, int count,
                     struct opening *opening, struct seat *seats);
-/* Call this when the program's layouts reject `size` workers. ow->error holds the reason. */
+/* Tells the core that the program's layouts reject `size` workers. ow->error holds the reason. */
 void control_refuse_size(struct onward *ow, uint32_t size);
-/* Call this once all members have agreed to the opening. `before` holds the previous epoch's
- * seats. */
+/* Tells the core that all members agreed to the opening, and records the new epoch in the run
+ * directory. `before` holds the previous epoch's seats. */
 void control_opened(struct onward *ow, const struct seats *before);
 
-/* control_request.c: answers the oldest request in the event log. False when there is none. */
+/* control_request.c: handles the oldest request and logs the answer. False if none was read. */
 bool control_take_request(struct onward *ow);
 
 /* control_act.c */
 void control_feed(struct onward *ow, struct controller_event event);
-/* Sends an order to every worker, or to every member. */
+/* Sends an order to every member; with workers_only, just to the workers. */
 void control_order(struct onward *ow, struct message message, bool workers_only);
 void control_warn(struct onward *ow, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void control_event(struct onward *ow, const char *event, json_t *extra);

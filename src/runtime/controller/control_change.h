@@ -10,13 +10,13 @@ struct onward;
 /* control_change.c alone knows the fields. */
 struct planned_change {
     int64_t epoch;       /* the epoch that the change ends */
-    int64_t limit_ns;    /* the change begins by then; 0: it has begun */
+    int64_t limit_ns;    /* when to interrupt the step; 0: no deadline is pending */
     int64_t copy_step;   /* the step that workers must copy before the change; -1: none */
     uint32_t copy_count; /* workers that have answered the order to copy */
     uint32_t copy_tries;
 };
 
-/* Makes a change begin between two steps; at once when that takes too long. */
+/* Makes a change begin between two steps. After reform_limit_s, the change interrupts the step. */
 void control_plan_change(struct onward *ow);
 void control_take_copied(struct onward *ow, const struct message *message);
 void control_change_overdue(struct onward *ow);

@@ -350,8 +350,8 @@ static void tell_commit(struct onward *ow, const struct commit *commit)
     tell_success(ow, step);
 }
 
-/* A fenced controller does not report the result, because the log belongs to another
- * incarnation. */
+/* Joins the commit's thread, reports the result and frees the commit. A fenced controller reports
+ * nothing, because the log belongs to another incarnation. */
 static void end_commit(struct onward *ow)
 {
     struct commit *commit = ow->control->attempt.commit;

@@ -25,7 +25,7 @@ struct attempt {
     int64_t room_number;   /* the newest attempt that room was made for */
     bool is_put_off;       /* the workers are told once `commit` has ended */
     struct commit *commit; /* the running commit, perhaps of an earlier attempt; or NULL */
-    /* The listing is kept for the next commit. While a commit runs, its thread owns the listing. */
+    /* Cached list of the checkpoints on disk. While a commit runs, its thread owns the list. */
     struct checkpoint_listing *listed;
     struct worker_shard *shards;               /* by rank */
     uint32_t shard_count;                      /* capacity of shards */
@@ -42,8 +42,8 @@ void control_make_shards(struct onward *ow, uint32_t size, int64_t epoch);
  * totals of all workers to the status. */
 void control_take_flights(struct onward *ow, const struct message *message);
 void control_fill_flights(const struct onward *ow, struct run_status *status);
-/* Returns whether a worker's message answers the newest checkpoint order. Another worker's failure
- * may have ended an earlier order for the same step. */
+/* Returns whether a worker's message answers the newest checkpoint order. The same step may be
+ * ordered again, for example after another worker's write error. */
 bool control_is_of_attempt(const struct onward *ow, const struct message *message);
 /* Records that a worker has written its shard. The shard's hyperslabs follow the message. */
 void control_take_shard(struct onward *ow, const struct message *message, size_t size);
@@ -53,7 +53,7 @@ bool control_take_slabs(struct onward *ow, const struct message *message, size_t
 /* Removes the leftovers of earlier attempts and orders the workers to write. The last checkpoint
  * first waits until nothing else is in progress. */
 void control_order_checkpoint(struct onward *ow, int64_t step);
-/* Call this when the core abandons a checkpoint. An order that was put off is never sent. */
+/* Cancels a checkpoint order that was put off. Call this when the core abandons a checkpoint. */
 void control_abandon_checkpoint(struct onward *ow);
 /* control_commit starts writing the master file once all shards of the step exist.
  * control_look_at_commit polls for the result. */

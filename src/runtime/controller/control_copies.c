@@ -6,8 +6,8 @@
 #include "control.h"
 #include "copyset.h"
 
-/* copyset prefers the lowest holder number, which is the rank in the candidate communicator. This
- * bit marks a copy from another host, so that a worker's own copy wins. */
+/* This bit in a holder number marks a partner copy, sent from another host. The other bits are the
+ * candidate rank. copyset prefers the lowest number, so a worker's own copy wins. */
 #define SENT_HERE 0x80000000u
 
 static uint32_t holder_at(uint32_t rank, bool is_partner)
@@ -20,7 +20,7 @@ static uint32_t rank_of(const struct copyset_entry *entry)
     return entry->holder & ~SENT_HERE;
 }
 
-/* All members of a host list the same files, so only the host's first non-empty list is used. */
+/* Returns true for each host's first report with copies. A host's members list the same files. */
 static bool speaks_for_host(const struct change_report *report, json_t *spoken_for)
 {
     if (report->copy_count == 0 || json_object_get(spoken_for, report->host))
@@ -50,8 +50,8 @@ static uint32_t collect(const struct change_report *reports, int count, const st
     return total;
 }
 
-/* The members of a host share each file. If one member could not read a copy, no member of that
- * host is asked for it. */
+/* Removes a copy that the member at `rank` could not read, and returns the new total. The copy is
+ * dropped for all members of that host, since they share the file. */
 static uint32_t leave_out(const struct change_report *reports, int rank, const struct copy_id *copy,
                           struct copyset_entry *entries, uint32_t total)
 {

@@ -20,8 +20,8 @@ int control_take_copies(struct onward *ow, const struct change_report *reports, 
 void control_choose_copies(struct onward *ow);
 /* Gets the chosen sharded state. Returns false if there is none. */
 bool control_chosen_copy(const struct onward *ow, struct copy_id *copy);
-/* Returns whether the member at this rank of the candidate communicator represents the chosen set
- * of copies. */
+/* Returns whether the member at this rank of the candidate communicator holds shard 0 of the chosen
+ * state. If so, *step is that state's step. */
 bool control_copies_held(const struct onward *ow, int rank, int64_t *step);
 /* Adds to an epoch's event the shards that each host supplied, as local or partner copies. Only the
  * controller that chose the copies knows this. */

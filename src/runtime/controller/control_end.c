@@ -8,8 +8,7 @@
 #include "options.h"
 #include "rundir_completion.h"
 
-/* Members learn of the end from the opening of the current change, or of a change that begins
- * now. */
+/* Records that the task ends. The members learn of it from the next opening. */
 static void decide(struct onward *ow, int code, const char *text)
 {
     struct control_end *end = &ow->control->end;
@@ -18,7 +17,6 @@ static void decide(struct onward *ow, int code, const char *text)
     snprintf(end->text, sizeof end->text, "%.*s", (int)sizeof end->text - 1, text);
 }
 
-/* A fenced controller writes nothing, because the run directory belongs to another incarnation. */
 bool control_is_fenced(struct onward *ow)
 {
     struct error error;
@@ -32,7 +30,8 @@ bool control_is_fenced(struct onward *ow)
     return true;
 }
 
-/* Both paths check the fence once, so a fenced controller never writes the completion record. */
+/* Writes the completion record. Returns an error instead if the controller is fenced or the final
+ * state is unsaved. */
 static int record_completion(struct onward *ow, struct error *error)
 {
     struct control *control = ow->control;
@@ -97,7 +96,8 @@ void control_give_up(struct onward *ow, uint8_t reason)
     control_end(ow, give_up_code(reason), reasons[reason]);
 }
 
-/* Workers do not report every step, so the newest step is known only for surviving workers. */
+/* Returns whether a survivor has reported `step` or a later one in this change. Dead workers may
+ * have got further than is known, since workers do not report every step. */
 static bool is_witnessed(const struct controller *core, int64_t step)
 {
     for (uint32_t i = 0; i < controller_member_count(core); i++) {
@@ -108,7 +108,7 @@ static bool is_witnessed(const struct controller *core, int64_t step)
     return false;
 }
 
-/* Local copies are no longer needed once a checkpoint holds the newest step. */
+/* Returns whether a checkpoint is known to hold the newest step, so that local copies can go. */
 static bool newest_is_saved(const struct onward *ow)
 {
     const struct controller *core = ow->control->core;
@@ -124,9 +124,10 @@ static bool add_host(json_t *hosts, const char *host)
     return is_new;
 }
 
-/* Replicated state that is in the program's own memory ends with its processes. If the core ends
- * the task early, one member per host therefore leaves the newest state there, unless a checkpoint
- * is as new. The other members and the launcher wait for these writes. */
+/* Chooses one member per host to save ("leave") the newest state there when the core ends the task
+ * early. Replicated state in the program's own memory would otherwise die with its processes.
+ * Nobody is chosen if a checkpoint is as new. The other members and the launcher wait for the
+ * writes. */
 static void choose_leavers(struct onward *ow, const struct change_report *reports, int count,
                            struct opening *opening, struct seat *seats)
 {
@@ -186,7 +187,6 @@ enum behind control_behind_checkpoint(const struct onward *ow)
     return ow->control->end.restarts ? BEHIND_START : BEHIND_STOP;
 }
 
-/* If the previous controller completed the task, the next opening tells all members. */
 void control_inherit_end(struct onward *ow)
 {
     struct run_completion completion;

@@ -25,18 +25,18 @@ void control_complete(struct onward *ow);
 /* Returns whether the task is about to end, so that nothing new may begin. Members learn of the end
  * in a change. */
 bool control_ends(const struct onward *ow);
-/* Returns true if another incarnation has taken over. This incarnation then ends and writes nothing
- * more. */
+/* Returns whether this controller is fenced: another incarnation has taken over the run directory.
+ * This incarnation then ends and writes nothing more. */
 bool control_is_fenced(struct onward *ow);
 
 /* Records that the final checkpoint failed for good, so that the task cannot complete. */
 void control_lack_final_state(struct onward *ow);
 /* Records a requested stop, and whether a restart follows it. */
 void control_note_stop(struct onward *ow, bool restarts);
-/* Returns what follows the checkpoint that is being ordered. */
+/* Returns what follows the checkpoint that is being ordered: more steps, a stop, or a restart. */
 enum behind control_behind_checkpoint(const struct onward *ow);
 
-/* Lets a new controller check whether its predecessor ended the task just before dying. */
+/* Ends the task with success if the previous controller recorded its completion before dying. */
 void control_inherit_end(struct onward *ow);
 /* Fills in the opening that ends the task. Marks the seats of members that must save their state on
  * their hosts, and sets opening->state_bytes to that state's size. */

@@ -44,7 +44,7 @@ uint32_t control_known_slot_count(const struct onward *ow, const char *changes);
 bool control_judge_hosts(const struct onward *ow, struct run_request *request, bool *grows,
                          char *reason, size_t reason_bytes);
 
-/* Applies accepted changes (NAME:SLOTS,...) to the hosts that are already in the table. */
+/* Applies accepted changes (NAME:SLOTS,...) to the hosts that are already in the host list. */
 void control_take_hosts(struct onward *ow, const char *changes);
 
 /* Serializes the hosts for the opening; the caller frees the result. Returns NULL and size 0 while

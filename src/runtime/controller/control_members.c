@@ -63,8 +63,8 @@ static void remember_seats(struct control_members *members, const struct seat *s
     members->given_count = count;
 }
 
-/* IDs only grow. Members that got an ID from an opening that this controller missed therefore
- * register first. */
+/* Members that already have an ID register first, because the core accepts only growing IDs. Such
+ * an ID comes from an opening that this controller missed. */
 void control_register_new(struct onward *ow, const struct change_report *reports, int count,
                           struct seat *seats)
 {
@@ -134,7 +134,7 @@ static int compare_ids(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* The list lives until the next call. */
+/* Returns the seats' member IDs, sorted, in a static array that the next call overwrites. */
 static const uint32_t *sort_ids(const struct seat *seats, size_t count)
 {
     static uint32_t ids[CONTROLLER_MAX_MEMBERS];

@@ -32,8 +32,8 @@ static int open_run_directory(struct onward *ow, bool create, struct rundir **ru
     return code;
 }
 
-/* The launcher starts mpirun while it still checks the hosts for remains of the previous
- * incarnation. It claims the new incarnation only when none remain, so wait for that claim. */
+/* Waits for the launcher to claim this incarnation, and joins it. The launcher starts mpirun early,
+ * but claims only once the hosts have no remains of the previous incarnation. */
 static int join_task(struct onward *ow, struct rundir *rundir)
 {
     const char *start = getenv("ONWARD_START");

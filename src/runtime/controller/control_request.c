@@ -32,7 +32,7 @@ static bool changes_lineup(uint8_t type)
     return type == REQUEST_SCALE || type == REQUEST_DRAIN || type == REQUEST_UNDRAIN;
 }
 
-/* "drain n3", "drain member 4", "scale 6", "stop" */
+/* Writes the request as text, such as "drain n3", "drain member 4" or "scale 6". */
 static void describe(const struct run_request *request, char *text, size_t text_bytes)
 {
     if (type_of(request->request) == REQUEST_SCALE)
@@ -158,8 +158,8 @@ static void tell(struct onward *ow, const struct run_request *request, bool acce
     control_event(ow, "request", extra);
 }
 
-/* Answers a request whose host changes are malformed or ask for no workers. Returns false for any
- * other request. */
+/* Answers two kinds of host changes: refuses invalid ones, and applies those that ask for no
+ * workers. Returns false for any other request. */
 static bool answer_hosts(struct onward *ow, struct run_request *request)
 {
     char reason[160] = "";
@@ -197,7 +197,8 @@ static bool answer_drained_host(struct onward *ow, struct run_request *request)
     return true;
 }
 
-/* Logs the answer before the event that the request causes: the new epoch, or the task's end. */
+/* Judges a request, applies it and logs the answer. In the log, the answer precedes the new epoch
+ * or the end that the request causes. */
 static void answer(struct onward *ow, struct run_request *request)
 {
     struct control *control = ow->control;

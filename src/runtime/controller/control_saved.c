@@ -6,10 +6,9 @@
 #include "control.h"
 #include "options.h"
 
-/* A smaller state is restored too quickly to need a "restore" event. */
+/* The smallest state whose restore is slow enough to be announced by a "restore" event. */
 #define TELL_STATE_BYTES ((uint64_t)32 << 20)
 
-/* The context of one search for a checkpoint. */
 struct look {
     struct onward *ow;
     /* Pause only once per search: all checkpoints are on one file server, and all members are

@@ -9,7 +9,7 @@
 struct control_saved {
     bool is_known;           /* the core was told what the run directory holds */
     int64_t incarnation;     /* incarnation of the newest checkpoint; 0: there is none */
-    uint32_t unusable_count; /* checkpoints that are there and failed to be read */
+    uint32_t unusable_count; /* checkpoints that exist but could not be read */
     /* The host and text of the first read failure in this pass; "" if none. */
     char unread[HOST_BYTES + WARNING_BYTES];
     int unread_code;    /* error code of that failure */
@@ -47,7 +47,8 @@ uint64_t control_state_bytes(const struct change_report *reports, int count,
                              const struct opening *opening);
 /* Logs an event if the restore will take long. */
 void control_tell_restore(struct onward *ow, const struct opening *opening);
-/* Counts a restore from a checkpoint, in case reading it kills a worker. */
+/* Records on disk that a restore from a checkpoint begins. A checkpoint that keeps killing its
+ * readers can then be rejected. */
 void control_count_restore(struct onward *ow, const struct opening *opening);
 /* Records a worker's report in this epoch. Once all workers have reported, the restore is known to
  * have killed none. */

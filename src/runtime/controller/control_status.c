@@ -29,8 +29,9 @@ static int64_t us_of(double seconds)
     return seconds > 0 && seconds < max_end_s ? (int64_t)(seconds * 1e6) : 0;
 }
 
-/* If the previous incarnation's state is lost, its steps are repeated, and the event log must say
- * how many. An incarnation that recorded no exit code counts as a failure. */
+/* Fills EVENT_START with the job's end time, and the previous incarnation's step and measurements.
+ * The core counts lost steps from that step. An incarnation that recorded no exit code counts as
+ * one more failure. */
 void control_fill_start(const struct onward *ow, struct controller_event *start)
 {
     const struct run_status *before = &ow->control->before;

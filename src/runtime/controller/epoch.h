@@ -43,8 +43,8 @@ void control_note_cause(struct onward *ow, const char *format, ...)
 void control_tell_cause(const struct onward *ow, char cause[CAUSE_BYTES]);
 bool control_has_told_epoch(const struct onward *ow);
 /* Both functions log the epoch's event unless it is already logged. The first runs when a worker
- * reports the stall. The second runs before the next change, in case the controller died, or every
- * worker that knew the stall died before reporting. */
+ * reports the stall. The second runs before the next change, in case a death kept that report from
+ * arriving. */
 void control_report_epoch(struct onward *ow, double stall_s);
 void control_tell_epoch(struct onward *ow);
 

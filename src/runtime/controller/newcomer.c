@@ -9,8 +9,8 @@
 #include "process.h"
 #include "spawned.h"
 
-/* The looks add up to one second. If MPI notices the newcomer's death at all, it does so by
- * then. */
+/* The controller kills itself once the newcomer is missing in 50 polls in a row, or one second. If
+ * MPI notices the newcomer's death at all, it does so by then. */
 enum { LOOK_NS = 20000000, LOOKS_WITHOUT_IT = 50 };
 
 static void watch_newcomer(void *argument)

@@ -15,7 +15,7 @@ struct newcomer_watch {
     char path[PATH_MAX]; /* as in spawned.h */
 };
 
-/* If the watching thread cannot start, the watchdog still bounds the spawn, but takes longer. */
+/* Starts the watching thread. If it cannot start, the slower watchdog still bounds the spawn. */
 void newcomer_watch_begin(struct newcomer_watch *watch, const char *path);
 void newcomer_watch_end(struct newcomer_watch *watch);
 

@@ -12,8 +12,8 @@ struct served {
     int64_t tell_ns;         /* when to tell the workers next */
 };
 
-/* Call this in a change, before the decision. The service's step overrides the steps in all
- * reports. */
+/* Starts the service on this controller if needed, and puts its step into all reports. Call this in
+ * a change, before the decision. */
 void control_lead_service(struct onward *ow, struct change_report *reports, int count);
 void control_tell_service(struct onward *ow); /* gives the service a new epoch's members */
 void control_serve(struct onward *ow);

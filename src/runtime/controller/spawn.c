@@ -40,9 +40,9 @@ enum { COMMAND_BYTES = 128 * 1024, MAX_ARGUMENTS = 1024, PROGRAM_BYTES = 4096 };
 
 #define SPAWN_FILE "spawned.env"
 
-/* All members share this process's command line. If this process runs under onward-rank, so does
- * the newcomer. onward-rank adopts the whole environment before the program starts, and reports how
- * the program ends. */
+/* The command that starts a newcomer: this process's own command line. If this process runs under
+ * onward-rank, so does the newcomer. onward-rank adopts the whole environment before the program
+ * starts, and reports how the program ends. */
 struct command {
     char parent[PROGRAM_BYTES]; /* "": there is no onward-rank */
     char program[PROGRAM_BYTES];
@@ -173,7 +173,8 @@ static bool has_free_slot(const struct onward *ow, enum reach reach)
     return !*ow->options.hosts || (find_slots(ow, reach, NULL, 1, &place) && place.count > 0);
 }
 
-/* A task without a list of hosts has no host to move to. */
+/* Counts free slots on the controller's host only, since spawns reach no other. Without a host list
+ * no free slot is known, so the result is 0. */
 uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request)
 {
     struct placement place;
@@ -183,8 +184,8 @@ uint32_t control_slots_after_drain(const struct onward *ow, const struct control
     return place.count;
 }
 
-/* An MPI that refuses several spawns in a row may be unable to spawn at all. The launcher hears of
- * that through control_is_barred(). The controller keeps trying, in case there is no launcher. */
+/* Counts the spawns in a row that returned an error. From MAX_REFUSALS on, control_is_barred()
+ * tells the launcher. The controller keeps trying, in case there is no launcher. */
 static void count_refusals(struct onward *ow, bool is_refused)
 {
     uint32_t *refusals = &ow->control->spawns.refusals;
@@ -221,8 +222,7 @@ static int choose_place(const struct onward *ow, struct placement *place, struct
                                       : "no slot is free on any host");
 }
 
-/* MPI rejects a file that cannot be executed, but it sees only the onward-rank wrapper. The program
- * itself is checked here. */
+/* Spawns the program if it is executable. MPI's own check sees only the onward-rank wrapper. */
 static int spawn_program(struct onward *ow, const struct command *command,
                          const struct transport_spawn *spawn, const struct open_news *news,
                          struct error *error)
@@ -274,7 +274,8 @@ static int start_newcomers(struct onward *ow, struct error *error)
     return code;
 }
 
-/* Tells all members that a spawn begins or has ended. No orders can be sent during a change. */
+/* Tells all members whether the controller is inside a spawn. Does nothing during a change, when no
+ * orders can be sent. */
 static void announce(struct onward *ow, bool spawns)
 {
     if (!epoch_is_changing(ow))

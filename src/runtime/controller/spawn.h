@@ -32,11 +32,11 @@ bool control_offers_newcomers(struct onward *ow);
 bool control_lacks_slots(const struct onward *ow);
 /* Makes a new controller stop spawning for good if its predecessor never returned from a spawn. */
 void control_inherit_spawn(struct onward *ow);
-/* Returns whether spawning is impossible, either for good or until a slot is free on a host that
- * spawns can reach. */
+/* Returns whether new members need a relaunch. That is so in three cases: spawning is disabled, MPI
+ * refused several spawns in a row, or only other hosts have free slots. */
 bool control_is_barred(const struct onward *ow);
-/* Returns how many workers, up to the minimum, could be spawned after this drain request. Hosts
- * with a draining member do not count. */
+/* Returns how many workers, up to min_workers, could be spawned after this drain request. Only the
+ * controller's host counts, and only if none of its members would be draining. */
 uint32_t control_slots_after_drain(const struct onward *ow, const struct controller_event *request);
 
 #endif

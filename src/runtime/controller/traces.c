@@ -13,8 +13,8 @@
 
 enum { CLOSE_LOOKS = 16, KEY_BYTES = HOST_BYTES + 16 };
 
-/* A zombie counts as gone: its closed sockets reveal the loss before mpirun's daemon reaps it.
- * Detecting a zombie needs a read of /proc, which uses one of *looks_left. */
+/* Returns whether the process is dead. A zombie counts: its closed sockets reveal the loss before
+ * mpirun's daemon reaps it. Detecting a zombie reads /proc, which uses one of *looks_left. */
 static bool is_gone(uint32_t pid, uint32_t *looks_left)
 {
     if (kill((pid_t)pid, 0) != 0)

@@ -1,4 +1,4 @@
-/* traces.h - where a worker was when it died. */
+/* traces.h - finds a dead worker's trace: the step and subtask in which it died. */
 #ifndef RUNTIME_TRACES_H
 #define RUNTIME_TRACES_H
 

@@ -77,9 +77,9 @@ static void describe(const struct wait_point *point, char text[WAIT_TEXT_BYTES])
         snprintf(text, WAIT_TEXT_BYTES, "the end of the task");
 }
 
-/* All workers are in calls on the team, which the dedicated controller cannot revoke. The workers
- * are therefore told to begin the change themselves. Revoking the control communicator would keep
- * that message from reaching them. */
+/* Ends a deadlocked task. A dedicated controller cannot revoke the team, in whose calls the workers
+ * wait, so it tells them to begin the change themselves. Revoking the control communicator would
+ * keep that message from reaching them. */
 static void end_task(struct onward *ow, const char *text)
 {
     if (!ow->dedicated) {
@@ -134,8 +134,9 @@ void control_take_wait(struct onward *ow, const struct message *message)
 static const int64_t look_after_ns = 3000000000;
 enum { LOOKS_BEFORE_END = 4 };
 
-/* A message on MPI_COMM_WORLD proves no wait: a small reduction returns before the root takes part.
- * So the task ends only if it has not moved since the message was first seen. */
+/* Warns that `rank` seems to wait on MPI_COMM_WORLD. Ends the task only after LOOKS_BEFORE_END
+ * looks without progress, because a message proves no wait: a small reduction returns before the
+ * root takes part. */
 static void judge_world(struct onward *ow, struct stand_still *watch, int rank)
 {
     char text[256];

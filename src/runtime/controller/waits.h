@@ -22,7 +22,7 @@ uint64_t waits_number(const struct wait_point *point);
 struct stand_still {
     int64_t step, since_ns; /* the task's step, and when it was reached */
     int looks;              /* how often a worker was found waiting for the controller */
-    bool is_over;           /* that wait was judged, or it ended */
+    bool is_over;           /* stop looking: the task moved on, or the last look is done */
     struct waits *waits;    /* where workers wait for each other; NULL: none has reported */
 };
 
