@@ -63,7 +63,7 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     return report;
 }
 
-/* The controller's part between gather and broadcast. */
+/* Fills in all that the controller broadcasts: opening, seats, heritage and holders. */
 static int decide(struct onward *ow, struct pass *pass, const struct change_report *reports)
 {
     struct heritage *heritage = &pass->heritage;
@@ -190,7 +190,8 @@ static int share_opening(struct onward *ow, struct pass *pass)
     return code;
 }
 
-/* A member that failed votes no, and revokes the communicators so that nobody waits for it. */
+/* Ends the pass with the agreement, and returns the agreed flags. If `code` is an error, this
+ * member votes no, and first revokes the communicators so that nobody waits for it. */
 static int end_pass(struct onward *ow, struct pass *pass, int code)
 {
     if (code != ONWARD_OK) {
@@ -236,11 +237,12 @@ static int pass_body(struct onward *ow, struct pass *pass)
     return code == ONWARD_OK && pass->lineup_rank >= 0 ? change_lay_out(ow, pass) : code;
 }
 
-/* Returns the flags that the members agreed on.
+/* Runs the pass from the reports to the final agreement. Returns the agreed flags.
  *
- * Before state moves, the members agree that each has its communicators and its layout. A member
- * without them could not release the members that wait for it. For a member that has already
- * failed, this first agreement is the one that ends the pass. */
+ * Before state moves, an extra agreement checks that every member has its communicators and its
+ * layout. A member without them could not release the members that wait for it. If pass_body
+ * returns an error, this member goes straight to end_pass. Its vote there pairs with the extra
+ * agreement of the others, and ends the pass for all. */
 static int walk_pass(struct onward *ow, struct pass *pass)
 {
     int code = pass_body(ow, pass);
@@ -433,7 +435,8 @@ static int await_join(struct onward *ow)
     return code;
 }
 
-/* Members without a role sleep between polls, and the change cannot begin without them. */
+/* Wakes this host's members without a role. They sleep between polls, and the change cannot begin
+ * without them. */
 static void wake_idle_members(const struct onward *ow)
 {
     for (uint32_t i = 0; i < ow->seats.count; i++) {

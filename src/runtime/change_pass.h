@@ -6,7 +6,7 @@
 
 /* A member's votes in the agreement. A flag stays set only if every member sets it. */
 enum {
-    FLAG_PASS = 1,         /* the pass had no failure */
+    FLAG_PASS = 1,         /* this member saw no loss and no error in the pass */
     FLAG_STATE = 2,        /* the state was loaded */
     FLAG_INPUT = 4,        /* the program's input is valid */
     FLAG_UNDISPUTED = 8,   /* no local copy here differs from the loaded one */
@@ -33,7 +33,8 @@ struct pass {
 };
 
 /* change_state.c */
-/* Asks the program's layouts for the new lineup. */
+/* Allocates this worker's parts of the sharded arrays, as the program lays them out for the new
+ * lineup. */
 int change_lay_out(struct onward *ow, struct pass *pass);
 /* Delivers the state of opening.step to every member that needs it. Roles must be assigned
  * first. */

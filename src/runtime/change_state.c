@@ -199,7 +199,8 @@ void change_rule_out_size(struct onward *ow, const struct pass *pass)
     ow->error = (struct error){0}; /* the task continues, so the error is obsolete */
 }
 
-/* All members on the source's host forget a failed local copy, because they share the file. */
+/* If the source could not load its local copy, all members on its host forget that copy, because
+ * they share the file. */
 void change_rule_out_source(struct onward *ow, const struct pass *pass)
 {
     const struct opening *opening = &pass->opening;

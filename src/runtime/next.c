@@ -10,11 +10,12 @@
 #include "verify.h"
 #include "worker.h"
 
-/* Pauses between polls. SPARE_NS keeps a spare below 1 % of a core. END_NS is shorter, because a
- * worker never waits long. */
+/* Pauses between polls. SPARE_NS keeps a spare below 1 % of a core. END_NS is for a worker, which
+ * never waits long. */
 enum { SPARE_NS = 10000000, END_NS = 1000000 };
 
-/* The step that just ended counts if no loss was seen in it. */
+/* Ends the running step, if any. Commits its state unless a member was lost, the program gave up,
+ * or a sum is unfinished. A service counts its steps itself. */
 static void end_step(struct onward *ow)
 {
     if (!ow->in_step)

@@ -91,9 +91,8 @@ static int check_start(struct onward *ow)
     return code == ONWARD_OK ? rundir_check_task(ow->options.task, error) : code;
 }
 
-/* Open MPI hangs when it looks up the address of a peer that has died. The launcher makes Open MPI
- * look up all addresses at the start. Under any other mpirun, a message to each peer has the same
- * effect. */
+/* Makes Open MPI look up every peer's address now, by sending each a message. A later look-up would
+ * hang if the peer had died. Under the launcher, Open MPI has all addresses from the start. */
 static void learn_addresses(struct onward *ow)
 {
     bool are_known = getenv("ONWARD_INCARNATION") || getenv("OMPI_MCA_mpi_add_procs_cutoff");

@@ -11,8 +11,9 @@
 
 #include "clock.h"
 
-/* A ring can arrive before MPI reports the change, so the next sleeps are short. These sleeps
- * ignore the socket, so that a flood of rings cannot make the member spin. */
+/* For ALERT_NS after a ring, each sleep lasts ALERT_PAUSE_NS, because the ring can arrive before
+ * MPI reports the change. These sleeps ignore the socket, so that a flood of rings cannot make the
+ * member spin. */
 enum { ALERT_NS = 20000000, ALERT_PAUSE_NS = 1000000, RINGS_AT_ONCE = 1024 };
 
 static struct sockaddr_un address_of(uint64_t run, uint32_t pid)

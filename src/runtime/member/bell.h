@@ -9,7 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A zeroed bell is closed. A closed bell sleeps its full time, and rings no other bell. */
+/* A zeroed bell is closed. With a closed bell, bell_sleep sleeps its full time and bell_ring does
+ * nothing. */
 struct bell {
     bool is_open;
     int fd;

@@ -51,8 +51,8 @@ static const struct inject_fault *next_due(const struct onward *ow, int *i)
     return NULL;
 }
 
-/* Returns whether this process is the fault's victim. If creating the file fails with anything but
- * EEXIST, the fault still happens, because the user requested it. */
+/* Claims fault i by creating its file. Returns false if another process has claimed it. After any
+ * other error the fault still happens, because the user requested it. */
 static bool claim(const struct onward *ow, int i)
 {
     char name[64], path[PATH_MAX];
@@ -80,7 +80,7 @@ static pid_t starter_of(pid_t pid)
     return pid;
 }
 
-/* A PID that was reused since the opening has a different starter. */
+/* Returns whether `pid` has the same starter as this process. This rules out a reused PID. */
 static bool is_sibling(long pid)
 {
     return starter_of((pid_t)pid) == starter_of(getpid());
@@ -95,7 +95,7 @@ static void signal_other_members(const struct onward *ow, int signal)
     }
 }
 
-/* The name check spares mpirun, which is the starter of the members on its own host. */
+/* Kills the PRRTE daemon that started this member. Does nothing if mpirun itself started it. */
 static void kill_daemon(void)
 {
     pid_t starter = starter_of(getpid());

@@ -5,7 +5,7 @@
 
 #include "handle.h"
 
-/* Reads the faults from the options, and from the environment which of them have happened. */
+/* Parses options.inject. ONWARD_INJECTED names the faults that have already happened. */
 int fault_open(struct onward *ow);
 
 /* These hooks trigger the faults that are due. In order, they run at the start of a step, when the

@@ -40,7 +40,7 @@ struct run_place {
     int64_t incarnation; /* 0: not known yet */
 };
 
-/* What a member learns when it opens. */
+/* The controller's result of opening the run directory, sent to each member in onward_open. */
 struct open_news {
     int code;
     struct run_place run;
@@ -56,7 +56,7 @@ struct heritage {
     bool is_spawning; /* the controller is inside of a spawn, which may hang */
 };
 
-/* A local copy of replicated state. */
+/* Identifies a local copy of replicated state. */
 struct held_id {
     int64_t incarnation, epoch, step; /* step -1: none */
 };
@@ -97,7 +97,7 @@ struct onward {
     struct control *control; /* NULL: this member is not the controller */
 };
 
-uint64_t handle_type_bytes(int type); /* 0: it is none of enum onward_type */
+uint64_t handle_type_bytes(int type); /* of one element; 0: not an enum onward_type */
 struct checkpoint_id handle_checkpoint_id(const struct onward *ow, int64_t epoch, int64_t step);
 
 #endif

@@ -30,7 +30,7 @@ void mark_step(struct onward *ow, int64_t step);
 void mark_subtask(struct onward *ow, int64_t subtask);
 /* Publishes ow->complete_step without changing the place. */
 void mark_complete_step(struct onward *ow);
-/* Declares that a main thread without progress is not hung before until_ns. */
+/* Tells the launcher not to take a lack of progress for a hang before until_ns. */
 void mark_busy(struct onward *ow, int64_t until_ns);
 /* Records that the controller has tried to write the status. The launcher learns this even if the
  * write failed, along with disk_errno. */

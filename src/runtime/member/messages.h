@@ -25,8 +25,8 @@ enum message_kind {
     MESSAGE_COPIED,     /* worker: the ordered copy of step is written, unless code is set */
     ORDER_CHECKPOINT,   /* controller: write the shard when step is complete; code: enum behind */
     ORDER_FINISH,       /* controller: do the final work */
-    ORDER_COMPLETE,     /* controller: the task is complete */
-    ORDER_SPAWNS,       /* controller: it begins (code 1) or ended (0) a spawn */
+    ORDER_COMPLETE,     /* controller: the task is over; code is its outcome */
+    ORDER_SPAWNS,       /* controller: a spawn begins (code 1) or has ended (code 0) */
     ORDER_CHANGE,       /* controller, to one worker: begin a planned change, between steps */
     ORDER_COPY,         /* controller: copy the shard when step is complete, and await the change */
     ORDER_SAVED,        /* controller: the checkpoint of step is committed */
@@ -58,7 +58,7 @@ struct wait_point {
     uint32_t is_final;   /* in the final work */
 };
 
-/* These limit the table entries in one message and in one shard. */
+/* The most hyperslabs in one message, and in one shard. */
 enum { SHARDS_ENTRIES_AT_ONCE = 200, SHARDS_MAX_ENTRIES = ONWARD_MAX_ARRAYS * ONWARD_MAX_SLABS };
 
 struct message {

@@ -42,8 +42,8 @@ bool options_is_host(const char *host, const char *name)
     return place_is_one(options_host_names(), host, name);
 }
 
-/* One MPI call may wait for several silent members in turn, until the launcher has detected and
- * killed each. */
+/* Returns the default time limit of a change. One MPI call may wait for several silent members in
+ * turn, so the limit includes the launcher's time to detect DETECTIONS of them. */
 static double default_reform_limit_s(void)
 {
     return DEFAULT_REFORM_LIMIT_S + DETECTIONS * options_detect_s();
@@ -117,7 +117,8 @@ int options_take(struct onward_options *options, const struct onward_options *gi
     struct onward_options scratch;
     size_t known = size < sizeof *options ? size : sizeof *options;
     fill_in(options);
-    /* onward_options_init did not fill in this struct. */
+    /* A size of 0 means that onward_options_init was not called: take only the fields of the first
+     * release. */
     if (known > RELEASED_OPTIONS_BYTES && given->size == 0)
         known = RELEASED_OPTIONS_BYTES;
     if (size > sizeof *options && !is_zero((const char *)given + known, size - known))

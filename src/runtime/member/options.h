@@ -25,8 +25,8 @@ double options_change_limit_s(const struct onward_options *options, uint64_t sta
 double options_spawn_limit_s(void);
 /* Returns NAME=OWN,... for each host whose listed name differs from its own name. */
 const char *options_host_names(void);
-/* Returns whether `name`, from the host list or a user, means the host that its members call
- * `host`. */
+/* Returns whether `host` and `name` are the same machine. `host` is the machine's own name; `name`
+ * comes from the host list or a user. */
 bool options_is_host(const char *host, const char *name);
 struct controller_policy options_policy(const struct onward_options *options);
 

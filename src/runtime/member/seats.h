@@ -13,8 +13,8 @@ struct seat {
     uint32_t member, pid;
     int32_t rank; /* in the lineup; -1: none */
     bool draining;
-    /* The member has reported in this epoch. The controller tracks this only while a restore is
-     * counted. */
+    /* The member has sent a report in this epoch. The controller tracks this only after a restore
+     * from a checkpoint, see control_end_restore. */
     bool reported;
     bool dedicated; /* the member is a dedicated controller */
     bool leaves;    /* the member saves its state on its host as the task ends (slots_leave) */

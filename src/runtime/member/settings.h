@@ -6,9 +6,9 @@
 #include "error.h"
 #include "onward.h"
 
-/* Sets what the launcher's environment variables say. Returns ONWARD_OK, or ONWARD_ERR_INPUT with a
- * text that names the first variable that cannot be read; that setting keeps its value. The strings
- * are those of the environment. error may be NULL. */
+/* Applies the launcher's environment variables to the options. An invalid variable leaves its
+ * setting unchanged; the result is then ONWARD_ERR_INPUT, and `error` names the first one. Strings
+ * are borrowed from the environment. error may be NULL. */
 int settings_read_environment(struct onward_options *options, struct error *error);
 
 /* Rejects a number below its setting's minimum, and an invalid metric for keeping checkpoints. */

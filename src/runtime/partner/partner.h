@@ -30,7 +30,7 @@ struct partner;
 /* Starts listening for copies of this incarnation. The strings of `place` are copied. */
 int partner_start(const struct copy_place *place, int64_t incarnation, struct partner **partner,
                   struct error *error);
-/* Stops sending and publishing copies, without waiting for the threads. This function and the next
+/* Stops sending and receiving copies, without waiting for the threads. This function and the next
  * two accept NULL. */
 void partner_end(struct partner *partner);
 /* Calls partner_end, waits up to two seconds for the threads, and frees the handle. If a thread is

@@ -99,8 +99,8 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
     return is_whole;
 }
 
-/* Members send the head at once. The short time limit keeps a silent connection from blocking
- * them. */
+/* Reads the head within HEAD_LIMIT_NS. The limit is short, so that a silent connection does not
+ * block other senders. */
 static bool read_head(const struct partner *partner, int fd, struct partner_head *head)
 {
     char *next = (char *)head, *end = next + sizeof *head;

@@ -40,7 +40,8 @@ int64_t partner_turn_limit_s(const struct partner_turn *turn)
     return PARTNER_LIMIT_S + turn->count * partner_copy_limit_s(turn->bytes);
 }
 
-/* A sender may offer only its own copy, from an epoch that this member has seen. */
+/* Returns whether `id` is valid for a sender's own copy, from this incarnation and no epoch newer
+ * than this member has seen. */
 static bool id_fits(const struct partner *partner, const struct copy_id *id)
 {
     char name[COPY_NAME_BYTES];

@@ -1,4 +1,4 @@
-/* copies.c - the local level of a task with sharded state; see copies.h. */
+/* copies.c - schedules, writes and lists the node-local copies of shards; see copies.h. */
 #include "copies.h"
 
 #include <stdio.h>
@@ -47,7 +47,7 @@ static void plan_next(struct onward *ow)
 void copies_opened(struct onward *ow, const struct copy_id *from)
 {
     int64_t saved_step = ow->state->copies.saved_step;
-    /* A checkpoint newer than complete_step was unreadable or is gone. */
+    /* Forget a checkpoint newer than complete_step: the change could not restore it. */
     bool is_usable = saved_step > 0 && saved_step <= ow->complete_step;
     ow->state->copies = (struct copies){.whole_step = -1,
                                         .newest_step = -1,
@@ -73,8 +73,8 @@ static int64_t wanted_interval(const struct copies *copies, int64_t steps)
     return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
 }
 
-/* Warns only once. The text names no step or worker, so it is the same for all workers of a
- * host. */
+/* Warns, once, that two sets do not fit. The text names no step or worker, so it is the same for
+ * all workers of a host. */
 static void tell_want_of_room(struct onward *ow)
 {
     char text[WARNING_BYTES];
@@ -225,8 +225,8 @@ void copies_note_saved(struct onward *ow, int64_t step)
     copies->saved_step = step > copies->saved_step ? step : copies->saved_step;
 }
 
-/* Notes shard copies that a program without sharded arrays finds. The task would otherwise ignore
- * their state and start from the beginning. */
+/* Records an error if this host has shard copies although the program has no sharded array. The
+ * task would otherwise ignore their state and start from the beginning. */
 static void note_copies_of_another(struct onward *ow, const struct copy_place *place)
 {
     struct copy_id *list = NULL;

@@ -16,7 +16,7 @@
 #include "copy.h"
 #include "handle.h"
 
-/* The files copies*.c know the fields. */
+/* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {
     int64_t next_step;   /* when to write next */
     int64_t whole_step;  /* this epoch's newest complete set; -1: none */
@@ -24,10 +24,10 @@ struct copies {
     bool has_failed;     /* this worker could not write its newest copy */
     bool lacks_room;     /* that write failed for lack of room */
     bool room_told;      /* the warning about room was sent */
-    int64_t settle_step; /* the next agreement on the newest copy's outcome */
+    int64_t settle_step; /* when the workers next agree on the newest copy's outcome */
     int64_t settle_wait;
     struct copy_id from;          /* the set that the epoch began from; shard_count 0: none */
-    bool is_swept;                /* copies of epochs before are removed */
+    bool is_swept;                /* all sets of earlier epochs are removed */
     bool is_trimmed;              /* earlier epochs' sets are removed, except `from` */
     int64_t interval;             /* steps between two copies */
     int64_t begin_ns, begin_step; /* start of the current interval */
@@ -43,7 +43,8 @@ struct copy_place copies_place(const struct onward *ow);
 /* Call this when an epoch opens with the state of complete_step. `from` is the set that supplied
  * the state. The field shard_count is 0 if the state did not come from copies. */
 void copies_opened(struct onward *ow, const struct copy_id *from);
-/* Between two steps: writes this worker's copy when it is time. A loss is noted in transport. */
+/* Writes this worker's copy if one is due, and removes obsolete sets. All workers call this between
+ * steps. Check transport_loss_seen afterwards. */
 void copies_step(struct onward *ow);
 /* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
@@ -54,7 +55,7 @@ bool copies_hold(struct onward *ow);
 struct run_flight copies_flight(const struct onward *ow);
 /* Lists this host's copies for a change. The caller frees *list. */
 void copies_find(struct onward *ow, struct copy_id **list, uint32_t *count);
-/* The controller committed a checkpoint of that step. */
+/* Records that the checkpoint of `step` is committed. */
 void copies_note_saved(struct onward *ow, int64_t step);
 /* Removes the task's copies from this host. Call this once the state is in the run directory. */
 void copies_remove_all(struct onward *ow);

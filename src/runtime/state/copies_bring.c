@@ -15,7 +15,8 @@
 
 enum { PIECE_BYTES = 4 << 20 };
 
-/* One shard while it is brought. */
+/* This member's progress in restoring a set. The fields from `id` to `source` describe the current
+ * shard. */
 struct bringing {
     struct onward *ow;
     const struct copies_plan *plan;
@@ -28,7 +29,7 @@ struct bringing {
     uint64_t found;       /* elements that this member got, of all shards and arrays */
     uint32_t failed;      /* copies that could not be used */
     bool has_waited;      /* the pause before a second read is already spent */
-    struct error error;   /* the first failure of the highest weight */
+    struct error error;   /* the error to report, see weight() */
 };
 
 static bool shares_host(const struct copies_plan *plan, int a, int b)
@@ -58,7 +59,7 @@ static void fail_copy(struct bringing *bringing, const struct error *error)
         bringing->error = *error;
     copy_close(bringing->source);
     bringing->source = NULL;
-    bringing->is_given_up = true; /* nothing more of it is read */
+    bringing->is_given_up = true;
     if (error->code == ONWARD_ERR_CORRUPT)
         copy_remove(&place, &bringing->id);
     else if (is_news && error->code != ONWARD_ERR_INPUT &&
@@ -174,7 +175,7 @@ static int want(struct onward *ow, uint32_t index, int rank, const struct copies
     return ONWARD_OK;
 }
 
-/* A part that a shard holds while its pieces are sent. */
+/* One hyperslab of the current shard. It travels in pieces of at most PIECE_BYTES. */
 struct portion {
     struct bringing *bringing;
     uint32_t index, number; /* of its array, and of the part in the shard */

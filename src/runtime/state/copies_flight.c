@@ -21,7 +21,8 @@ static uint32_t first_taker(const struct seats *seats, const char *host)
     return i;
 }
 
-/* The hosts form a ring in the order of their first seats. Returns NULL where this one is alone. */
+/* Returns the host that receives the copies of `host`, or NULL if no other host accepts copies. The
+ * hosts form a ring in the order of first_taker. */
 static const char *next_host(const struct onward *ow, const char *host)
 {
     const struct seats *seats = &ow->seats;
@@ -36,7 +37,8 @@ static const char *next_host(const struct onward *ow, const char *host)
     return NULL;
 }
 
-/* The workers of a host are dealt out over the members of the next one. */
+/* Chooses this worker's partner. A host's workers are assigned round-robin to the members of the
+ * next host. */
 static void choose_partner(struct onward *ow)
 {
     struct flight *flight = &ow->state->copies.flight;
@@ -93,7 +95,7 @@ void flight_begin(struct onward *ow, const struct copy_id *id, uint64_t most_byt
     if (!takes_part || flight->step >= 0)
         return;
     flight->step = id->step;
-    /* without a partner, the other workers' transfers give no complete set */
+    /* A worker that cannot send still records the step, to agree on the outcome with the others. */
     if (flight->has_partner)
         partner_send(flight->partner, &flight->to, id, flight->sent_step, turn);
 }

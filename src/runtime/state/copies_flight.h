@@ -9,10 +9,10 @@
 
 struct onward;
 
-/* The files copies*.c know the fields. */
+/* A flight is the transfer of one set to the partners. Only the files copies*.c use the fields. */
 struct flight {
     struct partner *partner; /* NULL: not listening */
-    bool has_partner;        /* there is another host */
+    bool has_partner;        /* another host exists, and this worker can send */
     /* Another host exists, but this worker cannot send, so no complete set arrives. */
     bool lacks_partner;
     struct partner_address to;
@@ -30,7 +30,7 @@ void flight_listen(struct onward *ow, struct partner_address *address);
 /* Returns the endpoint that receives and sends copies, or NULL if there is none. */
 struct partner *flight_partner(const struct onward *ow);
 
-/* An epoch opened: chooses the partner. */
+/* Cancels any transfer and chooses the partner. Call this when an epoch opens. */
 void flight_opened(struct onward *ow);
 /* Sends a newly written copy, unless the previous one is still in transit. most_bytes is the size
  * of the largest part of any worker. */

@@ -1,4 +1,4 @@
-/* copies_keep.h - which copies of shards stay, and which go, by what all workers agreed on. */
+/* copies_keep.h - removes shard copies once all workers agree that they are obsolete. */
 #ifndef RUNTIME_COPIES_KEEP_H
 #define RUNTIME_COPIES_KEEP_H
 

@@ -33,7 +33,7 @@ bool unread_has_copy(const struct onward *ow, const struct copy_id *id)
     const struct unread *unread = &ow->state->unread;
     for (uint32_t i = 0; i < unread->count; i++) {
         struct copy_id same = unread->list[i];
-        same.is_partner = id->is_partner; /* a host's file is tried whichever worker wrote it */
+        same.is_partner = id->is_partner; /* match own and received copies alike */
         if (memcmp(&same, id, sizeof same) == 0)
             return true;
     }
@@ -80,7 +80,7 @@ void held_find(struct onward *ow)
     ow->state->held.is_sought = true;
     if (ow->array_count == 0)
         return;
-    find(ow);                       /* without slots, any copy found belongs to another program */
+    find(ow);                       /* also detects another program's copies */
     if (unread_text(ow, NULL)[0]) { /* retry once, in case the disk error was transient */
         sleep_ns(READ_AGAIN_NS);
         held_forget(ow);
@@ -114,7 +114,7 @@ bool held_is(const struct onward *ow, const struct held_id *id)
     return memcmp(&own, id, sizeof own) == 0;
 }
 
-/* data needs room for ONWARD_MAX_ARRAYS pointers. */
+/* Fills `data` with each array's incoming buffer. It needs room for ONWARD_MAX_ARRAYS pointers. */
 static void find_incoming(struct onward *ow, void **data)
 {
     for (uint32_t i = 0; i < ow->array_count; i++)

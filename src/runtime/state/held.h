@@ -13,7 +13,7 @@ struct held {
     struct local_copy *copy; /* NULL: there is none */
     bool is_sought;
     bool is_ruled_out;       /* the copy is used only for comparison */
-    struct held_id disputed; /* a copy whose bits differ between members; step 0: none */
+    struct held_id disputed; /* a copy whose bits differ between members; zeroed: none */
 };
 
 /* Searches this host for a copy. Only the first call searches. */
@@ -24,7 +24,7 @@ bool held_is(const struct onward *ow, const struct held_id *id);
 /* Loads the held copy into slots_incoming(). A failure leaves the state after complete_step
  * intact. */
 int held_load(struct onward *ow, unsigned *verdict);
-/* Compares the held copy with the incoming state. */
+/* Compares the held copy with the incoming state. Returns flags of enum local_verdict. */
 unsigned held_compare(struct onward *ow);
 void held_forget(struct onward *ow);
 
@@ -37,14 +37,15 @@ void held_tell_difference(struct onward *ow);
 
 /* held.c alone knows the fields. */
 struct unread {
-    struct copy_id *list; /* copies of shards; count of them */
+    struct copy_id *list; /* the shard copies that could not be read */
     uint32_t count;
     char text[WARNING_BYTES]; /* reason for the first failure; "": none */
     int code;                 /* error code of that failure */
 };
 
-/* Records that a possibly newest state on this host is unreadable (ERR_IO) or belongs to another
- * program (ERR_INPUT). The task then does not fall back to the initial values. */
+/* Records why a copy on this host, which may be the newest state, cannot be used. ERR_IO: it is
+ * unreadable. ERR_INPUT: it belongs to another program. ERR_CORRUPT: its bits are in doubt. The
+ * task then does not fall back to the initial values. */
 void unread_note(struct onward *ow, int code, const char *text);
 /* Records an unreadable shard copy, as unread_note does. No member of this host is asked for that
  * copy until an epoch opens. */

@@ -1,7 +1,7 @@
-/* refusals.h - arrays that could not be protected, though the program goes on as if they were.
+/* refusals.h - remembers refusals: errors of the calls that protect or describe an array.
  *
- * Such an array would have other bits after a loss, and nobody would know. So the next onward_next
- * ends the task instead, with the reason. */
+ * If the program ignored such an error, an unprotected array would be silently wrong after a loss.
+ * So the next onward_next ends the task, with the reason. */
 #ifndef RUNTIME_REFUSALS_H
 #define RUNTIME_REFUSALS_H
 
@@ -15,8 +15,8 @@ enum refused_call { REFUSED_ARRAY, REFUSED_DESCRIPTION };
 /* Records the result of a call that protects or describes the named array, with ow->error on
  * failure. A later success of the same call for that name clears the failure. Returns code. */
 int refusals_note(struct onward *ow, enum refused_call call, const char *name, int code);
-/* Records that the program ends this member before the task starts, so that no member waits for
- * it. */
+/* Records as a refusal that the program leaves before its first onward_next. The first change then
+ * ends the task. */
 void refusals_note_end(struct onward *ow, const char *text);
 /* Adds a refusal to the report, so that the controller ends the task. */
 void refusals_report(const struct onward *ow, struct change_report *report);

@@ -1,4 +1,4 @@
-/* saving.c - a shard on its way to the shared level; see saving.h. */
+/* saving.c - the thread that writes a shard to the run directory; see saving.h. */
 #include "saving.h"
 
 #include <stdatomic.h>

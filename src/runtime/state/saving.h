@@ -13,8 +13,8 @@
 
 struct saving;
 
-/* Begins to save. staged belongs to the saving from now on, also when this fails. run is borrowed
- * until the end. */
+/* Starts the thread that writes `staged` to the run directory `run`. Takes ownership of `staged`,
+ * even on error. `run` must stay valid until saving_end. */
 int saving_begin(const char *run, struct checkpoint_staged *staged, struct saving **saving,
                  struct error *error);
 /* Whether saving_end would return at once. */

@@ -7,7 +7,7 @@
 
 #include "handle.h"
 
-/* A part of a sharded array while a change of the lineup fills it. */
+/* One worker's part of a sharded array. */
 struct array_part {
     uint32_t slab_count;
     struct onward_slab slabs[ONWARD_MAX_SLABS]; /* normalised, none of them empty */

@@ -1,4 +1,4 @@
-/* slots.c - the state after the newest complete step, and where the next one grows; see slots.h. */
+/* slots.c - see slots.h. */
 #include "slots.h"
 
 #include <stdio.h>
@@ -40,8 +40,8 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes)
                              .bytes = bytes};
 }
 
-/* An array that the program owns has its initial values in place. Other arrays have them in
- * `initial`. */
+/* Copies the initial values into the current slots. An array of onward_alloc lives in its slot from
+ * now on. */
 static void take_initial_values(struct onward *ow)
 {
     for (uint32_t i = 0; i < ow->array_count; i++) {
@@ -119,7 +119,8 @@ bool slots_keep_state(struct onward *ow)
     return true;
 }
 
-/* The program has the address of its own memory, so the bits are copied to it. */
+/* Copies the receive buffers into the program's arrays, and frees them. Swapping pointers would not
+ * do, because the program keeps its own. */
 static void take_arriving(struct onward *ow)
 {
     for (uint32_t i = 0; i < ow->array_count; i++)
@@ -151,7 +152,8 @@ static void renew(struct onward *ow)
     worker_note_warning(ow, error.text);
 }
 
-/* The check is a system call, which is too slow to follow each short step. */
+/* Rewrites the state file if it was removed. Checks only every REMOVAL_CHECK_NS, because a system
+ * call after each short step is too slow. */
 static void renew_if_removed(struct onward *ow)
 {
     int64_t now_ns = clock_ns();
@@ -255,11 +257,10 @@ bool slots_lost_initial(const struct onward *ow)
     return ow->state->slots.lost_initial;
 }
 
-/* The member that sends the bits may be lost in the middle, and this member's own state may then be
- * the newest that is left. So the bits go beside the program's memory where there is room. Without
- * room, an ONWARD_ATOMIC array holds neither the state after complete_step nor its initial values
- * until all members have agreed. A member that already has the opened step is sent the bits that it
- * has. */
+/* The sender may die during the transfer, and this member's state may then be the newest left. So
+ * ONWARD_ATOMIC arrays are received into separate buffers. Without memory for these, the arrays are
+ * invalid until slots_commit. A member that already has the sender's step needs no buffers, because
+ * it receives identical bits. */
 void slots_expose(struct onward *ow, int64_t step, bool is_of_memory, bool is_initial)
 {
     struct slots *slots = &ow->state->slots;

@@ -13,7 +13,7 @@
 struct slots {
     struct local *local; /* NULL before the first change */
     bool outlives;       /* the slots are in a file and hold the whole state */
-    struct local *left;  /* the state for a start that follows; NULL: none, see slots_leave */
+    struct local *left;  /* the file that slots_leave wrote; NULL: none */
     bool has_step;       /* the program's memory is the state after complete_step */
     bool lost_initial;   /* the program's memory holds neither that state nor the initial values */
     int64_t check_ns;    /* when to check next whether the file was removed */
@@ -25,8 +25,9 @@ bool slots_are_there(const struct onward *ow);
 bool slots_have_step(const struct onward *ow);
 /* Returns whether the program's initial values are gone and no valid state has replaced them. */
 bool slots_lost_initial(const struct onward *ow);
-/* Call this before the state of the opened step arrives. is_of_memory means that the state comes
- * from a member's memory. is_initial means that it is the initial values. */
+/* Prepares this member to receive the state of `step`. If that will overwrite the only copy of its
+ * own state, records that state as lost. is_of_memory: the new state comes from a member's memory.
+ * is_initial: the new state is the initial values. */
 void slots_expose(struct onward *ow, int64_t step, bool is_of_memory, bool is_initial);
 /* Removes the state files of a process that computes wrong bits, so that no later start reads
  * them. */
@@ -39,14 +40,13 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes);
  * complete_step through any failure. */
 bool slots_have_all(const struct onward *ow);
 
-/* Makes the slots, with the initial values, unless they are there. Local. */
+/* Creates the slots and fills them with the initial values, unless they exist. Not collective. */
 int slots_create(struct onward *ow);
 void slots_release(struct onward *ow);
 
-/* Call it before a change of the lineup brings newer bits. It makes room for the ONWARD_ATOMIC
- * arrays beside the program's own memory. A change that is cut in the middle then leaves the state
- * after complete_step whole. Returns false if the host lacks that room or part of the state is
- * sharded. The bits then go straight to the program's memory. */
+/* Allocates receive buffers for the ONWARD_ATOMIC arrays, so that an interrupted change leaves the
+ * state after complete_step intact. Returns false if memory is short or any array is sharded.
+ * Incoming state then overwrites the program's memory. */
 bool slots_keep_state(struct onward *ow);
 /* Returns the buffer that receives an array during a change of the lineup. */
 void *slots_incoming(struct onward *ow, uint32_t array);
@@ -63,12 +63,13 @@ bool slots_may_leave(const struct onward *ow);
  * checkpoint. */
 void slots_leave(struct onward *ow);
 
-/* Removes older state files from this host. This member must have the epoch's state in its slots
- * or, if is_saved, in a checkpoint. */
+/* Removes older state files from this host, provided that the epoch's state outlives this process.
+ * It does if the slots are in a file, or if it is in a checkpoint (is_saved). */
 void slots_remove_older(const struct onward *ow, bool is_saved);
 /* Removes the files that earlier incarnations left. Call this when a checkpoint is committed. */
 void slots_saved(const struct onward *ow);
-/* The state is in the run directory: no local copy is needed any more. */
+/* Removes all of the task's state files from this host. Call this once the state is in the run
+ * directory. */
 void slots_remove_all(const struct onward *ow);
 
 #endif

@@ -83,7 +83,8 @@ static int protect(struct onward *ow, const char *name, void *data, enum onward_
     return ONWARD_OK;
 }
 
-/* The program may protect an array twice. */
+/* Returns whether exactly this array is already protected. Protecting it again returns an error,
+ * but does not end the task. */
 static bool is_protected(const struct onward *ow, const char *name, const void *data,
                          enum onward_type type, int ndims, const uint64_t *dims, unsigned flags)
 {

@@ -1,5 +1,4 @@
-/* state.h - the state that the program protects: its arrays, where they are kept in this process
- * and on this host, and what of it was found there. */
+/* state.h - the program's protected arrays, and their copies in this process and on this host. */
 #ifndef RUNTIME_STATE_H
 #define RUNTIME_STATE_H
 
@@ -17,9 +16,9 @@ struct protected_array {
     /* The array's values before slots exist, or NULL. A task with sharded state keeps them for
      * good, for every replicated array. */
     void *initial;
-    void *arriving;        /* room for what a change brings, see slots_keep_state; NULL: none */
-    onward_layout *layout; /* of a sharded array; see shards.h */
-    void *context;         /* passed to layout */
+    void *arriving;                     /* receive buffer of slots_keep_state; NULL: none */
+    onward_layout *layout;              /* of a sharded array; see shards.h */
+    void *context;                      /* passed to layout */
     struct array_part *held, *incoming; /* what this worker holds, and what a change lays out */
 };
 
@@ -33,13 +32,13 @@ struct state {
     struct unread unread;
     struct copies copies;
 };
-/* Returns 0 for a sharded array. */
+/* Returns the size of a replicated array, or 0 for a sharded one. */
 uint64_t state_array_bytes(const struct onward *ow, uint32_t index);
 uint64_t state_signature(const struct onward *ow);
 /* Adds up the sizes of the replicated arrays, and of the sharded arrays across all workers. */
 void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *sharded_bytes);
-/* Returns how much memory this member may use to copy the state. All workers of a host make their
- * copies at about the same time. */
+/* Returns this member's share of the host's available memory. It is divided among the host's
+ * workers, because all copy their state at about the same time. */
 uint64_t state_room(const struct onward *ow);
 
 #endif

@@ -9,8 +9,9 @@
 #include "shards.h"
 #include "verify_parts.h"
 
-/* At a meeting, the workers take the maximum of each of these values. The checksums of a struct
- * verdict_trial follow them. */
+/* A meeting is a collective exchange between two steps, which takes the maximum of each of these
+ * values. MINUS_ values are negated to get a minimum. In a comparison, the checksums of a struct
+ * verdict_trial follow. */
 enum {
     LACKS_ROOM,
     BY_LINEUP,
@@ -71,7 +72,7 @@ enum verify_way verify_fail(struct onward *ow)
     return VERIFY_WAIT;
 }
 
-/* Sharded state has no checksum that all workers share. */
+/* A task with sharded state is not verified: its workers have no common checksum to compare. */
 bool verify_is_on(const struct onward *ow)
 {
     return ow->verify && !ow->verify->lacks_room && ow->array_count > 0 && !shards_any(ow);
@@ -248,7 +249,8 @@ static int64_t *fill_in(struct onward *ow, size_t *count)
     return values;
 }
 
-/* All workers have gathered the same values, so all reach the same verdict. */
+/* Judges the finished pass and acts on the verdict. All workers have gathered the same values, so
+ * all reach the same verdict. */
 static enum verify_way judge(struct onward *ow, int64_t sum_ns)
 {
     struct verify *verify = ow->verify;
@@ -307,7 +309,8 @@ static enum verify_way compare(struct onward *ow)
     return judge(ow, sum_ns);
 }
 
-/* A worker that was found wrong kills itself. If it does not die in time, the others go on. */
+/* Returns whether to keep waiting for a worker that was found wrong to kill itself. The wait ends
+ * at wrong.wait_until_ns. */
 static bool waits_for_end(struct verify *verify)
 {
     if (verify->wrong.member != 0 && clock_ns() > verify->wrong.wait_until_ns)

@@ -39,7 +39,7 @@ void verify_report(const struct onward *ow, struct change_report *report);
 enum verify_way {
     VERIFY_GO = 1, /* nothing to do: go on as usual */
     VERIFY_STEP,   /* do a step at once, in the role that ow->role says now */
-    VERIFY_WAIT    /* a member was lost or is about to end, or the task ends */
+    VERIFY_WAIT    /* begin no step: a change or the task's end is coming */
 };
 
 /* Call this between two steps. It is collective over the team when a comparison is due. */
@@ -48,14 +48,16 @@ enum verify_way verify_between_steps(struct onward *ow);
 /* Returns the checksum of this worker's current state, or 0 if verification is off. The call is not
  * collective. */
 uint64_t verify_sum_of_state(const struct onward *ow);
-/* Asks the workers to compare their states at their next meeting. */
+/* Asks the workers to compare their states at their next meeting (a collective exchange between two
+ * steps). */
 void verify_want_comparison(struct onward *ow);
 
 /* Call this before a contribution is added to a sum; in a doubled step it records the checksum.
  * Returns the contribution, or a corrupted one if --inject asks for a flip. */
 const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t subtask,
                                 const void *contribution);
-/* All contributions of this worker are in the sum, which is about to end. */
+/* Call this just before a sum ends. Logs a checksum of this worker's contributions; in a doubled
+ * step it only counts the sum. */
 void verify_sum(struct onward *ow, struct sum *sum);
 
 #endif

@@ -9,15 +9,17 @@
 #include "state.h"
 #include "verify_parts.h"
 
-/* This is ample time for a worker that was found wrong, which only has to kill itself. */
+/* How long the others wait for a worker that was found wrong to kill itself. */
 static const int64_t end_limit_ns = 10000000000;
 
-/* Processors err rarely. If worker after worker is found wrong, the program has a race or all hosts
- * are faulty. Removing more workers would not help. */
+/* After MAX_WRONG workers were removed, the next one found wrong ends the task. Processors err
+ * rarely, so the program must have a race, or all hosts are faulty. The count restarts after
+ * wrong_pause_ns without a removal. */
 enum { MAX_WRONG = 3 };
 static const int64_t wrong_pause_ns = 3600000000000;
 
-/* A text is cut to WARNING_BYTES when it is sent, so the important part comes first. */
+/* Buffer sizes for an item's name and a whole warning. A warning is cut to WARNING_BYTES when it is
+ * sent, so its important part comes first. */
 enum { ITEM_BYTES = 96, TEXT_BYTES = 512 };
 
 static bool takes_part(const struct onward *ow, uint32_t pass)
@@ -27,9 +29,9 @@ static bool takes_part(const struct onward *ow, uint32_t pass)
     return verdict_rank(core, &lineup, (uint32_t)ow->verify->home.rank) >= 0;
 }
 
-/* Returns the first array that differs between workers after the first pass, or across all passes
- * of a doubled step. Returns ow->array_count if none differs or a member was lost. The call is
- * collective. */
+/* Returns the index of the first array whose checksums differ. For a doubled step it compares all
+ * workers in all passes; otherwise, only in the first pass. Returns ow->array_count if no array
+ * differs, and also after a loss. The call is collective. */
 static uint32_t find_array(struct onward *ow)
 {
     const struct verify_trial *trial = &ow->verify->trial;
@@ -88,15 +90,16 @@ static void warn(struct onward *ow, const char *text)
         onward_warn(ow, text);
 }
 
-/* The local copy is disowned first, so that no later start restores this worker's faulty state. */
+/* Kills this worker. Removes its state files first, so that no later start restores wrong bits. */
 static void end_myself(struct onward *ow)
 {
     slots_disown(ow);
     kill(getpid(), SIGKILL);
 }
 
-/* All other workers roll back before the faulty worker dies. Without ULFM its death ends all
- * workers, and the next start uses the copies on the hosts. A loss in between changes nothing. */
+/* Records the finding, and makes the faulty worker kill itself. A barrier first lets all workers
+ * finish their rollback: without ULFM the death ends them all, and the next start reads their local
+ * copies. The worker dies even if a loss breaks the barrier. */
 static enum verify_way accuse(struct onward *ow, uint32_t worker, const char *text)
 {
     struct verify *verify = ow->verify;
@@ -157,7 +160,8 @@ static enum verify_way blame_program(struct onward *ow, const struct verdict *ve
     return give_up(ow, text);
 }
 
-/* Math libraries pick different code for different processors, and so round differently. */
+/* Stops comparing states, with a warning, because the hosts have different kinds of processors.
+ * Math libraries pick different code for each kind, and so round differently. */
 static enum verify_way blame_processors(struct onward *ow, const char *steps, const char *item)
 {
     char text[TEXT_BYTES];

@@ -7,7 +7,7 @@
 #include "hash.h"
 #include "verify_host.h"
 
-/* Lines of /proc/cpuinfo that are the same on all processors of a kind. */
+/* Returns whether this line of /proc/cpuinfo identifies the kind of processor. */
 static bool tells_kind(const char *line)
 {
     static const char *const keys[] = {

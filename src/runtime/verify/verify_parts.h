@@ -27,7 +27,8 @@ struct verify_log {
     uint64_t limit_bytes; /* most bytes read from each partial sum; 0: there is no log */
 };
 
-/* One trial of core/verdict.h, and how far it is. */
+/* The progress of a trial, which runs the same steps in several lineups (core/verdict.h). Each run
+ * is a pass; these are not the passes of an epoch change. */
 struct verify_trial {
     struct verdict_trial core;
     int64_t *values[VERDICT_MAX_PASSES]; /* what was gathered after each pass; owned */
@@ -64,7 +65,7 @@ struct verify {
     struct verify_copy copy;
     struct verify_log log;
     struct verify_trial trial;
-    struct onward_role home; /* the role of the epoch */
+    struct onward_role home; /* the usual role; a trial changes ow->role */
     struct verify_orders orders;
     struct rhythm_costs own, agreed;   /* what this worker measured, and the largest of all */
     int64_t next_step;                 /* when the workers meet next */
@@ -96,12 +97,12 @@ enum verify_way verify_fail(struct onward *ow);
 /* verify_trial.c */
 /* Frees the trial's data. The next trial is an ordinary comparison of states. */
 void verify_trial_reset(struct onward *ow);
-/* A doubled step begins. Its first pass is the step itself, with checksums. */
+/* Makes the next step a doubled one. Its first pass is the ordinary step, with checksums. */
 void verify_trial_double(struct onward *ow);
 /* Restores the verified state and repeats the steps in another lineup. A worker that is left out
  * keeps the state that it has, and meets the others at the end of the pass. Collective. */
 enum verify_way verify_trial_repeat(struct onward *ow);
-/* The program sees the usual lineup again, as after a change. */
+/* Returns to the usual lineup. To the program this looks like an epoch change. */
 void verify_trial_leave(struct onward *ow);
 
 /* verify_state.c */

@@ -7,7 +7,8 @@
 #include "verify_parts.h"
 #include "watchdog.h"
 
-/* Contributions are compared for the first sums of a doubled step. */
+/* A doubled step compares the contributions to its first MAX_SUMS sums. It takes fewer sums, but at
+ * least one, if they have more than MAX_CONTRIBUTIONS. */
 enum { MAX_SUMS = 4, MAX_CONTRIBUTIONS = 1 << 20 };
 
 static size_t contribution_count(const struct verify_trial *trial)

@@ -57,7 +57,7 @@ static int code_of(const struct run_status *status)
                                                    : ONWARD_ERR_GAVE_UP;
 }
 
-/* The controller writes the task's outcome to the status before it exits. */
+/* Reads the task's outcome from the status, which the controller writes before it exits. */
 bool ending_was_missed(struct onward *ow)
 {
     char base[4096];
@@ -81,8 +81,8 @@ bool ending_is_near(const struct onward *ow)
     return ow->end.is_known || (final_work_has_begun(ow) && ow->options.wants_finish);
 }
 
-/* Waits for the task's end after the final work, as ending_leave_early does. The program's memory
- * may already be freed. */
+/* Waits after the final work until the task ends or a member is lost. Joins no change, because the
+ * program may already have freed its arrays. */
 static void await_end(struct onward *ow)
 {
     mark_place(ow, BEAT_INSIDE);
@@ -93,7 +93,8 @@ static void await_end(struct onward *ow)
     }
 }
 
-/* The others wait for this member in the first change, or the controller ends as well. */
+/* Records that the program left before its first onward_next. This member's report in the first
+ * change then makes the controller end the task. */
 static void leave_before_start(struct onward *ow, const char *call)
 {
     char text[WARNING_BYTES];
@@ -159,7 +160,7 @@ bool final_work_begin(struct onward *ow)
     ending->final_has_begun = true;
     sums_start(ow);
     mark_step(ow, ow->complete_step);
-    /* The mark also locates workers that die repeatedly in the final work. */
+    /* Mark a subtask too, so that repeated deaths in the final work can be located. */
     mark_subtask(ow, ow->role.first);
     fault_at_phase(ow, INJECT_PHASE_FINISH);
     if (!ow->options.wants_finish)

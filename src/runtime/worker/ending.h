@@ -1,5 +1,5 @@
-/* ending.h - how a worker reaches the end of the task. It does the final work after the last step,
- * or the program gives up, or it ends out of step with the others. */
+/* ending.h - how a worker reaches the end of the task. Normally it does the final work after the
+ * last step. The program can also give up, or leave before the task is over. */
 #ifndef RUNTIME_ENDING_H
 #define RUNTIME_ENDING_H
 
@@ -26,8 +26,8 @@ struct ending {
 /* Records the task's outcome. Only the first outcome counts. */
 void ending_set(struct onward *ow, int code, const char *text);
 void ending_set_stop(struct onward *ow, const struct opening *opening);
-/* Returns true if no later start needs this host's copies of the state. *restarts tells whether an
- * immediate restart still needs the slots. */
+/* Returns whether the task has ended with its state safe: it is complete, or its newest step is in
+ * a checkpoint. *restarts tells whether an immediate restart still needs the slots. */
 bool ending_has_state(const struct onward *ow, bool *restarts);
 /* Call this when a newcomer could not join. Returns true if the task is already over; this member
  * then takes the same outcome as the others. */
@@ -49,9 +49,9 @@ void ending_tell_give_up(struct onward *ow, int64_t now_ns);
  * not apply to the new lineup; the program repeats the step and can give up again. */
 void ending_forget_epoch(struct onward *ow);
 
-/* The program leaves the task, through `call`, before onward_next said that it is over. After its
- * final work this worker waits for the others, if no member is lost meanwhile. At any other point,
- * leaving is an error of the program, and ends the task on all members. */
+/* Handles a program that leaves through `call` before onward_next has reported the task's end.
+ * After its final work, this worker waits until the task ends or a member is lost. At any other
+ * point, leaving is an error of the program, and ends the task on all members. */
 void ending_leave_early(struct onward *ow, const char *call);
 /* Whether a program that exits now with status 0 has done all its work. */
 bool ending_is_near(const struct onward *ow);

@@ -59,8 +59,8 @@ void leave_forget_handle(void)
     handle = NULL;
 }
 
-/* An immediate restart reads the newest step from the slots, so they stay. The launcher cleans up
- * the hosts that it stops using. */
+/* Removes this host's copies if the task has ended with its state safe. The slots stay if an
+ * immediate restart will read them. The launcher cleans up the hosts that it stops using. */
 static void remove_copies(struct onward *ow)
 {
     bool restarts;
@@ -79,8 +79,8 @@ static int end_code(const struct onward *ow)
                                          : ONWARD_ERR_ORDER;
 }
 
-/* A member may first have to wait for its processes outside MPI, such as the ranks of a gang, to
- * end. */
+/* Returns the time limit for leaving. It includes ONWARD_GRACE_S, because a member may first wait
+ * for its processes outside MPI, such as the ranks of a gang. */
 static double leave_limit_s(void)
 {
     const char *grace = getenv("ONWARD_GRACE_S");
@@ -104,7 +104,7 @@ int leave_task(struct onward *ow, const char *call)
     return end_code(ow);
 }
 
-/* The program calls MPI_Finalize while the handle is open. */
+/* Leaves the task when the program calls MPI_Finalize before onward_close. */
 static void on_finalize(void *context)
 {
     struct onward *ow = context;

@@ -26,7 +26,8 @@
 
 static const int64_t tell_pause_ns = 1000000000;
 
-/* Keeps the error text until the end of the step, in case the program ignores the error. */
+/* Sets ow->error and returns code. Also keeps the sum's first error for sums_are_whole, in case the
+ * program ignores it. */
 static int refuse(struct onward *ow, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -135,8 +136,8 @@ bool sums_meet(struct onward *ow)
     return false;
 }
 
-/* Contributions come in order. The program is therefore working on its first subtask, or on the one
- * after the last added. */
+/* Records in the trace that the program now computes `subtask`, if it is this worker's. Callers
+ * know the subtask because contributions come in order. */
 static void enter_subtask(struct onward *ow, uint32_t subtask)
 {
     bool is_own = ow->in_step && subtask - ow->role.first < ow->role.count;
@@ -200,8 +201,8 @@ int onward_sum_add(struct onward *ow, uint32_t subtask, const void *contribution
     return ONWARD_OK;
 }
 
-/* The other workers wait for the missing subtask. The sum stays open, so the program can still add
- * it. */
+/* Returns the error for an onward_sum_end that came too early. An open sum stays open, so the
+ * program can still add the missing subtask. */
 static int refuse_end(struct onward *ow)
 {
     if (!sum_is_open(ow->worker->sums.sum))

@@ -14,8 +14,8 @@ struct sum; /* sum_exchange.h */
 struct sums {
     struct sum *sum;
     uint32_t ended;              /* sums that gave their total */
-    bool is_refused;             /* onward_sum_begin failed, and no sum was begun since */
-    char refused[REFUSED_BYTES]; /* why the first call of the open sum failed; "": none did */
+    bool is_refused;             /* the newest sum could not begin, or could not end */
+    char refused[REFUSED_BYTES]; /* the first error of the current sum; "": none */
     struct wait_point wait;      /* the newest place where this worker waited for the others */
     int64_t wait_told_ns;
 };
@@ -32,9 +32,8 @@ void sums_start(struct onward *ow);
 /* Call this after the program's part of a step or the final work. Returns false if a sum was left
  * unfinished although no member was lost. The task then ends on all members with the reason. */
 bool sums_are_whole(struct onward *ow);
-/* Returns whether all workers have finished a step that no loss cut short. A completed sum proves
- * that. Without a sum, this worker waits for the others, provided that the state allows repeating
- * the step. */
+/* Waits until all workers have finished the step. Returns false if a member is lost meanwhile. Does
+ * not wait if the step had a sum, or if any array is ONWARD_ATOMIC or sharded; see sums.c. */
 bool sums_meet(struct onward *ow);
 /* Tells the controller once a second that this worker waits after the last step. */
 void sums_tell_end(struct onward *ow);

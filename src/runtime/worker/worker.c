@@ -34,8 +34,8 @@ void worker_add_metrics(const struct onward *ow, struct message *message)
     memcpy(message->metrics, ow->worker->telling.metrics, sizeof message->metrics);
 }
 
-/* Worker 0 keeps the controller up to date. All others together send at most 1,000 reports a
- * second, however many they are. */
+/* Returns the time between this worker's reports. Worker 0 reports every REPORT_NS. All others
+ * together send at most 1,000 reports a second, however many they are. */
 static int64_t report_interval_ns(const struct onward *ow)
 {
     int64_t shared_ns = (int64_t)ow->role.size * REPORT_NS_PER_WORKER;
@@ -57,7 +57,8 @@ _Static_assert(sizeof(struct message) + ONWARD_MAX_ARRAYS * sizeof(struct checkp
                    TRANSPORT_MAX_MESSAGE_BYTES,
                "the descriptions of all arrays are one message");
 
-/* The controller needs the descriptions for the master of a checkpoint. */
+/* Sends the arrays' descriptions to the controller, which needs them for a checkpoint's master
+ * file. */
 static void send_arrays(struct onward *ow)
 {
     size_t tail = ow->array_count * sizeof *ow->arrays;

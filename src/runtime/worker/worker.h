@@ -1,5 +1,4 @@
-/* worker.h - a member that works: its parts, and what it tells the controller and is told between
- * steps. */
+/* worker.h - a worker's data, and its exchange of reports and orders with the controller. */
 #ifndef RUNTIME_WORKER_H
 #define RUNTIME_WORKER_H
 
@@ -8,7 +7,7 @@
 #include "sums.h"
 #include "worker_checkpoint.h"
 
-/* worker.c alone knows the fields. */
+/* Data and timers for messages to the controller. Only worker.c uses the fields. */
 struct telling {
     char warning[WARNING_BYTES]; /* for the event log; "": none */
     struct run_metric metrics[RUNDIR_METRICS];
@@ -29,7 +28,7 @@ struct worker {
 
 /* Looks for messages and for a change, at most a thousand times a second. */
 void worker_poll(struct onward *ow);
-/* Records when a step completed, which is where a later stall is measured from. */
+/* Records the time of the newest complete step. A later stall is measured from this time. */
 void worker_note_step(struct onward *ow);
 /* Forgets the previous epoch's orders and unfinished work. */
 void worker_forget_epoch(struct onward *ow);

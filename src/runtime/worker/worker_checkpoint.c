@@ -22,8 +22,8 @@
 #include "verify.h"
 #include "worker.h"
 
-/* Holding back steps has a time limit. Another worker may have begun the next step before the order
- * came, and would wait there for this worker. */
+/* The longest time for which a worker holds back its next step. Another worker may have begun that
+ * step before the order came, and would wait there for this worker. */
 enum { HOLD_NS = 1000000000 };
 /* This epoch marks an abandoned save, whose outcome is not reported. */
 enum { NO_EPOCH = -1 };
@@ -146,7 +146,7 @@ static bool begin_saving(struct onward *ow, const struct checkpoint_id *id)
                                (uint32_t)ow->role.rank, (uint32_t)ow->role.size, &staged,
                                &error) != ONWARD_OK)
         return false;
-    if (ow->complete_step >= ow->options.step_count) /* no step is left that pauses would help */
+    if (ow->complete_step >= ow->options.step_count) /* no step is left to slow down */
         checkpoint_hurry_staged(staged);
     uint64_t bytes = checkpoint_staged_bytes(staged);
     if (saving_begin(ow->run.path, staged, &ow->worker->checkpoint.saving, &error) != ONWARD_OK)
@@ -155,12 +155,11 @@ static bool begin_saving(struct onward *ow, const struct checkpoint_id *id)
     return true;
 }
 
-/* The step that was ordered is the newest complete one. */
+/* Saves this worker's shard of complete_step, in the background if possible. */
 static void take_checkpoint(struct onward *ow, struct message *message)
 {
     struct checkpoint_id id = handle_checkpoint_id(ow, ow->role.epoch, ow->complete_step);
-    if (ow->worker->checkpoint
-            .leaves && /* the start may come as soon as the checkpoint is committed */
+    if (ow->worker->checkpoint.leaves && /* the restart may follow the commit at once */
         seats_is_first_of_host(&ow->seats, ow->host, ow->role.rank))
         slots_leave(ow);
     int64_t begin_ns = clock_ns();

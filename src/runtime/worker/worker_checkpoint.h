@@ -1,5 +1,5 @@
-/* worker_checkpoint.h - the checkpoint that the controller ordered of this worker, until its shard
- * is saved and the controller knows. */
+/* worker_checkpoint.h - a worker's part in a checkpoint: it takes the controller's order, saves its
+ * shard, and reports the result. */
 #ifndef RUNTIME_WORKER_CHECKPOINT_H
 #define RUNTIME_WORKER_CHECKPOINT_H
 
@@ -21,13 +21,13 @@ struct worker_checkpoint {
     uint64_t saving_bytes; /* size of the copy being saved */
 };
 
-/* Waits for the thread that saves a shard. Call this only at shutdown, when the watchdog bounds the
- * wait. */
+/* Stops the thread that saves a shard, and waits for it. Call this only at shutdown, when the
+ * watchdog bounds the wait. */
 void worker_checkpoint_release(struct onward *ow);
 
-/* ORDER_CHECKPOINT came from the controller. */
+/* Records an ORDER_CHECKPOINT, and abandons any save in progress. */
 void worker_checkpoint_order(struct onward *ow, const struct message *order);
-/* An epoch opened: what was ordered in the epoch before counts no more. */
+/* Drops the previous epoch's order, and stops holding back steps. Call this when an epoch opens. */
 void worker_checkpoint_forget(struct onward *ow);
 /* Gives up the shard that is being saved, when an epoch opens or another checkpoint is ordered. */
 void worker_checkpoint_give_up(struct onward *ow);
@@ -35,8 +35,8 @@ void worker_checkpoint_give_up(struct onward *ow);
  * ordered. */
 void worker_checkpoint_hold(struct onward *ow);
 
-/* Between two steps: takes the checkpoint that was ordered, and tells of the one that has been
- * saved. */
+/* Reports a finished save, and takes the ordered checkpoint if it is due. Call this between
+ * steps. */
 void worker_checkpoint(struct onward *ow);
 /* Whether the next step has to wait for the checkpoint. */
 bool worker_holds(const struct onward *ow);
