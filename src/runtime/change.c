@@ -207,6 +207,22 @@ static void leave_state(struct onward *ow, const struct pass *pass)
         slots_leave(ow);
 }
 
+/* Allocates this member's state for the new lineup. A lack of memory is reported in the next pass,
+ * where the controller ends the task with that reason. */
+static int allocate_state(struct onward *ow, struct pass *pass)
+{
+    int code = slots_create(ow);
+    if (code == ONWARD_OK)
+        code = shards_keep_initial(ow);
+    if (code == ONWARD_OK && pass->lineup_rank >= 0)
+        code = change_lay_out(ow, pass);
+    if (code == ONWARD_ERR_MEMORY) {
+        pass->change->restore_code = code;
+        worker_note_warning(ow, ow->error.text);
+    }
+    return code;
+}
+
 static int pass_body(struct onward *ow, struct pass *pass)
 {
     int code = gather_and_decide(ow, pass);
@@ -230,11 +246,7 @@ static int pass_body(struct onward *ow, struct pass *pass)
     if (code == ONWARD_OK && pass->opening.move_to_all)
         code = transport_split_movers(ow->transport, !ow->dedicated);
     fault_at_phase(ow, INJECT_PHASE_SPLIT);
-    if (code == ONWARD_OK && !ow->dedicated)
-        code = slots_create(ow);
-    if (code == ONWARD_OK && !ow->dedicated)
-        code = shards_keep_initial(ow);
-    return code == ONWARD_OK && pass->lineup_rank >= 0 ? change_lay_out(ow, pass) : code;
+    return code == ONWARD_OK && !ow->dedicated ? allocate_state(ow, pass) : code;
 }
 
 /* Runs the pass from the reports to the final agreement. Returns the agreed flags.

@@ -41,6 +41,7 @@ mpi_tests += \
 	tests/mpi/spare.mpi \
 	tests/mpi/host_requests.mpi \
 	tests/mpi/mpirun_crash.mpi \
+	tests/mpi/no_memory.mpi \
 	tests/mpi/spawn_hangs.mpi \
 	tests/mpi/spawned.mpi \
 	tests/mpi/stencil.mpi \

@@ -150,6 +150,7 @@ void *partner_receive(void *argument)
             sleep_ns(ACCEPT_PAUSE_NS);
             continue;
         }
+        (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* a child must not keep the connection open */
         register_connection(partner, fd);
         if (!atomic_load(&partner->ended))
             partner_serve(partner, fd);
