@@ -65,8 +65,8 @@ void requests_ask_again(struct supervisor *s)
         requests_put_host(s, "checkpoint", "");
 }
 
-/* A service never owes a checkpoint: it answers at once, and its steps do not measure its
- * progress. */
+/* Remembers an accepted checkpoint request, so that it is repeated after a restart if no commit
+ * has met it. A task whose steps count seconds, such as a gang, is exempt. */
 static void note_checkpoint(struct supervisor *s, const json_t *event)
 {
     bool is_endless = s->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;

@@ -353,8 +353,8 @@ static int supervise_all(struct supervisor *s, struct error *error)
     return code;
 }
 
-/* Returns true if the task saved its last step for a planned start that a real stop then cancelled.
- * The copies kept for that start are no longer needed. */
+/* Returns true if the task stopped for a planned restart, and a checkpoint holds its newest step.
+ * The launcher is ending instead of restarting, so the copies on the hosts are not needed. */
 static bool has_saved_all(const struct supervisor *s)
 {
     const struct run_status *status = &s->watch.status;

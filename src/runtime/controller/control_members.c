@@ -10,8 +10,8 @@
 #include "traces.h"
 
 /* Returns the reporter's member ID, or 0. A member learns its ID only when a pass succeeds; until
- * then its host and PID identify it. The search starts at `rank`, because ranks only fall between
- * passes. */
+ * then it is looked up by host and PID in the seats of the previous pass. Its rank cannot have
+ * grown since that pass, so the search starts at `rank`. */
 static uint32_t known_member(const struct control_members *members,
                              const struct change_report *report, int rank)
 {

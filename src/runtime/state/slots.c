@@ -270,7 +270,9 @@ void slots_expose(struct onward *ow, int64_t step, bool is_of_memory, bool is_in
     if (slots->has_step && ow->complete_step >= 0 && (has_them || slots_keep_state(ow)))
         return;
     slots->has_step = false;
-    if (!is_initial && !shards_any(ow)) /* else initial values were kept */
+    /* Any other state overwrites the initial values. Only a task with sharded arrays has a copy of
+     * them, made by shards_keep_initial(). */
+    if (!is_initial && !shards_any(ow))
         slots->lost_initial = true;
 }
 
