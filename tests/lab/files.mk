@@ -34,6 +34,7 @@ lab_more_tests = \
 	tests/lab/mpich.lab \
 	tests/lab/names.lab \
 	tests/lab/node_loss.lab \
+	tests/lab/odd_path.lab \
 	tests/lab/one_by_one.lab \
 	tests/lab/one_host.lab \
 	tests/lab/other_host.lab \

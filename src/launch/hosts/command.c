@@ -27,6 +27,7 @@
 #include "rank_report.h"
 
 enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
+enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
 
@@ -134,18 +135,33 @@ static void list_variables(char *text, size_t text_bytes)
     }
 }
 
-/* PRRTE splits the daemon command at blanks and rejoins it for the remote shell. A path with a
- * quote or two blanks in a row would not survive that. */
+/* Escapes a path for use between single quotes, and returns the result. PRRTE splits the daemon
+ * command at blanks and rejoins it for the remote shell. Empty quotes keep two blanks apart. */
+static const char *escape_path(struct list *list, const char *path)
+{
+    char *begin = list->text, *end = begin;
+    for (; *path; path++) {
+        *end++ = *path;
+        if (*path == '\'')
+            end = stpcpy(end, "\\''");
+        else if (*path == ' ' && path[1] == ' ')
+            end = stpcpy(end, "''");
+    }
+    *end++ = '\0';
+    list->text = end;
+    list->text_bytes -= (size_t)(end - begin);
+    return begin;
+}
+
 static void add_daemon(struct list *list, const struct command_hosts *over)
 {
-    if (strchr(over->base, '\'') || strstr(over->base, "  "))
-        return;
     char variables[VARIABLES_BYTES];
+    const char *base = escape_path(list, over->base);
     list_variables(variables, sizeof variables);
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
     add_text(list, "env ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s", over->task,
-             over->base, (long long)over->incarnation, variables, list->dialect->daemon);
+             base, (long long)over->incarnation, variables, list->dialect->daemon);
 }
 
 /* mpirun forwards a variable to other hosts only if -x names it. */
@@ -197,8 +213,10 @@ static size_t text_room(const struct command_settings *settings)
         return bytes;
     for (char **each = environ; *each; each++)
         bytes += strcspn(*each, "=") + 1;
-    return bytes + strlen(settings->over->base) + strlen(settings->over->agent) +
-           strlen(settings->over->subnets) + settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
+    /* add_daemon() stores the escaped path twice. */
+    bytes += 2 * ESCAPE_BYTES * strlen(settings->over->base);
+    return bytes + strlen(settings->over->agent) + strlen(settings->over->subnets) +
+           settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
 }
 
 /* An option that the user gave must not be added again: mpirun would refuse the duplicate, or pick

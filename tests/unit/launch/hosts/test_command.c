@@ -102,11 +102,11 @@ START_TEST(builds_the_command_over_hosts)
               "prte_launch_agent env ONWARD_TASK=t 'ONWARD_DIR=/a b' ONWARD_INCARNATION=3 prted "
               "-x ONWARD_TASK --mca mpi_yield_when_idle 1 prog");
     over.subnets = over.keepalive = "";
-    over.base = "/it's";
+    over.base = "/it's  a";
     build(&settings, text, sizeof text);
     ck_assert_ptr_null(strstr(text, "btl_tcp_if_include"));
     ck_assert_ptr_null(strstr(text, "keepalive"));
-    ck_assert_ptr_null(strstr(text, "prte_launch_agent"));
+    ck_assert_ptr_nonnull(strstr(text, " 'ONWARD_DIR=/it'\\''s '' a' "));
     hosts_clear(&hosts);
 }
 END_TEST
