@@ -44,11 +44,15 @@ static void drop_lock(void)
     lock_fd = -1;
 }
 
-static void remove_stale(const char *path)
+/* Any user can create any name in /tmp, so only the owner shows whose directory it is. */
+static bool is_of_user(const char *path)
 {
     struct stat status;
-    if (lstat(path, &status) != 0 || status.st_uid != geteuid())
-        return;
+    return lstat(path, &status) == 0 && status.st_uid == geteuid();
+}
+
+static void remove_stale(const char *path)
+{
     int fd = try_lock(path);
     if (fd < 0)
         return;
@@ -85,6 +89,8 @@ static void remove_if_left(const char *base, const char *name)
     char path[SESSION_PATH_BYTES];
     bool is_own = !strncmp(name, PREFIX, strlen(PREFIX)), is_daemon = is_left_by_daemon(name);
     if ((!is_own && !is_daemon) || file_join(path, sizeof path, base, name, NULL) != ONWARD_OK)
+        return;
+    if (!is_of_user(path))
         return;
     if (is_daemon)
         file_remove_tree(path);

@@ -76,6 +76,14 @@ if [ -n "${ONWARD_OWN_SHM:-}" ]; then
     [ -e "/dev/shm/sm_segment.elsewhere.0.test$$" ] || fail "a segment of another host was removed"
     rm "/dev/shm/sm_segment.elsewhere.0.test$$"
 fi
+# The session directory of a dead daemon is removed only if this user owns it. Linux has no PID this high.
+session=$work/prted.$(uname -n | cut -d. -f1).9999999
+mine=${session}1.$(id -u) foreign=${session}2.$(id -u)
+mkdir "$mine" "$foreign"
+chown $(($(id -u) + 1)) "$foreign" 2>/dev/null || foreign= # only root can give a directory away
+out=$(TMPDIR=$work "$host" probe t "$work" "$work")
+[ ! -e "$mine" ] || fail "the session directory of a dead daemon is left"
+[ -z "$foreign" ] || [ -e "$foreign" ] || fail "the directory of another user was removed"
 ask explode t "$work"; [ $status = 2 ] || fail "explode: status $status"
 ask kill --signal NONE t "$work"; [ $status = 2 ] || fail "a signal that is none: status $status"
 [ -z "$(ls -A "$work/t")" ] || fail "a probe left a file"
