@@ -397,7 +397,11 @@ uint32_t places_sweep(struct places *places, int64_t before, bool clean, char *t
     if (places->count == 0)
         return 0;
     struct agent_call *calls = ask(places, arguments, n, AGENT_PATIENT, true, &count);
-    for (uint32_t i = 0; calls && i < count; i++) {
+    if (!calls) {
+        snprintf(text, text_bytes, "any host (out of memory)");
+        return places->count;
+    }
+    for (uint32_t i = 0; i < count; i++) {
         json_t *answer = answer_of(&calls[i]);
         bool is_clean = answer && json_integer_value(json_object_get(answer, "left")) == 0;
         json_decref(answer);
