@@ -20,6 +20,8 @@ libcore_la_SOURCES = \
 	src/core/lineup.h \
 	src/core/place.c \
 	src/core/place.h \
+	src/core/place_index.c \
+	src/core/place_index.h \
 	src/core/policy.c \
 	src/core/policy.h \
 	src/core/queue.c \

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "place_index.h"
+
 enum { NUMBER_BYTES = 12, MAX_SLOTS = 4096 };
 
 struct slots {
@@ -164,14 +166,54 @@ bool place_choose(const char *hosts, uint32_t wanted,
     return true;
 }
 
+/* The entries of NAME=OWN,..., indexed by NAME. */
+struct names {
+    struct place_index index;
+    uint32_t count;
+    const char *entries[]; /* where each entry begins in the text */
+};
+
+/* Returns NULL if out of memory. The caller frees the result. */
+static struct names *index_names(const char *text)
+{
+    char name[PLACE_NAME_BYTES], own[PLACE_NAME_BYTES];
+    size_t count = 0;
+    for (const char *rest = text; place_next_name(&rest, name, own);)
+        count++;
+    struct names *names = calloc(1, sizeof *names + count * sizeof *names->entries);
+    for (const char *entry = text; names && place_next_name(&text, name, own); entry = text) {
+        names->entries[names->count++] = entry;
+        place_index_add(&names->index, name, "");
+    }
+    return names;
+}
+
+/* Works like place_own_name(). */
+static const char *own_name(const struct names *names, const char *name, char *own)
+{
+    char listed[PLACE_NAME_BYTES];
+    const char *similar = "";
+    struct place_search search = place_search(&names->index, names->count, name);
+    for (uint32_t i; place_search_next(&search, &i);) {
+        const char *entry = names->entries[i];
+        place_next_name(&entry, listed, own);
+        if (strcmp(listed, name) == 0)
+            return own;
+        if (!*similar && place_same_host(listed, name))
+            similar = names->entries[i];
+    }
+    return place_next_name(&similar, listed, own) ? own : name;
+}
+
 /* Finds `name` in the list. Returns false if it is missing or follows a malformed entry. */
-static bool find_host(const char *hosts, const char *names, const char *name, struct slots *host)
+static bool find_host(const char *hosts, const struct names *names, const char *name,
+                      struct slots *host)
 {
     char own[PLACE_NAME_BYTES], other[PLACE_NAME_BYTES];
-    const char *called = place_own_name(names, name, own);
+    const char *called = own_name(names, name, own);
     while (*hosts && read_host(&hosts, host))
         if (place_same_host(host->name, name) ||
-            place_same_host(place_own_name(names, host->name, other), called))
+            place_same_host(own_name(names, host->name, other), called))
             return true;
     return false;
 }
@@ -185,7 +227,8 @@ static bool is_list(const char *hosts)
     return true;
 }
 
-static uint32_t changed_slots(const char *changes, const char *names, const struct slots *host)
+static uint32_t changed_slots(const char *changes, const struct names *names,
+                              const struct slots *host)
 {
     struct slots other;
     if (!*changes || !find_host(changes, names, host->name, &other))
@@ -198,11 +241,12 @@ bool place_merge(const char *hosts, const char *changes, const char *names, bool
 {
     struct slots host, other;
     char *at = merged;
-    if (!is_list(hosts) || !is_list(changes))
+    struct names *indexed = is_list(hosts) && is_list(changes) ? index_names(names) : NULL;
+    if (!indexed)
         return false;
     *added = *total = 0;
     while (*hosts && read_host(&hosts, &host)) {
-        uint32_t slots = changed_slots(changes, names, &host);
+        uint32_t slots = changed_slots(changes, indexed, &host);
         *added += slots > host.free ? slots - host.free : 0;
         *total += slots;
         if (slots > 0)
@@ -210,12 +254,13 @@ bool place_merge(const char *hosts, const char *changes, const char *names, bool
     }
     *at = '\0';
     while (grows && *changes && read_host(&changes, &host)) {
-        if (host.free == 0 || find_host(merged, names, host.name, &other))
+        if (host.free == 0 || find_host(merged, indexed, host.name, &other))
             continue;
         *added += host.free;
         *total += host.free;
         at = put_host(merged, at, host.name, host.free);
         *at = '\0';
     }
+    free(indexed);
     return true;
 }

@@ -29,7 +29,7 @@ bool place_choose(const char *hosts, uint32_t wanted,
  * New hosts are added only if `grows` is set.
  *
  * merged needs room for both texts plus two bytes. *added receives the slots gained, and *total the
- * slots in the result. Returns false if either list is malformed. */
+ * slots in the result. Returns false if either list is malformed, or if out of memory. */
 bool place_merge(const char *hosts, const char *changes, const char *names, bool grows,
                  char *merged, uint32_t *added, uint32_t *total);
 

@@ -5,6 +5,7 @@
 
 #include "interval.h"
 #include "place.h"
+#include "place_index.h"
 #include "policy.h"
 #include "restore.h"
 #include "roster.h"
@@ -281,6 +282,36 @@ START_TEST(hosts_have_names_of_their_own)
 }
 END_TEST
 
+/* Returns how many positions the search yields, and checks that `wanted` is among them once. */
+static uint32_t count_yields(struct place_search search, uint32_t wanted)
+{
+    uint32_t count = 0, hits = 0;
+    for (uint32_t i; place_search_next(&search, &i); count++)
+        hits += i == wanted;
+    ck_assert_uint_eq(hits, 1);
+    return count;
+}
+
+START_TEST(an_overfull_index_finds_each_host_among_few)
+{
+    enum { COUNT = PLACE_INDEX_ENTRIES + 2 };
+    static struct place_index index;
+    static char names[COUNT][32], aliases[COUNT][32];
+    uint32_t yields = 0;
+    for (uint32_t i = 0; i < COUNT; i++) {
+        snprintf(names[i], sizeof names[i], "n%u.cluster", i);
+        snprintf(aliases[i], sizeof aliases[i], "10.0.%u.%u", i / 256, i % 256);
+        place_index_add(&index, names[i], aliases[i]);
+        *strchr(names[i], '.') = '\0';
+    }
+    for (uint32_t i = 0; i < COUNT; i++) {
+        yields += count_yields(place_search(&index, COUNT, names[i]), i);
+        yields += count_yields(place_search(&index, COUNT, aliases[i]), i);
+    }
+    ck_assert_uint_lt(yields / (2 * COUNT), 8);
+}
+END_TEST
+
 START_TEST(checkpoints_stay_in_order_and_bounded)
 {
     struct restore_checkpoints list = {0};
@@ -445,6 +476,7 @@ int main(void)
     tcase_add_test(cases, hosts_are_merged_by_any_name);
     tcase_add_test(cases, hosts_are_one_up_to_the_dot);
     tcase_add_test(cases, hosts_have_names_of_their_own);
+    tcase_add_test(cases, an_overfull_index_finds_each_host_among_few);
     tcase_add_test(cases, checkpoints_stay_in_order_and_bounded);
     tcase_add_loop_test(cases, newest_restorable_step_is_found, 0,
                         sizeof(restores) / sizeof(restores[0]));
