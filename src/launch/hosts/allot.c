@@ -59,6 +59,7 @@ static int set_hosts(struct allotment *allotment, struct error *error)
         return code;
     hosts_clear(&allotment->hosts);
     allotment->hosts = hosts;
+    hosts_index(&hosts, &allotment->host_index);
     for (uint32_t i = 0; i < allotment->places.count; i++)
         allotment->places.list[i].has_copies |= allotment->places.list[i].usable;
     if (hosts.count == 0)
@@ -130,28 +131,21 @@ void allot_drop(struct allotment *allotment, struct place *place)
         if (strcmp(hosts->list[i].name, place->host.name) != 0)
             hosts->list[kept++] = hosts->list[i];
     hosts->count = kept;
+    hosts_index(hosts, &allotment->host_index);
     place->usable = false;
     snprintf(place->reason, sizeof place->reason, "host %.80s: was lost", place->host.name);
 }
 
-static bool was_used(const struct hosts *hosts, const char *name)
-{
-    for (uint32_t i = 0; i < hosts->count; i++)
-        if (!strcmp(hosts->list[i].name, name))
-            return true;
-    return false;
-}
-
 bool allot_uses(const struct allotment *allotment, const char *host)
 {
-    return was_used(&allotment->hosts, host);
+    return hosts_find(&allotment->hosts, &allotment->host_index, host) != NULL;
 }
 
 bool allot_fits(const struct allotment *allotment)
 {
     const struct places *places = &allotment->places;
     for (uint32_t i = 0; i < places->count; i++)
-        if (places->list[i].usable != was_used(&allotment->hosts, places->list[i].host.name))
+        if (places->list[i].usable != allot_uses(allotment, places->list[i].host.name))
             return false;
     return true;
 }
@@ -161,11 +155,13 @@ json_t *allot_lost(const struct allotment *allotment, const struct hosts *hosts,
 {
     json_t *lost = json_array();
     size_t used = 0;
+    struct place_index index;
+    hosts_index(hosts, &index);
     text[0] = '\0';
     for (uint32_t i = 0; i < allotment->places.count; i++) {
         const struct place *place = &allotment->places.list[i];
         bool is_spared = place->retired || place->drained || (place->unlisted && !place->reason[0]);
-        if (place->usable || is_spared || !was_used(hosts, place->host.name))
+        if (place->usable || is_spared || !hosts_find(hosts, &index, place->host.name))
             continue;
         json_array_append_new(lost, json_string(place->host.name));
         if (used + 1 < text_bytes)

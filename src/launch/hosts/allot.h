@@ -21,6 +21,7 @@ struct allotment {
     char session[SESSION_PATH_BYTES]; /* mpirun's session directory */
     char **argv;                      /* of mpirun, after allot_command() */
     struct hosts hosts;               /* the hosts in argv */
+    struct place_index host_index;    /* of hosts */
 };
 
 /* Probes the hosts (places_probe) and returns how many workers and spares fit. Without a host list,

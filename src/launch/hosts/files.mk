@@ -24,6 +24,7 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/network.h \
 	src/launch/hosts/places.c \
 	src/launch/hosts/places.h \
+	src/launch/hosts/places_find.c \
 	src/launch/hosts/places_text.c \
 	src/launch/hosts/ranks.c \
 	src/launch/hosts/ranks.h \

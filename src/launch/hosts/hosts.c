@@ -19,6 +19,7 @@ struct parse {
     bool is_file;      /* A file may list a host once per slot, as PBS does. */
     bool is_repeated;  /* Some host is listed more than once. */
     struct hosts hosts;
+    struct place_index index;
     struct error *error;
 };
 
@@ -57,15 +58,15 @@ static int add_host(struct parse *parse, const char *name, size_t size, uint32_t
     struct span found = {name, size};
     if (size == 0 || !isalnum((unsigned char)name[0]))
         return refuse(parse, found, "the name of a host, which starts with a letter or digit");
-    for (uint32_t i = 0; i < hosts->count; i++)
-        if (!strncmp(hosts->list[i].name, name, size) && hosts->list[i].name[size] == '\0')
-            return add_slot(parse, &hosts->list[i], found, slots);
+    struct host host = {.slots = slots};
+    memcpy(host.name, name, size);
+    struct host *there = hosts_find(hosts, &parse->index, host.name);
+    if (there)
+        return add_slot(parse, there, found, slots);
     if (hosts->count == HOSTS_MAX)
         return refuse(parse, found, "at most 4096 hosts");
-    struct host *host = &hosts->list[hosts->count++];
-    memcpy(host->name, name, size);
-    host->name[size] = '\0';
-    host->slots = slots;
+    hosts->list[hosts->count++] = host;
+    place_index_add(&parse->index, host.name, "");
     return ONWARD_OK;
 }
 
@@ -384,6 +385,23 @@ int hosts_read_file(const char *path, struct hosts *hosts, struct error *error)
         code = hosts_parse_file(text, size, path, hosts, error);
     free(text);
     return code;
+}
+
+void hosts_index(const struct hosts *hosts, struct place_index *index)
+{
+    place_index_clear(index);
+    for (uint32_t i = 0; i < hosts->count; i++)
+        place_index_add(index, hosts->list[i].name, "");
+}
+
+struct host *hosts_find(const struct hosts *hosts, const struct place_index *index,
+                        const char *name)
+{
+    struct place_search search = place_search(index, hosts->count, name);
+    for (uint32_t i; place_search_next(&search, &i);)
+        if (!strcmp(hosts->list[i].name, name))
+            return &hosts->list[i];
+    return NULL;
 }
 
 char *hosts_text(const struct hosts *hosts)

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "error.h"
+#include "place_index.h"
 
 enum { HOSTS_MAX = 4096, HOSTS_NAME_BYTES = 256, HOSTS_MAX_SLOTS = 4096 };
 
@@ -34,6 +35,12 @@ int hosts_parse_list(const char *text, const char *where, struct hosts *hosts, s
 int hosts_parse_file(const char *text, size_t size, const char *path, struct hosts *hosts,
                      struct error *error);
 int hosts_read_file(const char *path, struct hosts *hosts, struct error *error);
+
+/* Rebuilds `index` for the list. */
+void hosts_index(const struct hosts *hosts, struct place_index *index);
+/* Returns the host with exactly this name, or NULL. */
+struct host *hosts_find(const struct hosts *hosts, const struct place_index *index,
+                        const char *name);
 
 /* Formats the list as "n0:2,n1". The caller frees the text. Returns NULL if out of memory. */
 char *hosts_text(const struct hosts *hosts);

@@ -12,7 +12,6 @@
 
 #include "agent.h"
 #include "find.h"
-#include "place.h"
 
 enum { NUMBER_BYTES = 24, MAX_BITS = 32, NOT_EXECUTED = 127, KILL_ARGUMENTS = 8 };
 
@@ -46,6 +45,7 @@ int places_open(struct places *places, const struct hosts *hosts, struct error *
         places->list[i].is_local = places_is_local(hosts->list[i].name);
         places->list[i].usable = true;
     }
+    places_index(places);
     return ONWARD_OK;
 }
 
@@ -70,25 +70,7 @@ void places_close(struct places *places)
     free(places->list);
     places->list = NULL;
     places->count = 0;
-}
-
-bool places_is(const struct place *place, const char *name)
-{
-    return place_same_host(place->host.name, name) ||
-           (place->own_name[0] && place_same_host(place->own_name, name));
-}
-
-struct place *places_find(const struct places *places, const char *host)
-{
-    struct place *similar = NULL;
-    for (uint32_t i = 0; i < places->count; i++) {
-        struct place *place = &places->list[i];
-        if (!strcmp(place->host.name, host) || !strcmp(place->own_name, host))
-            return place;
-        if (!similar && places_is(place, host))
-            similar = place;
-    }
-    return similar;
+    places_index(places);
 }
 
 int places_add(struct places *places, const struct place *place, struct error *error)
@@ -96,6 +78,7 @@ int places_add(struct places *places, const struct place *place, struct error *e
     struct place *there = places_find(places, place->host.name);
     if (there) {
         *there = *place;
+        places_index(places);
         return ONWARD_OK;
     }
     struct place *list = NULL;
@@ -106,6 +89,7 @@ int places_add(struct places *places, const struct place *place, struct error *e
                          place->host.name, HOSTS_MAX);
     list[places->count++] = *place;
     places->list = list;
+    place_index_add(&places->index, place->host.name, place->own_name);
     return ONWARD_OK;
 }
 
@@ -166,13 +150,14 @@ void places_remove(struct places *places, const char *host)
     uint32_t behind = places->count - (uint32_t)(place - places->list) - 1;
     memmove(place, place + 1, behind * sizeof *place);
     places->count--;
+    places_index(places);
 }
 
 void places_drain(struct places *places, const char *host, bool drained)
 {
-    for (uint32_t i = 0; i < places->count; i++)
-        if (places_is(&places->list[i], host))
-            places->list[i].drained = drained;
+    struct places_matches matches = places_match(places, host);
+    for (struct place *place; (place = places_next(&matches));)
+        place->drained = drained;
 }
 
 static bool is_wanted(const struct place *place)
@@ -302,28 +287,6 @@ static void judge(const struct places *places, struct place *place, const struct
     json_decref(answer);
 }
 
-/* An own name that also matches another host cannot identify this one. */
-static bool is_ambiguous(const struct places *places, const struct place *place)
-{
-    for (uint32_t i = 0; i < places->count; i++)
-        if (&places->list[i] != place && places_is(&places->list[i], place->own_name))
-            return true;
-    return false;
-}
-
-static void drop_ambiguous_names(struct places *places)
-{
-    for (uint32_t i = 0; i < places->count; i++) {
-        struct place *place = &places->list[i];
-        if (!place->own_name[0] || !is_ambiguous(places, place))
-            continue;
-        for (uint32_t k = i + 1; k < places->count; k++)
-            if (!strcmp(places->list[k].own_name, place->own_name))
-                places->list[k].own_name[0] = '\0';
-        place->own_name[0] = '\0';
-    }
-}
-
 uint32_t places_probe(struct places *places, int64_t incarnation, bool patient)
 {
     char before[NUMBER_BYTES];
@@ -339,7 +302,7 @@ uint32_t places_probe(struct places *places, int64_t incarnation, bool patient)
         judge(places, &places->list[i], &calls[i]);
         slots += places->list[i].usable ? places->list[i].host.slots : 0;
     }
-    drop_ambiguous_names(places);
+    places_settle_names(places);
     free(calls);
     return slots;
 }

@@ -48,7 +48,15 @@ struct places {
     const char *task, *base, *local_directory;
     struct place *list;
     uint32_t count;
-    double limit_s; /* the time limit that probes, sweeps and kills pass to agent_run() */
+    double limit_s;           /* the time limit that probes, sweeps and kills pass to agent_run() */
+    struct place_index index; /* of list, by both names */
+};
+
+/* An iterator over the places that match a name. */
+struct places_matches {
+    const struct places *places;
+    const char *name;
+    struct place_search search;
 };
 
 /* Copies the hosts and marks them usable. The caller sets the other fields of places. With no
@@ -67,6 +75,17 @@ int places_add(struct places *places, const struct place *place, struct error *e
 struct place *places_find(const struct places *places, const char *host);
 /* Returns whether `name` matches the place's listed name or its own name. */
 bool places_is(const struct place *place, const char *name);
+/* Iterates over the places for which places_is() holds. places_next() returns NULL at the end. */
+struct places_matches places_match(const struct places *places, const char *name);
+struct place *places_next(struct places_matches *matches);
+/* Returns whether places_is() holds for any of the hosts. `index` comes from hosts_index(). */
+bool places_is_among(const struct place *place, const struct hosts *hosts,
+                     const struct place_index *index);
+/* Rebuilds the index. Call this after changing the list directly. */
+void places_index(struct places *places);
+/* Indexes new own names. An own name that also matches another host is forgotten, because it
+ * identifies neither. */
+void places_settle_names(struct places *places);
 /* Returns whether the host is in the host list, even if it is unused. */
 bool place_is_listed(const struct place *place);
 /* Records a request for a known host, which becomes listed and undrained again. The request can

@@ -31,14 +31,6 @@ static void put_hosts(struct supervisor *s, const char *hosts)
     requests_put(s, &request);
 }
 
-static bool is_listed(const struct hosts *list, const struct place *place)
-{
-    for (uint32_t i = 0; i < list->count; i++)
-        if (places_is(place, list->list[i].name))
-            return true;
-    return false;
-}
-
 static uint32_t listed_slots(const struct allotment *allotment, bool drained_too)
 {
     uint32_t slots = 0;
@@ -162,9 +154,11 @@ static void keep_slots(const struct places *places, struct hosts *list)
 static void remove_hosts(struct supervisor *s, const struct hosts *list)
 {
     struct allotment *allotment = s->settings->allotment;
+    struct place_index index;
+    hosts_index(list, &index);
     for (uint32_t i = 0; i < allotment->places.count; i++) {
         struct place *place = &allotment->places.list[i];
-        if (!place_is_listed(place) || is_listed(list, place))
+        if (!place_is_listed(place) || places_is_among(place, list, &index))
             continue;
         bool is_used = !s->waiting.is_on && allot_uses(allotment, place->host.name);
         if (is_used)
@@ -296,16 +290,14 @@ static void drain(struct supervisor *s, const char *host, bool drains)
     if (!drains)
         ask_for_drained(s, host);
     places_drain(places, host, drains);
-    for (uint32_t i = 0; drains && i < places->count; i++)
-        if (places->list[i].unlisted && places_is(&places->list[i], host))
-            let_go(s, &places->list[i]);
-    for (uint32_t i = 0; s->settings->give_back && i < places->count; i++) {
-        struct place *place = &places->list[i];
-        bool is_meant = place->drained == drains && places_is(place, host);
-        if (is_meant && place->is_local && drains)
+    struct places_matches matches = places_match(places, host);
+    for (struct place *place; (place = places_next(&matches));) {
+        if (drains && place->unlisted)
+            let_go(s, place);
+        if (s->settings->give_back && place->is_local && drains)
             supervise_warn(s, "the job's script runs on the host that is drained: it is not given "
                               "back before the job ends");
-        else if (is_meant)
+        else if (s->settings->give_back)
             place->leaves = drains;
     }
 }

@@ -45,17 +45,17 @@ static uint32_t count_lost(const struct places *places)
 static void drop_taken(struct places *lost, int answers)
 {
     struct hosts hosts;
+    struct place_index index;
     uint32_t kept = 0;
     const struct batch_system *batch = batch_now();
     if (!batch_reaches(lost->agent) || !batch->remaining_hosts ||
         batch->remaining_hosts(&hosts, NULL) != ONWARD_OK)
         return;
+    hosts_index(&hosts, &index);
     for (uint32_t i = 0; i < lost->count; i++) {
         const struct place *place = &lost->list[i];
-        bool is_there = place->job[0]; /* A host lent by another job is kept. */
-        for (uint32_t j = 0; j < hosts.count; j++)
-            is_there = is_there || places_is(place, hosts.list[j].name);
-        if (is_there)
+        /* A host lent by another job is kept. */
+        if (place->job[0] || places_is_among(place, &hosts, &index))
             lost->list[kept++] = *place;
         else if (place->is_asked_for)
             dprintf(answers, "! %s host %s: is no node of job %s of %s any more\n",
@@ -82,6 +82,7 @@ __attribute__((noreturn)) static void ask(const struct supervisor *s, int answer
         if (is_lost(&all[i]))
             lost.list[lost.count++] = all[i];
     drop_taken(&lost, answers);
+    places_index(&lost);
     places_probe(&lost, s->incarnation, true);
     for (uint32_t i = 0; i < lost.count; i++)
         if (lost.list[i].usable)

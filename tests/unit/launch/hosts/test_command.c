@@ -234,6 +234,10 @@ START_TEST(finds_a_place_by_another_name)
     ck_assert_ptr_eq(places_find(&places, "10.0.0.2"), &places.list[3]);
     ck_assert_ptr_null(places_find(&places, "10.0.0.3"));
     strcpy(places.list[2].own_name, "n7");
+    strcpy(places.list[0].own_name, "twin");
+    strcpy(places.list[1].own_name, "twin");
+    strcpy(places.list[3].own_name, "n2.other");
+    places_settle_names(&places);
     ck_assert_ptr_eq(places_find(&places, "n7.cluster"), &places.list[2]);
     char *names = places_names(&places);
     ck_assert_str_eq(names, "10.0.0.1=n7");
@@ -249,6 +253,12 @@ START_TEST(finds_a_place_by_another_name)
     names = places_drained(&places, 0);
     ck_assert_str_eq(names, "10.0.0.2:0");
     free(names);
+    places_remove(&places, "n1");
+    struct place added = {.host.name = "n8", .own_name = "n9"};
+    ck_assert_int_eq(places_add(&places, &added, NULL), ONWARD_OK);
+    ck_assert_ptr_null(places_find(&places, "n1"));
+    ck_assert_ptr_eq(places_find(&places, "n7"), &places.list[1]);
+    ck_assert_ptr_eq(places_find(&places, "n9"), &places.list[3]);
     places_close(&places);
 }
 END_TEST
