@@ -8,9 +8,14 @@
 
 uint32_t allot_probe(struct allotment *allotment, int64_t incarnation, bool patient)
 {
+    places_probe(&allotment->places, incarnation, patient);
+    return allot_members(allotment);
+}
+
+uint32_t allot_members(struct allotment *allotment)
+{
     if (allotment->places.count == 0)
         return allotment->member_count;
-    places_probe(&allotment->places, incarnation, patient);
     uint32_t slots = places_spare_unlisted(&allotment->places, allotment->min_workers);
     return slots < allotment->member_count ? slots : allotment->member_count;
 }

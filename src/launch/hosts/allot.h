@@ -27,6 +27,8 @@ struct allotment {
 /* Probes the hosts (places_probe) and returns how many workers and spares fit. Without a host list,
  * all of them fit. */
 uint32_t allot_probe(struct allotment *allotment, int64_t incarnation, bool patient);
+/* Works like allot_probe(), but relies on the answers to the last probe. */
+uint32_t allot_members(struct allotment *allotment);
 
 /* Builds argv for the usable hosts, and exports them as ONWARD_HOSTS. Also exports the hosts' own
  * names as ONWARD_HOST_NAMES, and the drained hosts as ONWARD_DRAINED_HOSTS. */

@@ -275,6 +275,22 @@ static int check_owner(const struct supervisor *s, struct error *error)
     return code == ONWARD_ERR_FENCED ? code : ONWARD_OK;
 }
 
+/* Returns how many members fit. After a spreading outage, lost_hosts_spread() has just probed the
+ * hosts and killed the old members. Another probe would wait for the silent hosts again. */
+static uint32_t find_hosts(struct supervisor *s)
+{
+    struct allotment *allotment = s->settings->allotment;
+    bool has_spread = s->restart.is_free && !s->restart.is_planned;
+    uint32_t members = has_spread ? allot_members(allotment) : 0;
+    if (has_spread && members >= allotment->min_workers)
+        return members;
+    bool is_early = early_begin(s);
+    members = allot_probe(allotment, s->incarnation + 1, false);
+    if (is_early)
+        early_settle(s, members >= allotment->min_workers);
+    return members;
+}
+
 /* Finds hosts and claims the next incarnation. Leaves *again false if the task ends instead. Even a
  * stopping task is restarted to write its checkpoint, because its newest steps exist only in the
  * hosts' memory. */
@@ -305,12 +321,9 @@ static int prepare_restart(struct supervisor *s, char *cause, bool *again, struc
         hosts_clear(&before);
         return error->code;
     }
-    bool is_early = early_begin(s);
-    uint32_t members = allot_probe(allotment, s->incarnation + 1, false);
+    uint32_t members = find_hosts(s);
     json_t *lost = add_lost_hosts(s, &before, cause, CAUSE_BYTES);
     hosts_clear(&before);
-    if (is_early)
-        early_settle(s, members >= allotment->min_workers);
     bool goes_on = has_enough(s, s->incarnation + 1, cause, members);
     int code = check_owner(s, error);
     if (code == ONWARD_OK && goes_on)

@@ -50,6 +50,7 @@ healthy; host n0 slow; over early-named 0; relaunches 1; early '2 n0:1'; used 2 
 healthy; over host-hangs 0; relaunches 1; used 2 n0:1; lost n1; within 10
 healthy; over host-back 0; relaunches 2; used 2 n0:1; used 3 n0:1,n1:1
 healthy; run rack 0 --hosts 'n[0-5]:1' --agent "$agent -x" --max-restarts 1; relaunches 5; used 6 n0:1
+[ "$(grep -c "^n0 .*'probe' .*'rack'" "$work/agent-calls")" = 6 ] || fail "rack: expected one probe for each start"
 healthy; run flaps 1 --hosts 'n[0-2]:1' --agent "$agent -x" --max-restarts 1; relaunches 1; says 'no restart is left'
 # A planned start: mpirun hangs at its end, and a verb that asks meanwhile gets its answer after it.
 healthy; (until [ -e "$work/moves/asked" ]; do sleep 0.02; done; "$onward" scale moves 2 >"$work/verb" 2>&1) &
