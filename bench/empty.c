@@ -2,17 +2,19 @@
  *
  *     mpirun -n N bench-empty
  *     mpirun -n N bench-empty meet     prints when all ranks had met, in milliseconds since 1970
+ *     mpirun -n N bench-empty stay     as meet, and then takes steps until it is killed
  *     mpirun -n N bench-empty save DIR prints the seconds of a bare checkpoint in DIR */
 #include <fcntl.h>
 #include <limits.h>
 #include <mpi.h>
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "bench.h"
 
-enum { SAVES = 5, FILE_BYTES = 4096 };
+enum { SAVES = 5, FILE_BYTES = 4096, PAUSE_US = 5000 };
 
 static void meet(void)
 {
@@ -23,6 +25,16 @@ static void meet(void)
     clock_gettime(CLOCK_REALTIME, &now);
     if (rank == 0)
         printf("%lld\n", now.tv_sec * 1000LL + now.tv_nsec / 1000000);
+}
+
+/* The steps resemble those of the task in bench/scale-lab: a pause, then a collective call. */
+static void stay(void)
+{
+    meet();
+    fflush(stdout);
+    do
+        usleep(PAUSE_US);
+    while (MPI_Barrier(MPI_COMM_WORLD) == MPI_SUCCESS);
 }
 
 /* A file outlives a power loss only if its directory is synced, too. */
@@ -65,6 +77,8 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     if (argc > 2)
         save(argv[2]);
+    else if (argc > 1 && !strcmp(argv[1], "stay"))
+        stay();
     else if (argc > 1)
         meet();
     MPI_Finalize();
