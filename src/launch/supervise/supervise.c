@@ -38,6 +38,8 @@ enum { TURN_MS = 50 };
 static const double told_s = 3, untold_s = 0.3, epoch_limit_s = 5;
 /* Once the members of a planned start have left in order, mpirun has nothing more to do. */
 static const double move_settle_s = 0.5;
+/* The last output of a rank may reach mpirun after the notice of its exit. */
+static const double last_output_s = 0.1;
 /* Prometheus scrapes at intervals of 15 s or more. */
 static const double metrics_s = 10, no_metrics_s = 1;
 
@@ -243,24 +245,42 @@ static void tell_fatal_loss(struct supervisor *s)
         detector_tell_first_loss(&s->detector, &s->watch.status, WEXITSTATUS(status));
 }
 
-/* Waits for mpirun to exit, kills the remaining processes, and shows their last output. */
-static void settle(struct supervisor *s, enum outcome outcome)
+/* Returns true if every rank has reported its exit, and no child of a member needs time to end. */
+static bool have_all_left(struct supervisor *s)
 {
-    bool waits = outcome == OUTCOME_COMPLETE || outcome == OUTCOME_ENDED;
-    bool moves = outcome == OUTCOME_ENDED && move_is_made(s);
+    char who[160];
+    const struct exits *exits = &s->detector.exits;
+    detector_listen(&s->detector);
+    return s->settings->grace_s == 0 && exits->count >= s->settings->allotment->rank_count &&
+           !exits_name_running(exits, who, sizeof who);
+}
+
+/* Gives mpirun time to exit by itself. `moves` means that a planned restart is waiting. */
+static void await_mpirun(struct supervisor *s, bool moves)
+{
     double limit_s = s->settings->grace_s + (moves ? move_settle_s : s->settings->settle_s);
     double deadline_s = clock_now_s() + limit_s;
     int signals = s->stopping.count;
-    struct run_status last = s->watch.status;
-    if (moves)
-        move_tell(s, true);
-    while (waits && !s->mpirun.child.ended && s->stopping.count == signals &&
+    while (!s->mpirun.child.ended && s->stopping.count == signals &&
            clock_now_s() < fmax(deadline_s, s->timing.leaves_until_s)) {
+        if (moves && have_all_left(s))
+            deadline_s = fmin(deadline_s, clock_now_s() + last_output_s);
         supervise_turn(s);
         watch_look(&s->watch, show_event, s);
     }
-    if (waits && !moves && !s->mpirun.child.ended && s->stopping.count == signals)
+    if (!moves && !s->mpirun.child.ended && s->stopping.count == signals)
         tell_running(s, limit_s);
+}
+
+/* Waits for mpirun to exit, kills the remaining processes, and shows their last output. */
+static void settle(struct supervisor *s, enum outcome outcome)
+{
+    bool moves = outcome == OUTCOME_ENDED && move_is_made(s);
+    struct run_status last = s->watch.status;
+    if (moves)
+        move_tell(s, true);
+    if (outcome == OUTCOME_COMPLETE || outcome == OUTCOME_ENDED)
+        await_mpirun(s, moves);
     if (outcome == OUTCOME_GONE)
         await_news(s);
     /* Listen before the kill, because the killed processes will report their exits too. */
