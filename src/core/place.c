@@ -6,7 +6,7 @@
 
 #include "place_index.h"
 
-enum { NUMBER_BYTES = 12, MAX_SLOTS = 4096 };
+enum { NUMBER_BYTES = 12, MAX_SLOTS = 4096, LEAST_ENTRY_BYTES = 3 };
 
 struct slots {
     char name[PLACE_NAME_BYTES];
@@ -166,30 +166,27 @@ bool place_choose(const char *hosts, uint32_t wanted,
     return true;
 }
 
-/* The entries of NAME=OWN,..., indexed by NAME. */
-struct names {
+/* The entries of a comma-separated list, with an index of their names. */
+struct table {
     struct place_index index;
     uint32_t count;
     const char *entries[]; /* where each entry begins in the text */
 };
 
-/* Returns NULL if out of memory. The caller frees the result. */
-static struct names *index_names(const char *text)
+/* Has room for all entries of a text of this length. Returns NULL if out of memory. */
+static struct table *new_table(size_t text_bytes)
 {
-    char name[PLACE_NAME_BYTES], own[PLACE_NAME_BYTES];
-    size_t count = 0;
-    for (const char *rest = text; place_next_name(&rest, name, own);)
-        count++;
-    struct names *names = calloc(1, sizeof *names + count * sizeof *names->entries);
-    for (const char *entry = text; names && place_next_name(&text, name, own); entry = text) {
-        names->entries[names->count++] = entry;
-        place_index_add(&names->index, name, "");
-    }
-    return names;
+    return calloc(1, sizeof(struct table) + text_bytes / LEAST_ENTRY_BYTES * sizeof(char *));
+}
+
+static void add_entry(struct table *table, const char *entry, const char *name, const char *alias)
+{
+    table->entries[table->count++] = entry;
+    place_index_add(&table->index, name, alias);
 }
 
 /* Works like place_own_name(). */
-static const char *own_name(const struct names *names, const char *name, char *own)
+static const char *own_name(const struct table *names, const char *name, char *own)
 {
     char listed[PLACE_NAME_BYTES];
     const char *similar = "";
@@ -205,17 +202,31 @@ static const char *own_name(const struct names *names, const char *name, char *o
     return place_next_name(&similar, listed, own) ? own : name;
 }
 
-/* Finds `name` in the list. Returns false if it is missing or follows a malformed entry. */
-static bool find_host(const char *hosts, const struct names *names, const char *name,
-                      struct slots *host)
+static struct slots host_at(const struct table *hosts, uint32_t position)
+{
+    struct slots host = {.free = 0};
+    const char *entry = hosts->entries[position];
+    read_host(&entry, &host);
+    return host;
+}
+
+/* Returns the position of the first host with this listed name or the same own name. Returns
+ * hosts->count if there is none. */
+static uint32_t find_host(const struct table *hosts, const struct table *names, const char *name)
 {
     char own[PLACE_NAME_BYTES], other[PLACE_NAME_BYTES];
     const char *called = own_name(names, name, own);
-    while (*hosts && read_host(&hosts, host))
-        if (place_same_host(host->name, name) ||
-            place_same_host(own_name(names, host->name, other), called))
-            return true;
-    return false;
+    uint32_t first = hosts->count;
+    for (int pass = 0; pass < 2; pass++) {
+        struct place_search search = place_search(&hosts->index, first, pass ? called : name);
+        for (uint32_t i; place_search_next(&search, &i) && i < first;) {
+            struct slots host = host_at(hosts, i);
+            if (place_same_host(host.name, name) ||
+                place_same_host(own_name(names, host.name, other), called))
+                first = i;
+        }
+    }
+    return first;
 }
 
 static bool is_list(const char *hosts)
@@ -227,40 +238,65 @@ static bool is_list(const char *hosts)
     return true;
 }
 
-static uint32_t changed_slots(const char *changes, const struct names *names,
-                              const struct slots *host)
+struct merge {
+    struct table *names, *changes, *merged;
+    char *begin, *end; /* of the merged text */
+    uint32_t added, total;
+};
+
+static void index_input(struct merge *merge, const char *names, const char *changes)
 {
-    struct slots other;
-    if (!*changes || !find_host(changes, names, host->name, &other))
-        return host->free;
-    return other.free == 0 || other.free > host->free ? other.free : host->free;
+    struct slots host;
+    char own[PLACE_NAME_BYTES];
+    for (const char *entry = names; place_next_name(&names, host.name, own); entry = names)
+        add_entry(merge->names, entry, host.name, "");
+    for (const char *entry = changes; read_host(&changes, &host); entry = changes)
+        add_entry(merge->changes, entry, host.name, own_name(merge->names, host.name, own));
+}
+
+static void append_host(struct merge *merge, const char *name, uint32_t before, uint32_t slots)
+{
+    char own[PLACE_NAME_BYTES];
+    const char *entry = merge->end > merge->begin ? merge->end + 1 : merge->end;
+    merge->end = put_host(merge->begin, merge->end, name, slots);
+    *merge->end = '\0';
+    add_entry(merge->merged, entry, name, own_name(merge->names, name, own));
+    merge->added += slots - before;
+    merge->total += slots;
+}
+
+static void apply_changes(struct merge *merge, const char *hosts, const char *new_hosts)
+{
+    struct slots host;
+    *merge->end = '\0';
+    while (read_host(&hosts, &host)) {
+        uint32_t i = find_host(merge->changes, merge->names, host.name);
+        uint32_t slots = i < merge->changes->count ? host_at(merge->changes, i).free : host.free;
+        if (slots > 0)
+            append_host(merge, host.name, host.free, slots > host.free ? slots : host.free);
+    }
+    while (read_host(&new_hosts, &host))
+        if (host.free > 0 &&
+            find_host(merge->merged, merge->names, host.name) == merge->merged->count)
+            append_host(merge, host.name, 0, host.free);
 }
 
 bool place_merge(const char *hosts, const char *changes, const char *names, bool grows,
                  char *merged, uint32_t *added, uint32_t *total)
 {
-    struct slots host, other;
-    char *at = merged;
-    struct names *indexed = is_list(hosts) && is_list(changes) ? index_names(names) : NULL;
-    if (!indexed)
-        return false;
-    *added = *total = 0;
-    while (*hosts && read_host(&hosts, &host)) {
-        uint32_t slots = changed_slots(changes, indexed, &host);
-        *added += slots > host.free ? slots - host.free : 0;
-        *total += slots;
-        if (slots > 0)
-            at = put_host(merged, at, host.name, slots);
+    struct merge merge = {.names = new_table(strlen(names)),
+                          .changes = new_table(strlen(changes)),
+                          .merged = new_table(strlen(hosts) + strlen(changes))};
+    bool works = merge.names && merge.changes && merge.merged && is_list(hosts) && is_list(changes);
+    if (works) {
+        merge.begin = merge.end = merged;
+        index_input(&merge, names, changes);
+        apply_changes(&merge, hosts, grows ? changes : "");
+        *added = merge.added;
+        *total = merge.total;
     }
-    *at = '\0';
-    while (grows && *changes && read_host(&changes, &host)) {
-        if (host.free == 0 || find_host(merged, indexed, host.name, &other))
-            continue;
-        *added += host.free;
-        *total += host.free;
-        at = put_host(merged, at, host.name, host.free);
-        *at = '\0';
-    }
-    free(indexed);
-    return true;
+    free(merge.names);
+    free(merge.changes);
+    free(merge.merged);
+    return works;
 }
