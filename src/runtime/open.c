@@ -174,6 +174,16 @@ static struct onward *create(void)
     return &whole->handle;
 }
 
+/* A restarted controller reads the newest checkpoint while all workers poll for its decision. On
+ * shared cores they slow it down, so the controller loads HDF5 before the ranks meet. */
+static void load_hdf5_early(const struct onward *ow)
+{
+    const char *rank = getenv("PMIX_RANK");
+    if (getenv("ONWARD_START") && rank && !strcmp(rank, "0") && !ow->spawned &&
+        !ow->options.service)
+        (void)checkpoint_may_thread(); /* any call of HDF5 loads it */
+}
+
 int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_t size,
                       struct onward **result)
 {
@@ -187,6 +197,7 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
         free(ow);
         return code;
     }
+    load_hdf5_early(ow);
     code = transport_start(base, ow->spawned, &ow->transport, &ow->error);
     if (code == ONWARD_OK)
         code = open_on_rank(ow);
