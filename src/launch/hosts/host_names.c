@@ -4,21 +4,18 @@
 #include "place.h"
 
 /* An exact match wins over another name of the same host. */
-static const char *own_name(const json_t *names, const char *name)
+const char *host_names_own(const json_t *names, const char *name)
 {
     const char *listed, *own = json_string_value(json_object_get(names, name));
     json_t *each;
+    if (own)
+        return own;
     json_object_foreach((json_t *)names, listed, each)
     {
-        if (!own && place_same_host(listed, name))
-            own = json_string_value(each);
+        if (json_is_string(each) && place_same_host(listed, name))
+            return json_string_value(each);
     }
-    return own ? own : name;
-}
-
-bool host_names_same(const json_t *names, const char *a, const char *b)
-{
-    return place_same_host(own_name(names, a), own_name(names, b));
+    return name;
 }
 
 const char *host_names_listed(const json_t *names, const char *host)

@@ -9,9 +9,9 @@
 #define LAUNCH_HOST_NAMES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
-bool host_names_same(const json_t *names, const char *a, const char *b);
+/* Translates a listed name to the host's own name. Returns `name` if it is not listed. */
+const char *host_names_own(const json_t *names, const char *name);
 /* Translates a host's own name to its listed name, by which other hosts can reach it. Returns
  * `host` if the list has no other name for it. */
 const char *host_names_listed(const json_t *names, const char *host);

@@ -8,6 +8,7 @@
 #include "host_names.h"
 #include "hosts.h"
 #include "options.h"
+#include "place.h"
 #include "rundir_request.h"
 #include "say.h"
 #include "standing.h"
@@ -149,8 +150,9 @@ static int refuse_target(const struct lineup_input *input, const struct run_memb
 
 static bool is_host_of(const struct run_members *members, const char *host)
 {
+    const char *own = host_names_own(members->host_names, host);
     for (uint32_t i = 0; i < members->count; i++)
-        if (host_names_same(members->host_names, members->list[i].host, host))
+        if (place_same_host(members->list[i].host, own))
             return true;
     return false;
 }
@@ -160,10 +162,11 @@ static bool is_drained_of(const struct run_members *members, const char *host)
 {
     size_t i;
     json_t *each;
+    const char *own = host_names_own(members->host_names, host);
     json_array_foreach(members->drained_hosts, i, each)
     {
         const char *name = json_string_value(each);
-        if (name && host_names_same(members->host_names, name, host))
+        if (name && place_same_host(host_names_own(members->host_names, name), own))
             return true;
     }
     return false;

@@ -162,12 +162,12 @@ const char *control_seat_host(const struct onward *ow, const char *name)
     return similar;
 }
 
-bool control_is_drained(const char *name, uint32_t *slots)
+bool control_is_drained(const struct onward *ow, const char *name, uint32_t *slots)
 {
     char listed[PLACE_NAME_BYTES];
     const char *hosts = drained_hosts();
     while (place_next_host(&hosts, listed, slots))
-        if (place_is_one(options_host_names(), listed, name))
+        if (place_same_host(own_name(ow, listed), own_name(ow, name)))
             return true;
     return false;
 }

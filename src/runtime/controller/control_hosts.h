@@ -21,7 +21,7 @@ const char *control_listed_host(const struct onward *ow, const char *name);
 
 /* Returns whether mpirun was started without this host because it is drained. If so, *slots is the
  * number of members that the host would add. */
-bool control_is_drained(const char *name, uint32_t *slots);
+bool control_is_drained(const struct onward *ow, const char *name, uint32_t *slots);
 
 /* Returns the names of the drained hosts that mpirun was started without. */
 json_t *control_drained_hosts(void);

@@ -183,7 +183,7 @@ static bool answer_drained_host(struct onward *ow, struct run_request *request)
     uint32_t slots;
     uint8_t type = type_of(request->request);
     if ((type != REQUEST_DRAIN && type != REQUEST_UNDRAIN) || request->member ||
-        control_seat_host(ow, request->host) || !control_is_drained(request->host, &slots))
+        control_seat_host(ow, request->host) || !control_is_drained(ow, request->host, &slots))
         return false;
     bool ends = controller_is_stopping(ow->control->core);
     bool changes = type == REQUEST_UNDRAIN && slots > 0;

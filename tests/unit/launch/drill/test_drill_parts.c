@@ -293,11 +293,11 @@ START_TEST(knows_hosts_by_any_name)
     ck_assert_str_eq(host_names_listed(names, "n3"), "n3");
     ck_assert_str_eq(host_names_listed(names, "n4"), "n4");
     ck_assert_str_eq(host_names_listed(NULL, "n1"), "n1");
-    ck_assert(host_names_same(names, "10.0.0.1", "n1"));
-    ck_assert(host_names_same(names, "front", "n2.cluster"));
-    ck_assert(host_names_same(names, "n3", "localhost"));
-    ck_assert(!host_names_same(names, "10.0.0.2", "n1"));
-    ck_assert(!host_names_same(NULL, "10.0.0.1", "n1"));
+    ck_assert_str_eq(host_names_own(names, "10.0.0.1"), "n1");
+    ck_assert_str_eq(host_names_own(names, "front"), "n2");
+    ck_assert_str_eq(host_names_own(names, "localhost"), "n3");
+    ck_assert_str_eq(host_names_own(names, "10.0.0.2"), "10.0.0.2");
+    ck_assert_str_eq(host_names_own(NULL, "10.0.0.1"), "10.0.0.1");
     json_decref(names);
 }
 END_TEST
