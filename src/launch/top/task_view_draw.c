@@ -125,17 +125,20 @@ static int draw_hosts(const struct task_view *view, struct screen *screen, int r
 {
     const struct run_members *members = &view->members;
     int shown = 0, more = 0;
-    for (uint32_t i = 0; i < members->count; i++) {
+    const char *host;
+    json_t *unused, *hosts = run_members_hosts(members);
+    json_object_foreach(hosts, host, unused)
+    {
         char text[PROGRESS_LINE_BYTES];
         struct words words = words_start(text, sizeof text);
-        const char *host = members->list[i].host;
-        if (!run_members_is_first_on_host(members, i) || (shown >= room && ++more))
+        if (shown >= room && ++more)
             continue;
         describe_host(members, host, &words);
         int column = screen_text(screen, row + shown, 1, screen->columns / 3, STYLE_STRONG, host);
         screen_text(screen, row + shown, column + 2, 0, STYLE_PLAIN, text);
         shown++;
     }
+    json_decref(hosts);
     if (more)
         screen_print(screen, row + shown - 1, screen->columns - 18, STYLE_FAINT,
                      "  and %d more hosts", more);

@@ -43,15 +43,24 @@ static const char *given_directory(void)
     return NULL;
 }
 
+static void offer_hosts_of(const struct run_members *members, const char *kept, const char *begun)
+{
+    const char *host;
+    json_t *unused, *hosts = run_members_hosts(members);
+    json_object_foreach(hosts, host, unused)
+    {
+        offer(kept, begun, host, "");
+    }
+    json_decref(hosts);
+}
+
 static void offer_members(const char *base, const char *task, const char *kept, const char *begun)
 {
     struct rundir *rundir = NULL;
     struct run_members members = {.list = NULL};
     if (rundir_open(base, task, NULL, &rundir, NULL) == ONWARD_OK &&
         rundir_read_members(rundir, &members, NULL) == ONWARD_OK)
-        for (uint32_t i = 0; i < members.count; i++)
-            if (run_members_is_first_on_host(&members, i))
-                offer(kept, begun, members.list[i].host, "");
+        offer_hosts_of(&members, kept, begun);
     run_members_clear(&members);
     rundir_close(rundir);
 }

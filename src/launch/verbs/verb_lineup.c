@@ -120,9 +120,14 @@ static bool can_work(const struct run_member *member)
 static void name_hosts(struct words *words, const struct run_members *members)
 {
     uint32_t shown = 0;
-    for (uint32_t i = 0; i < members->count && shown < HOSTS_SHOWN; i++)
-        if (run_members_is_first_on_host(members, i))
-            words_add(words, "%s%s", shown++ ? ", " : "", members->list[i].host);
+    const char *host;
+    json_t *unused, *hosts = run_members_hosts(members);
+    json_object_foreach(hosts, host, unused)
+    {
+        if (shown < HOSTS_SHOWN)
+            words_add(words, "%s%s", shown++ ? ", " : "", host);
+    }
+    json_decref(hosts);
 }
 
 static void name_members(struct words *words, const struct run_members *members)

@@ -226,8 +226,8 @@ int rundir_read_members(const struct rundir *rundir, struct run_members *members
 void run_members_clear(struct run_members *members);
 /* Returns the array "members" of members.json, or NULL on failure. */
 json_t *run_members_encode(const struct run_members *members);
-/* Returns whether no earlier member in the list is on the same host. */
-bool run_members_is_first_on_host(const struct run_members *members, uint32_t index);
+/* Returns an object whose keys are the members' hosts, in order. The caller releases it. */
+json_t *run_members_hosts(const struct run_members *members);
 
 /* Appends one line to events.jsonl with one write: {"time","incarnation","epoch","step","event"}
  * and what `extra` holds (an object, borrowed; may be NULL). event is one of start registered epoch

@@ -109,10 +109,10 @@ void run_members_clear(struct run_members *members)
     *members = (struct run_members){.list = NULL};
 }
 
-bool run_members_is_first_on_host(const struct run_members *members, uint32_t index)
+json_t *run_members_hosts(const struct run_members *members)
 {
-    for (uint32_t i = 0; i < index; i++)
-        if (!strcmp(members->list[i].host, members->list[index].host))
-            return false;
-    return true;
+    json_t *hosts = json_object();
+    for (uint32_t i = 0; i < members->count; i++)
+        json_object_set_new_nocheck(hosts, members->list[i].host, json_true());
+    return hosts;
 }
