@@ -134,41 +134,72 @@ int grid_solve(const struct grid *grid, const struct grid_system *system, int *i
     return grid_guard_leave();
 }
 
-int grid_exchange(MPI_Comm comm, const double *send, const int *send_counts, double *receive,
-                  const int *receive_counts)
+/* A struct grid_runs in the terms of MPI. */
+struct layout {
+    MPI_Datatype type;
+    int *counts, *places;
+};
+
+/* Empty runs get a count of 0, because collectives may skip a message by its count alone. */
+static int lay_out(MPI_Comm comm, const struct grid_runs *runs, struct layout *layout)
 {
     int size;
     MPI_Comm_size(comm, &size);
-    int *places = calloc((size_t)size * 2, sizeof *places);
-    if (!places)
+    layout->counts = calloc((size_t)size * 2 + 1, sizeof(int));
+    if (!layout->counts)
         return ONWARD_ERR_MEMORY;
-    for (int k = 1; k < size; k++) {
-        places[k] = places[k - 1] + send_counts[k - 1];
-        places[size + k] = places[size + k - 1] + receive_counts[k - 1];
+    layout->places = layout->counts + size;
+    for (int k = 0; k < size && runs->length > 0; k++) {
+        if (runs->counts[k] > INT_MAX - layout->places[k])
+            return ONWARD_ERR_LIMIT;
+        layout->counts[k] = runs->counts[k];
+        layout->places[k + 1] = layout->places[k] + runs->counts[k];
     }
-    int code = MPI_Alltoallv(send, send_counts, places, MPI_DOUBLE, receive, receive_counts,
-                             places + size, MPI_DOUBLE, comm);
-    free(places);
-    return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
+    int code = MPI_Type_contiguous(runs->length > 0 ? runs->length : 1, MPI_DOUBLE, &layout->type);
+    if (code == MPI_SUCCESS)
+        code = MPI_Type_commit(&layout->type);
+    return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_MEMORY;
 }
 
-int grid_gather(MPI_Comm comm, double *values, const int *counts)
+static void release_layout(struct layout *layout)
 {
-    int size;
-    MPI_Comm_size(comm, &size);
-    int *places = calloc((size_t)size, sizeof *places);
-    if (!places)
-        return ONWARD_ERR_MEMORY;
-    for (int k = 1; k < size; k++)
-        places[k] = places[k - 1] + counts[k - 1];
-    int code =
-        MPI_Allgatherv(MPI_IN_PLACE, 0, MPI_DOUBLE, values, counts, places, MPI_DOUBLE, comm);
-    free(places);
-    return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
+    if (layout->type != MPI_DATATYPE_NULL)
+        MPI_Type_free(&layout->type);
+    free(layout->counts);
 }
 
-int grid_sum(MPI_Comm comm, double *values, int count)
+int grid_exchange(MPI_Comm comm, const struct grid_runs *send, const struct grid_runs *receive)
 {
-    int code = MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_DOUBLE, MPI_SUM, comm);
+    struct layout out = {.type = MPI_DATATYPE_NULL}, in = out;
+    int code = lay_out(comm, send, &out);
+    if (code == ONWARD_OK)
+        code = lay_out(comm, receive, &in);
+    if (code == ONWARD_OK &&
+        MPI_Alltoallv(send->values, out.counts, out.places, out.type, receive->values, in.counts,
+                      in.places, in.type, comm) != MPI_SUCCESS)
+        code = ONWARD_ERR_LOST;
+    release_layout(&out);
+    release_layout(&in);
+    return code;
+}
+
+int grid_gather(MPI_Comm comm, const struct grid_runs *runs)
+{
+    struct layout all = {.type = MPI_DATATYPE_NULL};
+    int code = lay_out(comm, runs, &all);
+    if (code == ONWARD_OK && MPI_Allgatherv(MPI_IN_PLACE, 0, all.type, runs->values, all.counts,
+                                            all.places, all.type, comm) != MPI_SUCCESS)
+        code = ONWARD_ERR_LOST;
+    release_layout(&all);
+    return code;
+}
+
+int grid_sum(MPI_Comm comm, double *values, uint64_t count)
+{
+    int code = MPI_SUCCESS;
+    for (uint64_t done = 0; done < count && code == MPI_SUCCESS; done += INT_MAX) {
+        int piece = count - done < INT_MAX ? (int)(count - done) : INT_MAX;
+        code = MPI_Allreduce(MPI_IN_PLACE, values + done, piece, MPI_DOUBLE, MPI_SUM, comm);
+    }
     return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
 }

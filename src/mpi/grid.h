@@ -42,16 +42,22 @@ struct grid_system {
 };
 int grid_solve(const struct grid *grid, const struct grid_system *system, int *info);
 
-/* Sends send_counts[k] doubles to worker k, and receives receive_counts[k] from it. Both buffers
- * are packed in order of rank. */
-int grid_exchange(MPI_Comm comm, const double *send, const int *send_counts, double *receive,
-                  const int *receive_counts);
+/* A buffer with counts[k] runs of `length` doubles for each worker k, packed in order of rank.
+ * MPI counts the runs, so the number of doubles may exceed an int. */
+struct grid_runs {
+    double *values;
+    int length;
+    const int *counts;
+};
 
-/* `values` has counts[k] numbers for each worker k, in order of rank. Each worker fills in its own
- * part, and gets all others. Collective. */
-int grid_gather(MPI_Comm comm, double *values, const int *counts);
+/* Sends each worker its part of `send`, and receives its part of `receive`. The two ends must agree
+ * on the number of doubles only. Errors: LOST, MEMORY, LIMIT (more runs than an int holds). */
+int grid_exchange(MPI_Comm comm, const struct grid_runs *send, const struct grid_runs *receive);
+
+/* Each worker fills in its own part, and gets all others. Errors: as for grid_exchange. */
+int grid_gather(MPI_Comm comm, const struct grid_runs *runs);
 
 /* Each element becomes its sum over all workers. */
-int grid_sum(MPI_Comm comm, double *values, int count);
+int grid_sum(MPI_Comm comm, double *values, uint64_t count);
 
 #endif

@@ -72,12 +72,14 @@ static int exchange(struct ridge *ridge, uint64_t own, bool for_rows, double *pa
     double *to = ridge->packed;
     for (int rank = 0; rank < size; rank++) {
         struct take take = take_of(ridge, rank, for_rows);
-        counts[rank] = (int)(own * take_width(&take));
-        counts[size + rank] = (int)(samples_of(ridge, rank) * take_width(&mine));
+        counts[rank] = (int)take_width(&take);
+        counts[size + rank] = (int)samples_of(ridge, rank);
         for (uint64_t i = 0; i < own; i++)
             to = copy_row(ridge, &take, i, to);
     }
-    int code = grid_exchange(ridge->role.comm, ridge->packed, counts, part, counts + size);
+    const struct grid_runs send = {ridge->packed, (int)own, counts};
+    const struct grid_runs receive = {part, (int)take_width(&mine), counts + size};
+    int code = grid_exchange(ridge->role.comm, &send, &receive);
     free(counts);
     return code;
 }
@@ -93,8 +95,8 @@ static int gather(struct ridge *ridge, uint64_t samples)
     if (!counts)
         return ONWARD_ERR_MEMORY;
     for (int rank = 0; rank < ridge->role.size; rank++)
-        counts[rank] = (int)(samples_of(ridge, rank) * stride);
-    int code = grid_gather(ridge->role.comm, ridge->z, counts);
+        counts[rank] = (int)samples_of(ridge, rank);
+    int code = grid_gather(ridge->role.comm, &(struct grid_runs){ridge->z, (int)stride, counts});
     for (uint64_t i = 0; i < samples && code == ONWARD_OK; i++)
         to = copy_row(ridge, &take, i, to);
     free(counts);
@@ -207,8 +209,8 @@ int ridge_accumulate(struct ridge *ridge, struct error *error)
     code = share_rows(ridge, own, &factors);
     if (code == ONWARD_OK && !onward_ok(ridge->ow))
         code = ONWARD_ERR_LOST;
-    if (code == ONWARD_ERR_MEMORY)
-        return error_set(error, code, "no memory for an exchange of %d workers", ridge->role.size);
+    if (code == ONWARD_ERR_MEMORY || code == ONWARD_ERR_LIMIT)
+        return error_set(error, code, "no room for an exchange of %d workers", ridge->role.size);
     if (code == ONWARD_OK)
         multiply(ridge, &factors);
     return code;

@@ -67,7 +67,7 @@ static int keep_weights(struct ridge *ridge, uint32_t index, const double *solut
     memcpy(next, onward_read(ridge->ow, ridge->weights),
            each * ridge->config->lambda_count * sizeof *next);
     spread(ridge, solution, next + index * each);
-    int code = grid_sum(ridge->role.comm, next + index * each, (int)each);
+    int code = grid_sum(ridge->role.comm, next + index * each, each);
     if (code != ONWARD_OK || are_finite(next + index * each, each))
         return code;
     return error_set(error, ONWARD_ERR_GAVE_UP,
