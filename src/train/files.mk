@@ -60,8 +60,11 @@ libridge_la_SOURCES = \
 	src/mpi/grid.h \
 	src/mpi/grid_guard.c \
 	src/mpi/grid_guard.h \
+	src/mpi/grid_pair.c \
+	src/mpi/grid_pair.h \
 	src/train/ridge/ridge.c \
 	src/train/ridge/ridge.h \
+	src/train/ridge/ridge_batch.c \
 	src/train/ridge/ridge_gram.c \
 	src/train/ridge/ridge_result.c \
 	src/train/ridge/ridge_score.c \

@@ -8,7 +8,7 @@
 
 #include "random.h"
 
-enum { CHUNK = 256, COSINES = 2048, RANGES = 96 };
+enum { COSINES = 2048, RANGES = 96 };
 enum stream { STREAM_DIRECTIONS = 1, STREAM_PHASES = 2 };
 
 struct features {
@@ -16,7 +16,7 @@ struct features {
     uint32_t terms;
     double *directions; /* [width, inputs] */
     double *phases;     /* [width] */
-    double *samples;    /* [CHUNK, inputs] */
+    double *samples;    /* [FEATURES_CHUNK, inputs] */
 };
 
 static int draw(struct features *features)
@@ -25,7 +25,7 @@ static int draw(struct features *features)
     size_t count = (size_t)plan->width * plan->inputs;
     features->directions = calloc(count, sizeof(double));
     features->phases = calloc(plan->width, sizeof(double));
-    features->samples = calloc((size_t)CHUNK * plan->inputs, sizeof(double));
+    features->samples = calloc((size_t)FEATURES_CHUNK * plan->inputs, sizeof(double));
     if (!features->directions || !features->phases || !features->samples)
         return ONWARD_ERR_MEMORY;
     random_normal(plan->seed, STREAM_DIRECTIONS, 1.0 / plan->sigma, features->directions, count);
@@ -117,10 +117,10 @@ void features_make(struct features *features, const float *x, uint64_t rows, dou
                    size_t stride)
 {
     uint32_t inputs = features->plan.inputs;
-    for (uint64_t first = 0; features->plan.fourier && first < rows; first += CHUNK)
+    for (uint64_t first = 0; features->plan.fourier && first < rows; first += FEATURES_CHUNK)
         make_fourier(features, x + first * inputs,
-                     (int)(rows - first < CHUNK ? rows - first : CHUNK), z + first * stride,
-                     stride);
+                     (int)(rows - first < FEATURES_CHUNK ? rows - first : FEATURES_CHUNK),
+                     z + first * stride, stride);
     for (uint64_t i = 0; i < rows; i++) {
         for (uint32_t k = 0; !features->plan.fourier && k < inputs; k++)
             z[i * stride + k] = (double)x[i * inputs + k];

@@ -14,6 +14,9 @@
 
 #include "error.h"
 
+/* features_make passes this many rows to each dgemm call. Another cut may give other bits. */
+enum { FEATURES_CHUNK = 256 };
+
 struct feature_plan {
     bool fourier;    /* else the raw features */
     uint32_t inputs; /* features of a sample */

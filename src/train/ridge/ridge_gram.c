@@ -1,6 +1,6 @@
 /* ridge_gram.c - adds one batch to Z'Z and Z'Y.
  *
- * Each worker computes the rows of Z for its own subtasks. It then receives the columns of Z that
+ * Each worker computes some rows of Z (ridge_batch.c). It then receives the columns of Z that
  * match its rows and columns of Z'Z. With these it updates its blocks of the lower triangle on its
  * own. This moves as much data as pdsyrk, but needs no synchronisation between the products. */
 #include <cblas.h>
@@ -48,24 +48,12 @@ static uint64_t take_width(const struct take *take)
     return blocks_count(&take->first) + blocks_count(&take->then);
 }
 
-/* How many samples of this step the worker has. */
-static uint64_t samples_of(const struct ridge *ridge, int rank)
-{
-    uint64_t first, count;
-    uint32_t subtasks = (uint32_t)ridge->config->subtasks, size = (uint32_t)ridge->role.size;
-    uint64_t begin, subtask_count;
-    dataset_part(subtasks, size, (uint32_t)rank, &begin, &subtask_count);
-    ridge_samples(ridge, ridge->role.step, (uint32_t)begin, (uint32_t)subtask_count, &first,
-                  &count);
-    return count;
-}
-
 /* Sends each worker the columns of Z for its rows of Z'Z, or else for its columns and targets.
  * `part` receives [samples of the batch, take_width]. */
-static int exchange(struct ridge *ridge, uint64_t own, bool for_rows, double *part)
+static int exchange(struct ridge *ridge, bool for_rows, double *part)
 {
-    int size = ridge->role.size;
-    int *counts = calloc((size_t)size * 2, sizeof *counts);
+    int size = ridge->role.size, own = ridge->made.rows[ridge->role.rank];
+    int *counts = calloc((size_t)size, sizeof *counts);
     if (!counts)
         return ONWARD_ERR_MEMORY;
     struct take mine = take_of(ridge, ridge->role.rank, for_rows);
@@ -73,12 +61,11 @@ static int exchange(struct ridge *ridge, uint64_t own, bool for_rows, double *pa
     for (int rank = 0; rank < size; rank++) {
         struct take take = take_of(ridge, rank, for_rows);
         counts[rank] = (int)take_width(&take);
-        counts[size + rank] = (int)samples_of(ridge, rank);
-        for (uint64_t i = 0; i < own; i++)
+        for (uint64_t i = 0; i < (uint64_t)own; i++)
             to = copy_row(ridge, &take, i, to);
     }
-    const struct grid_runs send = {ridge->packed, (int)own, counts};
-    const struct grid_runs receive = {part, (int)take_width(&mine), counts + size};
+    const struct grid_runs send = {ridge->packed, own, counts};
+    const struct grid_runs receive = {part, (int)take_width(&mine), ridge->made.rows};
     int code = grid_exchange(ridge->role.comm, &send, &receive);
     free(counts);
     return code;
@@ -91,15 +78,10 @@ static int gather(struct ridge *ridge, uint64_t samples)
     uint64_t stride = ridge->terms + ridge->targets;
     const struct take take = take_of(ridge, ridge->role.rank, false);
     double *to = ridge->column_part;
-    int *counts = calloc((size_t)ridge->role.size, sizeof *counts);
-    if (!counts)
-        return ONWARD_ERR_MEMORY;
-    for (int rank = 0; rank < ridge->role.size; rank++)
-        counts[rank] = (int)samples_of(ridge, rank);
-    int code = grid_gather(ridge->role.comm, &(struct grid_runs){ridge->z, (int)stride, counts});
+    const struct grid_runs rows = {ridge->z, (int)stride, ridge->made.rows};
+    int code = grid_gather(ridge->role.comm, &rows);
     for (uint64_t i = 0; i < samples && code == ONWARD_OK; i++)
         to = copy_row(ridge, &take, i, to);
-    free(counts);
     return code;
 }
 
@@ -168,7 +150,7 @@ static void multiply(const struct ridge *ridge, const struct factors *factors)
 }
 
 /* Brings each worker the parts of Z that it multiplies. */
-static int share_rows(struct ridge *ridge, uint64_t own, struct factors *factors)
+static int share_rows(struct ridge *ridge, struct factors *factors)
 {
     const struct ridge_share *share = &ridge->share;
     if (ridge->role.size == 1)
@@ -180,33 +162,16 @@ static int share_rows(struct ridge *ridge, uint64_t own, struct factors *factors
         return gather(ridge, factors->samples);
     factors->down = ridge->row_part;
     factors->down_stride = share->rows;
-    int code = exchange(ridge, own, true, ridge->row_part);
-    return code == ONWARD_OK ? exchange(ridge, own, false, ridge->column_part) : code;
+    int code = exchange(ridge, true, ridge->row_part);
+    return code == ONWARD_OK ? exchange(ridge, false, ridge->column_part) : code;
 }
 
-static void read_ahead(const struct ridge *ridge)
+static int add_batch(struct ridge *ridge, struct error *error)
 {
-    struct reader_run run;
-    if (ridge->role.step + 1 >= config_batch_steps(ridge->config))
-        return;
-    ridge_samples(ridge, ridge->role.step + 1, ridge->role.first, ridge->role.count, &run.first,
-                  &run.count);
-    reader_expect(ridge->dataset->train, &run, 1, false);
-}
-
-int ridge_accumulate(struct ridge *ridge, struct error *error)
-{
-    uint64_t first, own, stride = ridge->terms + ridge->targets, first_of_all, all;
-    ridge_samples(ridge, ridge->role.step, ridge->role.first, ridge->role.count, &first, &own);
-    ridge_samples(ridge, ridge->role.step, 0, (uint32_t)ridge->config->subtasks, &first_of_all,
-                  &all);
-    double *z = ridge->z + (ridge->grid_rows == 1 ? (first - first_of_all) * stride : 0);
-    read_ahead(ridge);
-    int code = ridge_make_rows(ridge, ridge->dataset->train, first, own, z, error);
-    if (code != ONWARD_OK)
-        return code;
+    uint64_t stride = ridge->terms + ridge->targets, first, all;
+    ridge_samples(ridge, ridge->role.step, 0, (uint32_t)ridge->config->subtasks, &first, &all);
     struct factors factors = {ridge->z, ridge->z, stride, stride, ridge->terms, all};
-    code = share_rows(ridge, own, &factors);
+    int code = share_rows(ridge, &factors);
     if (code == ONWARD_OK && !onward_ok(ridge->ow))
         code = ONWARD_ERR_LOST;
     if (code == ONWARD_ERR_MEMORY || code == ONWARD_ERR_LIMIT)
@@ -214,4 +179,14 @@ int ridge_accumulate(struct ridge *ridge, struct error *error)
     if (code == ONWARD_OK)
         multiply(ridge, &factors);
     return code;
+}
+
+/* A step ends by computing the next batch, because that work evens out the workers' times. The
+ * workers then do not wait for each other when onward copies the state between two steps. */
+int ridge_accumulate(struct ridge *ridge, struct error *error)
+{
+    int code = ridge_make_batch(ridge, ridge->role.step, error);
+    if (code == ONWARD_OK)
+        code = add_batch(ridge, error);
+    return code == ONWARD_OK ? ridge_make_batch(ridge, ridge->role.step + 1, error) : code;
 }

@@ -152,6 +152,8 @@ static void release_work(struct ridge *ridge)
         free(*all[i]);
         *all[i] = NULL;
     }
+    free(ridge->made.rows);
+    ridge->made = (struct ridge_made){.step = -1};
 }
 
 void ridge_destroy(struct ridge *ridge)
@@ -204,7 +206,8 @@ int ridge_take_role(struct ridge *ridge, const struct onward_role *role, struct 
     grid_shape(role->size, &ridge->grid_rows, &grid_columns);
     ridge->share = ridge_share_of(ridge, role->rank);
     release_work(ridge);
-    if (make_work(ridge) != ONWARD_OK)
+    ridge->made.rows = calloc((size_t)role->size, sizeof(int));
+    if (!ridge->made.rows || make_work(ridge) != ONWARD_OK)
         return error_set(error, ONWARD_ERR_MEMORY, "no memory for the features of a batch of %lld",
                          (long long)ridge->config->batch);
     return ONWARD_OK;

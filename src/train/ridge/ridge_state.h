@@ -31,6 +31,12 @@ struct ridge_share {
     uint64_t right;         /* columns of Z'Y, of the same rows */
 };
 
+/* The rows of Z that the workers have computed and not yet exchanged. */
+struct ridge_made {
+    int64_t step; /* the step of their batch; -1: there are none */
+    int *rows;    /* how many rows each worker has */
+};
+
 struct ridge {
     struct onward *ow;
     const struct config *config;
@@ -44,6 +50,7 @@ struct ridge {
     struct onward_role role;
     int grid_rows;
     struct ridge_share share;
+    struct ridge_made made;
     struct grid *grid; /* NULL until it is needed */
 
     /* Work space. x, y and values hold one chunk of samples. z holds rows of Z with their targets.
@@ -79,6 +86,9 @@ int ridge_make_rows(struct ridge *ridge, struct reader *reader, uint64_t first, 
 void ridge_samples(const struct ridge *ridge, int64_t step, uint32_t first_subtask,
                    uint32_t subtask_count, uint64_t *first, uint64_t *count);
 
+/* Fills z and `made` for the batch of `step` (ridge_batch.c). Does nothing if they already hold
+ * that batch, or if the step has none. Collective. */
+int ridge_make_batch(struct ridge *ridge, int64_t step, struct error *error);
 /* Adds one batch to Z'Z and Z'Y (ridge_gram.c). */
 int ridge_accumulate(struct ridge *ridge, struct error *error);
 /* Solves for lambda number `index` (ridge_solve.c). Returns ONWARD_ERR_GAVE_UP on all workers if
