@@ -7,19 +7,25 @@
 
 #include <cblas.h>
 #include <math.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "pages.h"
 #include "random.h"
 #include "vectors.h"
 
 enum { ALIGNMENT_BYTES = 64, ALIGNMENT_FLOATS = ALIGNMENT_BYTES / (int)sizeof(float) };
+enum { HUGE_PAGE_BYTES = 2 << 20 };
 
 struct network {
     struct network_shape shape;
+    float *memory;                              /* holds the activations and the deltas */
     float *activations[NETWORK_MAX_LAYERS + 1]; /* [0] is the input; the last is the output */
     float *deltas[2];                           /* derivatives, used in turn by the layers */
     int32_t *labels;
+    bool is_on_zen; /* OpenBLAS uses its kernels for AMD Zen */
 };
 
 static size_t align_up(size_t count)
@@ -30,7 +36,9 @@ static size_t align_up(size_t count)
 float *network_floats(size_t count)
 {
     size_t bytes = align_up(count ? count : 1) * sizeof(float);
-    float *floats = aligned_alloc(ALIGNMENT_BYTES, bytes);
+    if (bytes >= HUGE_PAGE_BYTES / 4) /* the kernel backs only whole huge pages */
+        bytes = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    float *floats = pages_allocate(bytes);
     if (floats)
         memset(floats, 0, bytes);
     return floats;
@@ -67,22 +75,31 @@ void network_init_parameters(const struct network_shape *shape, uint64_t seed, f
                        (size_t)shape->widths[layer] * shape->widths[layer + 1]);
 }
 
+static size_t find_widest_output(const struct network_shape *shape)
+{
+    size_t widest = 0;
+    for (uint32_t layer = 1; layer <= shape->layer_count; layer++)
+        widest = shape->widths[layer] > widest ? shape->widths[layer] : widest;
+    return widest;
+}
+
+/* sgemm crosses a small page with almost every row, so all matrices share a few huge pages. */
 static int allocate(struct network *network, uint32_t max_rows)
 {
     const struct network_shape *shape = &network->shape;
-    size_t widest = 0;
-    for (uint32_t layer = 0; layer <= shape->layer_count; layer++) {
-        network->activations[layer] = network_floats((size_t)max_rows * shape->widths[layer]);
-        if (!network->activations[layer])
-            return ONWARD_ERR_MEMORY;
-        if (layer > 0 && shape->widths[layer] > widest)
-            widest = shape->widths[layer];
-    }
-    network->deltas[0] = network_floats(max_rows * widest);
-    network->deltas[1] = network_floats(max_rows * widest);
+    size_t delta_count = align_up(max_rows * find_widest_output(shape));
+    size_t starts[NETWORK_MAX_LAYERS + 2] = {2 * delta_count};
+    for (uint32_t layer = 0; layer <= shape->layer_count; layer++)
+        starts[layer + 1] = starts[layer] + align_up((size_t)max_rows * shape->widths[layer]);
+    network->memory = network_floats(starts[shape->layer_count + 1]);
     network->labels = calloc(max_rows, sizeof *network->labels);
-    return network->deltas[0] && network->deltas[1] && network->labels ? ONWARD_OK
-                                                                       : ONWARD_ERR_MEMORY;
+    if (!network->memory || !network->labels)
+        return ONWARD_ERR_MEMORY;
+    network->deltas[0] = network->memory;
+    network->deltas[1] = network->memory + delta_count;
+    for (uint32_t layer = 0; layer <= shape->layer_count; layer++)
+        network->activations[layer] = network->memory + starts[layer];
+    return ONWARD_OK;
 }
 
 int network_create(const struct network_shape *shape, uint32_t max_rows, struct network **network,
@@ -91,6 +108,7 @@ int network_create(const struct network_shape *shape, uint32_t max_rows, struct 
     *network = calloc(1, sizeof **network);
     if (*network) {
         (*network)->shape = *shape;
+        (*network)->is_on_zen = strcasecmp(openblas_get_corename(), "zen") == 0;
         if (allocate(*network, max_rows) == ONWARD_OK)
             return ONWARD_OK;
     }
@@ -103,10 +121,7 @@ void network_destroy(struct network *network)
 {
     if (!network)
         return;
-    for (uint32_t layer = 0; layer <= network->shape.layer_count; layer++)
-        free(network->activations[layer]);
-    free(network->deltas[0]);
-    free(network->deltas[1]);
+    free(network->memory);
     free(network->labels);
     free(network);
 }
@@ -141,6 +156,17 @@ WIDE_VECTORS static void add_bias_relu(float *restrict rows_of, const float *res
         }
 }
 
+/* Returns the beta with which sgemm overwrites `output`. On Zen, memset clears the output much
+ * faster than OpenBLAS does. On other cores beta = 0 may select a kernel that rounds differently.
+ */
+static float prepare_output(const struct network *network, float *output, size_t count)
+{
+    if (!network->is_on_zen)
+        return 0.0F;
+    memset(output, 0, count * sizeof *output);
+    return 1.0F;
+}
+
 /* Leaves the output before the softmax in the last activations. */
 static void forward(struct network *network, const float *parameters, uint32_t rows)
 {
@@ -149,9 +175,10 @@ static void forward(struct network *network, const float *parameters, uint32_t r
         int inputs = (int)shape->widths[layer], outputs = (int)shape->widths[layer + 1];
         const float *bias = parameters + shape->biases[layer];
         float *output = network->activations[layer + 1];
+        float beta = prepare_output(network, output, rows * (size_t)outputs);
         cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasNoTrans, (int)rows, outputs, inputs, 1.0F,
                     network->activations[layer], inputs, parameters + shape->weights[layer],
-                    outputs, 0.0F, output, outputs);
+                    outputs, beta, output, outputs);
         if (layer + 1 < shape->layer_count)
             add_bias_relu(output, bias, rows, (uint32_t)outputs);
         else
@@ -238,8 +265,9 @@ static void backward(struct network *network, const float *parameters, uint32_t 
                     gradient + shape->weights[layer], outputs);
         if (layer == 0)
             break; /* the input needs no gradient */
+        float beta = prepare_output(network, network->deltas[layer % 2], rows * (size_t)inputs);
         cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasTrans, (int)rows, inputs, outputs, 1.0F,
-                    delta, outputs, parameters + shape->weights[layer], outputs, 0.0F,
+                    delta, outputs, parameters + shape->weights[layer], outputs, beta,
                     network->deltas[layer % 2], inputs);
         delta = network->deltas[layer % 2];
     }
