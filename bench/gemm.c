@@ -1,13 +1,22 @@
 /* gemm.c - the floor of the trainer mlp: the sgemm calls of one step of 784-256-128-10, and nothing
  * else, on one core.
  *
- *     bench-gemm BATCH SUBTASKS STEPS     prints "gemm SECONDS", the mean of a step */
+ *     bench-gemm BATCH SUBTASKS STEPS     prints "gemm SECONDS", the mean of a step
+ *     bench-gemm BATCH SUBTASKS STEPS PID
+ *
+ * With a PID the floor takes turns with that process on one core, so that both meet the same drift
+ * in the core's speed. The process is stopped during each turn of STEPS steps, and then runs for
+ * as long. A turn prints "turn BEGIN SECONDS", where BEGIN is the second of the day in UTC. */
+#define _GNU_SOURCE 1 /* sched_setaffinity */
 #include <cblas.h>
+#include <sched.h>
+#include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "bench.h"
 
-enum { LAYERS = 3, ALIGNMENT_BYTES = 64, MAX_STEPS = 10000 };
+enum { LAYERS = 3, ALIGNMENT_BYTES = 64, MAX_STEPS = 10000, MAX_TURNS = 10000 };
 
 void openblas_set_num_threads(int count);
 
@@ -43,6 +52,37 @@ static void do_subtask(int samples)
     }
 }
 
+static double time_subtasks(int count, int samples)
+{
+    double begin_s = bench_now_s();
+    for (int i = 0; i < count; i++)
+        do_subtask(samples);
+    return bench_now_s() - begin_s;
+}
+
+static int share_core(pid_t other)
+{
+    cpu_set_t core;
+    CPU_ZERO(&core);
+    CPU_SET((size_t)sched_getcpu(), &core);
+    return sched_setaffinity(0, sizeof core, &core) || sched_setaffinity(other, sizeof core, &core);
+}
+
+static int take_turns(pid_t other, int count, int samples)
+{
+    if (other <= 0 || share_core(other) != 0)
+        return 1;
+    for (int turn = 0; turn < MAX_TURNS && kill(other, SIGSTOP) == 0; turn++) {
+        struct timespec begin;
+        clock_gettime(CLOCK_REALTIME, &begin);
+        double turn_s = time_subtasks(count, samples);
+        kill(other, SIGCONT);
+        printf("turn %d.%09ld %.9f\n", (int)(begin.tv_sec % 86400), begin.tv_nsec, turn_s);
+        usleep((useconds_t)(turn_s * 1e6));
+    }
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
     int batch = argc > 1 ? atoi(argv[1]) : 512, subtasks = argc > 2 ? atoi(argv[2]) : 16;
@@ -59,9 +99,8 @@ int main(int argc, char **argv)
         weights[l] = allocate((size_t)widths[l] * (size_t)widths[l + 1]);
         gradients[l] = allocate((size_t)widths[l] * (size_t)widths[l + 1]);
     }
-    double begin_s = bench_now_s();
-    for (int i = 0; i < steps * subtasks; i++)
-        do_subtask(samples);
-    printf("gemm %.9f\n", (bench_now_s() - begin_s) / steps);
+    if (argc > 4)
+        return take_turns(atoi(argv[4]), steps * subtasks, samples);
+    printf("gemm %.9f\n", time_subtasks(steps * subtasks, samples) / steps);
     return 0;
 }
