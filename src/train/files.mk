@@ -8,6 +8,7 @@ libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) $(train_includes) $(MPI_CFL
 libtrain_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -ffp-contract=off -fno-math-errno -Wno-pass-failed
 libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) $(CYAML_LIBS) -lm
 libtrain_la_SOURCES = \
+	src/train/base/blas_core.h \
 	src/train/base/config_steps.c \
 	src/train/base/config_yaml.c \
 	src/train/base/config_yaml.h \

@@ -7,11 +7,10 @@
 
 #include <cblas.h>
 #include <math.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "blas_core.h"
 #include "pages.h"
 #include "random.h"
 #include "vectors.h"
@@ -25,7 +24,6 @@ struct network {
     float *activations[NETWORK_MAX_LAYERS + 1]; /* [0] is the input; the last is the output */
     float *deltas[2];                           /* derivatives, used in turn by the layers */
     int32_t *labels;
-    bool is_on_zen; /* OpenBLAS uses its kernels for AMD Zen */
 };
 
 static size_t align_up(size_t count)
@@ -108,7 +106,6 @@ int network_create(const struct network_shape *shape, uint32_t max_rows, struct 
     *network = calloc(1, sizeof **network);
     if (*network) {
         (*network)->shape = *shape;
-        (*network)->is_on_zen = strcasecmp(openblas_get_corename(), "zen") == 0;
         if (allocate(*network, max_rows) == ONWARD_OK)
             return ONWARD_OK;
     }
@@ -159,9 +156,9 @@ WIDE_VECTORS static void add_bias_relu(float *restrict rows_of, const float *res
 /* Returns the beta with which sgemm overwrites `output`. On Zen, memset clears the output much
  * faster than OpenBLAS does. On other cores beta = 0 may select a kernel that rounds differently.
  */
-static float prepare_output(const struct network *network, float *output, size_t count)
+static float prepare_output(float *output, size_t count)
 {
-    if (!network->is_on_zen)
+    if (!blas_core_is_zen())
         return 0.0F;
     memset(output, 0, count * sizeof *output);
     return 1.0F;
@@ -175,7 +172,7 @@ static void forward(struct network *network, const float *parameters, uint32_t r
         int inputs = (int)shape->widths[layer], outputs = (int)shape->widths[layer + 1];
         const float *bias = parameters + shape->biases[layer];
         float *output = network->activations[layer + 1];
-        float beta = prepare_output(network, output, rows * (size_t)outputs);
+        float beta = prepare_output(output, rows * (size_t)outputs);
         cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasNoTrans, (int)rows, outputs, inputs, 1.0F,
                     network->activations[layer], inputs, parameters + shape->weights[layer],
                     outputs, beta, output, outputs);
@@ -265,7 +262,7 @@ static void backward(struct network *network, const float *parameters, uint32_t 
                     gradient + shape->weights[layer], outputs);
         if (layer == 0)
             break; /* the input needs no gradient */
-        float beta = prepare_output(network, network->deltas[layer % 2], rows * (size_t)inputs);
+        float beta = prepare_output(network->deltas[layer % 2], rows * (size_t)inputs);
         cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasTrans, (int)rows, inputs, outputs, 1.0F,
                     delta, outputs, parameters + shape->weights[layer], outputs, beta,
                     network->deltas[layer % 2], inputs);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "blas_core.h"
 #include "ridge_state.h"
 #include "step_error.h"
 
@@ -68,20 +69,6 @@ static int exchange(struct ridge *ridge, bool for_rows, double *part)
     const struct grid_runs receive = {part, (int)take_width(&mine), ridge->made.rows};
     int code = grid_exchange(ridge->role.comm, &send, &receive);
     free(counts);
-    return code;
-}
-
-/* In a grid of one row every worker needs all of Z. The rows are gathered in place, and each worker
- * picks its own columns from them. */
-static int gather(struct ridge *ridge, uint64_t samples)
-{
-    uint64_t stride = ridge->terms + ridge->targets;
-    const struct take take = take_of(ridge, ridge->role.rank, false);
-    double *to = ridge->column_part;
-    const struct grid_runs rows = {ridge->z, (int)stride, ridge->made.rows};
-    int code = grid_gather(ridge->role.comm, &rows);
-    for (uint64_t i = 0; i < samples && code == ONWARD_OK; i++)
-        to = copy_row(ridge, &take, i, to);
     return code;
 }
 
@@ -149,35 +136,62 @@ static void multiply(const struct ridge *ridge, const struct factors *factors)
                     moments, (int)share->rows);
 }
 
-/* Brings each worker the parts of Z that it multiplies. */
-static int share_rows(struct ridge *ridge, struct factors *factors)
+/* Picks this worker's columns from `count` whole rows of Z, and multiplies. */
+static void multiply_rows(const struct ridge *ridge, uint64_t first, uint64_t count)
+{
+    uint64_t stride = ridge->terms + ridge->targets;
+    const struct take take = take_of(ridge, ridge->role.rank, false);
+    double *to = ridge->column_part;
+    for (uint64_t i = first; i < first + count; i++)
+        to = copy_row(ridge, &take, i, to);
+    multiply(ridge, &(struct factors){ridge->z + first * stride, ridge->column_part, stride,
+                                      take_width(&take), ridge->share.columns, count});
+}
+
+/* In a grid of one row every worker needs all of Z. A few rows at a time stay in the cache for all
+ * their products. The rows are cut only where dgemm cuts them itself, which keeps the bits. */
+static int gather_and_multiply(struct ridge *ridge, uint64_t samples)
+{
+    uint64_t depth = blas_core_is_zen() ? BLAS_ZEN_DGEMM_DEPTH : samples;
+    const struct grid_runs rows = {ridge->z, (int)(ridge->terms + ridge->targets),
+                                   ridge->made.rows};
+    int code = grid_gather(ridge->role.comm, &rows);
+    for (uint64_t first = 0, count; first < samples && code == ONWARD_OK; first += count) {
+        if (!onward_ok(ridge->ow))
+            return ONWARD_ERR_LOST;
+        count = samples - first < 2 * depth ? samples - first : depth;
+        multiply_rows(ridge, first, count);
+    }
+    return code;
+}
+
+static int exchange_and_multiply(struct ridge *ridge, uint64_t samples)
 {
     const struct ridge_share *share = &ridge->share;
-    if (ridge->role.size == 1)
-        return ONWARD_OK;
-    factors->across = ridge->column_part;
-    factors->across_stride = share->columns + share->right;
-    factors->targets_at = share->columns;
-    if (ridge->grid_rows == 1)
-        return gather(ridge, factors->samples);
-    factors->down = ridge->row_part;
-    factors->down_stride = share->rows;
     int code = exchange(ridge, true, ridge->row_part);
-    return code == ONWARD_OK ? exchange(ridge, false, ridge->column_part) : code;
+    if (code == ONWARD_OK)
+        code = exchange(ridge, false, ridge->column_part);
+    if (code == ONWARD_OK && !onward_ok(ridge->ow))
+        code = ONWARD_ERR_LOST;
+    if (code == ONWARD_OK)
+        multiply(ridge, &(struct factors){ridge->row_part, ridge->column_part, share->rows,
+                                          share->columns + share->right, share->columns, samples});
+    return code;
 }
 
 static int add_batch(struct ridge *ridge, struct error *error)
 {
     uint64_t stride = ridge->terms + ridge->targets, first, all;
+    int code = ONWARD_OK;
     ridge_samples(ridge, ridge->role.step, 0, (uint32_t)ridge->config->subtasks, &first, &all);
-    struct factors factors = {ridge->z, ridge->z, stride, stride, ridge->terms, all};
-    int code = share_rows(ridge, &factors);
-    if (code == ONWARD_OK && !onward_ok(ridge->ow))
-        code = ONWARD_ERR_LOST;
+    if (ridge->role.size == 1)
+        multiply(ridge, &(struct factors){ridge->z, ridge->z, stride, stride, ridge->terms, all});
+    else if (ridge->grid_rows == 1)
+        code = gather_and_multiply(ridge, all);
+    else
+        code = exchange_and_multiply(ridge, all);
     if (code == ONWARD_ERR_MEMORY || code == ONWARD_ERR_LIMIT)
         return error_set(error, code, "no room for an exchange of %d workers", ridge->role.size);
-    if (code == ONWARD_OK)
-        multiply(ridge, &factors);
     return code;
 }
 

@@ -1,0 +1,20 @@
+/* blas_core.h - tells which kernels OpenBLAS uses.
+ *
+ * Some faster ways to call BLAS give the same bits only with certain kernels. The trainers take
+ * these ways only where that is known, so that a resumed task keeps its bits. */
+#ifndef TRAIN_BLAS_CORE_H
+#define TRAIN_BLAS_CORE_H
+
+#include <cblas.h>
+#include <stdbool.h>
+#include <strings.h>
+
+/* On Zen, dgemm sums this many products at a time, while at least twice as many are left. */
+enum { BLAS_ZEN_DGEMM_DEPTH = 256 };
+
+static inline bool blas_core_is_zen(void)
+{
+    return strcasecmp(openblas_get_corename(), "zen") == 0;
+}
+
+#endif
