@@ -122,12 +122,12 @@ static int prepare(struct ridge *ridge, struct error *error)
     ridge->targets = config->target == TARGET_CLASS ? ridge->dataset->classes : 1;
     ridge->block = choose_block(ridge->terms);
     ridge->learn_rows = ridge->dataset->train_rows - config->held_rows;
-    ridge->x = calloc((size_t)RIDGE_CHUNK * ridge->dataset->features, sizeof *ridge->x);
-    ridge->y = calloc(RIDGE_CHUNK, sizeof *ridge->y);
-    ridge->values = calloc(RIDGE_CHUNK, sizeof *ridge->values);
+    ridge->chunk.x = calloc((size_t)RIDGE_CHUNK * ridge->dataset->features, sizeof *ridge->chunk.x);
+    ridge->chunk.y = calloc(RIDGE_CHUNK, sizeof *ridge->chunk.y);
+    ridge->chunk.values = calloc(RIDGE_CHUNK, sizeof *ridge->chunk.values);
     bool is_complete = confusion_create(
         config->target == TARGET_CLASS ? ridge->dataset->classes : 0, &ridge->confusion);
-    if (!ridge->x || !ridge->y || !ridge->values || !is_complete)
+    if (!ridge->chunk.x || !ridge->chunk.y || !ridge->chunk.values || !is_complete)
         return error_set(error, ONWARD_ERR_MEMORY, "out of memory for %d samples", RIDGE_CHUNK);
     code = protect_all(ridge);
     return code == ONWARD_OK ? code : error_set(error, code, "%s", onward_text(ridge->ow));
@@ -163,9 +163,9 @@ void ridge_destroy(struct ridge *ridge)
     release_work(ridge);
     grid_abandon(ridge->grid);
     features_destroy(ridge->features);
-    free(ridge->x);
-    free(ridge->y);
-    free(ridge->values);
+    free(ridge->chunk.x);
+    free(ridge->chunk.y);
+    free(ridge->chunk.values);
     free(ridge->confusion);
     free(ridge);
 }
@@ -234,10 +234,10 @@ void ridge_samples(const struct ridge *ridge, int64_t step, uint32_t first_subta
 static void make_targets(const struct ridge *ridge, uint64_t i, double *targets)
 {
     if (ridge->config->target == TARGET_VALUE)
-        targets[0] = ridge->values[i];
+        targets[0] = ridge->chunk.values[i];
     else
         for (uint64_t c = 0; c < ridge->targets; c++)
-            targets[c] = (uint64_t)ridge->y[i] == c;
+            targets[c] = (uint64_t)ridge->chunk.y[i] == c;
 }
 
 int ridge_make_rows(struct ridge *ridge, struct reader *reader, uint64_t first, uint64_t count,
@@ -247,12 +247,13 @@ int ridge_make_rows(struct ridge *ridge, struct reader *reader, uint64_t first, 
     for (uint64_t done = 0; done < count; done += RIDGE_CHUNK) {
         uint64_t rows = count - done < RIDGE_CHUNK ? count - done : RIDGE_CHUNK;
         double *part = z + done * stride;
-        int code = reader_rows_range(reader, first + done, rows, ridge->x, ridge->y, error);
+        int code =
+            reader_rows_range(reader, first + done, rows, ridge->chunk.x, ridge->chunk.y, error);
         if (code == ONWARD_OK && ridge->config->target == TARGET_VALUE)
-            code = reader_values(reader, first + done, rows, ridge->values, error);
+            code = reader_values(reader, first + done, rows, ridge->chunk.values, error);
         if (code != ONWARD_OK)
             return code;
-        features_make(ridge->features, ridge->x, rows, part, stride);
+        features_make(ridge->features, ridge->chunk.x, rows, part, stride);
         for (uint64_t i = 0; i < rows; i++)
             make_targets(ridge, i, part + i * stride + ridge->terms);
         if (!onward_ok(ridge->ow))

@@ -37,6 +37,13 @@ struct ridge_made {
     int *rows;    /* how many rows each worker has */
 };
 
+/* Up to RIDGE_CHUNK samples, as the reader gives them. */
+struct ridge_chunk {
+    float *x;
+    int32_t *y;
+    double *values; /* regression targets, used instead of classes */
+};
+
 struct ridge {
     struct onward *ow;
     const struct config *config;
@@ -53,11 +60,9 @@ struct ridge {
     struct ridge_made made;
     struct grid *grid; /* NULL until it is needed */
 
-    /* Work space. x, y and values hold one chunk of samples. z holds rows of Z with their targets.
+    /* Work space. z holds rows of Z with their targets.
      * The exchange sends from `packed`, and fills row_part and column_part. */
-    float *x;
-    int32_t *y;
-    double *values;          /* regression targets, used instead of classes */
+    struct ridge_chunk chunk;
     double *confusion;       /* matrix for the best lambda; NULL: no classes, or too many */
     int64_t confusion_epoch; /* the epoch in which the matrix was counted, or 0 */
     double *z, *packed, *row_part, *column_part;
