@@ -161,9 +161,11 @@ static int lay_out(MPI_Comm comm, const struct grid_runs *runs, struct layout *l
     return code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_MEMORY;
 }
 
-static void release_layout(struct layout *layout)
+/* After a loss the type is abandoned. Open MPI 5.0 can go on with a send of the failed collective,
+ * and crashes if its type was freed. */
+static void release_layout(struct layout *layout, int code)
 {
-    if (layout->type != MPI_DATATYPE_NULL)
+    if (layout->type != MPI_DATATYPE_NULL && code != ONWARD_ERR_LOST)
         MPI_Type_free(&layout->type);
     free(layout->counts);
 }
@@ -178,8 +180,8 @@ int grid_exchange(MPI_Comm comm, const struct grid_runs *send, const struct grid
         MPI_Alltoallv(send->values, out.counts, out.places, out.type, receive->values, in.counts,
                       in.places, in.type, comm) != MPI_SUCCESS)
         code = ONWARD_ERR_LOST;
-    release_layout(&out);
-    release_layout(&in);
+    release_layout(&out, code);
+    release_layout(&in, code);
     return code;
 }
 
@@ -190,7 +192,7 @@ int grid_gather(MPI_Comm comm, const struct grid_runs *runs)
     if (code == ONWARD_OK && MPI_Allgatherv(MPI_IN_PLACE, 0, all.type, runs->values, all.counts,
                                             all.places, all.type, comm) != MPI_SUCCESS)
         code = ONWARD_ERR_LOST;
-    release_layout(&all);
+    release_layout(&all, code);
     return code;
 }
 
