@@ -8,6 +8,7 @@ libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) $(train_includes) $(MPI_CFL
 libtrain_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -ffp-contract=off -fno-math-errno -Wno-pass-failed
 libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) $(CYAML_LIBS) -lm
 libtrain_la_SOURCES = \
+	src/train/base/blas_core.h \
 	src/train/base/config_steps.c \
 	src/train/base/config_yaml.c \
 	src/train/base/config_yaml.h \
@@ -60,8 +61,11 @@ libridge_la_SOURCES = \
 	src/mpi/grid.h \
 	src/mpi/grid_guard.c \
 	src/mpi/grid_guard.h \
+	src/mpi/grid_pair.c \
+	src/mpi/grid_pair.h \
 	src/train/ridge/ridge.c \
 	src/train/ridge/ridge.h \
+	src/train/ridge/ridge_batch.c \
 	src/train/ridge/ridge_gram.c \
 	src/train/ridge/ridge_result.c \
 	src/train/ridge/ridge_score.c \
