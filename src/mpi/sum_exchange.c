@@ -157,11 +157,10 @@ size_t sum_bytes(const struct sum *sum)
     return sum->active ? sum->length * sum->element_bytes : 0;
 }
 
-const void *sum_partial(struct sum *sum, uint32_t index, size_t *bytes)
+const void *sum_partial(const struct sum *sum, uint32_t index, size_t *bytes)
 {
     *bytes = sum_bytes(sum);
-    fold(sum, sum->vectors[0]);
-    return sum->active && index < sum->stack.depth ? sum->vectors[index] : NULL;
+    return sum->active && index < sum->stack.depth + sum->open_folds ? sum->vectors[index] : NULL;
 }
 
 static int begin_messages(struct sum *sum, MPI_Comm comm, uint64_t place, int *rank, int *size)

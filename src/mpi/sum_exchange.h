@@ -27,9 +27,9 @@ int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_co
 void *sum_buffer(struct sum *sum);
 /* Adds the next contribution, which must be that of `subtask`. */
 int sum_add(struct sum *sum, uint32_t subtask, const void *contribution);
-/* Returns a partial sum that sum_end is about to send, or NULL if index is past the last. *bytes is
+/* Returns a partial sum that sum_end will send or add, or NULL if index is past the last. *bytes is
  * the size of each partial sum. */
-const void *sum_partial(struct sum *sum, uint32_t index, size_t *bytes);
+const void *sum_partial(const struct sum *sum, uint32_t index, size_t *bytes);
 /* Returns the size of one contribution to the open sum, or 0 if no sum was begun. */
 size_t sum_bytes(const struct sum *sum);
 /* A sum is open from its beginning until it is ended or forgotten. sum_next returns the next

@@ -58,6 +58,6 @@ const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t sub
                                 const void *contribution);
 /* Call this just before a sum ends. Logs a checksum of this worker's contributions; in a doubled
  * step it only counts the sum. */
-void verify_sum(struct onward *ow, struct sum *sum);
+void verify_sum(struct onward *ow, const struct sum *sum);
 
 #endif

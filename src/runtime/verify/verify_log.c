@@ -57,7 +57,7 @@ static uint64_t add_blocks(uint64_t seed, const unsigned char *bytes, size_t siz
     return seed;
 }
 
-void verify_log_add(struct verify_log *log, struct sum *sum, int64_t step)
+void verify_log_add(struct verify_log *log, const struct sum *sum, int64_t step)
 {
     uint32_t at = log->count[log->pass];
     const void *partial;

@@ -121,7 +121,7 @@ bool verify_share_copy(struct onward *ow);
 /* verify_log.c */
 void verify_log_begin(struct verify_log *log, int64_t from_step, uint64_t limit_bytes);
 void verify_log_repeat(struct verify_log *log);
-void verify_log_add(struct verify_log *log, struct sum *sum, int64_t step);
+void verify_log_add(struct verify_log *log, const struct sum *sum, int64_t step);
 /* Finds the first sum in which a rank's contribution differed between the two passes. Sets *step to
  * its step, or -1. Returns the worker if exactly one differed, else VERDICT_NONE. The call is
  * collective. */

@@ -143,7 +143,7 @@ const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t sub
     return contribution;
 }
 
-void verify_sum(struct onward *ow, struct sum *sum)
+void verify_sum(struct onward *ow, const struct sum *sum)
 {
     if (!ow->verify || !ow->in_step)
         return;
