@@ -253,7 +253,7 @@ static int pass_body(struct onward *ow, struct pass *pass)
  *
  * Before state moves, an extra agreement checks that every member has its communicators and its
  * layout. A member without them could not release the members that wait for it. If pass_body
- * returns an error, this member goes straight to end_pass. Its vote there pairs with the extra
+ * returns an error, this member goes straight to end_pass. The vote there pairs with the extra
  * agreement of the others, and ends the pass for all. */
 static int walk_pass(struct onward *ow, struct pass *pass)
 {

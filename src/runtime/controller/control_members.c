@@ -9,9 +9,9 @@
 #include "place.h"
 #include "traces.h"
 
-/* Returns the reporter's member ID, or 0. A member learns its ID only when a pass succeeds; until
- * then it is looked up by host and PID in the seats of the previous pass. Its rank cannot have
- * grown since that pass, so the search starts at `rank`. */
+/* Returns the reporter's member ID, or 0. A member learns its ID only when a pass succeeds. A
+ * member without an ID is looked up by host and PID in the previous pass's seats. Ranks never grow
+ * from one pass to the next, so the search starts at `rank`. */
 static uint32_t known_member(const struct control_members *members,
                              const struct change_report *report, int rank)
 {

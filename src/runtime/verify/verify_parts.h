@@ -97,7 +97,7 @@ enum verify_way verify_fail(struct onward *ow);
 /* verify_trial.c */
 /* Frees the trial's data. The next trial is an ordinary comparison of states. */
 void verify_trial_reset(struct onward *ow);
-/* Makes the next step a doubled one. Its first pass is the ordinary step, with checksums. */
+/* Has the next step computed twice. The first pass is the ordinary step, with checksums. */
 void verify_trial_double(struct onward *ow);
 /* Restores the verified state and repeats the steps in another lineup. A worker that is left out
  * keeps the state that it has, and meets the others at the end of the pass. Collective. */
