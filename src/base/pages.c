@@ -2,6 +2,7 @@
 #include "pages.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 enum { LINE_BYTES = 64, HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
@@ -13,4 +14,12 @@ void *pages_allocate(size_t bytes)
     if (memory && unit == HUGE_PAGE_BYTES)
         madvise(memory, bytes, MADV_HUGEPAGE); /* a kernel without huge pages uses small ones */
     return memory;
+}
+
+void *pages_allocate_zeroed(size_t bytes)
+{
+    if (bytes >= HUGE_PAGE_BYTES / 8) /* the kernel backs only whole huge pages */
+        bytes = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    void *memory = pages_allocate(bytes);
+    return memory ? memset(memory, 0, bytes) : NULL;
 }

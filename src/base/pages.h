@@ -9,4 +9,7 @@
  * of 70. */
 void *pages_allocate(size_t bytes);
 
+/* As pages_allocate, but the memory is zeroed, and 256 KiB or more are rounded up to huge pages. */
+void *pages_allocate_zeroed(size_t bytes);
+
 #endif

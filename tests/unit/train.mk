@@ -6,6 +6,7 @@ unit_tests += \
 	tests/unit/train/test_mlp \
 	tests/unit/train/test_network \
 	tests/unit/train/test_optimizer \
+	tests/unit/train/test_product \
 	tests/unit/train/test_random \
 	tests/unit/train/test_samples
 endif
@@ -24,6 +25,8 @@ tests_unit_train_test_network_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_network_LDADD = $(train_test_ldadd)
 tests_unit_train_test_optimizer_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_optimizer_LDADD = $(train_test_ldadd)
+tests_unit_train_test_product_CPPFLAGS = $(train_test_cppflags)
+tests_unit_train_test_product_LDADD = $(train_test_ldadd)
 tests_unit_train_test_random_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_random_LDADD = $(train_test_ldadd)
 tests_unit_train_test_samples_CPPFLAGS = $(train_test_cppflags) $(store_cflags)

@@ -5,18 +5,16 @@
  * forward, ReLU's mask and the bias gradient backward, softmax with loss and its derivative. */
 #include "network.h"
 
-#include <cblas.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
 #include "pages.h"
+#include "product.h"
 #include "random.h"
 #include "vectors.h"
 
 enum { ALIGNMENT_BYTES = 64, ALIGNMENT_FLOATS = ALIGNMENT_BYTES / (int)sizeof(float) };
-enum { HUGE_PAGE_BYTES = 2 << 20 };
 
 struct network {
     struct network_shape shape;
@@ -24,6 +22,7 @@ struct network {
     float *activations[NETWORK_MAX_LAYERS + 1]; /* [0] is the input; the last is the output */
     float *deltas[2];                           /* derivatives, used in turn by the layers */
     int32_t *labels;
+    struct multiplier *multiplier;
 };
 
 static size_t align_up(size_t count)
@@ -33,13 +32,7 @@ static size_t align_up(size_t count)
 
 float *network_floats(size_t count)
 {
-    size_t bytes = align_up(count ? count : 1) * sizeof(float);
-    if (bytes >= HUGE_PAGE_BYTES / 4) /* the kernel backs only whole huge pages */
-        bytes = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
-    float *floats = pages_allocate(bytes);
-    if (floats)
-        memset(floats, 0, bytes);
-    return floats;
+    return pages_allocate_zeroed(align_up(count ? count : 1) * sizeof(float));
 }
 
 int network_shape_init(struct network_shape *shape, uint32_t features, const uint32_t *hidden,
@@ -91,7 +84,8 @@ static int allocate(struct network *network, uint32_t max_rows)
         starts[layer + 1] = starts[layer] + align_up((size_t)max_rows * shape->widths[layer]);
     network->memory = network_floats(starts[shape->layer_count + 1]);
     network->labels = calloc(max_rows, sizeof *network->labels);
-    if (!network->memory || !network->labels)
+    network->multiplier = multiplier_create();
+    if (!network->memory || !network->labels || !network->multiplier)
         return ONWARD_ERR_MEMORY;
     network->deltas[0] = network->memory;
     network->deltas[1] = network->memory + delta_count;
@@ -120,6 +114,7 @@ void network_destroy(struct network *network)
         return;
     free(network->memory);
     free(network->labels);
+    free(network->multiplier);
     free(network);
 }
 
@@ -153,33 +148,23 @@ WIDE_VECTORS static void add_bias_relu(float *restrict rows_of, const float *res
         }
 }
 
-/* Returns the beta with which sgemm overwrites `output`. On Zen, memset clears the output much
- * faster than OpenBLAS does. On other cores beta = 0 may select a kernel that rounds differently.
- */
-static float prepare_output(float *output, size_t count)
-{
-    if (!blas_core_is_zen())
-        return 0.0F;
-    memset(output, 0, count * sizeof *output);
-    return 1.0F;
-}
-
 /* Leaves the output before the softmax in the last activations. */
 static void forward(struct network *network, const float *parameters, uint32_t rows)
 {
     const struct network_shape *shape = &network->shape;
     for (uint32_t layer = 0; layer < shape->layer_count; layer++) {
-        int inputs = (int)shape->widths[layer], outputs = (int)shape->widths[layer + 1];
+        uint32_t inputs = shape->widths[layer], outputs = shape->widths[layer + 1];
         const float *bias = parameters + shape->biases[layer];
         float *output = network->activations[layer + 1];
-        float beta = prepare_output(output, rows * (size_t)outputs);
-        cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasNoTrans, (int)rows, outputs, inputs, 1.0F,
-                    network->activations[layer], inputs, parameters + shape->weights[layer],
-                    outputs, beta, output, outputs);
+        const struct product sums = {{rows, outputs, inputs, TRANSPOSED_NONE},
+                                     network->activations[layer],
+                                     parameters + shape->weights[layer],
+                                     output};
+        product_compute(network->multiplier, &sums);
         if (layer + 1 < shape->layer_count)
-            add_bias_relu(output, bias, rows, (uint32_t)outputs);
+            add_bias_relu(output, bias, rows, outputs);
         else
-            add_bias(output, bias, rows, (uint32_t)outputs);
+            add_bias(output, bias, rows, outputs);
     }
 }
 
@@ -235,10 +220,10 @@ WIDE_VECTORS static void masked_bias_gradient(float *restrict delta,
         }
 }
 
-/* Clearing the gradient with memset is much faster than letting sgemm do it with beta = 0. */
-static void clear_layer(const struct network_shape *shape, uint32_t layer, float *gradient)
+/* Clears a layer's biases and the gaps around them. */
+static void clear_biases(const struct network_shape *shape, uint32_t layer, float *gradient)
 {
-    size_t from = shape->weights[layer];
+    size_t from = shape->weights[layer] + (size_t)shape->widths[layer] * shape->widths[layer + 1];
     size_t to = layer + 1 < shape->layer_count ? shape->weights[layer + 1] : shape->parameter_count;
     memset(gradient + from, 0, (to - from) * sizeof *gradient);
 }
@@ -249,23 +234,25 @@ static void backward(struct network *network, const float *parameters, uint32_t 
     const struct network_shape *shape = &network->shape;
     float *delta = network->activations[shape->layer_count];
     for (uint32_t layer = shape->layer_count; layer-- > 0;) {
-        int inputs = (int)shape->widths[layer], outputs = (int)shape->widths[layer + 1];
+        uint32_t inputs = shape->widths[layer], outputs = shape->widths[layer + 1];
         float *of_bias = gradient + shape->biases[layer];
-        clear_layer(shape, layer, gradient);
+        clear_biases(shape, layer, gradient);
         if (layer + 1 < shape->layer_count)
-            masked_bias_gradient(delta, network->activations[layer + 1], rows, (uint32_t)outputs,
-                                 of_bias);
+            masked_bias_gradient(delta, network->activations[layer + 1], rows, outputs, of_bias);
         else
-            bias_gradient(delta, rows, (uint32_t)outputs, of_bias);
-        cblas_sgemm(CblasRowMajor, CblasTrans, CblasNoTrans, inputs, outputs, (int)rows, 1.0F,
-                    network->activations[layer], inputs, delta, outputs, 1.0F,
-                    gradient + shape->weights[layer], outputs);
+            bias_gradient(delta, rows, outputs, of_bias);
+        const struct product of_weights = {{inputs, outputs, rows, TRANSPOSED_LEFT},
+                                           network->activations[layer],
+                                           delta,
+                                           gradient + shape->weights[layer]};
+        product_compute(network->multiplier, &of_weights);
         if (layer == 0)
             break; /* the input needs no gradient */
-        float beta = prepare_output(network->deltas[layer % 2], rows * (size_t)inputs);
-        cblas_sgemm(CblasRowMajor, CblasNoTrans, CblasTrans, (int)rows, inputs, outputs, 1.0F,
-                    delta, outputs, parameters + shape->weights[layer], outputs, beta,
-                    network->deltas[layer % 2], inputs);
+        const struct product of_inputs = {{rows, inputs, outputs, TRANSPOSED_RIGHT},
+                                          delta,
+                                          parameters + shape->weights[layer],
+                                          network->deltas[layer % 2]};
+        product_compute(network->multiplier, &of_inputs);
         delta = network->deltas[layer % 2];
     }
 }

@@ -1,0 +1,88 @@
+/* product.c - see product.h. */
+#include "product.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "blas_core.h"
+#include "random.h"
+
+/* Shapes beyond this number go to sgemm. */
+enum { MAX_TRIALS = 64 };
+
+struct trial {
+    struct product_shape shape;
+    bool has_same_bits;
+};
+
+struct multiplier {
+    struct trial trials[MAX_TRIALS];
+    int trial_count;
+};
+
+struct multiplier *multiplier_create(void)
+{
+    return calloc(1, sizeof(struct multiplier));
+}
+
+/* memset clears the result faster than sgemm does with beta = 0. On cores other than Zen, beta also
+ * selects kernels that round differently. A resumed task needs the same beta there as before. */
+static void multiply_by_sgemm(const struct product *product)
+{
+    const struct product_shape *shape = &product->shape;
+    int rows = (int)shape->rows, columns = (int)shape->columns, terms = (int)shape->terms;
+    bool is_left = shape->transposed == TRANSPOSED_LEFT;
+    bool is_right = shape->transposed == TRANSPOSED_RIGHT;
+    bool clears = is_left || blas_core_is_zen();
+    if (clears)
+        memset(product->result, 0, shape->rows * shape->columns * sizeof(float));
+    cblas_sgemm(CblasRowMajor, is_left ? CblasTrans : CblasNoTrans,
+                is_right ? CblasTrans : CblasNoTrans, rows, columns, terms, 1.0F, product->left,
+                is_left ? rows : terms, product->right, is_right ? terms : columns,
+                clears ? 1.0F : 0.0F, product->result, columns);
+}
+
+/* Both factors are read from the same random numbers. Returns false if memory is short. */
+static bool has_same_bits(struct product_shape shape)
+{
+    size_t count = shape.terms * (shape.rows > shape.columns ? shape.rows : shape.columns);
+    size_t result_count = shape.rows * shape.columns;
+    float *factors = malloc((count + 2 * result_count) * sizeof *factors);
+    if (!factors)
+        return false;
+    float *expected = factors + count, *found = expected + result_count;
+    random_uniform(0, 0, 1.0F, factors, count);
+    multiply_by_sgemm(&(struct product){shape, factors, factors, expected});
+    product_avx512(&(struct product){shape, factors, factors, found});
+    bool is_same = memcmp(expected, found, result_count * sizeof *found) == 0;
+    free(factors);
+    return is_same;
+}
+
+static bool is_same_shape(const struct product_shape *a, const struct product_shape *b)
+{
+    return a->rows == b->rows && a->columns == b->columns && a->terms == b->terms &&
+           a->transposed == b->transposed;
+}
+
+bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_shape *shape)
+{
+    if (!product_avx512_fits(shape) || openblas_get_num_threads() > 1)
+        return false;
+    for (int i = 0; i < multiplier->trial_count; i++)
+        if (is_same_shape(&multiplier->trials[i].shape, shape))
+            return multiplier->trials[i].has_same_bits;
+    if (multiplier->trial_count == MAX_TRIALS)
+        return false;
+    const struct trial trial = {*shape, has_same_bits(*shape)};
+    multiplier->trials[multiplier->trial_count++] = trial;
+    return trial.has_same_bits;
+}
+
+void product_compute(struct multiplier *multiplier, const struct product *product)
+{
+    if (multiplier_uses_kernel(multiplier, &product->shape))
+        product_avx512(product);
+    else
+        multiply_by_sgemm(product);
+}

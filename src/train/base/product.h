@@ -1,0 +1,23 @@
+/* product.h - the matrix products of a network, with the bits of sgemm.
+ *
+ * A faster kernel (product_avx512.h) replaces sgemm for some shapes. Each shape is first tried on
+ * random numbers with both. The kernel is used only if all bits agree, so a task never depends on
+ * which of the two computed it. */
+#ifndef TRAIN_PRODUCT_H
+#define TRAIN_PRODUCT_H
+
+#include "product_avx512.h"
+
+/* Holds the results of the trials. One thread uses it at a time. */
+struct multiplier;
+
+/* Returns NULL if out of memory. The caller frees it with free(). */
+struct multiplier *multiplier_create(void);
+
+/* Returns whether the kernel computes this shape. The first call for a shape makes the trial. */
+bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_shape *shape);
+
+/* Overwrites product->result. */
+void product_compute(struct multiplier *multiplier, const struct product *product);
+
+#endif

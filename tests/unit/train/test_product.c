@@ -1,0 +1,109 @@
+/* test_product.c - every product has the bits of sgemm, whether sgemm or the kernel computes it. */
+#include <check.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "blas_core.h"
+#include "product.h"
+#include "random.h"
+#include "run_suite.h"
+
+/* The kernel takes the first KERNEL_SHAPES shapes. They have rows that do not fill the last tile,
+ * and one, two and three blocks of terms. */
+enum { KERNEL_SHAPES = 7 };
+static const struct product_shape shapes[] = {
+    {32, 256, 784, TRANSPOSED_NONE},  {29, 128, 321, TRANSPOSED_NONE},
+    {9, 512, 639, TRANSPOSED_NONE},   {784, 256, 32, TRANSPOSED_LEFT},
+    {15, 320, 640, TRANSPOSED_LEFT},  {787, 32, 513, TRANSPOSED_LEFT},
+    {30000, 128, 1, TRANSPOSED_LEFT}, {32, 256, 128, TRANSPOSED_RIGHT},
+    {7, 256, 64, TRANSPOSED_NONE},    {32, 136, 64, TRANSPOSED_NONE},
+    {32, 544, 320, TRANSPOSED_NONE},  {32, 10, 128, TRANSPOSED_NONE},
+    {8, 32, 784, TRANSPOSED_NONE} /* fits, but sgemm sums so small a product in a single block */};
+
+static float *left, *right, *expected, *result;
+static size_t result_count;
+
+static float *draw(uint32_t stream, size_t count)
+{
+    float *values = malloc(count * sizeof *values);
+    ck_assert_ptr_nonnull(values);
+    random_uniform(7, stream, 1.0F, values, count);
+    return values;
+}
+
+static struct product prepare(struct product_shape shape)
+{
+    int rows = (int)shape.rows, columns = (int)shape.columns, terms = (int)shape.terms;
+    bool is_left = shape.transposed == TRANSPOSED_LEFT,
+         is_right = shape.transposed == TRANSPOSED_RIGHT;
+    result_count = shape.rows * shape.columns;
+    left = draw(1, shape.rows * shape.terms);
+    right = draw(2, shape.columns * shape.terms);
+    result = draw(3, result_count);
+    expected = calloc(result_count, sizeof *expected);
+    openblas_set_num_threads(1);
+    cblas_sgemm(CblasRowMajor, is_left ? CblasTrans : CblasNoTrans,
+                is_right ? CblasTrans : CblasNoTrans, rows, columns, terms, 1.0F, left,
+                is_left ? rows : terms, right, is_right ? terms : columns, is_left ? 1.0F : 0.0F,
+                expected, columns);
+    return (struct product){shape, left, right, result};
+}
+
+static void tear_down(void)
+{
+    free(left);
+    free(right);
+    free(expected);
+    free(result);
+}
+
+START_TEST(a_product_has_the_bits_of_sgemm)
+{
+    const struct product product = prepare(shapes[_i]);
+    struct multiplier *multiplier = multiplier_create();
+    for (int time = 0; time < 2; time++) {
+        product_compute(multiplier, &product);
+        ck_assert_mem_eq(result, expected, result_count * sizeof *result);
+    }
+    free(multiplier);
+}
+END_TEST
+
+/* The test above passes with a broken kernel too, because sgemm then takes over. */
+START_TEST(the_kernel_multiplies)
+{
+    const struct product product = prepare(shapes[_i]);
+    ck_assert(product_avx512_fits(&product.shape));
+    product_avx512(&product);
+    size_t wrong = 0;
+    for (size_t i = 0; i < result_count; i++)
+        wrong += !(fabsf(result[i] - expected[i]) <= 1e-3F);
+    ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
+START_TEST(the_kernel_passes_its_trial)
+{
+    const struct product product = prepare(shapes[_i]);
+    struct multiplier *multiplier = multiplier_create();
+    ck_assert(multiplier_uses_kernel(multiplier, &product.shape));
+    free(multiplier);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("train product");
+    TCase *cases = tcase_create("product");
+    tcase_set_timeout(cases, 60);
+    tcase_add_checked_fixture(cases, NULL, tear_down);
+    tcase_add_loop_test(cases, a_product_has_the_bits_of_sgemm, 0, sizeof shapes / sizeof *shapes);
+    if (product_avx512_fits(&shapes[0]))
+        tcase_add_loop_test(cases, the_kernel_multiplies, 0, KERNEL_SHAPES);
+    if (product_avx512_fits(&shapes[0]) && strstr(openblas_get_config(), "0.3.29 ") &&
+        strcasecmp(openblas_get_corename(), "cooperlake") == 0)
+        tcase_add_loop_test(cases, the_kernel_passes_its_trial, 0, KERNEL_SHAPES);
+    suite_add_tcase(suite, cases);
+    return run_suite(suite);
+}
