@@ -1,5 +1,5 @@
 # Figures beside their floors, all in one run; see bench/run.
-bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-spawn bench-step bench-sum bench-verify
+bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-peak bench-spawn bench-step bench-sum bench-verify
 bench_ckpt_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(all_includes) $(store_cflags)
 bench_ckpt_LDADD = libstore.la libcore.la libbase.la
 bench_ckpt_SOURCES = bench/ckpt.c bench/bench.h
@@ -17,6 +17,8 @@ bench_loss_SOURCES = bench/loss.c bench/bench.h src/mpi/ulfm.h
 bench_members_CPPFLAGS = $(libruntime_la_CPPFLAGS)
 bench_members_LDADD = $(onward_parts) $(store_libs) $(MPI_LIBS)
 bench_members_SOURCES = bench/members.c bench/bench.h
+bench_peak_CPPFLAGS = -D_GNU_SOURCE
+bench_peak_SOURCES = bench/peak.c bench/bench.h
 bench_spawn_CPPFLAGS = $(MPI_CFLAGS)
 bench_spawn_LDADD = $(MPI_LIBS)
 bench_spawn_SOURCES = bench/spawn.c bench/bench.h
