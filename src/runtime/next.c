@@ -98,10 +98,12 @@ static int next(struct onward *ow, struct onward_role *role)
         return code;
     }
     end_step(ow);
-    for (;;) {
+    for (bool has_waited = false;; has_waited = true) {
         final_work_end(ow); /* in the loop, to retry a failed send */
-        if (ow->role.epoch > 0)
+        if (has_waited && ow->role.epoch > 0)
             worker_poll(ow);
+        else if (ow->role.epoch > 0)
+            worker_poll_after_step(ow);
         /* The task's end takes priority over a loss: a member that dies after the end changes
          * nothing. */
         if (!ow->end.is_known && (ow->role.epoch == 0 || transport_loss_seen(ow->transport))) {

@@ -9,7 +9,8 @@
 #include "verify.h"
 #include "worker.h"
 
-enum { POLL_NS = 1000000, REPORT_NS = 100000000, REPORT_NS_PER_WORKER = 1000000 };
+enum { POLL_NS = 1000000, STEP_POLL_NS = 4000000 };
+enum { REPORT_NS = 100000000, REPORT_NS_PER_WORKER = 1000000 };
 
 bool worker_send_bytes(struct onward *ow, const void *bytes, size_t size)
 {
@@ -197,6 +198,15 @@ void worker_poll(struct onward *ow)
         worker_report(ow);
     send_warning(ow);
     ending_tell_give_up(ow, now);
+}
+
+/* A poll after a step finds cold caches, and takes some microseconds. Orders come with a lead, and
+ * the step's own MPI calls notice a loss. A controller or a service must answer sooner. */
+void worker_poll_after_step(struct onward *ow)
+{
+    if (ow->control || ow->options.service ||
+        clock_ns() >= ow->worker->telling.poll_ns + (STEP_POLL_NS - POLL_NS))
+        worker_poll(ow);
 }
 
 int onward_metric(struct onward *ow, const char *name, double value)

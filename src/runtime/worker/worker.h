@@ -28,6 +28,8 @@ struct worker {
 
 /* Looks for messages and for a change, at most a thousand times a second. */
 void worker_poll(struct onward *ow);
+/* Does the same between two steps, where a plain worker looks less often. */
+void worker_poll_after_step(struct onward *ow);
 /* Records the time of the newest complete step. A later stall is measured from this time. */
 void worker_note_step(struct onward *ow);
 /* Forgets the previous epoch's orders and unfinished work. */
