@@ -20,7 +20,7 @@ import torch.distributed as dist
 from .task import Task
 
 _MEETING_S = 60  # in which the workers of a new group have to find each other
-_LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits for the store looks for losses
+_LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits inside torch looks for losses
 _LONGEST_NAP_S = 0.002
 _COLLECTIVES = ("all_gather", "all_gather_into_tensor", "all_reduce", "all_to_all", "all_to_all_single",
                 "barrier", "broadcast", "gather", "reduce", "reduce_scatter", "reduce_scatter_tensor",
@@ -149,6 +149,10 @@ class Group:
 
     def _await(self, work: Any) -> None:
         library, handle, began = self._task._library, self._task._handle, time.monotonic()
+        if self._backend == "gloo":
+            # gloo wakes this thread at once, and its call goes on after a timeout. NCCL's would be aborted.
+            with contextlib.suppress(RuntimeError):
+                work.wait(_LOOK)
         try:
             while not work.is_completed():
                 waited = time.monotonic() - began
