@@ -39,7 +39,7 @@ def await_step(log, step, limit):
 def command(way, log, number):
     """How a user starts it."""
     program = [os.path.join(here, "python_train.py"), way, model, log]
-    if way == "torchrun":
+    if way in ("torchrun", "copying"):
         return [sys.executable, os.path.join(here, "torchrun.py"), "--nproc_per_node", "2",
                 "--max_restarts", "3", "--monitor_interval", "0.1", "--master_port", str(29600 + number),
                 *program]
@@ -47,10 +47,15 @@ def command(way, log, number):
             "--", sys.executable, *program]
 
 
+def rate(steps):
+    """Steps a second of one process."""
+    return (RATED - WARM) / (dict(steps)[RATED] - dict(steps)[WARM])
+
+
 def judge(steps, old, killed):
     """Steps a second before the kill, and what it cost: the longest time between the ends of two steps at
     once, and later, when a replacement joins; and how many steps were done again."""
-    rates = [(RATED - WARM) / (dict(steps[pid])[RATED] - dict(steps[pid])[WARM]) for pid in old]
+    rates = [rate(steps[pid]) for pid in old]
     newest = max(step for each in steps.values() for step, end in each if end <= killed)
     ends, again = {}, set()
     for pid, each in steps.items():
@@ -70,9 +75,11 @@ def measure(way, number):
     with open(log + ".out", "w") as out:
         process = subprocess.Popen(command(way, log, number), stdout=out, stderr=out, start_new_session=True)
     try:
-        before = await_step(log, KILL, time.time() + LIMIT_S)
+        before = await_step(log, RATED + 2 if way == "copying" else KILL, time.time() + LIMIT_S)
         if not before:
             return None
+        if way == "copying":  # only its rate is wanted
+            return (statistics.mean(map(rate, before.values())),)
         killed = time.time()
         os.kill(max(before), signal.SIGKILL)
         if not await_step(log, KILL + 10 * SOON, killed + LIMIT_S):
@@ -88,7 +95,7 @@ def measure(way, number):
             process.wait()
 
 
-results = {way: [] for way in ("torchrun", "kept", "summed")}
+results = {way: [] for way in ("torchrun", "copying", "kept", "summed")}
 for number in range(rounds):
     for way, rows in results.items():
         row = measure(way, number)

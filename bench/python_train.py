@@ -1,7 +1,10 @@
-"""Trains on made-up images, and notes when each step ended: the same loop in three ways.
+"""Trains on made-up images, and notes when each step ended: the same loop in four ways.
 
-    python_train.py WAY MODEL LOG      WAY: torchrun, kept or summed; MODEL: network or large
+    python_train.py WAY MODEL LOG      WAY: torchrun, copying, kept or summed; MODEL: network or large
+
+`copying` is `torchrun` with a copy of the state after each step, the least that keeps every complete step.
 """
+import ctypes
 import os
 import sys
 import time
@@ -9,7 +12,7 @@ import time
 way, size, log = sys.argv[1:]
 STEPS, BATCH, SNAPSHOT = 1_000_000, 32, {"network": 500, "large": 50}[size]
 
-if way != "torchrun":
+if way in ("kept", "summed"):
     import onward
     task = onward.Task(steps=STEPS, parts=2)
 
@@ -54,11 +57,21 @@ def note(step, is_done):
         print(step, time.time(), file=ends, flush=True)
 
 
-if way == "torchrun":
+def copy_state(slot):
+    """Overwrites the tensors in `slot` with the parameters, buffers and momenta."""
+    tensors = [*model.parameters(), *model.buffers(),
+               *(each["momentum_buffer"] for each in optimizer.state.values())]
+    if not slot:
+        slot += [torch.empty_like(each) for each in tensors]
+    for place, tensor in zip(slot, tensors):
+        ctypes.memmove(place.data_ptr(), tensor.data_ptr(), tensor.numel() * tensor.element_size())
+
+
+if way in ("torchrun", "copying"):
     dist.init_process_group("gloo")
     model = make_model()
     optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9)
-    first = 0
+    first, slots = 0, ([], [])
     if os.path.exists(log + ".pt"):
         state = torch.load(log + ".pt")
         model.load_state_dict(state["model"])
@@ -67,6 +80,8 @@ if way == "torchrun":
     inner, model = model, nn.parallel.DistributedDataParallel(model)
     for step in range(first, STEPS):
         train(*load(step, dist.get_rank()))
+        if way == "copying":
+            copy_state(slots[step % 2])
         note(step, True)
         if (step + 1) % SNAPSHOT == 0 and dist.get_rank() == 0:
             torch.save({"model": inner.state_dict(), "optimizer": optimizer.state_dict(), "step": step + 1},
