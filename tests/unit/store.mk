@@ -26,6 +26,7 @@ unit_tests += \
 	tests/unit/store/checkpoint/test_mark \
 	tests/unit/store/checkpoint/test_no_room \
 	tests/unit/store/data/test_reader \
+	tests/unit/store/data/test_reader_chunks \
 	tests/unit/store/data/test_result \
 	tests/unit/store/checkpoint/test_retain \
 	tests/unit/store/checkpoint/test_slab \
@@ -103,6 +104,8 @@ tests_unit_store_checkpoint_test_no_room_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_no_room_LDADD = $(store_test_ldadd)
 tests_unit_store_data_test_reader_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_data_test_reader_LDADD = $(store_test_ldadd)
+tests_unit_store_data_test_reader_chunks_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_data_test_reader_chunks_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_slab_SOURCES = tests/unit/store/checkpoint/test_slab.c tests/unit/store/slab_fixture.h tests/unit/store/store_fixture.h
 tests_unit_store_checkpoint_test_slab_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_slab_LDADD = $(store_test_ldadd)

@@ -5,6 +5,8 @@ libstore_la_SOURCES += \
 	src/store/data/reader_ahead.c \
 	src/store/data/reader_ahead.h \
 	src/store/data/reader_check.c \
+	src/store/data/reader_chunks.c \
+	src/store/data/reader_chunks.h \
 	src/store/data/reader_direct.c \
 	src/store/data/reader_direct.h \
 	src/store/data/reader_internal.h \

@@ -37,6 +37,11 @@ bool reader_reads_ahead(const struct reader *reader)
     return reader->uncached.x != NULL;
 }
 
+uint64_t reader_chunk_rows(const struct reader *reader)
+{
+    return reader->uncached.x ? direct_rows_read(reader->uncached.x) : 1;
+}
+
 void reader_bypass_cache(struct reader *reader, uint64_t most_rows)
 {
     if (reader->uncached.x)
@@ -47,6 +52,7 @@ void reader_bypass_cache(struct reader *reader, uint64_t most_rows)
 void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
                    bool is_in_order)
 {
+    H5_QUIET;
     struct uncached *uncached = &reader->uncached;
     size_t queued = 0;
     if (uncached->x && !uncached->ahead)
@@ -56,10 +62,9 @@ void reader_expect(struct reader *reader, const struct reader_run *runs, size_t 
     while (is_in_order && queued < count &&
            direct_queue(uncached->x, runs[queued].first, runs[queued].count))
         queued++;
-    if (queued < count)
-        ahead_add(uncached->ahead, uncached->x, runs + queued, count - queued);
+    direct_fetch(uncached->x, runs + queued, count - queued, uncached->ahead);
     if (uncached->y)
-        ahead_add(uncached->ahead, uncached->y, runs, count);
+        direct_fetch(uncached->y, runs, count, uncached->ahead);
 }
 
 uint32_t reader_classes(const struct reader *reader)

@@ -76,8 +76,11 @@ void reader_expect(struct reader *reader, const struct reader_run *runs, size_t 
                    bool is_in_order);
 /* Lets runs of up to most_rows rows bypass the page cache, if they are announced in order. */
 void reader_bypass_cache(struct reader *reader, uint64_t most_rows);
-/* Returns whether reader_expect has an effect: the split is contiguous, and it is not cached. */
+/* Returns whether reader_expect has an effect: the split is contiguous or chunked, and it is not
+ * cached. */
 bool reader_reads_ahead(const struct reader *reader);
+/* Returns how many rows come from the file when one is read: 1, unless chunks are read whole. */
+uint64_t reader_chunk_rows(const struct reader *reader);
 
 /* Reads rows indices[0..count-1] (any order, repeats allowed) as float32 [count, features] into x,
  * scaled, and their classes into y. */

@@ -1,15 +1,19 @@
 /* reader_ahead.c - see reader_ahead.h. The thread never calls HDF5, which is not thread-safe. */
 #include "reader_ahead.h"
 
+#include <fcntl.h>
+#include <stdbool.h>
 #include <stdlib.h>
 
 #include "background.h"
 
-enum { QUEUE_RUNS = 1 << 16 };
+enum { QUEUE_LENGTH = 1 << 16 };
+/* Linux cuts a longer request to the disk's read-ahead size, which is 128 KiB by default. */
+enum { FETCH_BYTES = 128 << 10 };
 
 struct request {
-    const struct direct *dataset;
-    struct reader_run run;
+    int descriptor;
+    uint64_t offset, bytes;
 };
 
 struct ahead {
@@ -17,29 +21,41 @@ struct ahead {
     pthread_mutex_t lock; /* guards all fields below */
     pthread_cond_t changed;
     bool is_stopped;
-    uint64_t added, taken; /* counts of runs since the start */
-    struct request queue[QUEUE_RUNS];
+    uint64_t added, taken; /* counts of requests since the start */
+    struct request queue[QUEUE_LENGTH];
 };
 
-/* Waits for the next run. Returns false once the thread is to end. */
-static bool take_run(struct ahead *ahead, struct request *request)
+/* Waits for the next request. Returns false once the thread is to end. */
+static bool take_request(struct ahead *ahead, struct request *request)
 {
     pthread_mutex_lock(&ahead->lock);
     while (!ahead->is_stopped && ahead->taken == ahead->added)
         pthread_cond_wait(&ahead->changed, &ahead->lock);
-    bool has_run = !ahead->is_stopped;
-    if (has_run)
-        *request = ahead->queue[ahead->taken++ % QUEUE_RUNS];
+    bool has_request = !ahead->is_stopped;
+    if (has_request)
+        *request = ahead->queue[ahead->taken++ % QUEUE_LENGTH];
     pthread_mutex_unlock(&ahead->lock);
-    return has_run;
+    return has_request;
 }
 
-static void *fetch_runs(void *argument)
+/* Waits while the disk's queue is full. */
+static void fetch(const struct request *request)
+{
+    uint64_t at = request->offset, end = at + request->bytes;
+    while (at < end) {
+        uint64_t border = (at / FETCH_BYTES + 1) * FETCH_BYTES, next = border < end ? border : end;
+        (void)posix_fadvise(request->descriptor, (off_t)at, (off_t)(next - at),
+                            POSIX_FADV_WILLNEED);
+        at = next;
+    }
+}
+
+static void *fetch_requests(void *argument)
 {
     struct ahead *ahead = argument;
     struct request request;
-    while (take_run(ahead, &request))
-        direct_fetch(request.dataset, request.run.first, request.run.count);
+    while (take_request(ahead, &request))
+        fetch(&request);
     return NULL;
 }
 
@@ -50,7 +66,7 @@ struct ahead *ahead_start(void)
         return NULL;
     if (pthread_mutex_init(&ahead->lock, NULL) == 0 &&
         pthread_cond_init(&ahead->changed, NULL) == 0 &&
-        background_start(&ahead->thread, fetch_runs, ahead, NULL) == ONWARD_OK)
+        background_start(&ahead->thread, fetch_requests, ahead, NULL) == ONWARD_OK)
         return ahead;
     free(ahead);
     return NULL;
@@ -68,12 +84,15 @@ void ahead_stop(struct ahead *ahead)
     free(ahead);
 }
 
-void ahead_add(struct ahead *ahead, const struct direct *dataset, const struct reader_run *runs,
-               size_t count)
+void ahead_add(struct ahead *ahead, int descriptor, uint64_t offset, uint64_t bytes)
 {
     pthread_mutex_lock(&ahead->lock);
-    for (size_t i = 0; i < count && ahead->added - ahead->taken < QUEUE_RUNS; i++)
-        ahead->queue[ahead->added++ % QUEUE_RUNS] = (struct request){dataset, runs[i]};
+    if (ahead->added - ahead->taken < QUEUE_LENGTH)
+        ahead->queue[ahead->added++ % QUEUE_LENGTH] = (struct request){descriptor, offset, bytes};
     pthread_mutex_unlock(&ahead->lock);
+}
+
+void ahead_wake(struct ahead *ahead)
+{
     pthread_cond_signal(&ahead->changed);
 }

@@ -9,9 +9,7 @@
 
 #include "file.h"
 #include "read_queue.h"
-
-/* Linux cuts a longer request to the disk's read-ahead size, which is 128 KiB by default. */
-enum { FETCH_BYTES = 128 << 10 };
+#include "reader_chunks.h"
 
 struct direct {
     int descriptor;
@@ -19,6 +17,7 @@ struct direct {
     int type;     /* the same as an enum onward_type, or 0 if the bytes need a conversion */
     uint64_t offset, row_length, row_bytes;
     struct read_queue *queue; /* NULL unless the page cache is bypassed */
+    struct chunks *chunks;    /* NULL if the dataset is contiguous */
 };
 
 /* Opens the dataset's file again, so that advice to the kernel leaves HDF5's own reads alone. The
@@ -38,20 +37,27 @@ static int open_again(hid_t dataset)
     return descriptor;
 }
 
+static bool find_rows(struct direct *direct, hid_t dataset)
+{
+    direct->chunks = chunks_open(dataset, direct->descriptor);
+    if (direct->chunks)
+        return true;
+    direct->offset = H5Dget_storage_size(dataset) > 0 ? H5Dget_offset(dataset) : HADDR_UNDEF;
+    return direct->offset != HADDR_UNDEF;
+}
+
 struct direct *direct_open(hid_t dataset, uint64_t row_length)
 {
-    haddr_t offset = H5Dget_storage_size(dataset) > 0 ? H5Dget_offset(dataset) : HADDR_UNDEF;
-    struct direct *direct = offset == HADDR_UNDEF ? NULL : malloc(sizeof *direct);
+    struct direct *direct = malloc(sizeof *direct);
     if (!direct)
         return NULL;
     hid_t stored = H5Dget_type(dataset);
     *direct = (struct direct){.descriptor = open_again(dataset),
                               .stored = stored,
                               .type = h5_type_of(stored),
-                              .offset = offset,
                               .row_length = row_length,
                               .row_bytes = row_length * H5Tget_size(stored)};
-    if (direct->descriptor >= 0 && direct->row_bytes > 0)
+    if (direct->descriptor >= 0 && direct->row_bytes > 0 && find_rows(direct, dataset))
         return direct;
     direct_close(direct);
     return NULL;
@@ -61,6 +67,7 @@ void direct_close(struct direct *direct)
 {
     if (!direct)
         return;
+    chunks_close(direct->chunks);
     if (direct->descriptor >= 0)
         close(direct->descriptor);
     read_queue_close(direct->queue);
@@ -79,6 +86,8 @@ static bool read_stored(const struct direct *direct, uint64_t first, uint64_t co
 
 bool direct_read(const struct direct *direct, uint64_t first, uint64_t count, int type, void *rows)
 {
+    if (direct->chunks)
+        return false;
     if (type == direct->type)
         return read_stored(direct, first, count, rows);
     size_t length = count * direct->row_length, bytes = length * h5_type_bytes(type);
@@ -92,19 +101,28 @@ bool direct_read(const struct direct *direct, uint64_t first, uint64_t count, in
     return is_read;
 }
 
-void direct_fetch(const struct direct *direct, uint64_t first, uint64_t count)
+void direct_fetch(const struct direct *direct, const struct reader_run *runs, size_t count,
+                  struct ahead *ahead)
 {
-    uint64_t at = direct->offset + first * direct->row_bytes, end = at + count * direct->row_bytes;
-    while (at < end) {
-        uint64_t border = (at / FETCH_BYTES + 1) * FETCH_BYTES, next = border < end ? border : end;
-        (void)posix_fadvise(direct->descriptor, (off_t)at, (off_t)(next - at), POSIX_FADV_WILLNEED);
-        at = next;
+    for (size_t i = 0; i < count; i++) {
+        if (direct->chunks)
+            chunks_fetch(direct->chunks, runs[i].first, runs[i].count, ahead);
+        else
+            ahead_add(ahead, direct->descriptor, direct->offset + runs[i].first * direct->row_bytes,
+                      runs[i].count * direct->row_bytes);
     }
+    if (count > 0)
+        ahead_wake(ahead);
+}
+
+uint64_t direct_rows_read(const struct direct *direct)
+{
+    return direct->chunks ? chunks_rows_read(direct->chunks) : 1;
 }
 
 void direct_bypass_cache(struct direct *direct, uint64_t most_rows)
 {
-    if (!direct->queue)
+    if (!direct->queue && !direct->chunks)
         direct->queue = read_queue_open(direct->descriptor, most_rows * direct->row_bytes);
 }
 

@@ -4,7 +4,7 @@
 
 #include "h5.h"
 #include "reader.h"
-#include "reader_ahead.h"
+#include "reader_direct.h"
 
 enum { PIECE_BYTES = 1 << 20, READER_MAX_DIMS = 6 };
 
@@ -16,7 +16,7 @@ enum { PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
 struct uncached {
     void *piece; /* holds piece_rows rows as they are stored */
     uint64_t piece_rows;
-    struct direct *x, *y; /* NULL if the dataset is not contiguous */
+    struct direct *x, *y; /* NULL if only HDF5 can find the rows */
     struct ahead *ahead;  /* NULL until rows are announced */
 };
 

@@ -15,16 +15,17 @@
 #include "h5.h"
 
 /* HDF5 leaves these driver numbers to applications. */
-enum { IMAGE_DRIVER_NUMBER = 600, SUMMED_DRIVER_NUMBER = 601 };
+enum { IMAGE_DRIVER_NUMBER = 600, SUMMED_DRIVER_NUMBER = 601, LOCATING_DRIVER_NUMBER = 602 };
 /* Large datasets begin on a page, since writes that straddle pages are slower. */
 enum { PAGE_BYTES = 4096, LARGE_BYTES = 64 * PAGE_BYTES };
 
-/* The arguments of image_driver_create, or those of summed_driver_open. */
+/* The arguments of the function that opened the file. The other fields are unused. */
 struct backing {
     int fd;
     int *write_errno;
     struct summed_file *summed;
     struct error *error;
+    struct file_span *span;
 };
 
 struct driver_file {
@@ -78,7 +79,7 @@ static herr_t set_end_of_space(H5FD_t *base, H5FD_mem_t type, haddr_t address)
     return 0;
 }
 
-static haddr_t image_get_eof(const H5FD_t *base, H5FD_mem_t type)
+static haddr_t fd_get_eof(const H5FD_t *base, H5FD_mem_t type)
 {
     struct stat status;
     (void)type;
@@ -87,8 +88,8 @@ static haddr_t image_get_eof(const H5FD_t *base, H5FD_mem_t type)
     return (haddr_t)status.st_size;
 }
 
-static herr_t image_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
-                         size_t size, void *buffer)
+static herr_t fd_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address, size_t size,
+                      void *buffer)
 {
     (void)type, (void)transfer;
     int code = file_read_at(backing_of(base)->fd, buffer, size, address, "", NULL);
@@ -135,15 +136,24 @@ static herr_t summed_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t
     return code == ONWARD_OK ? 0 : fail(H5E_VFL, "its bytes cannot be read");
 }
 
+static herr_t locating_read(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
+                            size_t size, void *buffer)
+{
+    if (type != H5FD_MEM_DRAW)
+        return fd_read(base, type, transfer, address, size, buffer);
+    *backing_of(base)->span = (struct file_span){address, size};
+    return 0;
+}
+
 /* HDF5 requires a write callback even of a read-only driver. */
-static herr_t summed_write(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
+static herr_t refuse_write(H5FD_t *base, H5FD_mem_t type, hid_t transfer, haddr_t address,
                            size_t size, const void *buffer)
 {
     (void)base, (void)type, (void)transfer, (void)address, (void)size, (void)buffer;
     return -1;
 }
 
-/* Adds the fields that both drivers share, and registers the driver. HDF5 copies the class. */
+/* Adds the fields that all drivers share, and registers the driver. HDF5 copies the class. */
 static hid_t register_driver(H5FD_class_t *description, int number)
 {
 #ifdef H5FD_CLASS_VERSION /* HDF5 1.10 and 1.12 lack these two fields */
@@ -175,8 +185,8 @@ hid_t image_driver_create(int fd, int *write_errno, hid_t creation)
     char name[16];
     const struct backing backing = {.fd = fd, .write_errno = write_errno};
     H5FD_class_t description = {.name = "onward_image",
-                                .get_eof = image_get_eof,
-                                .read = image_read,
+                                .get_eof = fd_get_eof,
+                                .read = fd_read,
                                 .write = image_write,
                                 .truncate = image_truncate,
                                 .fl_map = H5FD_FLMAP_DICHOTOMY};
@@ -190,17 +200,34 @@ hid_t image_driver_create(int fd, int *write_errno, hid_t creation)
     return H5Fcreate(name, H5F_ACC_TRUNC, creation, access);
 }
 
+static hid_t open_read_only(const char *name, H5FD_class_t *description, int number,
+                            const struct backing *backing)
+{
+    H5_AUTO hid_t driver = register_driver(description, number);
+    H5_AUTO hid_t access = H5Pcreate(H5P_FILE_ACCESS);
+    if (driver < 0 || access < 0 || H5Pset_driver(access, driver, backing) < 0)
+        return H5I_INVALID_HID;
+    return H5Fopen(name, H5F_ACC_RDONLY, access);
+}
+
 hid_t summed_driver_open(struct summed_file *summed, struct error *error)
 {
     const struct backing backing = {.fd = -1, .summed = summed, .error = error};
     H5FD_class_t description = {.name = "onward_summed",
                                 .get_eof = summed_get_eof,
                                 .read = summed_read,
-                                .write = summed_write,
+                                .write = refuse_write,
                                 .fl_map = H5FD_FLMAP_DICHOTOMY};
-    H5_AUTO hid_t driver = register_driver(&description, SUMMED_DRIVER_NUMBER);
-    H5_AUTO hid_t access = H5Pcreate(H5P_FILE_ACCESS);
-    if (driver < 0 || access < 0 || H5Pset_driver(access, driver, &backing) < 0)
-        return H5I_INVALID_HID;
-    return H5Fopen(summed->path, H5F_ACC_RDONLY, access);
+    return open_read_only(summed->path, &description, SUMMED_DRIVER_NUMBER, &backing);
+}
+
+hid_t locating_driver_open(int fd, struct file_span *span)
+{
+    const struct backing backing = {.fd = fd, .span = span};
+    H5FD_class_t description = {.name = "onward_locating",
+                                .get_eof = fd_get_eof,
+                                .read = locating_read,
+                                .write = refuse_write,
+                                .fl_map = H5FD_FLMAP_DICHOTOMY};
+    return open_read_only(description.name, &description, LOCATING_DRIVER_NUMBER, &backing);
 }

@@ -24,6 +24,7 @@ struct samples {
     struct shuffle division;  /* an order of all rows, which is cut into learned and held ones */
     uint64_t first_learned, first_held; /* places in that order */
     struct streams *streams;            /* NULL unless blocks are read from the file */
+    int64_t steps_ahead;                /* 0: nothing is read ahead */
     int64_t fetched_step;               /* the disk was asked for all steps before this one */
     uint64_t *rows, *numbers;           /* the chosen samples, and the numbers of their streams */
     struct reader_run *runs;
@@ -65,6 +66,24 @@ static void divide(struct samples *samples)
         samples->first_learned = samples->config->held_rows;
 }
 
+/* The disk works one window ahead of the step, and less if each block brings whole chunks along.
+ * Returns 0 if rows are not read ahead. That includes chunks so large that the page cache would
+ * drop them before their step. */
+static int64_t count_steps_ahead(const struct samples *samples, uint64_t memory_bytes)
+{
+    uint64_t batch = (uint64_t)samples->config->batch, block_rows = samples->plan.block_rows;
+    uint64_t excess = (block_rows + reader_chunk_rows(samples->reader) - 1) / block_rows;
+    uint64_t row_bytes = reader_row_bytes(samples->reader);
+    uint64_t step_rows = smaller(batch * excess, samples->plan.rows);
+    if (!reader_reads_ahead(samples->reader) ||
+        (excess > 1 && step_rows * row_bytes > memory_bytes / 2))
+        return 0;
+    uint64_t window_rows = block_rows * samples->plan.stream_count;
+    uint64_t rows = window_rows > LEAST_ROWS_AHEAD ? window_rows : LEAST_ROWS_AHEAD;
+    rows = smaller(rows, WINDOW_BYTES / row_bytes / excess);
+    return rows > batch ? (int64_t)(rows / batch) : 1;
+}
+
 struct samples *samples_create(const struct config *config, struct reader *reader,
                                uint32_t max_rows)
 {
@@ -79,8 +98,10 @@ struct samples *samples_create(const struct config *config, struct reader *reade
     samples->runs = calloc(max_rows, sizeof *samples->runs);
     if (has_streams)
         samples->streams = streams_create(reader, plan.stream_count, plan.block_rows);
+    uint64_t memory_bytes = memory_available_bytes("");
+    samples->steps_ahead = count_steps_ahead(samples, memory_bytes);
     /* The page cache would have fewer than a quarter of the rows when they come round again. */
-    if (plan.rows * reader_row_bytes(reader) / 4 > memory_available_bytes(""))
+    if (plan.rows * reader_row_bytes(reader) / 4 > memory_bytes)
         reader_bypass_cache(reader, plan.block_rows);
     divide(samples);
     if (samples->rows && samples->numbers && samples->runs && (samples->streams || !has_streams))
@@ -106,7 +127,7 @@ const char *samples_advice(const struct samples *samples)
     if (reader_is_cached(samples->reader) || samples->config->data.shuffle == SHUFFLE_BLOCKS ||
         fit_block_rows(samples->reader, samples->plan.rows, samples->plan.stream_count) < 2)
         return NULL;
-    if (!reader_reads_ahead(samples->reader))
+    if (!reader_reads_ahead(samples->reader) || reader_chunk_rows(samples->reader) > 1)
         return "single rows of large chunked data are slow to read: add shuffle: blocks to data "
                "in the config, or use h5repack -l CONTI";
     return bytes <= memory_available_bytes("")
@@ -150,16 +171,6 @@ static size_t list_runs(struct samples *samples, uint32_t count, bool is_midway)
     return run_count;
 }
 
-/* The disk works one window ahead of the step. */
-static int64_t count_steps_ahead(const struct samples *samples)
-{
-    uint64_t batch = (uint64_t)samples->config->batch;
-    uint64_t window_rows = samples->plan.block_rows * samples->plan.stream_count;
-    uint64_t rows = window_rows > LEAST_ROWS_AHEAD ? window_rows : LEAST_ROWS_AHEAD;
-    rows = smaller(rows, WINDOW_BYTES / reader_row_bytes(samples->reader));
-    return rows > batch ? (int64_t)(rows / batch) : 1;
-}
-
 /* Returns whether a step takes the first row of some stream in a pass over the data. */
 static bool begins_streams(const struct samples *samples, int64_t step)
 {
@@ -171,9 +182,9 @@ void samples_read_ahead(struct samples *samples, const struct onward_role *role)
 {
     if (role->changed && samples->streams)
         streams_clear(samples->streams);
-    if (!reader_reads_ahead(samples->reader))
+    if (samples->steps_ahead == 0)
         return;
-    int64_t end = role->step + 1 + count_steps_ahead(samples);
+    int64_t end = role->step + 1 + samples->steps_ahead;
     int64_t entered = role->step + (int64_t)samples->plan.stream_count / samples->config->batch;
     for (int64_t step = role->changed ? role->step : samples->fetched_step; step < end; step++) {
         bool is_midway = (role->changed && step < entered) || begins_streams(samples, step);
@@ -201,7 +212,8 @@ int samples_read_held(struct samples *samples, uint64_t first, uint32_t count,
     for (uint32_t i = 0; i < count; i++)
         samples->rows[i] = shuffle_at(&samples->division, samples->first_held + first + i);
     /* A disk serves many requests at once faster than one after the other. */
-    reader_expect(samples->reader, samples->runs, list_runs(samples, count, false), false);
+    if (samples->steps_ahead > 0)
+        reader_expect(samples->reader, samples->runs, list_runs(samples, count, false), false);
     return reader_rows_at(samples->reader, samples->rows, count, network_input(network),
                           network_labels(network), error);
 }

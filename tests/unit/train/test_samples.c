@@ -166,6 +166,29 @@ START_TEST(rows_are_fetched_steps_before_they_are_read)
 }
 END_TEST
 
+static size_t count_fetched_bytes(void)
+{
+    size_t count = 0;
+    for (size_t at = 0; at < FILE_BYTES; at++)
+        count += times_fetched[at] > 0;
+    return count;
+}
+
+/* test_reader_chunks.c checks which bytes these are. */
+START_TEST(chunks_are_fetched_before_the_first_step)
+{
+    config.data.shuffle = _i;
+    struct reader *reader = open_data(COMPRESSED, 0);
+    struct samples *samples = samples_create(&config, reader, HELD);
+    samples_read_ahead(samples, &(struct onward_role){.count = 1, .changed = true});
+    for (int tries = 0; count_fetched_bytes() == 0 && tries < 1000; tries++)
+        sleep_ns(20000000);
+    ck_assert_uint_gt(count_fetched_bytes(), 0);
+    samples_destroy(samples);
+    reader_close(reader);
+}
+END_TEST
+
 START_TEST(single_rows_of_chunked_data_bring_advice)
 {
     struct reader *reader = open_data((enum layout)_i, 0);
@@ -211,6 +234,7 @@ int main(void)
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_add_loop_test(cases, the_file_gives_each_row_once_as_the_cache_does, 0, 2 * LAYOUT_COUNT);
     tcase_add_loop_test(cases, rows_are_fetched_steps_before_they_are_read, 0, 2);
+    tcase_add_loop_test(cases, chunks_are_fetched_before_the_first_step, 0, 2);
     tcase_add_loop_test(cases, single_rows_of_chunked_data_bring_advice, 0, LAYOUT_COUNT);
     tcase_add_test(cases, blocks_and_streams_of_any_size_give_an_order);
     suite_add_tcase(suite, cases);

@@ -34,6 +34,12 @@ bool reader_reads_ahead(const struct reader *reader)
     return !reader_is_cached(reader);
 }
 
+uint64_t reader_chunk_rows(const struct reader *reader)
+{
+    (void)reader;
+    return 1;
+}
+
 void reader_expect(struct reader *reader, const struct reader_run *runs, size_t count,
                    bool is_in_order)
 {
