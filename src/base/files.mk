@@ -14,6 +14,7 @@ libbase_la_SOURCES = \
 	src/base/heart.h \
 	src/base/inject.c \
 	src/base/inject.h \
+	src/base/match.h \
 	src/base/memory.c \
 	src/base/memory.h \
 	src/base/pages.c \

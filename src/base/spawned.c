@@ -10,17 +10,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "match.h"
+
 extern char **environ;
 
-static const char *const of_one_process[] = {"PMIX_", "PMI_", "PRTE_", "OMPI_",
-                                             SPAWNED_VARIABLE "="};
+static const char *const of_one_process[] = {
+    "PMIX_", "PMI_", "PRTE_", "OMPI_", SPAWNED_VARIABLE "=", NULL};
 
 static bool is_handed_down(const char *entry)
 {
-    for (size_t i = 0; i < sizeof of_one_process / sizeof *of_one_process; i++)
-        if (!strncmp(entry, of_one_process[i], strlen(of_one_process[i])))
-            return false;
-    return !strchr(entry, '\n');
+    return !begins_with_any(entry, of_one_process) && !strchr(entry, '\n');
 }
 
 static void name_process_file(const char *path, char name[PATH_MAX])
@@ -70,7 +69,7 @@ bool spawned_take_environment(const char *prefix)
     size_t room = 0;
     ssize_t length;
     while (file && (length = getline(&line, &room, file)) > 0)
-        if (!strncmp(line, prefix, strlen(prefix)))
+        if (begins_with(line, prefix))
             /* An unreadable variable is skipped; the code that needs it reports it as missing. */
             set_variable(line, (size_t)length);
     free(line);

@@ -10,6 +10,7 @@
 #include "commands.h"
 #include "farm.h"
 #include "file.h"
+#include "match.h"
 
 enum { MAX_WORDS = 1024, NUMBER_BYTES = 48, RUN_BYTES = 4000 };
 
@@ -80,11 +81,8 @@ static bool is_builtin(const char *word)
         "getopts", "hash",     "if",     "jobs",   "kill",   "local",   "printf",  "pwd",
         "read",    "readonly", "return", "set",    "shift",  "source",  "test",    "then",
         "time",    "times",    "trap",   "type",   "ulimit", "umask",   "unalias", "unset",
-        "until",   "wait",     "while"};
-    for (size_t i = 0; i < sizeof builtins / sizeof *builtins; i++)
-        if (strcmp(word, builtins[i]) == 0)
-            return true;
-    return false;
+        "until",   "wait",     "while",  NULL};
+    return is_one_of(word, builtins);
 }
 
 bool farm_split(char *command, char **words, int max)

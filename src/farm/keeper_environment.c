@@ -4,21 +4,17 @@
 #include <unistd.h>
 
 #include "keeper.h"
+#include "match.h"
 
 /* MPI's variables are removed, or an MPI program among the commands would act as the worker. Of
  * onward's variables, only those that identify the task's processes stay. */
 static bool is_handed_on(const char *variable)
 {
     static const char *const ours[] = {
-        "OMPI_", "PMIX_", "PRTE_", "PMI_", "ONWARD_", "UCX_MEM_EVENTS=", "HWLOC_PLUGINS_PATH="};
-    static const char *const marks[] = {"ONWARD_TASK=", "ONWARD_DIR=", "ONWARD_INCARNATION="};
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
-        if (strncmp(variable, marks[i], strlen(marks[i])) == 0)
-            return true;
-    for (size_t i = 0; i < sizeof ours / sizeof *ours; i++)
-        if (strncmp(variable, ours[i], strlen(ours[i])) == 0)
-            return false;
-    return true;
+        "OMPI_", "PMIX_", "PRTE_", "PMI_", "ONWARD_", "UCX_MEM_EVENTS=", "HWLOC_PLUGINS_PATH=",
+        NULL};
+    static const char *const marks[] = {"ONWARD_TASK=", "ONWARD_DIR=", "ONWARD_INCARNATION=", NULL};
+    return begins_with_any(variable, marks) || !begins_with_any(variable, ours);
 }
 
 /* Whether one of our variables overrides this inherited one. getenv() would find only the first. */

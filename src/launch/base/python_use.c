@@ -9,19 +9,14 @@
 #include <unistd.h>
 
 #include "find.h"
+#include "match.h"
 #include "python_imports.h"
 
 enum { MAX_LINE_BYTES = 4096 };
 
 static bool names_python(const char *first_line)
 {
-    return strncmp(first_line, "#!", 2) == 0 && strstr(first_line, "python");
-}
-
-static bool ends_in_py(const char *path)
-{
-    size_t length = strlen(path);
-    return length > 3 && strcmp(path + length - 3, ".py") == 0;
+    return begins_with(first_line, "#!") && strstr(first_line, "python");
 }
 
 enum finding { NO_PYTHON, PYTHON, PYTHON_WITH_ONWARD };
@@ -34,7 +29,7 @@ static enum finding look_at(const char *path, bool is_module)
     FILE *file = stat(path, &status) == 0 && S_ISREG(status.st_mode) ? fopen(path, "re") : NULL;
     if (!file)
         return NO_PYTHON;
-    if (ends_in_py(path) || (fgets(line, sizeof line, file) && names_python(line)))
+    if (ends_with(path, ".py") || (fgets(line, sizeof line, file) && names_python(line)))
         found = python_imports_onward(path, is_module) ? PYTHON_WITH_ONWARD : PYTHON;
     fclose(file);
     return found;

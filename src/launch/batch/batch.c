@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "find.h"
+#include "match.h"
 
 static const struct batch_system *const systems[] = {&slurm_batch, &pbs_batch, &lsf_batch};
 
@@ -68,12 +69,9 @@ int batch_place(const char *helper, bool by_cpus, char **hosts, char **agent, st
 bool batch_reaches(const char *agent)
 {
     const struct batch_system *system = batch_now();
-    size_t length = strlen(agent), word = sizeof reach_word - 1;
     if (!system)
         return false;
-    if (system->agent)
-        return !strcmp(agent, system->agent);
-    return length > word && !strcmp(agent + length - word, reach_word);
+    return system->agent ? !strcmp(agent, system->agent) : ends_with(agent, reach_word);
 }
 
 void batch_record_task(const struct rundir *rundir)

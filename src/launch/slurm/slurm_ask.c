@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "ask.h"
+#include "match.h"
 #include "say.h"
 #include "slurm.h"
 
@@ -20,11 +21,8 @@ static const double query_limit_s = 15;
  * retried. */
 static const double requeue_limit_s = 180, requeue_again_s = 86400, longest_pause_s = 30;
 
-static bool is_setting(const char *variable)
-{
-    return !strncmp(variable, "SQUEUE_", 7) || !strncmp(variable, "SINFO_", 6) ||
-           !strncmp(variable, "SLURM_TIME_FORMAT=", 18);
-}
+/* These variables would change the output of squeue and sinfo. */
+static const char *const settings[] = {"SQUEUE_", "SINFO_", "SLURM_TIME_FORMAT=", NULL};
 
 /* Returns the environment without the user's settings for Slurm's commands, or NULL if memory runs
  * out. The caller frees the array. */
@@ -37,7 +35,7 @@ static char **plain_environment(void)
     if (!plain)
         return NULL;
     for (size_t i = 0; i < count; i++)
-        if (!is_setting(environ[i]))
+        if (!begins_with_any(environ[i], settings))
             plain[kept++] = environ[i];
     plain[kept++] = (char *)"SLURM_TIME_FORMAT=%s";
     plain[kept] = NULL;
@@ -102,15 +100,8 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error)
 }
 
 /* These errors are permanent, so a retry is useless. */
-static bool is_refusal(const char *line)
-{
-    static const char *const refusals[] = {"presently disabled", "ermission denied",
-                                           "Only batch jobs"};
-    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
-        if (strstr(line, refusals[i]))
-            return true;
-    return false;
-}
+static const char *const refusals[] = {"presently disabled", "ermission denied", "Only batch jobs",
+                                       NULL};
 
 /* Returns true if no further attempt is needed or useful. */
 static bool try_requeue(bool is_first)
@@ -127,7 +118,8 @@ static bool try_requeue(bool is_first)
         say("job %s goes back into the queue", slurm_job_name());
     if (slurm_ask(command, requeue_limit_s, &result))
         return true;
-    bool is_final = result.exit_status == ASK_NOT_EXECUTED || is_refusal(result.error_line);
+    bool is_final =
+        result.exit_status == ASK_NOT_EXECUTED || contains_any(result.error_line, refusals);
     if (is_first || is_final)
         say("scontrol requeue %s: %s%s", slurm_job_name(), result.error_line,
             is_final ? "" : "; it is asked again until Slurm agrees");

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "match.h"
 #include "quote.h"
 #include "say.h"
 #include "slurm.h"
@@ -17,14 +18,6 @@
 extern char **environ;
 
 enum { MAX_WORDS = 1024, NOT_EXECUTED = 127 };
-
-static bool begins_with_any(const char *text, const char *const *beginnings)
-{
-    for (; *beginnings; beginnings++)
-        if (!strncmp(text, *beginnings, strlen(*beginnings)))
-            return true;
-    return false;
-}
 
 /* Returns true for a job variable that srun does not pass on. Variables that describe the host or
  * process are excluded, because Slurm sets them for each step. Keys are excluded because they must
@@ -39,7 +32,7 @@ static bool is_of_job(const char *pair, bool is_joined)
         "SLURM_CPU_BIND",      "SLURM_MEM_BIND",      "SLURM_SCRIPT_CONTEXT=",
         "SLURM_JWT=",          "SLURM_SACK",          NULL};
     static const char *const of_one_job[] = {"SLURM_JOB", "SLURM_NODELIST=", "SLURM_NNODES=", NULL};
-    return !strncmp(pair, "SLURM_", 6) && !begins_with_any(pair, others) &&
+    return begins_with(pair, "SLURM_") && !begins_with_any(pair, others) &&
            !(is_joined && begins_with_any(pair, of_one_job));
 }
 

@@ -15,6 +15,7 @@
 #include "batch.h"
 #include "find.h"
 #include "join_check.h"
+#include "match.h"
 #include "options.h"
 #include "quick.h"
 #include "quote.h"
@@ -27,7 +28,7 @@
 enum { MAX_SUBMIT_WORDS = 8 };
 
 static const double submit_limit_s = 60;
-static const char *const launching[] = {"train", "run", "farm", "gang", "resume"};
+static const char *const launching[] = {"train", "run", "farm", "gang", "resume", NULL};
 
 struct submit_input {
     const struct batch_system *system;
@@ -57,14 +58,6 @@ static const struct argp submit_argp = {
         "preemption, or that lends its nodes to a running task, and submits it. Where there is "
         "no sbatch, the script is one for PBS or LSF, and the options are those of qsub or bsub.",
 };
-
-static bool is_launching(const char *verb)
-{
-    for (size_t i = 0; i < sizeof launching / sizeof *launching; i++)
-        if (!strcmp(launching[i], verb))
-            return true;
-    return false;
-}
 
 /* Returns the value of the option argv[*i], and advances *i to that value. */
 static const char *take_value(int argc, char **argv, int *i)
@@ -115,7 +108,7 @@ static void read_input(int argc, char **argv, struct submit_input *input)
     if (!input->join.task && input->word_count < 1)
         options_refuse("submit: expected -- and what to run, as in `onward submit -N 4 -- train "
                        "mnist.yaml'");
-    if (!input->join.task && !is_launching(input->words[0]))
+    if (!input->join.task && !is_one_of(input->words[0], launching))
         options_refuse("submit: %s: expected train, run, farm, gang or resume behind --",
                        input->words[0]);
 }

@@ -9,11 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "match.h"
+
 enum { DASHES = 74 };
 
-static const char *const block_words[] = {"prterun", "mpirun",   "PRTE",        "PRRTE",   "PMIx",
-                                          "PMIX",    "Open MPI", "MPI_ABORT",   "MPI job", "prted",
-                                          "orterun", "orted",    "Primary job "};
+static const char *const block_words[] = {"prterun", "mpirun",   "PRTE",         "PRRTE",   "PMIx",
+                                          "PMIX",    "Open MPI", "MPI_ABORT",    "MPI job", "prted",
+                                          "orterun", "orted",    "Primary job ", NULL};
 static const char *const line_words[] = {"PRTE",
                                          "PMIX",
                                          "PMIx",
@@ -31,7 +33,8 @@ static const char *const line_words[] = {"PRTE",
                                          "revoke",
                                          "plm:ssh:",
                                          "Calling MPI_Cancel",
-                                         "pmix_ptl_base:"};
+                                         "pmix_ptl_base:",
+                                         NULL};
 static const char *const line_beginnings[] = {"PRTE has lost communication",
                                               "[warn] Epoll ",
                                               "prterun:",
@@ -39,15 +42,8 @@ static const char *const line_beginnings[] = {"PRTE has lost communication",
                                               "prterun noticed",
                                               "prted:",
                                               "NBC_Progress: an error",
-                                              "LAUNCHER JOB OBJECT NOT FOUND"};
-
-static bool contains_any(const char *text, const char *const *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strstr(text, words[i]))
-            return true;
-    return false;
-}
+                                              "LAUNCHER JOB OBJECT NOT FOUND",
+                                              NULL};
 
 static bool is_dashed(const char *line, size_t bytes)
 {
@@ -57,16 +53,14 @@ static bool is_dashed(const char *line, size_t bytes)
 /* line ends with a NUL. */
 static bool is_noise(const char *line)
 {
-    for (size_t i = 0; i < sizeof line_beginnings / sizeof *line_beginnings; i++)
-        if (!strncmp(line, line_beginnings[i], strlen(line_beginnings[i])))
-            return true;
+    if (begins_with_any(line, line_beginnings))
+        return true;
     /* Open MPI 6 prints this message without the [host:pid] prefix. */
     if (strstr(line, " sent help message help-"))
         return true;
     const char *close = line[0] == '[' ? strchr(line, ']') : NULL;
     const char *colon = close ? strchr(line, ':') : NULL;
-    return colon && colon < close &&
-           contains_any(close, line_words, sizeof line_words / sizeof *line_words);
+    return colon && colon < close && contains_any(close, line_words);
 }
 
 bool noise_lost_host(const char *line, char *host, size_t host_bytes)
@@ -103,7 +97,7 @@ void noise_end(struct noise *noise, void (*show)(void *context, const char *text
 static void close_block(struct noise *noise,
                         void (*show)(void *context, const char *text, size_t bytes), void *context)
 {
-    if (!contains_any(noise->block, block_words, sizeof block_words / sizeof *block_words))
+    if (!contains_any(noise->block, block_words))
         noise_end(noise, show, context);
     noise->block_bytes = 0;
 }

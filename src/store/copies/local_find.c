@@ -14,6 +14,7 @@
 #include "background.h"
 #include "file.h"
 #include "local_internal.h"
+#include "match.h"
 
 enum { MAX_FILES = 65536, MAX_COPIES = 3, COMPARED_BYTES = 1 << 20 };
 
@@ -58,10 +59,8 @@ int local_walk(const struct local_id *id, const char *suffix,
         return errno;
     const struct dirent *entry = NULL;
     for (int i = 0; i < MAX_FILES && (entry = file_next_entry(list)) != NULL; i++) {
-        size_t length = strlen(entry->d_name), end = strlen(suffix);
-        if (length <= end || strcmp(entry->d_name + length - end, suffix) != 0)
-            continue;
-        if (file_join(path, sizeof path, directory, entry->d_name, NULL) == ONWARD_OK &&
+        if (ends_with(entry->d_name, suffix) &&
+            file_join(path, sizeof path, directory, entry->d_name, NULL) == ONWARD_OK &&
             !visit(context, path))
             break;
     }

@@ -15,6 +15,7 @@
 
 #include "file.h"
 #include "local_internal.h"
+#include "match.h"
 #include "process.h"
 #include "rundir.h"
 #include "rundir_completion.h"
@@ -111,14 +112,14 @@ static bool is_in_use(const char *directory)
 static bool is_stray(const char *user, const char *name, char *directory)
 {
     char link[PATH_MAX], home[PATH_MAX], task[LOCAL_TASK_BYTES], *end;
-    size_t length = strlen(name), suffix = strlen(LOCAL_HOME_SUFFIX);
-    if (length <= suffix || strcmp(name + length - suffix, LOCAL_HOME_SUFFIX) != 0 ||
+    size_t suffix = strlen(LOCAL_HOME_SUFFIX);
+    if (!ends_with(name, LOCAL_HOME_SUFFIX) ||
         file_join(link, sizeof link, user, name, NULL) != ONWARD_OK)
         return false;
     snprintf(directory, PATH_MAX, "%.*s", (int)(strlen(link) - suffix), link);
     ssize_t size = readlink(link, home, sizeof home - 1);
     const char *dot = strrchr(directory, '.');
-    length = dot ? (size_t)(dot - strrchr(directory, '/')) - 1 : 0;
+    size_t length = dot ? (size_t)(dot - strrchr(directory, '/')) - 1 : 0;
     if (size <= 0 || length == 0 || length >= sizeof task)
         return false;
     home[size] = '\0';

@@ -10,21 +10,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "match.h"
 #include "rundir_internal.h"
 
 enum { KEPT_LIMIT_BYTES = 1 << 18 };
 
-static bool is_event(const char *event)
-{
-    static const char *const events[] = {"start",   "registered", "epoch",   "lost",     "joined",
-                                         "drained", "spawned",    "restore", "leave",    "relaunch",
-                                         "request", "checkpoint", "warning", "complete", "failed",
-                                         "stopped", "ended"};
-    for (size_t i = 0; i < sizeof events / sizeof *events; i++)
-        if (!strcmp(event, events[i]))
-            return true;
-    return false;
-}
+static const char *const event_names[] = {
+    "start",   "registered", "epoch",  "lost",     "joined",  "drained",
+    "spawned", "restore",    "leave",  "relaunch", "request", "checkpoint",
+    "warning", "complete",   "failed", "stopped",  "ended",   NULL};
 
 static int open_events(struct rundir *rundir, struct error *error)
 {
@@ -136,7 +130,7 @@ int rundir_write_kept(struct rundir *rundir, struct error *error)
 int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
                  json_t *extra, struct error *error)
 {
-    if (!is_event(event))
+    if (!is_one_of(event, event_names))
         return error_set(error, ONWARD_ERR_ARGUMENT, "event \"%s\": not one of the documented",
                          event);
     char *line = make_line(rundir, event, epoch, step, extra);

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "match.h"
 #include "rundir_internal.h"
 #include "rundir_request.h"
 
@@ -17,15 +18,8 @@
 
 enum { MAX_COUNT = 1 << 20 }; /* the most workers that a request may ask for */
 
-static bool is_request(const char *request)
-{
-    static const char *const requests[] = {"checkpoint", "stop",    "restart", "scale",
-                                           "drain",      "undrain", "hosts"};
-    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++)
-        if (!strcmp(request, requests[i]))
-            return true;
-    return false;
-}
+static const char *const request_names[] = {"checkpoint", "stop",    "restart", "scale",
+                                            "drain",      "undrain", "hosts",   NULL};
 
 static void name_request(struct run_request *request)
 {
@@ -54,7 +48,7 @@ static void name_asker(struct run_request *request)
 int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error)
 {
     char path[PATH_MAX], name[96];
-    if (!is_request(request->request))
+    if (!is_one_of(request->request, request_names))
         return error_set(
             error, ONWARD_ERR_ARGUMENT,
             "request \"%s\": expected checkpoint, stop, restart, scale, drain, undrain or hosts",
@@ -97,9 +91,8 @@ static int find_oldest(const char *directory, char *name, size_t name_bytes, str
                                : error_set_errno(error, ONWARD_ERR_IO, errno, "%s", directory);
     const struct dirent *entry;
     while ((entry = file_next_entry(requests)) != NULL) {
-        size_t length = strlen(entry->d_name), suffix = strlen(SUFFIX);
-        if (entry->d_name[0] == '.' || length <= suffix || length >= name_bytes ||
-            strcmp(entry->d_name + length - suffix, SUFFIX) != 0)
+        size_t length = strlen(entry->d_name);
+        if (entry->d_name[0] == '.' || length >= name_bytes || !ends_with(entry->d_name, SUFFIX))
             continue;
         if (!name[0] || strcmp(entry->d_name, name) < 0)
             memcpy(name, entry->d_name, length + 1);
@@ -123,7 +116,7 @@ static const char *decode_request(json_t *root, const char *task, struct run_req
                "\"host\", \"hosts\" and \"by\" as texts";
     if (strcmp(meant, task) != 0)
         return "\"task\" to be this task";
-    if (!is_request(what))
+    if (!is_one_of(what, request_names))
         return "\"request\" to be checkpoint, stop, restart, scale, drain, undrain or hosts";
     if (count < 0 || count > MAX_COUNT || member < 0 || member > UINT32_MAX)
         return "\"count\" of 0 to 1048576 and \"member\" of at least 0";
