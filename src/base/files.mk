@@ -10,6 +10,7 @@ libbase_la_SOURCES = \
 	src/base/clock.h \
 	src/base/error.c \
 	src/base/error.h \
+	src/base/grow.h \
 	src/base/heart.c \
 	src/base/heart.h \
 	src/base/inject.c \

@@ -6,6 +6,7 @@
 
 #include "farm_reader.h"
 #include "farm_rows.h"
+#include "grow.h"
 
 enum { MAX_GROUPS = 64 };
 
@@ -16,7 +17,7 @@ struct group {
     uint32_t length; /* the positions to visit; exceeds `count` if the group wraps around */
     bool is_linked;  /* the group advances together with the previous group */
     char **lines;    /* owns the values if they come from a file; otherwise NULL */
-    uint32_t line_count, room;
+    uint32_t line_count;
 };
 
 bool farm_input_mark(const char *word, bool *of_files, bool *is_linked)
@@ -47,15 +48,11 @@ static int read_file(const struct farm_input *input, struct farm_rows *rows, str
 
 static int add_line(struct group *group, const char *line, struct error *error)
 {
-    if (group->line_count == group->room) {
-        uint32_t room = 2 * group->room + 64;
-        char **lines = realloc(group->lines, room * sizeof *lines);
-        if (!lines)
-            return error_set(error, ONWARD_ERR_MEMORY, "values: out of memory");
-        group->lines = lines;
-        group->values = lines;
-        group->room = room;
-    }
+    char **lines = grow_by_one(group->lines, group->line_count, sizeof *lines);
+    if (!lines)
+        return error_set(error, ONWARD_ERR_MEMORY, "values: out of memory");
+    group->lines = lines;
+    group->values = lines;
     char *copy = strdup(line);
     if (!copy)
         return error_set(error, ONWARD_ERR_MEMORY, "values: out of memory");

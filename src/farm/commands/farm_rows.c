@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "farm_template.h"
+#include "grow.h"
 
 /* GATHERED_BYTES limits the values of one command. The limit leaves room for the values to appear
  * twice and to be quoted. */
@@ -20,7 +21,7 @@ enum { WHERE_BYTES = 300, GATHERED_BYTES = 30000 };
 struct kept {
     struct farm_text text;
     const char **values;
-    uint32_t count, room;
+    uint32_t count;
 };
 
 struct farm_rows {
@@ -37,14 +38,10 @@ struct farm_rows {
 
 static int keep(struct kept *kept, const char *value, size_t length, struct error *error)
 {
-    if (kept->count == kept->room) {
-        uint32_t room = 2 * kept->room + 16;
-        const char **grown = realloc(kept->values, room * sizeof *grown);
-        if (!grown)
-            return error_set(error, ONWARD_ERR_MEMORY, "values of a command: out of memory");
-        kept->values = grown;
-        kept->room = room;
-    }
+    const char **grown = grow_by_one(kept->values, kept->count, sizeof *grown);
+    if (!grown)
+        return error_set(error, ONWARD_ERR_MEMORY, "values of a command: out of memory");
+    kept->values = grown;
     kept->count++;
     int code = farm_text_add(&kept->text, value, length, error);
     return code == ONWARD_OK ? farm_text_add(&kept->text, "", 1, error) : code;

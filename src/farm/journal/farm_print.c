@@ -17,6 +17,7 @@
 #include "commands.h"
 #include "farm_template.h"
 #include "file.h"
+#include "grow.h"
 #include "journal_tally.h"
 
 enum { KINDS = 2, PIECE_BYTES = 1 << 16, PIPE_BYTES = 4096, TAG_BYTES = 1024 };
@@ -44,7 +45,7 @@ struct farm_print {
     struct journal_tally tally;
     bool *is_skipped; /* for each command: it was printed before `resume --failed` */
     uint32_t *ended;  /* the commands in the order they ended; unused with in_order */
-    uint32_t ended_count, ended_room;
+    uint32_t ended_count;
     uint64_t joined[KINDS]; /* where the outputs of the next command begin in the joined files */
     uint32_t place, kind;
     uint64_t from, landed; /* landed: bytes of the next piece that are printed already */
@@ -182,14 +183,10 @@ void farm_print_destroy(struct farm_print *print)
 
 static void add_ended(struct farm_print *print, uint32_t subtask)
 {
-    if (print->ended_count == print->ended_room) {
-        uint32_t room = 2 * print->ended_room + 1024;
-        uint32_t *ended = realloc(print->ended, room * sizeof *ended);
-        if (!ended)
-            return; /* the command's output stays in logs/ */
-        print->ended = ended;
-        print->ended_room = room;
-    }
+    uint32_t *ended = grow_by_one(print->ended, print->ended_count, sizeof *ended);
+    if (!ended)
+        return; /* the command's output stays in logs/ */
+    print->ended = ended;
     print->ended[print->ended_count++] = subtask;
 }
 

@@ -28,7 +28,7 @@ bool checkpoint_mark_is_void(const char *run, int64_t step);
 
 struct step_list {
     int64_t *steps; /* newest first */
-    size_t count, capacity;
+    size_t count;
 };
 /* Lists the steps N for which RUN/ckpt has a file "step-N" + ending. A missing directory gives an
  * empty list. The caller frees list->steps. */

@@ -13,6 +13,7 @@
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
 #include "file.h"
+#include "grow.h"
 #include "h5.h"
 
 bool checkpoint_parse_name(const char *name, const char *ending, int64_t *step)
@@ -33,14 +34,10 @@ bool checkpoint_parse_name(const char *name, const char *ending, int64_t *step)
 
 static int add_step(struct step_list *list, int64_t step, struct error *error)
 {
-    if (list->count == list->capacity) {
-        size_t capacity = list->capacity ? 2 * list->capacity : 32;
-        int64_t *grown = realloc(list->steps, capacity * sizeof *grown);
-        if (!grown)
-            return error_set(error, ONWARD_ERR_MEMORY, "out of memory to list checkpoints");
-        list->steps = grown;
-        list->capacity = capacity;
-    }
+    int64_t *grown = grow_by_one(list->steps, list->count, sizeof *grown);
+    if (!grown)
+        return error_set(error, ONWARD_ERR_MEMORY, "out of memory to list checkpoints");
+    list->steps = grown;
     list->steps[list->count++] = step;
     return ONWARD_OK;
 }

@@ -12,6 +12,7 @@
 
 #include "checkpoint_internal.h"
 #include "file.h"
+#include "grow.h"
 #include "h5.h"
 #include "image.h"
 #include "local_internal.h"
@@ -128,7 +129,7 @@ static const char *name_of(const char *path)
 
 struct listing {
     struct copy_id *list;
-    uint32_t count, room;
+    uint32_t count;
     bool failed;
 };
 
@@ -138,16 +139,11 @@ static bool add(void *context, const char *path)
     struct copy_id id;
     if (!copy_parse_name(name_of(path), &id))
         return true;
-    if (listing->count == listing->room) {
-        uint32_t room = listing->room ? 2 * listing->room : 64;
-        struct copy_id *grown = realloc(listing->list, room * sizeof *grown);
-        if (!grown) {
-            listing->failed = true;
-            return false;
-        }
-        listing->list = grown;
-        listing->room = room;
-    }
+    struct copy_id *grown = grow_by_one(listing->list, listing->count, sizeof *grown);
+    listing->failed = !grown;
+    if (!grown)
+        return false;
+    listing->list = grown;
     listing->list[listing->count++] = id;
     return true;
 }

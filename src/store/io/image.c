@@ -16,6 +16,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "grow.h"
 #include "h5.h"
 #include "h5_driver.h"
 #include "hash.h"
@@ -67,19 +68,16 @@ void image_close(struct image *image)
     image->memory_fd = -1;
     free(image->regions);
     image->regions = NULL;
-    image->region_count = image->region_capacity = 0;
+    image->region_count = 0;
 }
 
 static int add_region(struct image *image, struct image_region region, struct error *error)
 {
-    if (image->region_count == image->region_capacity) {
-        uint32_t capacity = image->region_capacity ? 2 * image->region_capacity : 16;
-        struct image_region *grown = realloc(image->regions, capacity * sizeof *grown);
-        if (!grown)
-            return error_set(error, ONWARD_ERR_MEMORY, "out of memory for %u datasets", capacity);
-        image->regions = grown;
-        image->region_capacity = capacity;
-    }
+    struct image_region *grown = grow_by_one(image->regions, image->region_count, sizeof *grown);
+    if (!grown)
+        return error_set(error, ONWARD_ERR_MEMORY, "out of memory for %u datasets",
+                         image->region_count + 1);
+    image->regions = grown;
     image->regions[image->region_count++] = region;
     return ONWARD_OK;
 }

@@ -45,7 +45,7 @@ struct image {
     const struct fence *fence;    /* checked before the rename; may be NULL */
     bool is_behind;               /* saved in the background, with pauses for the workers */
     struct image_region *regions; /* in order of offset once laid out */
-    uint32_t region_count, region_capacity;
+    uint32_t region_count;
 };
 
 /* These begin an image; on failure there is nothing to close. To save memory, image_open_in uses an
