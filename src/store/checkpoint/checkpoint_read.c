@@ -337,7 +337,7 @@ static int hash_array(const char *run, const struct checkpoint_master *master, u
     int code = slab_cut(&whole, array->ndims, array->dims,
                         SUM_PIECE_BYTES / h5_type_bytes(array->type), hash_piece, &hashing);
     free(array->data);
-    image_sum_text(hash, sum);
+    hash_text(XXH3_128bits_digest(hash), sum);
     return code;
 }
 
@@ -347,7 +347,7 @@ static int hash_all(const char *run, const struct checkpoint_master *master,
                     void (*line)(void *context, const char *sum, const char *name), void *context,
                     struct error *error)
 {
-    char sum[IMAGE_SUM_BYTES];
+    char sum[HASH_TEXT_BYTES];
     XXH3_128bits_reset(hashes[1]);
     for (uint32_t i = 0; i < master->array_count; i++) {
         const struct checkpoint_array *array = &master->arrays[i];
@@ -358,7 +358,7 @@ static int hash_all(const char *run, const struct checkpoint_master *master,
         XXH3_128bits_update(hashes[1], sum, sizeof sum);
         line(context, sum, array->name);
     }
-    image_sum_text(hashes[1], sum);
+    hash_text(XXH3_128bits_digest(hashes[1]), sum);
     line(context, sum, NULL);
     return ONWARD_OK;
 }

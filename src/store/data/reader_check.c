@@ -14,7 +14,8 @@ static const uint64_t most_checked_bytes = (uint64_t)4 << 30, most_summed_bytes 
 /* A value this large may be a fill value that stands for missing data. */
 static const float large_value = 1e18F;
 
-const void *reader_get_rows(const struct reader *reader, uint64_t first, uint64_t count, void *room,
+/* Returns stored rows of x, either from the cache or read into `room`. Returns NULL on failure. */
+static const void *get_rows(const struct reader *reader, uint64_t first, uint64_t count, void *room,
                             struct error *error)
 {
     if (reader->x_cache)
@@ -84,7 +85,7 @@ int reader_check_values(struct reader *reader, struct error *error)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", reader->where);
     for (uint64_t first = 0; first < rows && code == ONWARD_OK; first += piece) {
         uint64_t count = rows - first < piece ? rows - first : piece;
-        const float *x = reader_get_rows(reader, first, count, room, error);
+        const float *x = get_rows(reader, first, count, room, error);
         uint64_t bad = x ? find_bad(reader, x, count * reader->features) : 0;
         if (!x)
             code = error ? error->code : ONWARD_ERR_IO;
@@ -104,7 +105,7 @@ static int sum_rows(const struct reader *reader, XXH3_state_t *state, uint64_t p
     for (uint64_t i = 0; i < pieces; i += stride) {
         uint64_t first = i * piece;
         uint64_t count = reader->rows - first < piece ? reader->rows - first : piece;
-        const void *x = reader_get_rows(reader, first, count, room, error);
+        const void *x = get_rows(reader, first, count, room, error);
         if (!x)
             return error ? error->code : ONWARD_ERR_IO;
         XXH3_128bits_update(state, x, count * reader->row_bytes);
@@ -130,11 +131,8 @@ int reader_sum(struct reader *reader, char sum[READER_SUM_BYTES], struct error *
         XXH3_128bits_reset(state);
         code = sum_rows(reader, state, piece, room, error);
     }
-    if (code == ONWARD_OK) {
-        XXH128_hash_t digest = XXH3_128bits_digest(state);
-        snprintf(sum, READER_SUM_BYTES, "%016" PRIx64 "%016" PRIx64, (uint64_t)digest.high64,
-                 (uint64_t)digest.low64);
-    }
+    if (code == ONWARD_OK)
+        hash_text(XXH3_128bits_digest(state), sum);
     XXH3_freeState(state);
     free(room);
     return code;

@@ -57,8 +57,4 @@ __attribute__((always_inline)) static inline void reader_prefetch(const struct r
         __builtin_prefetch(stored + at);
 }
 
-/* Returns stored rows of x, either from the cache or read into `room`. Returns NULL on failure. */
-const void *reader_get_rows(const struct reader *reader, uint64_t first, uint64_t count, void *room,
-                            struct error *error);
-
 #endif

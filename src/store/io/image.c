@@ -277,13 +277,6 @@ static int pass_file(struct image *image, struct pass *pass, uint64_t bytes, str
     return pass_gap(pass, image->memory_fd, at, bytes, error);
 }
 
-void image_sum_text(const struct XXH3_state_s *hash, char *sum)
-{
-    XXH128_hash_t digest = XXH3_128bits_digest(hash);
-    snprintf(sum, IMAGE_SUM_BYTES, "%016" PRIx64 "%016" PRIx64, (uint64_t)digest.high64,
-             (uint64_t)digest.low64);
-}
-
 static void make_seal(char seal[IMAGE_SEAL_BYTES], uint64_t bytes, const char *sum)
 {
     memset(seal, 0, IMAGE_SEAL_BYTES);
@@ -296,8 +289,8 @@ static void make_seal(char seal[IMAGE_SEAL_BYTES], uint64_t bytes, const char *s
 
 static int write_seal(const struct pass *pass, uint64_t bytes, struct error *error)
 {
-    char seal[IMAGE_SEAL_BYTES], sum[IMAGE_SUM_BYTES];
-    image_sum_text(pass->hash, sum);
+    char seal[IMAGE_SEAL_BYTES], sum[HASH_TEXT_BYTES];
+    hash_text(XXH3_128bits_digest(pass->hash), sum);
     make_seal(seal, bytes - IMAGE_SEAL_BYTES, sum);
     return file_write_at(pass->fd, seal, sizeof seal, 0, pass->path, error);
 }
@@ -394,7 +387,7 @@ static int hash_file(int fd, const char *path, uint64_t begin, uint64_t *bytes, 
         }
     }
     if (code == ONWARD_OK)
-        image_sum_text(hash, sum);
+        hash_text(XXH3_128bits_digest(hash), sum);
     free(buffer);
     XXH3_freeState(hash);
     return code;
@@ -402,7 +395,7 @@ static int hash_file(int fd, const char *path, uint64_t begin, uint64_t *bytes, 
 
 int image_check_seal(const char *path, struct error *error)
 {
-    char seal[IMAGE_SEAL_BYTES], expected[IMAGE_SEAL_BYTES], sum[IMAGE_SUM_BYTES];
+    char seal[IMAGE_SEAL_BYTES], expected[IMAGE_SEAL_BYTES], sum[HASH_TEXT_BYTES];
     uint64_t bytes = 0, size = 0;
     int fd = -1;
     int code = file_open_plain(path, &fd, &size, error);

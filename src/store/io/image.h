@@ -20,7 +20,7 @@
 #include "error.h"
 #include "fence.h"
 
-enum { IMAGE_SEAL_BYTES = 512, IMAGE_SUM_BYTES = 33 };
+enum { IMAGE_SEAL_BYTES = 512 };
 
 /* How damage to the file is found. */
 enum image_guard {
@@ -85,9 +85,5 @@ int image_store(struct image *image, int fd, const char *path, struct error *err
 
 /* Checks a sealed file's length and checksum. Errors: CORRUPT, NOT_FOUND, IO, MEMORY. */
 int image_check_seal(const char *path, struct error *error);
-
-/* The 128-bit digest of an XXH3 state in hexadecimal, IMAGE_SUM_BYTES with its NUL. */
-struct XXH3_state_s;
-void image_sum_text(const struct XXH3_state_s *hash, char *sum);
 
 #endif

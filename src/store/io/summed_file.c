@@ -29,13 +29,6 @@ static uint64_t block_count(uint64_t bytes)
     return bytes / SUMMED_BLOCK_BYTES + (bytes % SUMMED_BLOCK_BYTES > 0);
 }
 
-static void sum_text(const void *bytes, size_t size, char *sum)
-{
-    XXH128_hash_t hash = XXH3_128bits(bytes, size);
-    snprintf(sum, SUMMED_SUM_BYTES, "%016" PRIx64 "%016" PRIx64, (uint64_t)hash.high64,
-             (uint64_t)hash.low64);
-}
-
 static void store_sum(block_sum sum, XXH128_hash_t hash)
 {
     XXH128_canonical_t canonical;
@@ -161,7 +154,7 @@ int block_sums_write(struct block_sums *sums, int fd, const char *path, uint64_t
         code = file_write_at(fd, sums->table, table_bytes, sums->bytes, path, error);
     if (code != ONWARD_OK)
         return code;
-    sum_text(sums->table, table_bytes, sum);
+    hash_text(XXH3_128bits(sums->table, table_bytes), sum);
     make_foot(foot, sums->bytes, sum);
     *bytes = sums->bytes + table_bytes + sizeof foot;
     return file_write_at(fd, foot, sizeof foot, sums->bytes + table_bytes, path, error);
@@ -202,7 +195,7 @@ static int read_table(struct summed_file *file, const char foot[SUMMED_FOOT_BYTE
     int code = file_read_at(file->fd, file->table, bytes, file->bytes, file->path, error);
     if (code != ONWARD_OK)
         return code;
-    sum_text(file->table, bytes, sum);
+    hash_text(XXH3_128bits(file->table, bytes), sum);
     make_foot(expected, file->bytes, sum);
     if (memcmp(foot, expected, sizeof expected) != 0)
         return error_set(error, ONWARD_ERR_CORRUPT,
