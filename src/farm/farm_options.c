@@ -42,21 +42,11 @@ enum {
 
 static const double max_seconds = 1e9;
 
-static void add_argument(struct farm_options *options, const char *name, char *value)
-{
-    for (uint32_t i = 0; i < options->program_count; i++)
-        if (!strcmp(options->program[i], name))
-            options_refuse("farm: %s is given twice", name);
-    options->program[options->program_count++] = (char *)name;
-    if (value)
-        options->program[options->program_count++] = value;
-}
-
 static void add_number(struct farm_options *options, const char *name, char *text, int64_t low,
                        int64_t high)
 {
     options_number(name, text, low, high);
-    add_argument(options, name, text);
+    options_pass(&options->passed, name, text);
 }
 
 /* Accepts the units of sleep(1), and hands plain seconds to onward-farm. */
@@ -68,11 +58,11 @@ static void add_seconds(struct farm_options *options, const char *name, char *te
     double number = strtod(text, &end);
     const char *unit = number > 0 && *end && !end[1] ? strchr(units, *end) : NULL;
     if (unit) {
-        text = options->numbers[options->program_count];
+        text = options->numbers[options->passed.count];
         snprintf(text, sizeof *options->numbers, "%.9g", number * unit_s[unit - units]);
     }
     options_seconds(name, text, max_seconds);
-    add_argument(options, name, text);
+    options_pass(&options->passed, name, text);
 }
 
 static uint32_t find_mark(char *const *words, uint32_t count)
@@ -212,7 +202,7 @@ static void take_joblog(struct farm_options *options, char *path)
     if (!farm_log_may_replace(path))
         options_refuse("farm: --joblog %s: is no joblog: expected a new file, or one to replace",
                        path);
-    add_argument(options, "--joblog", path);
+    options_pass(&options->passed, "--joblog", path);
 }
 
 static void take_shell(struct farm_options *options, char *shell)
@@ -221,7 +211,7 @@ static void take_shell(struct farm_options *options, char *shell)
     struct error error;
     if (find_program(shell, path, sizeof path, &error) != ONWARD_OK)
         options_refuse("farm: --shell: %s", error.text);
-    add_argument(options, "--shell", shell);
+    options_pass(&options->passed, "--shell", shell);
 }
 
 static void take_halt(struct farm_options *options, char *text)
@@ -231,7 +221,7 @@ static void take_halt(struct farm_options *options, char *text)
         options_refuse("farm: --halt %s: expected never, or soon or now, a comma, and fail=N, "
                        "success=N or done=N, N being a number or a percentage",
                        text);
-    add_argument(options, "--halt", text);
+    options_pass(&options->passed, "--halt", text);
 }
 
 /* Accepts K, M, G and T, and hands plain bytes to onward-farm. */
@@ -245,9 +235,9 @@ static void take_free_memory(struct farm_options *options, const char *text)
         options_refuse("farm: --memfree %s: expected a size, such as 500M or 2G", text);
     for (long i = unit ? unit - units + 1 : 0; i > 0; i--)
         size *= 1024;
-    char *bytes = options->numbers[options->program_count];
+    char *bytes = options->numbers[options->passed.count];
     snprintf(bytes, sizeof *options->numbers, "%.0f", size);
-    add_argument(options, "--memfree", bytes);
+    options_pass(&options->passed, "--memfree", bytes);
 }
 
 static void take_load(struct farm_options *options, char *text)
@@ -258,7 +248,7 @@ static void take_load(struct farm_options *options, char *text)
         options_refuse("farm: --load %s: expected a number of processes, or a percentage of the "
                        "cores",
                        text);
-    add_argument(options, "--load", text);
+    options_pass(&options->passed, "--load", text);
 }
 
 /* Parses an option that controls when commands start. Returns false for any other option. */
@@ -336,7 +326,7 @@ static bool parse_lines(int key, char *text, struct farm_options *options)
         take_joblog(options, text);
         return true;
     case KEY_TAG:
-        add_argument(options, "--tag", NULL);
+        options_pass(&options->passed, "--tag", NULL);
         options->input.tags = options->tags;
         return true;
     default:
@@ -367,7 +357,7 @@ static error_t parse_farm(int key, char *text, struct argp_state *state)
         add_seconds(options, "--grace", text);
         return 0;
     case 'k':
-        add_argument(options, "--keep-order", NULL);
+        options_pass(&options->passed, "--keep-order", NULL);
         return 0;
     case KEY_SHELL:
         take_shell(options, text);

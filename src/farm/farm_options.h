@@ -8,18 +8,16 @@
 #include "farm_input.h"
 #include "farm_template.h"
 #include "launch_options.h"
-
-enum { FARM_MAX_ARGUMENTS = 48 };
+#include "options.h"
 
 struct farm_options {
     struct launch_options launch;
-    char *program[FARM_MAX_ARGUMENTS]; /* arguments of onward-farm */
-    uint32_t program_count;
+    struct passed_options passed; /* to onward-farm */
     struct farm_input input;
     struct farm_text template;
     char **words;                         /* the storage of input.values; must be freed */
     bool has_arguments;                   /* a FILE or a COMMAND was read */
-    char numbers[FARM_MAX_ARGUMENTS][24]; /* room for arguments whose unit was converted */
+    char numbers[OPTIONS_MAX_PASSED][24]; /* room for arguments whose unit was converted */
     bool is_rehearsal;                    /* --dry-run */
     struct commands_writer *commands, *tags;
 };

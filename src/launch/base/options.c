@@ -138,3 +138,13 @@ bool options_word_first(int argc, char **argv, const char *const *valued)
     argv[1] = word;
     return true;
 }
+
+void options_pass(struct passed_options *passed, const char *name, char *value)
+{
+    for (uint32_t i = 0; i < passed->count; i++)
+        if (!strcmp(passed->words[i], name))
+            options_refuse("%s: %s is given twice", passed->verb, name);
+    passed->words[passed->count++] = (char *)name;
+    if (value)
+        passed->words[passed->count++] = value;
+}

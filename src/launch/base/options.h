@@ -31,4 +31,14 @@ int64_t options_number(const char *option, const char *text, int64_t low, int64_
 /* Parses a number of seconds that is above 0 and at most high. */
 double options_seconds(const char *option, const char *text, double high);
 
+/* The options that a verb hands on to the program that it launches. */
+enum { OPTIONS_MAX_PASSED = 48 };
+struct passed_options {
+    const char *verb; /* for messages */
+    char *words[OPTIONS_MAX_PASSED];
+    uint32_t count;
+};
+/* Appends an option, and its value unless that is NULL. Refuses an option that is given twice. */
+void options_pass(struct passed_options *passed, const char *name, char *value);
+
 #endif

@@ -11,6 +11,7 @@
 
 #include "event.h"
 #include "file.h"
+#include "run_file.h"
 
 enum { TEXT_BYTES = 600, RECENT_OUTAGES = 8, RECENT_KILLED = 100 };
 
@@ -189,8 +190,9 @@ static json_t *moment(int64_t time_ms, int64_t step)
     return json_pack("[I, I]", (json_int_t)time_ms, (json_int_t)step);
 }
 
-static void take(struct report_events *events, const json_t *event)
+static void take(void *context, json_t *event)
 {
+    struct report_events *events = context;
     const char *what = event_text(event, "event");
     int64_t time_ms = report_time_ms(event_text(event, "time")), step = event_number(event, "step");
     if (!strcmp(what, "start"))
@@ -218,8 +220,6 @@ static void take(struct report_events *events, const json_t *event)
 
 void report_events_read(struct report_events *events, const char *run)
 {
-    char path[PATH_MAX], *line = NULL;
-    size_t room = 0;
     *events = (struct report_events){.runs = json_array(),
                                      .outages = json_array(),
                                      .killed = json_array(),
@@ -228,18 +228,7 @@ void report_events_read(struct report_events *events, const char *run)
                                      .checkpoints = report_list_start(),
                                      .clock = report_list_start(),
                                      .warnings = report_list_start()};
-    if (file_join(path, sizeof path, run, "events.jsonl", NULL) != ONWARD_OK)
-        return;
-    FILE *file = fopen(path, "re");
-    while (file && getline(&line, &room, file) > 0) {
-        json_t *event = json_loads(line, 0, NULL);
-        if (json_is_object(event)) /* Skip truncated lines. */
-            take(events, event);
-        json_decref(event);
-    }
-    free(line);
-    if (file)
-        fclose(file);
+    run_file_read_lines(run, "events.jsonl", take, events);
 }
 
 void report_events_clear(struct report_events *events)

@@ -15,55 +15,7 @@
 #include "onward.h"
 #include "report_events.h"
 #include "result_read.h"
-
-/* Python writes NaN, Infinity and -Infinity, which are not valid JSON. Outside strings, each is
- * overwritten in place with a value that is not a number. */
-static void replace_infinite(char *line)
-{
-    bool is_text = false;
-    for (char *c = line; *c; c++) {
-        size_t length = !strncmp(c, "NaN", 3) ? 3 : !strncmp(c, "Infinity", 8) ? 8 : 0;
-        if (*c == '\\' && c[1])
-            c++;
-        else if (*c == '"')
-            is_text = !is_text;
-        else if (!is_text && length) {
-            char *begin = c > line && c[-1] == '-' ? c - 1 : c;
-            size_t room = (size_t)(c - begin) + length;
-            memset(begin, ' ', room);
-            if (room >= 4)
-                memcpy(begin, "null", 4);
-            else
-                memcpy(begin, "\"\" ", 3); /* null does not fit in the three bytes of NaN. */
-            c = begin + room - 1;
-        }
-    }
-}
-
-/* Hands each line of a file of the run directory to take. */
-static void read_lines(const char *run, const char *name, void (*take)(void *context, json_t *row),
-                       void *context)
-{
-    char path[PATH_MAX], *line = NULL;
-    size_t room = 0;
-    FILE *file =
-        file_join(path, sizeof path, run, name, NULL) == ONWARD_OK ? fopen(path, "re") : NULL;
-    while (file && getline(&line, &room, file) > 0) {
-        replace_infinite(line);
-        json_t *row = json_loads(line, 0, NULL);
-        if (json_is_object(row)) /* Skip truncated lines. */
-            take(context, row);
-        json_decref(row);
-    }
-    free(line);
-    if (file)
-        fclose(file);
-}
-
-static double number_or_nan(const json_t *value)
-{
-    return json_is_number(value) ? json_number_value(value) : NAN;
-}
+#include "run_file.h"
 
 static void take_step(void *context, json_t *row)
 {
@@ -156,11 +108,11 @@ void report_metrics_read(struct report_curves *curves, struct report_list *clock
                          bool is_trainer)
 {
     struct history history = {.clock = clock, .is_trainer = is_trainer};
-    read_lines(run, "metrics.jsonl", take_step, curves);
+    run_file_read_lines(run, "metrics.jsonl", take_step, curves);
     if (curves->count == 0) {
         read_scores(curves, run);
         history.has_scores = curves->count > 0;
         history.curves = curves;
     }
-    read_lines(run, "history.jsonl", take_moment, &history);
+    run_file_read_lines(run, "history.jsonl", take_moment, &history);
 }

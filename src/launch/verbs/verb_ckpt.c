@@ -6,6 +6,7 @@
 
 #include "checkpoint.h"
 #include "checkpoint_verb.h"
+#include "h5.h"
 #include "options.h"
 #include "say.h"
 #include "standing.h"
@@ -168,17 +169,9 @@ int ckpt_choose_step(const struct ckpt_input *input, const char *run, int64_t *s
     return code;
 }
 
-static const char *type_name(int type)
-{
-    static const char *const names[] = {
-        [ONWARD_FLOAT] = "float32", [ONWARD_DOUBLE] = "float64", [ONWARD_INT32] = "int32",
-        [ONWARD_INT64] = "int64",   [ONWARD_UINT64] = "uint64",  [ONWARD_BYTE] = "uint8"};
-    return type >= ONWARD_FLOAT && type <= ONWARD_BYTE ? names[type] : "unknown";
-}
-
 static void print_array(const struct checkpoint_array *array)
 {
-    printf("%-32s %-8s [", array->name, type_name(array->type));
+    printf("%-32s %-8s [", array->name, h5_type_name(array->type));
     for (int i = 0; i < array->ndims; i++)
         printf("%s%llu", i ? ", " : "", (unsigned long long)array->dims[i]);
     puts("]");
@@ -189,7 +182,7 @@ static json_t *array_json(const struct checkpoint_array *array)
     json_t *shape = json_array();
     for (int i = 0; i < array->ndims; i++)
         json_array_append_new(shape, json_integer((json_int_t)array->dims[i]));
-    return json_pack("{s:s, s:s, s:o}", "name", array->name, "type", type_name(array->type),
+    return json_pack("{s:s, s:s, s:o}", "name", array->name, "type", h5_type_name(array->type),
                      "shape", shape);
 }
 

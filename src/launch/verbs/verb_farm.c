@@ -27,8 +27,8 @@ static int publish(void *farm_options, const char *run, struct error *error)
 static int start_farm(struct farm_options *options)
 {
     struct task_record record = new_task(&options->launch, "farm", "farm");
-    record.arguments = options->program;
-    record.argument_count = options->program_count;
+    record.arguments = options->passed.words;
+    record.argument_count = options->passed.count;
     record.step_count = record.subtask_count = commands_added(options->commands);
     options->launch.hooks.prepare = publish;
     options->launch.hooks.prepare_context = options;
@@ -37,7 +37,7 @@ static int start_farm(struct farm_options *options)
 
 static int farm_main(int argc, char **argv)
 {
-    struct farm_options options = {.program_count = 0};
+    struct farm_options options = {.passed.verb = "farm"};
     struct error error;
     int code = commands_begin(&options.commands, &error);
     if (code == ONWARD_OK)

@@ -17,27 +17,16 @@
 #include "verb.h"
 
 enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, KEY_TEE, MAX_PER_WORKER = 256 };
-enum { OWN_ARGUMENTS = 8, MAX_GANG_RESTARTS = 1000000 };
+enum { MAX_GANG_RESTARTS = 1000000 };
 
 static const double max_seconds = 1e6;
 
 struct gang_options {
     struct launch_options launch;
-    char *own[OWN_ARGUMENTS]; /* arguments of onward-gang */
-    uint32_t own_count;
+    struct passed_options passed; /* to onward-gang */
     char **command;
     uint32_t command_count;
 };
-
-static void add_argument(struct gang_options *options, const char *name, char *value)
-{
-    for (uint32_t i = 0; i < options->own_count; i++)
-        if (!strcmp(options->own[i], name))
-            options_refuse("gang: %s is given twice", name);
-    options->own[options->own_count++] = (char *)name;
-    if (value)
-        options->own[options->own_count++] = value;
-}
 
 static error_t parse_gang(int key, char *text, struct argp_state *state)
 {
@@ -48,18 +37,18 @@ static error_t parse_gang(int key, char *text, struct argp_state *state)
         return 0;
     case KEY_PER_WORKER:
         options_number("--nproc-per-worker", text, 1, MAX_PER_WORKER);
-        add_argument(options, "--nproc-per-worker", text);
+        options_pass(&options->passed, "--nproc-per-worker", text);
         return 0;
     case KEY_RESTARTS:
         options_number("--gang-restarts", text, 0, MAX_GANG_RESTARTS);
-        add_argument(options, "--gang-restarts", text);
+        options_pass(&options->passed, "--gang-restarts", text);
         return 0;
     case KEY_GRACE:
         options_seconds("--grace", text, max_seconds);
-        add_argument(options, "--grace", text);
+        options_pass(&options->passed, "--grace", text);
         return 0;
     case KEY_TEE:
-        add_argument(options, "--tee", NULL);
+        options_pass(&options->passed, "--tee", NULL);
         return 0;
     case ARGP_KEY_ARGS:
         options->command = state->argv + state->next;
@@ -97,20 +86,20 @@ static const struct argp gang_argp = {
 
 static int gang_main(int argc, char **argv)
 {
-    struct gang_options options = {.own_count = 0};
+    struct gang_options options = {.passed.verb = "gang"};
     char path[PATH_MAX];
     struct error error;
     launch_options_init(&options.launch);
     options_parse(&gang_argp, "onward gang", argc, argv, &options);
     if (find_program(options.command[0], path, sizeof path, &error) != ONWARD_OK)
         return say_error(&error);
-    uint32_t count = options.own_count + 1 + options.command_count;
+    uint32_t count = options.passed.count + 1 + options.command_count;
     char **arguments = calloc(count, sizeof *arguments);
     if (!arguments)
         options_refuse("gang: out of memory");
-    memcpy(arguments, options.own, options.own_count * sizeof *arguments);
-    arguments[options.own_count] = (char *)"--";
-    memcpy(arguments + options.own_count + 1, options.command,
+    memcpy(arguments, options.passed.words, options.passed.count * sizeof *arguments);
+    arguments[options.passed.count] = (char *)"--";
+    memcpy(arguments + options.passed.count + 1, options.command,
            options.command_count * sizeof *arguments);
     struct task_record record = new_task(&options.launch, "gang", options.command[0]);
     record.arguments = arguments;

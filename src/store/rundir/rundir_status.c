@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "run_file.h"
 #include "rundir_internal.h"
 
 /* The scalar fields of status.json, in the file's order. INT64 and COUNT fields are required. */
@@ -107,11 +108,6 @@ int rundir_write_status(struct rundir *rundir, const struct run_status *status, 
     int code =
         rundir_write_unsynced(rundir, "status.json", rundir_encode_status(&now), &fence, error);
     return code == ONWARD_OK ? rundir_write_kept(rundir, error) : code;
-}
-
-static double number_or_nan(const json_t *value)
-{
-    return json_is_number(value) ? json_number_value(value) : NAN;
 }
 
 static void decode_metrics(json_t *metrics, struct run_status *status)
