@@ -140,20 +140,14 @@ static int put_rows(struct farm_table *table, FILE *file, struct error *error)
 
 static int write_tsv(struct farm_table *table, const char *run, struct error *error)
 {
-    char path[4096], temporary[4200];
-    int fd;
+    char path[4096];
+    struct file_stream stream;
     int code = file_join(path, sizeof path, run, "results.tsv", error);
     if (code == ONWARD_OK)
-        code = file_temporary(path, temporary, sizeof temporary, &fd, error);
+        code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK)
         return code;
-    FILE *file = fdopen(dup(fd), "w");
-    code = file ? put_rows(table, file, error)
-                : error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
-    bool has_failed = file && ferror(file);
-    if (file && (fclose(file) != 0 || has_failed) && code == ONWARD_OK)
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
-    return file_finish(code, fd, temporary, path, NULL, error);
+    return file_stream_finish(put_rows(table, stream.file, error), &stream, error);
 }
 
 static int write_summary(const struct farm_table *table, const char *run, struct error *error)

@@ -73,27 +73,18 @@ static bool may_replace(const char *path)
 /* The file is replaced atomically, so a reader sees either the old page or the new one. */
 static int write_file(const char *path, const json_t *data, struct error *error)
 {
-    char temporary[PATH_MAX + 64];
-    int fd;
+    struct file_stream stream;
     if (!may_replace(path))
         return error_set(error, ONWARD_ERR_INPUT,
                          "%s: exists and is no HTML file: name another, or - for standard output",
                          path);
-    int code = file_temporary(path, temporary, sizeof temporary, &fd, error);
+    int code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK) /* The user chose the path, so this is an input error. */
         return error->code = code == ONWARD_ERR_IO ? ONWARD_ERR_INPUT : code;
-    int copy = dup(fd);
-    FILE *file = copy >= 0 ? fdopen(copy, "w") : NULL;
-    bool is_written = file && report_write_page(file, data);
-    if (file)
-        is_written = fclose(file) == 0 && is_written;
-    if (is_written)
-        return file_publish(fd, temporary, path, error);
-    int problem = errno;
-    close(fd);
-    unlink(temporary);
-    return error_set_errno(error, ONWARD_ERR_IO, problem, "%s: the page could not be written",
-                           path);
+    if (!report_write_page(stream.file, data))
+        code =
+            error_set_errno(error, ONWARD_ERR_IO, errno, "%s: the page could not be written", path);
+    return file_stream_finish(code, &stream, error);
 }
 
 static int write_page(const char *path, json_t *tasks, struct error *error)

@@ -291,9 +291,28 @@ int file_finish(int code, int fd, const char *temporary, const char *path,
     return finish(code, fd, temporary, path, true, fence, error);
 }
 
-int file_publish(int fd, const char *temporary, const char *path, struct error *error)
+int file_stream_open(struct file_stream *stream, const char *path, struct error *error)
 {
-    return file_finish(ONWARD_OK, fd, temporary, path, NULL, error);
+    *stream = (struct file_stream){.path = path};
+    int code =
+        file_temporary(path, stream->temporary, sizeof stream->temporary, &stream->fd, error);
+    if (code != ONWARD_OK)
+        return code;
+    int copy = fcntl(stream->fd, F_DUPFD_CLOEXEC, 0);
+    if (copy >= 0 && (stream->file = fdopen(copy, "w")) != NULL)
+        return ONWARD_OK;
+    code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
+    if (copy >= 0)
+        close(copy);
+    return file_finish(code, stream->fd, stream->temporary, path, NULL, error);
+}
+
+int file_stream_finish(int code, struct file_stream *stream, struct error *error)
+{
+    bool has_failed = ferror(stream->file);
+    if ((fclose(stream->file) != 0 || has_failed) && code == ONWARD_OK)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", stream->path);
+    return file_finish(code, stream->fd, stream->temporary, stream->path, NULL, error);
 }
 
 static int replace(const char *path, const void *bytes, size_t size, bool synced,

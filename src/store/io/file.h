@@ -1,14 +1,16 @@
 /* file.h - file system helpers: paths, complete reads and writes, atomic replacement.
  *
- * To write a file atomically, call file_temporary, write, and call file_publish or file_finish.
+ * To write a file atomically, call file_temporary, write, and call file_finish.
  * ENOSPC and EDQUOT give ONWARD_ERR_NO_SPACE. Other system errors give ONWARD_ERR_IO. */
 #ifndef STORE_FILE_H
 #define STORE_FILE_H
 
 #include <dirent.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "error.h"
 #include "fence.h"
@@ -43,8 +45,7 @@ uint64_t file_tree_bytes(const char *path);
 const struct dirent *file_next_entry(DIR *directory);
 
 /* Opens a new file beside `path` for writing, under a name that no other process uses:
- * PATH.tmp-PID-RANDOM, which goes into `temporary`. The caller closes fd, then calls file_publish
- * or unlinks it. */
+ * PATH.tmp-PID-RANDOM, which goes into `temporary`. The caller passes both to file_finish. */
 int file_temporary(const char *path, char *temporary, size_t temporary_bytes, int *fd,
                    struct error *error);
 
@@ -72,13 +73,22 @@ int file_open(const char *path, int *fd, struct error *error);
 /* Like file_open, and sets *size. Anything but a regular file gives ONWARD_ERR_CORRUPT. */
 int file_open_plain(const char *path, int *fd, uint64_t *size, struct error *error);
 
-/* Syncs and closes fd (always), renames temporary to path, syncs the directory. When it fails
- * before the rename, temporary is removed and path is as it was. */
-int file_publish(int fd, const char *temporary, const char *path, struct error *error);
 /* Ends the writing of a temporary file, whose result so far is `code`. After ONWARD_OK the file is
- * published if the fence (may be NULL) allows it. Otherwise the file is closed and removed. */
+ * synced and renamed to `path`, if the fence (may be NULL) allows it. Otherwise the file is
+ * removed, and `path` is unchanged. fd is always closed. */
 int file_finish(int code, int fd, const char *temporary, const char *path,
                 const struct fence *fence, struct error *error);
+
+/* file_temporary and file_finish for a writer that uses stdio. A failed write of the stream is an
+ * error of file_stream_finish, so the writer need not check each one. `path` is borrowed. */
+struct file_stream {
+    FILE *file;
+    int fd;
+    const char *path;
+    char temporary[PATH_MAX + 64];
+};
+int file_stream_open(struct file_stream *stream, const char *path, struct error *error);
+int file_stream_finish(int code, struct file_stream *stream, struct error *error);
 
 /* The directory part of path, "." when it has none. */
 int file_parent(char *directory, size_t directory_bytes, const char *path, struct error *error);

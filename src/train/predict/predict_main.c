@@ -202,16 +202,11 @@ static int write_all(struct model *model, struct reader *reader, FILE *file, con
 static int write_file(struct model *model, struct reader *reader, const char *path,
                       struct error *error)
 {
-    char temporary[PATH_MAX];
-    int fd = -1, code = file_temporary(path, temporary, sizeof temporary, &fd, error);
+    struct file_stream stream;
+    int code = file_stream_open(&stream, path, error);
     if (code != ONWARD_OK)
         return code;
-    FILE *file = fdopen(dup(fd), "we");
-    code = file ? write_all(model, reader, file, path, error)
-                : error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot write", path);
-    if (file)
-        fclose(file);
-    return file_finish(code, fd, temporary, path, NULL, error);
+    return file_stream_finish(write_all(model, reader, stream.file, path, error), &stream, error);
 }
 
 static int predict_alone(struct arguments *arguments, struct model *model, struct error *error)

@@ -79,34 +79,21 @@ static int append(const char *path, FILE *to, struct error *error)
     return code;
 }
 
-static int write_all(const struct parts *parts, FILE *file, struct error *error)
+/* Joins the workers' parts into the output file. Only the first worker calls this. */
+static int join_parts(const struct parts *parts, struct error *error)
 {
-    int code = ONWARD_OK;
-    predict_write_head(parts->model, file);
+    struct file_stream stream;
+    int code = file_stream_open(&stream, parts->output, error);
+    if (code != ONWARD_OK)
+        return code;
+    predict_write_head(parts->model, stream.file);
     for (uint64_t part = 0; part < parts->count && code == ONWARD_OK; part++) {
         char path[PATH_MAX];
         code = part_path(parts, part, path, error);
         if (code == ONWARD_OK)
-            code = append(path, file, error);
+            code = append(path, stream.file, error);
     }
-    if (fflush(file) != 0 && code == ONWARD_OK)
-        code = error_set(error, ONWARD_ERR_NO_SPACE, "%s: cannot write: %m", parts->output);
-    return code;
-}
-
-/* Joins the workers' parts into the output file. Only the first worker calls this. */
-static int join_parts(const struct parts *parts, struct error *error)
-{
-    char temporary[PATH_MAX];
-    int fd = -1, code = file_temporary(parts->output, temporary, sizeof temporary, &fd, error);
-    if (code != ONWARD_OK)
-        return code;
-    FILE *file = fdopen(dup(fd), "we");
-    code = file ? write_all(parts, file, error)
-                : error_set(error, ONWARD_ERR_IO, "%s: cannot write: %m", parts->output);
-    if (file)
-        fclose(file);
-    return file_finish(code, fd, temporary, parts->output, NULL, error);
+    return file_stream_finish(code, &stream, error);
 }
 
 static int work(struct parts *parts, struct error *error)

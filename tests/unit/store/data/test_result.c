@@ -2,6 +2,8 @@
 #include "store_fixture.h"
 
 #include <hdf5.h>
+#include <signal.h>
+#include <sys/resource.h>
 
 #include "file.h"
 #include "result.h"
@@ -179,6 +181,29 @@ START_TEST(time_is_rfc_3339)
 }
 END_TEST
 
+/* Writes past the stream's buffer, so that nothing is left for the last flush to fail on. */
+static int write_stream(const char *path, size_t size)
+{
+    static const char zeros[1 << 16];
+    struct file_stream stream;
+    ck_ok(file_stream_open(&stream, path, &failure));
+    (void)fwrite(zeros, 1, size, stream.file);
+    return file_stream_finish(ONWARD_OK, &stream, &failure);
+}
+
+START_TEST(a_stream_with_a_failed_write_replaces_nothing)
+{
+    size_t size;
+    ck_ok(write_stream(in_scratch("f"), 3));
+    signal(SIGXFSZ, SIG_IGN);
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &(struct rlimit){1 << 15, 1 << 15}), 0);
+    ck_assert_int_eq(write_stream(in_scratch("f"), 1 << 16), ONWARD_ERR_IO);
+    free(read_file(in_scratch("f"), &size));
+    ck_assert_uint_eq(size, 3);
+    ck_assert_int_eq(count_entries(scratch), 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("store result");
@@ -191,6 +216,7 @@ int main(void)
     tcase_add_test(tests, replace_is_whole);
     tcase_add_test(tests, directories_and_paths);
     tcase_add_test(tests, time_is_rfc_3339);
+    tcase_add_test(tests, a_stream_with_a_failed_write_replaces_nothing);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
