@@ -68,17 +68,6 @@ struct farm_answer {
     uint32_t ends;   /* 1 tells the worker to end its running command */
 };
 
-/* farm_command.c: the context and callbacks of struct keeper_settings. */
-struct farm_commands;
-struct farm_commands *farm_commands_create(char *shell);
-void farm_commands_destroy(struct farm_commands *commands);
-void farm_commands_setup(void *farm_commands, const void *run, size_t size);
-int farm_commands_prepare(void *farm_commands, const void *item, struct keeper_launch *launch,
-                          struct error *error);
-/* Splits a simple command into at most max words, in place, and ends `words` with NULL. Returns
- * false if the command needs a shell. */
-bool farm_split(char *command, char **words, int max);
-
 /* The controller's side. Functions with a `context` belong to struct onward_service (member.h). */
 struct farm_control;
 struct farm_control *farm_control_create(const struct farm_settings *settings,
@@ -89,22 +78,5 @@ int64_t farm_lead(void *context);
 void farm_members(void *context, const struct onward_member *members, uint32_t count);
 void farm_request(void *context, uint32_t member, const void *bytes, size_t size);
 int64_t farm_serve(void *context);
-
-/* The worker's side. free() releases a worker. */
-struct farm_worker;
-struct farm_worker *farm_worker_create(struct keeper *keeper);
-void farm_take_answer(void *context, const void *bytes, size_t size);
-void farm_changed(void *context); /* an epoch opened */
-/* onward_next calls this while it waits. */
-void farm_idle(void *context);
-/* Runs subtasks until the task ends; rank 0 then writes the result files. Returns the last result
- * of onward_next. */
-int farm_work(struct farm_worker *worker, struct onward *ow, const struct farm_settings *settings);
-void farm_worker_open(struct farm_worker *worker, struct onward *ow);
-
-/* Writes result.h5, results.tsv and summary.json from the journal, once all subtasks are settled.
- * With keep_order, also joins the outputs into the files stdout and stderr. */
-int farm_write_results(struct onward *ow, const char *run, const char *task,
-                       const struct farm_settings *settings, struct error *error);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "commands.h"
 #include "farm.h"
+#include "farm_command.h"
 #include "file.h"
 #include "match.h"
 

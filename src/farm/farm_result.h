@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "error.h"
+#include "farm.h"
 #include "journal_row.h"
 
 enum farm_state { FARM_DONE = 1, FARM_FAILED, FARM_SET_ASIDE };
@@ -28,5 +29,10 @@ struct farm_table {
 
 /* farm_h5.c: result.h5 */
 int farm_write_h5(struct farm_table *table, const char *run, const char *task, struct error *error);
+
+/* Writes result.h5, results.tsv and summary.json from the journal, once all subtasks are settled.
+ * With keep_order, also joins the outputs into the files stdout and stderr. */
+int farm_write_results(struct onward *ow, const char *run, const char *task,
+                       const struct farm_settings *settings, struct error *error);
 
 #endif

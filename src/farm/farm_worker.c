@@ -10,6 +10,8 @@
 
 #include "clock.h"
 #include "farm.h"
+#include "farm_result.h"
+#include "farm_worker.h"
 #include "member.h"
 #include "rundir.h"
 

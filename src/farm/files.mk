@@ -5,6 +5,7 @@ libfarm_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) $(launch_includes) \
 libfarm_la_SOURCES = \
 	src/farm/farm.h \
 	src/farm/farm_command.c \
+	src/farm/farm_command.h \
 	src/farm/farm_control.c \
 	src/farm/farm_control.h \
 	src/farm/farm_h5.c \
@@ -12,16 +13,19 @@ libfarm_la_SOURCES = \
 	src/farm/farm_result.c \
 	src/farm/farm_result.h \
 	src/farm/farm_worker.c \
+	src/farm/farm_worker.h \
 	src/farm/keeper.c \
 	src/farm/keeper.h \
 	src/farm/keeper_environment.c \
 	src/farm/keeper_internal.h \
 	src/farm/keeper_limits.c \
 	src/farm/keeper_output.c \
+	src/farm/keeper_output.h \
 	src/farm/keeper_run.c \
 	src/farm/keeper_serve.c \
 	src/farm/keeper_socket.c \
 	src/farm/keeper_spawn.c \
+	src/farm/keeper_spawn.h \
 	src/farm/member.c \
 	src/farm/member.h \
 	src/launch/base/processes.c \

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "keeper_internal.h"
+#include "keeper_output.h"
 
 enum { PIECE_BYTES = 1 << 18 };
 

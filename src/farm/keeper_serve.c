@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "keeper_internal.h"
+#include "keeper_output.h"
+#include "keeper_spawn.h"
 #include "portable.h"
 
 static const double kill_limit_s = 10;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "keeper_internal.h"
+#include "keeper_output.h"
 
 int64_t keeper_clock_us(clockid_t clock)
 {

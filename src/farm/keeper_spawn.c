@@ -14,6 +14,7 @@
 
 #include "clock.h"
 #include "keeper_internal.h"
+#include "keeper_spawn.h"
 #include "processes.h"
 
 enum { LOOK_NS = 2000000 };

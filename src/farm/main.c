@@ -9,6 +9,8 @@
 
 #include "commands.h"
 #include "farm.h"
+#include "farm_command.h"
+#include "farm_worker.h"
 #include "member.h"
 #include "rundir.h"
 

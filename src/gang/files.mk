@@ -4,8 +4,10 @@ onward_gang_LDADD = libfarm.la $(onward_parts) $(MPI_LIBS)
 onward_gang_SOURCES = \
 	src/gang/gang.h \
 	src/gang/gang_command.c \
+	src/gang/gang_command.h \
 	src/gang/gang_control.c \
 	src/gang/gang_tee.c \
+	src/gang/gang_tee.h \
 	src/gang/gang_worker.c \
 	src/gang/main.c
 liblaunch_la_SOURCES += \

@@ -55,16 +55,6 @@ struct gang_standing {
     uint8_t exit_status, signal;
 };
 
-/* gang_command.c: the context and callbacks of struct keeper_settings. */
-struct gang_command;
-struct gang_command *gang_command_create(const struct gang_settings *settings, const char *task);
-void gang_command_destroy(struct gang_command *command);
-void gang_command_setup(void *gang_command, const void *run, size_t size);
-int gang_command_prepare(void *gang_command, const void *order, struct keeper_launch *launch,
-                         struct error *error);
-/* RUN/logs/rank-R.KIND */
-void gang_log_path(const char *run, uint32_t rank, const char *kind, char *path, size_t path_bytes);
-
 /* gang_control.c. Functions with a `context` belong to struct onward_service (member.h). */
 struct gang_control;
 struct gang_control *gang_control_create(const struct gang_settings *settings);
@@ -84,18 +74,5 @@ void gang_worker_open(struct gang_worker *worker, struct onward *ow);
 void gang_take_answer(void *context, const void *bytes, size_t size);
 void gang_idle(void *context);
 int gang_work(struct gang_worker *worker, struct onward *ow);
-
-/* gang_tee.c: copies the new lines of a rank's log to descriptor `to`, each with the rank in
- * front. */
-struct gang_tee {
-    int fd; /* -1: none */
-    uint64_t offset;
-    uint32_t rank;
-    int to;
-};
-void gang_tee_begin(struct gang_tee *tee, const char *path, uint32_t rank, int to);
-/* With to_end, also copies an unfinished last line. */
-void gang_tee_look(struct gang_tee *tee, bool to_end);
-void gang_tee_close(struct gang_tee *tee);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "gang.h"
+#include "gang_command.h"
 
 enum { VARIABLES = 18, RUN_BYTES = 4000, VARIABLE_BYTES = RUN_BYTES + 64 };
 

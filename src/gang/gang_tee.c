@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "gang.h"
+#include "gang_tee.h"
 
 enum { LINE_BYTES = 8192, MAX_LINES = 256 };
 

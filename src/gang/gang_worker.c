@@ -9,6 +9,8 @@
 
 #include "clock.h"
 #include "gang.h"
+#include "gang_command.h"
+#include "gang_tee.h"
 #include "member.h"
 
 /* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */

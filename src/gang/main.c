@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "gang.h"
+#include "gang_command.h"
 #include "member.h"
 #include "rundir.h"
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "checkpoint_internal.h"
+#include "checkpoint_part.h"
 #include "file.h"
 #include "h5.h"
 #include "image.h"

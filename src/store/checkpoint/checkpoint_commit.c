@@ -13,6 +13,7 @@
 
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
+#include "checkpoint_part.h"
 #include "file.h"
 #include "h5.h"
 #include "image.h"

@@ -12,6 +12,8 @@
 
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
+#include "checkpoint_list.h"
+#include "checkpoint_master.h"
 #include "file.h"
 #include "grow.h"
 #include "h5.h"

@@ -7,6 +7,7 @@
 
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
+#include "checkpoint_master.h"
 #include "h5.h"
 #include "image.h"
 #include "slab.h"

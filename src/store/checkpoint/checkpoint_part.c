@@ -13,6 +13,8 @@
 
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
+#include "checkpoint_master.h"
+#include "checkpoint_part.h"
 #include "h5.h"
 #include "h5_driver.h"
 #include "slab.h"

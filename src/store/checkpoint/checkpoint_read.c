@@ -11,6 +11,8 @@
 
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
+#include "checkpoint_master.h"
+#include "checkpoint_part.h"
 #include "h5.h"
 #include "hash.h"
 #include "image.h"

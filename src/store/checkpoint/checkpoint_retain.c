@@ -12,6 +12,7 @@
 
 #include "checkpoint.h"
 #include "checkpoint_internal.h"
+#include "checkpoint_list.h"
 #include "file.h"
 
 /* The shards that a master names. */

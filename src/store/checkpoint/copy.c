@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "checkpoint_internal.h"
+#include "checkpoint_part.h"
 #include "file.h"
 #include "grow.h"
 #include "h5.h"

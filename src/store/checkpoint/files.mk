@@ -6,11 +6,14 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_export.c \
 	src/store/checkpoint/checkpoint_internal.h \
 	src/store/checkpoint/checkpoint_list.c \
+	src/store/checkpoint/checkpoint_list.h \
 	src/store/checkpoint/checkpoint_mark.c \
 	src/store/checkpoint/checkpoint_master.c \
+	src/store/checkpoint/checkpoint_master.h \
 	src/store/checkpoint/checkpoint_named.c \
 	src/store/checkpoint/checkpoint_npz.c \
 	src/store/checkpoint/checkpoint_part.c \
+	src/store/checkpoint/checkpoint_part.h \
 	src/store/checkpoint/checkpoint_read.c \
 	src/store/checkpoint/checkpoint_retain.c \
 	src/store/checkpoint/copy.c \

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "farm.h"
+#include "farm_command.h"
 #include "run_suite.h"
 
 static char directory[] = "/tmp/onward-test-keeper.XXXXXX";
