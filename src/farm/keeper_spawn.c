@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "keeper_internal.h"
 #include "keeper_spawn.h"
 #include "processes.h"
 

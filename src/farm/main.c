@@ -2,10 +2,8 @@
  * which puts the commands into the run directory. */
 #include <argp.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "commands.h"
 #include "farm.h"

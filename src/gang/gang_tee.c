@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "gang.h"
 #include "gang_tee.h"
 
 enum { LINE_BYTES = 8192, MAX_LINES = 256 };

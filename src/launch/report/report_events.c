@@ -10,7 +10,6 @@
 #include <time.h>
 
 #include "event.h"
-#include "file.h"
 #include "run_file.h"
 
 enum { TEXT_BYTES = 600, RECENT_OUTAGES = 8, RECENT_KILLED = 100 };

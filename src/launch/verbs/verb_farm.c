@@ -3,7 +3,6 @@
  * the original changes or disappears. */
 #include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 #include "farm_conclude.h"
 #include "farm_options.h"

@@ -1,10 +1,8 @@
 /* verb_gang.c - onward gang: one command a rank, with the environment of torchrun. */
 #include <jansson.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "find.h"
 #include "gang_conclude.h"

@@ -1,7 +1,6 @@
 /* verb_run.c - onward run: supervises a program until its task is complete. Without --plain or
  * --elastic, the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
-#include <unistd.h>
 
 #include "find.h"
 #include "launch_arguments.h"

@@ -8,7 +8,6 @@
  * A process that crashes while reading cannot write a mark. So the field "tries" counts each
  * restore before it begins, and such a mark takes effect at MAX_TRIES. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <limits.h>

@@ -1,6 +1,5 @@
 /* import_target.c - keeps an import from overwriting anything but an earlier import's output. */
 #include <errno.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "h5.h"

@@ -1,7 +1,6 @@
 /* summed_file.c - files with a checksum for each block; see summed_file.h. */
 #include "summed_file.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>

@@ -1,7 +1,6 @@
 /* rundir_members.c - members.json: who the members are, replaced when an epoch opens. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "rundir_internal.h"
 
