@@ -50,11 +50,9 @@ static void look_at_completion(struct watch *watch)
 {
     struct run_completion completion;
     bool complete = false;
-    if (rundir_read_completion(watch->rundir, &completion, &complete, NULL) != ONWARD_OK ||
-        !complete || completion.incarnation != watch->incarnation)
-        return;
-    watch->complete = true;
-    watch->completion = completion;
+    if (rundir_read_completion(watch->rundir, &completion, &complete, NULL) == ONWARD_OK &&
+        complete && completion.incarnation == watch->incarnation)
+        watch->complete = true;
 }
 
 /* Whole lines only; a line longer than the buffer is passed over. */

@@ -13,7 +13,6 @@ struct watch {
     double changed_s;    /* when the status last changed, or the watch began */
     double stepped_at_s; /* when the step last rose, since 1970; 0 if never */
     bool complete;
-    struct run_completion completion;
     int events_fd; /* -1 until events.jsonl exists */
     int64_t events_offset;
 };
