@@ -14,6 +14,11 @@
 
 #include "config.h"
 
+#if H5_VERSION_GE(2, 0, 0) /* HDF5 2 gave this name to a function with other parameters. */
+#undef H5Dread_chunk
+#define H5Dread_chunk H5Dread_chunk1
+#endif
+
 #ifdef HDF5_SONAME /* without this macro, HDF5 is linked as usual */
 
 /* Returns the address of an HDF5 function or variable. If the library is missing, the process exits
@@ -39,7 +44,11 @@ uintptr_t h5_late(const char *name);
 #define H5Dget_type H5_LATE(H5Dget_type)
 #define H5Dopen2 H5_LATE(H5Dopen2)
 #define H5Dread H5_LATE(H5Dread)
+#if H5_VERSION_GE(2, 0, 0)
+#define H5Dread_chunk1 H5_LATE(H5Dread_chunk1)
+#else
 #define H5Dread_chunk H5_LATE(H5Dread_chunk)
+#endif
 #define H5Dvlen_reclaim H5_LATE(H5Dvlen_reclaim)
 #define H5Dwrite H5_LATE(H5Dwrite)
 #define H5E_BADRANGE_g H5_LATE(H5E_BADRANGE_g)

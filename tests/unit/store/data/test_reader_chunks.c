@@ -1,6 +1,7 @@
 /* test_reader_chunks.c - announced rows of a chunked dataset are fetched, and no other bytes. */
 #include "store_fixture.h"
 
+#define H5Dread_chunk_vers 1 /* the parameters of HDF5 1, also under HDF5 2 */
 #include <hdf5.h>
 #include <stdatomic.h>
 
