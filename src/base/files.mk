@@ -10,10 +10,12 @@ libbase_la_SOURCES = \
 	src/base/clock.h \
 	src/base/error.c \
 	src/base/error.h \
+	src/base/grow.h \
 	src/base/heart.c \
 	src/base/heart.h \
 	src/base/inject.c \
 	src/base/inject.h \
+	src/base/match.h \
 	src/base/memory.c \
 	src/base/memory.h \
 	src/base/pages.c \

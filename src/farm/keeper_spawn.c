@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "keeper_internal.h"
+#include "keeper_spawn.h"
 #include "processes.h"
 
 enum { LOOK_NS = 2000000 };

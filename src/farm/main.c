@@ -2,13 +2,13 @@
  * which puts the commands into the run directory. */
 #include <argp.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "commands.h"
 #include "farm.h"
+#include "farm_command.h"
+#include "farm_worker.h"
 #include "member.h"
 #include "rundir.h"
 

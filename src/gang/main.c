@@ -3,9 +3,9 @@
 #include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "gang.h"
+#include "gang_command.h"
 #include "member.h"
 #include "rundir.h"
 

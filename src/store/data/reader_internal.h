@@ -4,7 +4,7 @@
 
 #include "h5.h"
 #include "reader.h"
-#include "reader_ahead.h"
+#include "reader_direct.h"
 
 enum { PIECE_BYTES = 1 << 20, READER_MAX_DIMS = 6 };
 
@@ -16,7 +16,7 @@ enum { PREFETCH_BYTES = 4096, CACHE_LINE_BYTES = 64 };
 struct uncached {
     void *piece; /* holds piece_rows rows as they are stored */
     uint64_t piece_rows;
-    struct direct *x, *y; /* NULL if the dataset is not contiguous */
+    struct direct *x, *y; /* NULL if only HDF5 can find the rows */
     struct ahead *ahead;  /* NULL until rows are announced */
 };
 
@@ -56,9 +56,5 @@ __attribute__((always_inline)) static inline void reader_prefetch(const struct r
     for (uint64_t at = 0; stored && at < size; at += CACHE_LINE_BYTES)
         __builtin_prefetch(stored + at);
 }
-
-/* Returns stored rows of x, either from the cache or read into `room`. Returns NULL on failure. */
-const void *reader_get_rows(const struct reader *reader, uint64_t first, uint64_t count, void *room,
-                            struct error *error);
 
 #endif

@@ -16,6 +16,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "grow.h"
 #include "h5.h"
 #include "h5_driver.h"
 #include "hash.h"
@@ -67,19 +68,16 @@ void image_close(struct image *image)
     image->memory_fd = -1;
     free(image->regions);
     image->regions = NULL;
-    image->region_count = image->region_capacity = 0;
+    image->region_count = 0;
 }
 
 static int add_region(struct image *image, struct image_region region, struct error *error)
 {
-    if (image->region_count == image->region_capacity) {
-        uint32_t capacity = image->region_capacity ? 2 * image->region_capacity : 16;
-        struct image_region *grown = realloc(image->regions, capacity * sizeof *grown);
-        if (!grown)
-            return error_set(error, ONWARD_ERR_MEMORY, "out of memory for %u datasets", capacity);
-        image->regions = grown;
-        image->region_capacity = capacity;
-    }
+    struct image_region *grown = grow_by_one(image->regions, image->region_count, sizeof *grown);
+    if (!grown)
+        return error_set(error, ONWARD_ERR_MEMORY, "out of memory for %u datasets",
+                         image->region_count + 1);
+    image->regions = grown;
     image->regions[image->region_count++] = region;
     return ONWARD_OK;
 }
@@ -279,13 +277,6 @@ static int pass_file(struct image *image, struct pass *pass, uint64_t bytes, str
     return pass_gap(pass, image->memory_fd, at, bytes, error);
 }
 
-void image_sum_text(const struct XXH3_state_s *hash, char *sum)
-{
-    XXH128_hash_t digest = XXH3_128bits_digest(hash);
-    snprintf(sum, IMAGE_SUM_BYTES, "%016" PRIx64 "%016" PRIx64, (uint64_t)digest.high64,
-             (uint64_t)digest.low64);
-}
-
 static void make_seal(char seal[IMAGE_SEAL_BYTES], uint64_t bytes, const char *sum)
 {
     memset(seal, 0, IMAGE_SEAL_BYTES);
@@ -298,8 +289,8 @@ static void make_seal(char seal[IMAGE_SEAL_BYTES], uint64_t bytes, const char *s
 
 static int write_seal(const struct pass *pass, uint64_t bytes, struct error *error)
 {
-    char seal[IMAGE_SEAL_BYTES], sum[IMAGE_SUM_BYTES];
-    image_sum_text(pass->hash, sum);
+    char seal[IMAGE_SEAL_BYTES], sum[HASH_TEXT_BYTES];
+    hash_text(XXH3_128bits_digest(pass->hash), sum);
     make_seal(seal, bytes - IMAGE_SEAL_BYTES, sum);
     return file_write_at(pass->fd, seal, sizeof seal, 0, pass->path, error);
 }
@@ -396,7 +387,7 @@ static int hash_file(int fd, const char *path, uint64_t begin, uint64_t *bytes, 
         }
     }
     if (code == ONWARD_OK)
-        image_sum_text(hash, sum);
+        hash_text(XXH3_128bits_digest(hash), sum);
     free(buffer);
     XXH3_freeState(hash);
     return code;
@@ -404,7 +395,7 @@ static int hash_file(int fd, const char *path, uint64_t begin, uint64_t *bytes, 
 
 int image_check_seal(const char *path, struct error *error)
 {
-    char seal[IMAGE_SEAL_BYTES], expected[IMAGE_SEAL_BYTES], sum[IMAGE_SUM_BYTES];
+    char seal[IMAGE_SEAL_BYTES], expected[IMAGE_SEAL_BYTES], sum[HASH_TEXT_BYTES];
     uint64_t bytes = 0, size = 0;
     int fd = -1;
     int code = file_open_plain(path, &fd, &size, error);

@@ -20,7 +20,7 @@
 #include "error.h"
 #include "fence.h"
 
-enum { IMAGE_SEAL_BYTES = 512, IMAGE_SUM_BYTES = 33 };
+enum { IMAGE_SEAL_BYTES = 512 };
 
 /* How damage to the file is found. */
 enum image_guard {
@@ -45,7 +45,7 @@ struct image {
     const struct fence *fence;    /* checked before the rename; may be NULL */
     bool is_behind;               /* saved in the background, with pauses for the workers */
     struct image_region *regions; /* in order of offset once laid out */
-    uint32_t region_count, region_capacity;
+    uint32_t region_count;
 };
 
 /* These begin an image; on failure there is nothing to close. To save memory, image_open_in uses an
@@ -85,9 +85,5 @@ int image_store(struct image *image, int fd, const char *path, struct error *err
 
 /* Checks a sealed file's length and checksum. Errors: CORRUPT, NOT_FOUND, IO, MEMORY. */
 int image_check_seal(const char *path, struct error *error);
-
-/* The 128-bit digest of an XXH3 state in hexadecimal, IMAGE_SUM_BYTES with its NUL. */
-struct XXH3_state_s;
-void image_sum_text(const struct XXH3_state_s *hash, char *sum);
 
 #endif
