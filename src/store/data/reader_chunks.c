@@ -10,6 +10,12 @@
 
 #include "h5_driver.h"
 
+/* HDF5 before 1.10.3 cannot locate a chunk, so none is read ahead. */
+#if !H5_VERSION_GE(1, 10, 3)
+#undef H5Dread_chunk
+#define H5Dread_chunk(dataset, transfer, corner, filters, buffer) ((void)filters, (void)buffer, -1)
+#endif
+
 struct chunks {
     int descriptor, ndims;
     hid_t dataset;          /* opened through the locating driver */
