@@ -24,6 +24,7 @@ lab_more_tests = \
 	tests/lab/ended.lab \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
+	tests/lab/freeze.lab \
 	tests/lab/frozen_disk.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/grow.lab \

@@ -21,7 +21,9 @@ static const double told_end_s = 0.2, end_look_s = 0.002;
 static void take_notice(void *context, const struct notice *notice)
 {
     struct detector *detector = context;
-    exits_take(&detector->exits, notice, clock_now_s());
+    struct process_exit *process = exits_take(&detector->exits, notice, clock_now_s());
+    if (process)
+        process->parent = detector->listener.sender;
 }
 
 enum kill_result { KILL_DONE, KILL_GONE, KILL_HELD, KILL_FAILED };

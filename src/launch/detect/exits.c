@@ -69,19 +69,21 @@ static struct process_exit *add(struct exits *exits, const char *host)
     return &exits->list[exits->count++];
 }
 
-void exits_take(struct exits *exits, const struct notice *notice, double now_s)
+struct process_exit *exits_take(struct exits *exits, const struct notice *notice, double now_s)
 {
     if (notice->incarnation != exits->incarnation)
-        return;
+        return NULL;
     struct process_exit *process = find(exits, notice->host, notice->pid);
     if (!process)
         process = add(exits, notice->host);
     if (!process || process->ended_s > 0) /* each notice comes several times */
-        return;
+        return NULL;
     int32_t rank = notice->rank >= 0 ? notice->rank : process->notice.rank;
     process->notice = *notice;
     process->notice.rank = rank; /* A process that reports its own exit omits the rank. */
     process->ended_s = notice->ended ? now_s : 0;
+    process->heard_s = now_s;
+    return process;
 }
 
 const struct process_exit *exits_find(const struct exits *exits, const char *host, int64_t pid)

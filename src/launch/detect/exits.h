@@ -7,16 +7,19 @@
 #ifndef LAUNCH_EXITS_H
 #define LAUNCH_EXITS_H
 
+#include "beat_sender.h"
 #include "beats.h"
 
 enum { EXITS_CHAINS = 4096 };
 
 struct process_exit {
     struct notice notice;
-    double ended_s;  /* when the launcher heard of the end; 0: the process runs */
-    bool is_settled; /* The other members continue without this process. */
-    bool is_told;    /* The exit was already checked for a failed join. */
-    uint32_t next;   /* index + 1 of the next process in its chain; 0: the end */
+    union beat_address parent; /* where the notices come from */
+    double heard_s;            /* when the newest notice came */
+    double ended_s;            /* when the launcher heard of the end; 0: the process runs */
+    bool is_settled;           /* The other members continue without this process. */
+    bool is_told;              /* The exit was already checked for a failed join. */
+    uint32_t next;             /* index + 1 of the next process in its chain; 0: the end */
 };
 
 struct exits {
@@ -31,9 +34,9 @@ struct exits {
 void exits_begin(struct exits *exits, int64_t incarnation);
 void exits_clear(struct exits *exits);
 
-/* Records a notice whose token the caller has checked. The notice is ignored if it belongs to
- * another incarnation or the list is full. */
-void exits_take(struct exits *exits, const struct notice *notice, double now_s);
+/* Records a notice whose token the caller has checked. Returns the process, or NULL if the notice
+ * is ignored: it belongs to another incarnation, the process has ended, or the list is full. */
+struct process_exit *exits_take(struct exits *exits, const struct notice *notice, double now_s);
 
 /* Returns how the process ended, or NULL if it still runs or its exit was not reported. */
 const struct process_exit *exits_find(const struct exits *exits, const char *host, int64_t pid);

@@ -138,12 +138,18 @@ void listen_renew(struct listener *listener)
         listener->token = target.token;
 }
 
+static ssize_t receive(struct listener *listener, void *bytes, size_t size)
+{
+    socklen_t length = sizeof listener->sender;
+    return recvfrom(listener->fd, bytes, size, MSG_DONTWAIT, &listener->sender.any, &length);
+}
+
 bool listen_take(struct listener *listener, int *budget, struct beat *beat)
 {
     unsigned char bytes[BEAT_BYTES + 1];
     struct notice notice;
     ssize_t got;
-    while (*budget > 0 && (got = recv(listener->fd, bytes, sizeof bytes, MSG_DONTWAIT)) >= 0) {
+    while (*budget > 0 && (got = receive(listener, bytes, sizeof bytes)) >= 0) {
         --*budget;
         if (beat_decode(bytes, (size_t)got, beat) && beat->token == listener->token)
             return true;
@@ -152,6 +158,15 @@ bool listen_take(struct listener *listener, int *budget, struct beat *beat)
             listener->take_notice(listener->context, &notice);
     }
     return false;
+}
+
+bool listen_answer(const struct listener *listener, const union beat_address *to,
+                   const struct notice *notice)
+{
+    unsigned char bytes[NOTICE_BYTES];
+    socklen_t length = to->any.sa_family == AF_INET6 ? sizeof to->in6 : sizeof to->in;
+    notice_encode(notice, bytes);
+    return sendto(listener->fd, bytes, sizeof bytes, MSG_DONTWAIT, &to->any, length) >= 0;
 }
 
 void listen_close(struct listener *listener)

@@ -3,12 +3,12 @@
 #ifndef LAUNCH_LISTEN_H
 #define LAUNCH_LISTEN_H
 
-#include "beat.h"
-#include "error.h"
+#include "beat_sender.h"
 
 struct listener {
     int fd; /* -1: closed */
     uint64_t token;
+    union beat_address sender; /* of the newest datagram */
     /* This callback receives each notice. If it is NULL, notices are ignored. */
     void (*take_notice)(void *context, const struct notice *notice);
     void *context;
@@ -24,6 +24,11 @@ void listen_renew(struct listener *listener);
 /* Reads one heartbeat. Returns false if none is pending or *budget is used up; any others stay
  * queued. */
 bool listen_take(struct listener *listener, int *budget, struct beat *beat);
+
+/* Sends a notice to a process, at the address that its own notice came from. Returns false if the
+ * datagram cannot be sent at once. */
+bool listen_answer(const struct listener *listener, const union beat_address *to,
+                   const struct notice *notice);
 
 void listen_close(struct listener *listener);
 

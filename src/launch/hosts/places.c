@@ -263,7 +263,7 @@ static void judge(const struct places *places, struct place *place, const struct
 {
     json_t *answer = answer_of(call);
     take_own_name(place, json_string_value(json_object_get(answer, "host")));
-    place->is_unknown = false;
+    place->is_unknown = place->is_mute = false;
     place->is_blind = answer && !json_is_true(json_object_get(answer, "visible"));
     place->sees_lock = json_is_true(json_object_get(answer, "locked"));
     if (!answer || place->is_blind || !json_is_true(json_object_get(answer, "writable"))) {

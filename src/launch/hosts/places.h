@@ -29,6 +29,7 @@ struct place {
     bool is_blind;              /* The host answered, but does not see the run directory. */
     bool sees_lock;             /* The host sees this process's lock on the run directory. */
     bool is_expected;           /* The host should answer, so even a quick probe waits for it. */
+    bool is_mute;               /* Since the last probe, the host ignored an order to freeze. */
     bool retired;               /* The host left the list. It is swept, but never used. */
     bool unlisted;              /* The host left the list, but is used if slots are too few. */
     bool drained;               /* The operator drained the host; it is unused until requested. */

@@ -16,7 +16,8 @@
  * receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
  *
  * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
- * the program leaves behind are not killed. */
+ * the program leaves behind are not killed. The launcher can freeze such a program once its mpirun
+ * is gone (supervise/freeze.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -48,6 +49,7 @@ struct program {
     char **arguments;
     const char *restart_command; /* NULL: none */
     bool is_elastic;             /* The program uses libonward. */
+    bool is_frozen;              /* The launcher has stopped the program for good. */
     double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
     struct rank_report report;
 };
@@ -97,14 +99,16 @@ static void become(const struct program *program, pid_t parent)
     _exit(NOT_EXECUTED);
 }
 
-/* Forwards signals to the program. Returns false if the outer process is gone. */
-static bool hand_on(int orders, pid_t pid)
+/* Forwards signals to the program. Returns false if the outer process is gone. A daemon that has
+ * lost mpirun sends SIGCONT, which must not wake a frozen program. */
+static bool hand_on(const struct program *program, int orders, pid_t pid)
 {
     unsigned char numbers[64];
     ssize_t got;
     while ((got = read(orders, numbers, sizeof numbers)) > 0)
         for (ssize_t i = 0; i < got; i++)
-            kill(-pid, numbers[i]);
+            if (numbers[i] != SIGCONT || !program->is_frozen)
+                kill(-pid, numbers[i]);
     return got < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
@@ -136,20 +140,33 @@ static void end_stopped(const struct program *program, const struct child *child
     kill(child->pid, SIGKILL);
 }
 
-static void await_end(const struct program *program, struct child *child, int signals, int orders)
+static void look_for_freeze(struct program *program, const struct pollfd *socket, pid_t pid)
+{
+    if (!socket->revents || !rank_report_take_order(&program->report, socket->fd))
+        return;
+    program->is_frozen = true;
+    kill(-pid, SIGSTOP);
+}
+
+static void await_end(struct program *program, struct child *child, int signals, int orders)
 {
     struct signalfd_siginfo info;
     int stopped_looks = 0;
-    struct pollfd fds[] = {{signals, POLLIN, 0}, {orders, POLLIN, 0}};
+    struct pollfd fds[] = {{signals, POLLIN, 0},
+                           {orders, POLLIN, 0},
+                           {program->report.sender.fd, POLLIN, 0},
+                           {program->report.sender.fd6, POLLIN, 0}};
     while (!child->ended) {
-        int events = poll(fds, 2, LOOK_MS);
+        int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
         if (events < 0 && errno != EINTR)
             sleep_s(LOOK_MS / 1e3);
         if (events == 0 && program->is_elastic)
             end_stopped(program, child, &stopped_looks);
         while (read(signals, &info, sizeof info) > 0)
             ;
-        if (fds[1].revents && !hand_on(orders, child->pid))
+        look_for_freeze(program, &fds[2], child->pid);
+        look_for_freeze(program, &fds[3], child->pid);
+        if (fds[1].revents && !hand_on(program, orders, child->pid))
             kill_program(program, child);
         child_reap(child);
     }

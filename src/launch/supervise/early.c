@@ -1,9 +1,10 @@
 /* early.c - restarts mpirun while the hosts are still being probed.
  *
  * A probe followed by a start would cost two round trips of the agent. So the start goes at once to
- * the hosts that seem alive: their heartbeats were recent, and neither mpirun nor the members
- * reported them lost. The new controller waits for the claim of its incarnation. The launcher
- * claims it once the hosts have answered and hold no process of the previous incarnation.
+ * the hosts that seem alive: their heartbeats were recent, they confirmed the freeze (freeze.h),
+ * and neither mpirun nor the members reported them lost. The new controller waits for the claim of
+ * its incarnation. The launcher claims it once the hosts have answered and hold no process of the
+ * previous incarnation.
  *
  * If the answers differ from the guess, the launcher kills this start and makes another. Members of
  * the killed start may live for a moment longer, so the claim names the start that it is for.
@@ -23,7 +24,7 @@ static bool choose(struct supervisor *s)
     for (uint32_t i = 0; i < places->count; i++) {
         struct place *place = &places->list[i];
         place->usable = place->is_expected && !place->retired && !place->drained &&
-                        !lost_hosts_is_gone(s, place);
+                        !place->is_mute && !lost_hosts_is_gone(s, place);
     }
     uint32_t slots = places_spare_unlisted(places, allotment->min_workers);
     return places->count > 0 && slots >= allotment->min_workers;

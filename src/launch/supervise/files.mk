@@ -10,6 +10,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/ending.h \
 	src/launch/supervise/farm_environment.c \
 	src/launch/supervise/farm_environment.h \
+	src/launch/supervise/freeze.c \
+	src/launch/supervise/freeze.h \
 	src/launch/supervise/host_changes.c \
 	src/launch/supervise/host_changes.h \
 	src/launch/supervise/joins.c \

@@ -41,6 +41,12 @@ void lost_hosts_look(struct supervisor *s)
     }
 }
 
+bool lost_hosts_was_heard(const struct supervisor *s, const struct place *place)
+{
+    return detector_heard(&s->detector, place->host.name, s->timing.down_s) ||
+           detector_heard(&s->detector, place->own_name, s->timing.down_s);
+}
+
 void lost_hosts_expect_answers(struct supervisor *s)
 {
     struct places *places = &s->settings->allotment->places;
@@ -48,8 +54,7 @@ void lost_hosts_expect_answers(struct supervisor *s)
         struct place *place = &places->list[i];
         bool was_lost = mpirun_lost(&s->mpirun, place) && !place->returned;
         bool was_good = place->usable || place->returned;
-        bool was_heard = detector_heard(&s->detector, place->host.name, s->timing.down_s) ||
-                         detector_heard(&s->detector, place->own_name, s->timing.down_s);
+        bool was_heard = lost_hosts_was_heard(s, place);
         place->is_expected = !was_lost && ((s->restart.lost_nothing && was_good) || was_heard);
     }
 }

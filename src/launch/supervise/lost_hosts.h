@@ -15,6 +15,9 @@ void lost_hosts_look(struct supervisor *s);
  * mpirun itself names only the first host that it loses. */
 bool lost_hosts_is_gone(const struct supervisor *s, const struct place *place);
 
+/* Returns true if heartbeats came from the host until shortly before mpirun went down. */
+bool lost_hosts_was_heard(const struct supervisor *s, const struct place *place);
+
 /* Gives the full probe timeout to each host that was alive when mpirun went down. Otherwise a busy
  * host would be dropped for answering late. */
 void lost_hosts_expect_answers(struct supervisor *s);

@@ -23,6 +23,7 @@
 #include "clean.h"
 #include "clock.h"
 #include "file.h"
+#include "freeze.h"
 #include "host_changes.h"
 #include "joins.h"
 #include "lost_hosts.h"
@@ -287,6 +288,7 @@ static void settle(struct supervisor *s, enum outcome outcome)
     detector_listen(&s->detector);
     if (outcome == OUTCOME_GONE)
         tell_fatal_loss(s);
+    freeze_members(s);
     supervise_kill(s);
     watch_look(&s->watch, show_event, s);
     if (moves)
