@@ -3,7 +3,8 @@
  *     mpirun -n N bench-empty
  *     mpirun -n N bench-empty meet     prints when all ranks had met, in milliseconds since 1970
  *     mpirun -n N bench-empty stay     as meet, and then takes steps until it is killed
- *     mpirun -n N bench-empty save DIR prints the seconds of a bare checkpoint in DIR */
+ *     mpirun -n N bench-empty save DIR prints the seconds of a bare checkpoint in DIR, and those
+ * from a request in the middle of a step to the end of its checkpoint */
 #include <fcntl.h>
 #include <limits.h>
 #include <mpi.h>
@@ -53,30 +54,42 @@ static void write_file(const char *directory, int rank, int number)
 }
 
 /* Each worker writes a shard. Rank 0 then writes the file that declares the shards complete. */
-static void save(const char *directory)
+static void save(const char *directory, int rank, int number)
+{
+    if (rank > 0)
+        write_file(directory, rank, number);
+    MPI_Barrier(MPI_COMM_WORLD);
+    if (rank == 0)
+        write_file(directory, rank, number);
+}
+
+/* A request arrives halfway through a step's pause. The collective call of that step could carry
+ * it to all ranks for free, and they save as soon as the step ends. */
+static void time_saves(const char *directory)
 {
     int rank;
-    double seconds[SAVES];
+    double saving_s[SAVES], asked_s[SAVES];
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     for (int i = 0; i < SAVES; i++) {
         MPI_Barrier(MPI_COMM_WORLD);
-        double begin_s = bench_now_s();
-        if (rank > 0)
-            write_file(directory, rank, i);
+        usleep(PAUSE_US / 2);
+        double request_s = bench_now_s();
+        usleep(PAUSE_US / 2);
         MPI_Barrier(MPI_COMM_WORLD);
-        if (rank == 0)
-            write_file(directory, rank, i);
-        seconds[i] = bench_now_s() - begin_s;
+        double begin_s = bench_now_s();
+        save(directory, rank, i);
+        saving_s[i] = bench_now_s() - begin_s;
+        asked_s[i] = bench_now_s() - request_s;
     }
     if (rank == 0)
-        printf("%.6f\n", bench_median(seconds, SAVES));
+        printf("%.6f %.6f\n", bench_median(saving_s, SAVES), bench_median(asked_s, SAVES));
 }
 
 int main(int argc, char **argv)
 {
     MPI_Init(&argc, &argv);
     if (argc > 2)
-        save(argv[2]);
+        time_saves(argv[2]);
     else if (argc > 1 && !strcmp(argv[1], "stay"))
         stay();
     else if (argc > 1)
