@@ -13,6 +13,7 @@ enum {
     BUSY_NS = 1000000,
     REPORT_NS = 100000000,
     REQUEST_NS = 200000000,
+    ANSWER_NS = 250000000,
     STATUS_NS = 500000000
 };
 
@@ -140,6 +141,18 @@ void control_take(struct onward *ow, const void *bytes, size_t size)
     }
 }
 
+/* An operator waits for the result of a request, so the controller does not sleep long between
+ * the stages of that work. */
+static void look_for_request(struct onward *ow, int64_t now_ns)
+{
+    ow->control->timers.request_ns = now_ns + REQUEST_NS;
+    if (!control_take_request(ow))
+        return;
+    control_stay_awake(ow, ANSWER_NS);
+    if (!controller_in_change(ow->control->core))
+        ow->control->timers.request_ns = now_ns; /* more requests may be waiting */
+}
+
 void control_tick(struct onward *ow)
 {
     struct control *control = ow->control;
@@ -153,11 +166,8 @@ void control_tick(struct onward *ow)
     control_serve(ow);
     control_look_at_newcomers(ow);
     control_change_overdue(ow);
-    if (now_ns >= control->timers.request_ns) {
-        control->timers.request_ns = now_ns + REQUEST_NS;
-        if (control_take_request(ow) && !controller_in_change(control->core))
-            control->timers.request_ns = now_ns; /* more requests may be waiting */
-    }
+    if (now_ns >= control->timers.request_ns)
+        look_for_request(ow, now_ns);
     if (now_ns >= control->timers.status_ns) {
         control->timers.status_ns = now_ns + STATUS_NS;
         control_look_at_world(ow);
