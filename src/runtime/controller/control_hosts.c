@@ -29,9 +29,22 @@ static char *merge(const char *hosts, const char *changes, bool grows, uint32_t 
     return NULL;
 }
 
+static uint32_t sum_slots(const char *hosts)
+{
+    char name[PLACE_NAME_BYTES];
+    uint32_t slots, total = 0;
+    while (place_next_host(&hosts, name, &slots))
+        total += slots;
+    return *hosts ? CONTROLLER_MAX_MEMBERS : total;
+}
+
+/* Without a valid host list there is no limit. Every status write asks without changes, which
+ * needs no merge. */
 static uint32_t count_slots(const struct onward *ow, const char *changes, bool grows)
 {
     uint32_t added, total = CONTROLLER_MAX_MEMBERS;
+    if (*ow->options.hosts && !*changes)
+        return sum_slots(ow->options.hosts);
     if (*ow->options.hosts)
         free(merge(ow->options.hosts, changes, grows, &added, &total));
     return total;
