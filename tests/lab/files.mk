@@ -30,6 +30,7 @@ lab_more_tests = \
 	tests/lab/grow.lab \
 	tests/lab/in_place.lab \
 	tests/lab/kill.lab \
+	tests/lab/last_words.lab \
 	tests/lab/late_heal.lab \
 	tests/lab/lone_worker.lab \
 	tests/lab/mpich.lab \

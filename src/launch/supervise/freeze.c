@@ -25,8 +25,8 @@ static bool is_known_lost(const struct supervisor *s, const struct place *place)
            !lost_hosts_was_heard(s, place);
 }
 
-/* Marks the hosts that should answer as mute. */
-static void give_orders(struct supervisor *s)
+/* With `marks`, the hosts that should answer become mute. */
+static void give_orders(struct supervisor *s, bool marks)
 {
     const struct exits *exits = &s->detector.exits;
     for (uint32_t i = 0; i < exits->count; i++) {
@@ -35,7 +35,7 @@ static void give_orders(struct supervisor *s)
         struct notice order = rank_freeze_order(process->notice);
         if (place && process->ended_s == 0 &&
             listen_answer(&s->detector.listener, &process->parent, &order))
-            place->is_mute = !is_known_lost(s, place);
+            place->is_mute = marks && !is_known_lost(s, place);
         if ((i + 1) % ORDERS_AT_ONCE == 0)
             detector_listen(&s->detector);
     }
@@ -80,13 +80,26 @@ static bool await_answers(struct supervisor *s, double begin_s)
     }
 }
 
+/* The detector does not listen during the wait, and therefore excuses the members' silence. */
+void freeze_look(struct supervisor *s)
+{
+    const struct dialect *dialect = s->settings->allotment->command.dialect;
+    if (s->plain.settings || (dialect && dialect->may_outlive_hosts) ||
+        !mpirun_gives_up(&s->mpirun))
+        return;
+    double deadline_s = clock_now_s() + most_wait_s;
+    give_orders(s, false);
+    while (!s->mpirun.child.ended && clock_now_s() < deadline_s)
+        supervise_turn(s);
+}
+
 void freeze_members(struct supervisor *s)
 {
     struct places *places = &s->settings->allotment->places;
     double begin_s = clock_now_s();
     if (s->plain.settings)
         return;
-    give_orders(s);
+    give_orders(s, true);
     if (await_answers(s, begin_s))
         return;
     /* A firewall may drop all orders, so this silence says nothing about the hosts. */

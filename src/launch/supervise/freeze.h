@@ -12,7 +12,12 @@
 
 struct supervisor;
 
-/* Sets is_mute for each host that does not confirm. Returns within a second. */
+/* Freezes the members as soon as mpirun announces its end, and waits up to a second for that end.
+ * mpirun needs much longer while polling members share its cores. */
+void freeze_look(struct supervisor *s);
+
+/* Call this when the incarnation is over. Sets is_mute for each host that does not confirm. Returns
+ * within a second. */
 void freeze_members(struct supervisor *s);
 
 #endif

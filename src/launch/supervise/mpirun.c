@@ -5,11 +5,14 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "file.h"
 #include "say.h"
+
+enum { TAIL_BYTES = 4096 };
 
 static const double kill_limit_s = 5;
 
@@ -51,6 +54,7 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, struct disp
     output_init(&mpirun->output, display, STDOUT_FILENO, mpirun->log_fd);
     output_init(&mpirun->error_output, display, STDERR_FILENO, mpirun->log_fd);
     mpirun->begun_s = clock_now_s();
+    mpirun->has_told_loss = false;
     int code = child_start(&mpirun->child, command, error);
     if (code != ONWARD_OK)
         close_log(mpirun);
@@ -96,6 +100,29 @@ bool mpirun_lost(const struct mpirun *mpirun, const struct place *place)
         if (*names[i] && (!place || places_is(place, names[i])))
             return true;
     return false;
+}
+
+static bool is_in_tail(const char *path, const char *text)
+{
+    char tail[TAIL_BYTES];
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    off_t size = lseek(fd, 0, SEEK_END);
+    ssize_t got = pread(fd, tail, sizeof tail, size > TAIL_BYTES ? size - TAIL_BYTES : 0);
+    close(fd);
+    return got > 0 && memmem(tail, (size_t)got, text, strlen(text)) != NULL;
+}
+
+/* In the report PRRTE calls itself "[prterun-HOST-PID@0,0]". */
+bool mpirun_gives_up(struct mpirun *mpirun)
+{
+    char name[32];
+    if (mpirun->has_told_loss || !mpirun_lost(mpirun, NULL))
+        return false;
+    mpirun->has_told_loss = true;
+    snprintf(name, sizeof name, "-%ld@0,0]", (long)mpirun->child.pid);
+    return is_in_tail(mpirun->log, name);
 }
 
 const char *mpirun_last_line(const struct mpirun *mpirun)

@@ -14,6 +14,7 @@ struct mpirun {
     char log[4096];      /* the path of the log */
     double begun_s;      /* when mpirun was started */
     bool is_early;       /* This mpirun belongs to the next incarnation (early.c). */
+    bool has_told_loss;  /* mpirun_gives_up() has seen the report of a lost host. */
     bool has_started;    /* Some mpirun has run, so any host may hold remains of the task. */
     int64_t start_count; /* Counts the restarts, to give each a number. */
 };
@@ -37,6 +38,9 @@ void mpirun_close(struct mpirun *mpirun);
 bool mpirun_exited_with(const struct mpirun *mpirun, int exit_status);
 /* Returns true if mpirun reported the loss of this host, or of any host if place is NULL. */
 bool mpirun_lost(const struct mpirun *mpirun, const struct place *place);
+/* Returns true, once, after this mpirun has reported the loss of a host. The same report from an
+ * mpirun that the program runs does not count. */
+bool mpirun_gives_up(struct mpirun *mpirun);
 /* Returns the last line that mpirun wrote, or "". */
 const char *mpirun_last_line(const struct mpirun *mpirun);
 

@@ -173,6 +173,7 @@ static enum outcome watch_task(struct supervisor *s)
 {
     for (;;) {
         supervise_turn(s);
+        freeze_look(s);
         if (s->settings->look)
             s->settings->look(s->settings->look_context, s->settings->display);
         timing_excuse_pause(s);
