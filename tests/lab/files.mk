@@ -24,11 +24,13 @@ lab_more_tests = \
 	tests/lab/ended.lab \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
+	tests/lab/freeze.lab \
 	tests/lab/frozen_disk.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/grow.lab \
 	tests/lab/in_place.lab \
 	tests/lab/kill.lab \
+	tests/lab/last_words.lab \
 	tests/lab/late_heal.lab \
 	tests/lab/lone_worker.lab \
 	tests/lab/mpich.lab \

@@ -23,6 +23,7 @@
 #include "clean.h"
 #include "clock.h"
 #include "file.h"
+#include "freeze.h"
 #include "host_changes.h"
 #include "joins.h"
 #include "lost_hosts.h"
@@ -172,6 +173,7 @@ static enum outcome watch_task(struct supervisor *s)
 {
     for (;;) {
         supervise_turn(s);
+        freeze_look(s);
         if (s->settings->look)
             s->settings->look(s->settings->look_context, s->settings->display);
         timing_excuse_pause(s);
@@ -287,6 +289,7 @@ static void settle(struct supervisor *s, enum outcome outcome)
     detector_listen(&s->detector);
     if (outcome == OUTCOME_GONE)
         tell_fatal_loss(s);
+    freeze_members(s);
     supervise_kill(s);
     watch_look(&s->watch, show_event, s);
     if (moves)
