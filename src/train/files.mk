@@ -26,8 +26,11 @@ libtrain_la_SOURCES = \
 	src/train/base/optimizer.h \
 	src/train/base/product.c \
 	src/train/base/product.h \
+	src/train/base/product_avx2.c \
+	src/train/base/product_avx2.h \
 	src/train/base/product_avx512.c \
 	src/train/base/product_avx512.h \
+	src/train/base/product_shape.h \
 	src/train/base/random.c \
 	src/train/base/random.h \
 	src/train/base/same_data.c \

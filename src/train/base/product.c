@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "blas_core.h"
+#include "pages.h"
+#include "product_avx2.h"
+#include "product_avx512.h"
 #include "random.h"
 
 /* Shapes beyond this number go to sgemm. */
@@ -16,13 +19,14 @@ struct trial {
 };
 
 struct multiplier {
+    float scratch[PRODUCT_AVX2_SCRATCH_FLOATS];
     struct trial trials[MAX_TRIALS];
     int trial_count;
 };
 
 struct multiplier *multiplier_create(void)
 {
-    return calloc(1, sizeof(struct multiplier));
+    return pages_allocate_zeroed(sizeof(struct multiplier));
 }
 
 /* memset clears the result faster than sgemm does with beta = 0. On cores other than Zen, beta also
@@ -42,8 +46,21 @@ static void multiply_by_sgemm(const struct product *product)
                 clears ? 1.0F : 0.0F, product->result, columns);
 }
 
+static bool fits_kernel(const struct product_shape *shape)
+{
+    return blas_core_is_zen() ? product_avx2_fits(shape) : product_avx512_fits(shape);
+}
+
+static void multiply_by_kernel(struct multiplier *multiplier, const struct product *product)
+{
+    if (blas_core_is_zen())
+        product_avx2(product, multiplier->scratch);
+    else
+        product_avx512(product);
+}
+
 /* Both factors are read from the same random numbers. Returns false if memory is short. */
-static bool has_same_bits(struct product_shape shape)
+static bool has_same_bits(struct multiplier *multiplier, struct product_shape shape)
 {
     size_t count = shape.terms * (shape.rows > shape.columns ? shape.rows : shape.columns);
     size_t result_count = shape.rows * shape.columns;
@@ -53,7 +70,7 @@ static bool has_same_bits(struct product_shape shape)
     float *expected = factors + count, *found = expected + result_count;
     random_uniform(0, 0, 1.0F, factors, count);
     multiply_by_sgemm(&(struct product){shape, factors, factors, expected});
-    product_avx512(&(struct product){shape, factors, factors, found});
+    multiply_by_kernel(multiplier, &(struct product){shape, factors, factors, found});
     bool is_same = memcmp(expected, found, result_count * sizeof *found) == 0;
     free(factors);
     return is_same;
@@ -67,14 +84,14 @@ static bool is_same_shape(const struct product_shape *a, const struct product_sh
 
 bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_shape *shape)
 {
-    if (!product_avx512_fits(shape) || openblas_get_num_threads() > 1)
+    if (!fits_kernel(shape) || openblas_get_num_threads() > 1)
         return false;
     for (int i = 0; i < multiplier->trial_count; i++)
         if (is_same_shape(&multiplier->trials[i].shape, shape))
             return multiplier->trials[i].has_same_bits;
     if (multiplier->trial_count == MAX_TRIALS)
         return false;
-    const struct trial trial = {*shape, has_same_bits(*shape)};
+    const struct trial trial = {*shape, has_same_bits(multiplier, *shape)};
     multiplier->trials[multiplier->trial_count++] = trial;
     return trial.has_same_bits;
 }
@@ -82,7 +99,7 @@ bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_
 void product_compute(struct multiplier *multiplier, const struct product *product)
 {
     if (multiplier_uses_kernel(multiplier, &product->shape))
-        product_avx512(product);
+        multiply_by_kernel(multiplier, product);
     else
         multiply_by_sgemm(product);
 }

@@ -1,14 +1,14 @@
 /* product.h - the matrix products of a network, with the bits of sgemm.
  *
- * A faster kernel (product_avx512.h) replaces sgemm for some shapes. Each shape is first tried on
- * random numbers with both. The kernel is used only if all bits agree, so a task never depends on
- * which of the two computed it. */
+ * A faster kernel (product_avx2.h, product_avx512.h) replaces sgemm for some shapes. Each shape is
+ * first tried on random numbers with both. The kernel is used only if all bits agree, so a task
+ * never depends on which of the two computed it. */
 #ifndef TRAIN_PRODUCT_H
 #define TRAIN_PRODUCT_H
 
-#include "product_avx512.h"
+#include "product_shape.h"
 
-/* Holds the results of the trials. One thread uses it at a time. */
+/* Holds the results of the trials, and scratch memory. One thread uses it at a time. */
 struct multiplier;
 
 /* Returns NULL if out of memory. The caller frees it with free(). */

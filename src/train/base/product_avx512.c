@@ -15,8 +15,6 @@ enum { LANES = 16, TILE_ROWS = 8, TILE_COLUMNS = 2 * LANES };
 /* A wider block of the right factor does not stay in the cache, and sgemm is faster. */
 enum { MOST_COLUMNS = 512 };
 
-enum { BLOCK_TERMS = 320 };
-
 /* The part of a product that belongs to one block of terms. */
 struct block {
     size_t rows, columns, terms;
@@ -75,14 +73,6 @@ AVX512 static void multiply_block(const struct block block)
     }
 }
 
-/* The last two blocks share the remaining terms about evenly. */
-static size_t count_block_terms(size_t remaining)
-{
-    if (remaining >= 2 * BLOCK_TERMS)
-        return BLOCK_TERMS;
-    return remaining > BLOCK_TERMS ? (remaining / 2 + LANES - 1) / LANES * LANES : remaining;
-}
-
 void product_avx512(const struct product *product)
 {
     const struct product_shape *shape = &product->shape;
@@ -93,7 +83,7 @@ void product_avx512(const struct product *product)
                           .term_stride = is_transposed ? shape->rows : 1,
                           .result = product->result};
     for (size_t term = 0; term < shape->terms; term += block.terms) {
-        block.terms = count_block_terms(shape->terms - term);
+        block.terms = product_block_length(shape->terms - term, LANES);
         block.left = product->left + term * block.term_stride;
         block.right = product->right + term * shape->columns;
         block.adds = term > 0;

@@ -5,24 +5,7 @@
 #ifndef TRAIN_PRODUCT_AVX512_H
 #define TRAIN_PRODUCT_AVX512_H
 
-#include <stdbool.h>
-#include <stddef.h>
-
-enum transposed { TRANSPOSED_NONE, TRANSPOSED_LEFT, TRANSPOSED_RIGHT };
-
-/* Each element of the result is a sum of `terms` products. */
-struct product_shape {
-    size_t rows, columns, terms;
-    enum transposed transposed;
-};
-
-/* Describes result = left * right. All matrices are row-major, without gaps between rows. */
-struct product {
-    struct product_shape shape;
-    const float *left;  /* [rows, terms], or [terms, rows] if transposed */
-    const float *right; /* [terms, columns], or [columns, terms] if transposed */
-    float *result;      /* [rows, columns] */
-};
+#include "product_shape.h"
 
 /* Returns whether this processor runs the kernel, and the kernel takes this shape. */
 bool product_avx512_fits(const struct product_shape *shape);

@@ -1,4 +1,4 @@
-/* test_product.c - every product has the bits of sgemm, whether sgemm or the kernel computes it. */
+/* test_product.c - every product has the bits of sgemm, whether sgemm or a kernel computes it. */
 #include <check.h>
 #include <math.h>
 #include <stdlib.h>
@@ -6,20 +6,35 @@
 
 #include "blas_core.h"
 #include "product.h"
+#include "product_avx2.h"
+#include "product_avx512.h"
 #include "random.h"
 #include "run_suite.h"
 
-/* The kernel takes the first KERNEL_SHAPES shapes. They have rows that do not fill the last tile,
- * and one, two and three blocks of terms. */
+/* The AVX-512 kernel takes the first KERNEL_SHAPES shapes, and the AVX2 kernel takes the next as
+ * many. They have one, two and three blocks of terms, and every kind of last tile. */
 enum { KERNEL_SHAPES = 7 };
 static const struct product_shape shapes[] = {
-    {32, 256, 784, TRANSPOSED_NONE},  {29, 128, 321, TRANSPOSED_NONE},
-    {9, 512, 639, TRANSPOSED_NONE},   {784, 256, 32, TRANSPOSED_LEFT},
-    {15, 320, 640, TRANSPOSED_LEFT},  {787, 32, 513, TRANSPOSED_LEFT},
-    {30000, 128, 1, TRANSPOSED_LEFT}, {32, 256, 128, TRANSPOSED_RIGHT},
-    {7, 256, 64, TRANSPOSED_NONE},    {32, 136, 64, TRANSPOSED_NONE},
-    {32, 544, 320, TRANSPOSED_NONE},  {32, 10, 128, TRANSPOSED_NONE},
-    {8, 32, 784, TRANSPOSED_NONE} /* fits, but sgemm sums so small a product in a single block */};
+    {32, 256, 784, TRANSPOSED_NONE},
+    {29, 128, 321, TRANSPOSED_NONE},
+    {9, 512, 639, TRANSPOSED_NONE},
+    {784, 256, 32, TRANSPOSED_LEFT},
+    {15, 320, 640, TRANSPOSED_LEFT},
+    {787, 32, 513, TRANSPOSED_LEFT},
+    {30000, 128, 1, TRANSPOSED_LEFT},
+    {128, 256, 784, TRANSPOSED_NONE},
+    {4, 32, 7, TRANSPOSED_NONE},
+    {20, 1024, 639, TRANSPOSED_NONE},
+    {24, 352, 1, TRANSPOSED_NONE},
+    {784, 256, 29, TRANSPOSED_LEFT},
+    {8, 512, 321, TRANSPOSED_LEFT},
+    {36, 96, 640, TRANSPOSED_LEFT},
+    {32, 256, 128, TRANSPOSED_RIGHT},
+    {7, 256, 64, TRANSPOSED_NONE},
+    {32, 136, 64, TRANSPOSED_NONE},
+    {32, 544, 320, TRANSPOSED_NONE},
+    {32, 10, 128, TRANSPOSED_NONE},
+    {8, 32, 784, TRANSPOSED_NONE} /* On AVX-512, sgemm sums so small a product in one block. */};
 
 static float *left, *right, *expected, *result;
 static size_t result_count;
@@ -74,8 +89,14 @@ END_TEST
 START_TEST(the_kernel_multiplies)
 {
     const struct product product = prepare(shapes[_i]);
-    ck_assert(product_avx512_fits(&product.shape));
-    product_avx512(&product);
+    static float scratch[PRODUCT_AVX2_SCRATCH_FLOATS];
+    if (_i < KERNEL_SHAPES) {
+        ck_assert(product_avx512_fits(&product.shape));
+        product_avx512(&product);
+    } else {
+        ck_assert(product_avx2_fits(&product.shape));
+        product_avx2(&product, scratch);
+    }
     size_t wrong = 0;
     for (size_t i = 0; i < result_count; i++)
         wrong += !(fabsf(result[i] - expected[i]) <= 1e-3F);
@@ -92,6 +113,15 @@ START_TEST(the_kernel_passes_its_trial)
 }
 END_TEST
 
+/* Other versions of OpenBLAS may add in another order, and a kernel then fails its trial. */
+static void add_kernel_tests(TCase *cases, int first_shape, const char *core)
+{
+    int end = first_shape + KERNEL_SHAPES;
+    tcase_add_loop_test(cases, the_kernel_multiplies, first_shape, end);
+    if (strstr(openblas_get_config(), "0.3.29 ") && strcasecmp(openblas_get_corename(), core) == 0)
+        tcase_add_loop_test(cases, the_kernel_passes_its_trial, first_shape, end);
+}
+
 int main(void)
 {
     Suite *suite = suite_create("train product");
@@ -100,10 +130,9 @@ int main(void)
     tcase_add_checked_fixture(cases, NULL, tear_down);
     tcase_add_loop_test(cases, a_product_has_the_bits_of_sgemm, 0, sizeof shapes / sizeof *shapes);
     if (product_avx512_fits(&shapes[0]))
-        tcase_add_loop_test(cases, the_kernel_multiplies, 0, KERNEL_SHAPES);
-    if (product_avx512_fits(&shapes[0]) && strstr(openblas_get_config(), "0.3.29 ") &&
-        strcasecmp(openblas_get_corename(), "cooperlake") == 0)
-        tcase_add_loop_test(cases, the_kernel_passes_its_trial, 0, KERNEL_SHAPES);
+        add_kernel_tests(cases, 0, "cooperlake");
+    if (product_avx2_fits(&shapes[KERNEL_SHAPES]))
+        add_kernel_tests(cases, KERNEL_SHAPES, "zen");
     suite_add_tcase(suite, cases);
     return run_suite(suite);
 }

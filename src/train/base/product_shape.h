@@ -1,0 +1,36 @@
+/* product_shape.h - describes a matrix product, and how sgemm cuts it into blocks. */
+#ifndef TRAIN_PRODUCT_SHAPE_H
+#define TRAIN_PRODUCT_SHAPE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum transposed { TRANSPOSED_NONE, TRANSPOSED_LEFT, TRANSPOSED_RIGHT };
+
+/* Each element of the result is a sum of `terms` products. */
+struct product_shape {
+    size_t rows, columns, terms;
+    enum transposed transposed;
+};
+
+/* Describes result = left * right. All matrices are row-major, without gaps between rows. */
+struct product {
+    struct product_shape shape;
+    const float *left;  /* [rows, terms], or [terms, rows] if transposed */
+    const float *right; /* [terms, columns], or [columns, terms] if transposed */
+    float *result;      /* [rows, columns] */
+};
+
+enum { PRODUCT_BLOCK_LENGTH = 320 };
+
+/* Returns the length of sgemm's next block. The last two blocks share what remains about evenly. */
+static inline size_t product_block_length(size_t remaining, size_t lanes)
+{
+    if (remaining >= 2 * PRODUCT_BLOCK_LENGTH)
+        return PRODUCT_BLOCK_LENGTH;
+    if (remaining > PRODUCT_BLOCK_LENGTH)
+        return (remaining / 2 + lanes - 1) / lanes * lanes;
+    return remaining;
+}
+
+#endif
