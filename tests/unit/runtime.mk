@@ -31,3 +31,7 @@ unit_tests += tests/unit/runtime/state/test_slots
 tests_unit_runtime_state_test_slots_SOURCES = tests/unit/runtime/state/test_slots.c tests/unit/run_suite.h
 tests_unit_runtime_state_test_slots_CPPFLAGS = $(libruntime_la_CPPFLAGS) $(unit_cflags)
 tests_unit_runtime_state_test_slots_LDADD = $(onward_parts) $(store_libs) $(MPI_LIBS) $(CHECK_LIBS)
+unit_tests += tests/unit/runtime/controller/test_control
+tests_unit_runtime_controller_test_control_SOURCES = tests/unit/runtime/controller/test_control.c tests/unit/store/store_fixture.h
+tests_unit_runtime_controller_test_control_CPPFLAGS = $(libruntime_la_CPPFLAGS) $(unit_cflags) -I$(srcdir)/tests/unit/store
+tests_unit_runtime_controller_test_control_LDADD = $(onward_parts) $(store_libs) $(MPI_LIBS) $(CHECK_LIBS)

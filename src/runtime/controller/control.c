@@ -76,15 +76,16 @@ void control_take_warning(struct onward *ow, const char *text)
     control_warn(ow, "%.255s", newest);
 }
 
+/* A shard of an earlier attempt may fail only because its directory was removed meanwhile. */
 static void take_failure(struct onward *ow, const struct message *message)
 {
     bool is_late = message->kind == MESSAGE_MISSED;
-    if (!is_late)
-        control_warn(ow, "checkpoint of step %lld: %s", (long long)message->step, message->text);
     if (!control_is_of_attempt(ow, message))
         return;
-    if (!is_late)
+    if (!is_late) {
+        control_warn(ow, "checkpoint of step %lld: %s", (long long)message->step, message->text);
         control_make_room(ow, message->code, message->step);
+    }
     control_feed(ow, (struct controller_event){.type = EVENT_CHECKPOINT_FAILED,
                                                .member = is_late ? message->member : 0,
                                                .step = message->step,
