@@ -23,6 +23,7 @@ struct network {
     float *deltas[2];                           /* derivatives, used in turn by the layers */
     int32_t *labels;
     struct multiplier *multiplier;
+    bool keeps_parameters; /* see network_keep_parameters() */
 };
 
 static size_t align_up(size_t count)
@@ -128,6 +129,11 @@ int32_t *network_labels(struct network *network)
     return network->labels;
 }
 
+void network_keep_parameters(struct network *network)
+{
+    network->keeps_parameters = true;
+}
+
 static void add_bias(float *restrict rows_of, const float *restrict bias, uint32_t rows,
                      uint32_t width)
 {
@@ -152,6 +158,9 @@ WIDE_VECTORS static void add_bias_relu(float *restrict rows_of, const float *res
 static void forward(struct network *network, const float *parameters, uint32_t rows)
 {
     const struct network_shape *shape = &network->shape;
+    if (!network->keeps_parameters)
+        multiplier_forget(network->multiplier);
+    network->keeps_parameters = false;
     for (uint32_t layer = 0; layer < shape->layer_count; layer++) {
         uint32_t inputs = shape->widths[layer], outputs = shape->widths[layer + 1];
         const float *bias = parameters + shape->biases[layer];
@@ -160,7 +169,7 @@ static void forward(struct network *network, const float *parameters, uint32_t r
                                      network->activations[layer],
                                      parameters + shape->weights[layer],
                                      output};
-        product_compute(network->multiplier, &sums);
+        product_compute_constant(network->multiplier, &sums);
         if (layer + 1 < shape->layer_count)
             add_bias_relu(output, bias, rows, outputs);
         else

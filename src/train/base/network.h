@@ -46,6 +46,10 @@ int32_t *network_labels(struct network *network);
 void network_gradient(struct network *network, const float *parameters, uint32_t rows, float scale,
                       float *gradient, float *loss);
 
+/* Promises that the next pass, and only that one, gets the same parameter values as the last pass.
+ * It then need not copy the weights again. */
+void network_keep_parameters(struct network *network);
+
 struct network_score {
     double correct, loss; /* sums over rows */
     double *confusion;    /* rows of each class [actual, found]; NULL: not wanted */

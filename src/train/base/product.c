@@ -13,6 +13,14 @@
 /* Shapes beyond this number go to sgemm. */
 enum { MAX_TRIALS = 64 };
 
+/* With this much room for whole factors, a multiplier still fits one huge page. */
+enum { KEPT_FLOATS = 3 << 17, MAX_KEPT = 8 };
+
+struct kept_factor {
+    const float *original;
+    float *copy;
+};
+
 struct trial {
     struct product_shape shape;
     bool has_same_bits;
@@ -20,6 +28,10 @@ struct trial {
 
 struct multiplier {
     float scratch[PRODUCT_AVX2_SCRATCH_FLOATS];
+    float copies[KEPT_FLOATS];
+    size_t copied_count; /* of the floats in `copies` */
+    struct kept_factor kept[MAX_KEPT];
+    int kept_count;
     struct trial trials[MAX_TRIALS];
     int trial_count;
 };
@@ -54,7 +66,7 @@ static bool fits_kernel(const struct product_shape *shape)
 static void multiply_by_kernel(struct multiplier *multiplier, const struct product *product)
 {
     if (blas_core_is_zen())
-        product_avx2(product, multiplier->scratch);
+        product_avx2(product, multiplier->scratch, RIGHT_COPY_BLOCKS);
     else
         product_avx512(product);
 }
@@ -102,4 +114,43 @@ void product_compute(struct multiplier *multiplier, const struct product *produc
         multiply_by_kernel(multiplier, product);
     else
         multiply_by_sgemm(product);
+}
+
+static float *find_copy(const struct multiplier *multiplier, const float *original)
+{
+    for (int i = 0; i < multiplier->kept_count; i++)
+        if (multiplier->kept[i].original == original)
+            return multiplier->kept[i].copy;
+    return NULL;
+}
+
+/* Returns NULL if there is no room. */
+static float *reserve_copy(struct multiplier *multiplier, const struct product *product)
+{
+    size_t count = product->shape.terms * product->shape.columns;
+    if (multiplier->kept_count == MAX_KEPT || count > KEPT_FLOATS - multiplier->copied_count)
+        return NULL;
+    float *copy = multiplier->copies + multiplier->copied_count;
+    multiplier->kept[multiplier->kept_count++] = (struct kept_factor){product->right, copy};
+    multiplier->copied_count += count;
+    return copy;
+}
+
+/* Only the AVX2 kernel copies its right factor. */
+void product_compute_constant(struct multiplier *multiplier, const struct product *product)
+{
+    bool copies = blas_core_is_zen() && multiplier_uses_kernel(multiplier, &product->shape);
+    float *copy = copies ? find_copy(multiplier, product->right) : NULL;
+    if (copy)
+        product_avx2(product, copy, RIGHT_COPY_KEPT);
+    else if (copies && (copy = reserve_copy(multiplier, product)) != NULL)
+        product_avx2(product, copy, RIGHT_COPY_WHOLE);
+    else
+        product_compute(multiplier, product);
+}
+
+void multiplier_forget(struct multiplier *multiplier)
+{
+    multiplier->kept_count = 0;
+    multiplier->copied_count = 0;
 }

@@ -8,7 +8,7 @@
 
 #include "product_shape.h"
 
-/* Holds the results of the trials, and scratch memory. One thread uses it at a time. */
+/* Holds the results of the trials, and copies of factors. One thread uses it at a time. */
 struct multiplier;
 
 /* Returns NULL if out of memory. The caller frees it with free(). */
@@ -19,5 +19,10 @@ bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_
 
 /* Overwrites product->result. */
 void product_compute(struct multiplier *multiplier, const struct product *product);
+
+/* As product_compute, for a right factor that keeps its shape and its values until the next
+ * multiplier_forget(). The multiplier may keep a copy of the factor until then. */
+void product_compute_constant(struct multiplier *multiplier, const struct product *product);
+void multiplier_forget(struct multiplier *multiplier);
 
 #endif

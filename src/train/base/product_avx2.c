@@ -155,13 +155,12 @@ AVX2 static void copy_strips(const float *right, size_t columns, const struct bl
                                  _mm256_loadu_ps(right + term * columns + strip * LANES));
 }
 
-void product_avx2(const struct product *product, float *scratch)
+void product_avx2(const struct product *product, float *copy, enum right_copy kind)
 {
     const struct product_shape *shape = &product->shape;
     bool is_transposed = shape->transposed == TRANSPOSED_LEFT;
     struct block block = {.row_stride = is_transposed ? 1 : shape->terms,
                           .term_stride = is_transposed ? shape->rows : 1,
-                          .right = scratch,
                           .result_stride = shape->columns};
     for (size_t term = 0; term < shape->terms; term += block.terms) {
         block.terms = product_block_length(shape->terms - term, LANES);
@@ -171,8 +170,11 @@ void product_avx2(const struct product *product, float *scratch)
             block.strips = product_block_length(shape->columns - column, LANES) / LANES;
             block.result = product->result + column;
             block.is_leftmost = column == 0;
-            copy_strips(product->right + term * shape->columns + column, shape->columns, block,
-                        scratch);
+            size_t before = term * shape->columns;
+            float *strips = copy + (kind == RIGHT_COPY_BLOCKS ? 0 : before + column * block.terms);
+            if (kind != RIGHT_COPY_KEPT)
+                copy_strips(product->right + before + column, shape->columns, block, strips);
+            block.right = strips;
             multiply_block(block, shape->rows);
         }
     }
@@ -194,9 +196,10 @@ bool product_avx2_fits(const struct product_shape *shape)
     return false;
 }
 
-void product_avx2(const struct product *product, float *scratch)
+void product_avx2(const struct product *product, float *copy, enum right_copy kind)
 {
     (void)product;
-    (void)scratch;
+    (void)copy;
+    (void)kind;
 }
 #endif

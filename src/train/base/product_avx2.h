@@ -8,10 +8,17 @@
 
 enum { PRODUCT_AVX2_SCRATCH_FLOATS = PRODUCT_BLOCK_LENGTH * PRODUCT_BLOCK_LENGTH };
 
+/* Says what the kernel does with the memory that it gets for its copy of the right factor. */
+enum right_copy {
+    RIGHT_COPY_BLOCKS, /* Each block overwrites the last, in PRODUCT_AVX2_SCRATCH_FLOATS floats. */
+    RIGHT_COPY_WHOLE,  /* The whole factor is copied, to terms * columns floats. */
+    RIGHT_COPY_KEPT    /* The memory still holds a whole copy, and is only read. */
+};
+
 /* Returns whether this processor runs the kernel, and the kernel takes this shape. */
 bool product_avx2_fits(const struct product_shape *shape);
 
-/* Overwrites the result of a product that fits, and the scratch memory. */
-void product_avx2(const struct product *product, float *scratch);
+/* Overwrites the result of a product that fits. */
+void product_avx2(const struct product *product, float *copy, enum right_copy kind);
 
 #endif

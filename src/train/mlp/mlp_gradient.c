@@ -34,12 +34,22 @@ static void start_threads(struct mlp *mlp, const struct onward_role *role)
         mlp->thread_count++;
 }
 
-static int begin_subtask(struct mlp *mlp, struct gradient_thread *thread, int64_t step,
-                         uint32_t subtask, struct error *error)
+/* Each network begins a step with a subtask of the first round. Its later subtasks of that step
+ * have the same parameters. The pass must follow if this succeeds. */
+static int prepare_pass(struct mlp *mlp, struct network *network, const struct onward_role *role,
+                        uint32_t subtask, uint32_t *rows, struct error *error)
+{
+    int code = samples_read(mlp->samples, role->step, subtask, network, rows, error);
+    if (code == ONWARD_OK && subtask > role->first + mlp->thread_count)
+        network_keep_parameters(network);
+    return code;
+}
+
+static int begin_subtask(struct mlp *mlp, struct gradient_thread *thread,
+                         const struct onward_role *role, uint32_t subtask, struct error *error)
 {
     uint32_t rows;
-    int code =
-        samples_read(mlp->samples, step, subtask, gradient_thread_network(thread), &rows, error);
+    int code = prepare_pass(mlp, gradient_thread_network(thread), role, subtask, &rows, error);
     if (code == ONWARD_OK)
         gradient_thread_begin(thread, mlp->state.parameters, rows,
                               1.0F / (float)mlp->config->batch);
@@ -53,13 +63,14 @@ static int add(struct mlp *mlp, uint32_t subtask, const float *gradient, struct 
 }
 
 /* The gradient is built in the buffer of the sum, which saves a copy. */
-static int do_subtask(struct mlp *mlp, int64_t step, uint32_t subtask, struct error *error)
+static int do_subtask(struct mlp *mlp, const struct onward_role *role, uint32_t subtask,
+                      struct error *error)
 {
     uint32_t rows;
     float *gradient = onward_sum_buffer(mlp->ow);
     if (!gradient)
         return step_error(mlp->ow, ONWARD_ERR_ORDER, error);
-    int code = samples_read(mlp->samples, step, subtask, mlp->network, &rows, error);
+    int code = prepare_pass(mlp, mlp->network, role, subtask, &rows, error);
     if (code != ONWARD_OK)
         return code;
     network_gradient(mlp->network, mlp->state.parameters, rows, 1.0F / (float)mlp->config->batch,
@@ -68,14 +79,14 @@ static int do_subtask(struct mlp *mlp, int64_t step, uint32_t subtask, struct er
 }
 
 /* Waits for all threads after a failure too, because the next step may move the parameters. */
-static int do_round(struct mlp *mlp, int64_t step, uint32_t first, uint32_t count,
+static int do_round(struct mlp *mlp, const struct onward_role *role, uint32_t first, uint32_t count,
                     struct error *error)
 {
     int code = onward_ok(mlp->ow) ? ONWARD_OK : ONWARD_ERR_LOST;
     for (uint32_t i = 1; i < count && code == ONWARD_OK; i++)
-        code = begin_subtask(mlp, mlp->threads[i - 1], step, first + i, error);
+        code = begin_subtask(mlp, mlp->threads[i - 1], role, first + i, error);
     if (code == ONWARD_OK)
-        code = do_subtask(mlp, step, first, error);
+        code = do_subtask(mlp, role, first, error);
     for (uint32_t i = 1; i < count; i++) {
         const float *gradient = gradient_thread_wait(mlp->threads[i - 1]);
         if (code == ONWARD_OK)
@@ -94,7 +105,7 @@ int mlp_sum_gradient(struct mlp *mlp, const struct onward_role *role, struct err
         return step_error(mlp->ow, code, error);
     samples_read_ahead(mlp->samples, role);
     for (uint32_t k = role->first; k < end; k += width) {
-        code = do_round(mlp, role->step, k, end - k < width ? end - k : width, error);
+        code = do_round(mlp, role, k, end - k < width ? end - k : width, error);
         if (code != ONWARD_OK)
             return code;
     }

@@ -85,7 +85,24 @@ START_TEST(a_product_has_the_bits_of_sgemm)
 }
 END_TEST
 
-/* The test above passes with a broken kernel too, because sgemm then takes over. */
+START_TEST(a_constant_factor_may_change_after_it_is_forgotten)
+{
+    const struct product product = prepare(shapes[_i]);
+    struct multiplier *multiplier = multiplier_create();
+    right[0] = -right[0];
+    product_compute_constant(multiplier, &product);
+    right[0] = -right[0];
+    multiplier_forget(multiplier);
+    for (int time = 0; time < 2; time++) {
+        memset(result, 0, result_count * sizeof *result);
+        product_compute_constant(multiplier, &product);
+        ck_assert_mem_eq(result, expected, result_count * sizeof *result);
+    }
+    free(multiplier);
+}
+END_TEST
+
+/* The tests above pass with a broken kernel too, because sgemm then takes over. */
 START_TEST(the_kernel_multiplies)
 {
     const struct product product = prepare(shapes[_i]);
@@ -95,7 +112,7 @@ START_TEST(the_kernel_multiplies)
         product_avx512(&product);
     } else {
         ck_assert(product_avx2_fits(&product.shape));
-        product_avx2(&product, scratch);
+        product_avx2(&product, scratch, RIGHT_COPY_BLOCKS);
     }
     size_t wrong = 0;
     for (size_t i = 0; i < result_count; i++)
@@ -129,6 +146,8 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, NULL, tear_down);
     tcase_add_loop_test(cases, a_product_has_the_bits_of_sgemm, 0, sizeof shapes / sizeof *shapes);
+    tcase_add_loop_test(cases, a_constant_factor_may_change_after_it_is_forgotten, 0,
+                        sizeof shapes / sizeof *shapes);
     if (product_avx512_fits(&shapes[0]))
         add_kernel_tests(cases, 0, "cooperlake");
     if (product_avx2_fits(&shapes[KERNEL_SHAPES]))
