@@ -1,5 +1,5 @@
 /* network.h - a multi-layer perceptron in float32: ReLU between layers, softmax cross-entropy at
- * the end, matrix products by sgemm.
+ * the end, matrix products by product.h.
  *
  * All parameters lie in one array. The weights of layer l are [inputs, outputs] row-major at
  * weights[l], its biases follow at biases[l]; each starts on a multiple of 64 bytes and the gaps
