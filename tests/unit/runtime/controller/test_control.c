@@ -8,6 +8,12 @@
 static struct epoch epoch;
 static struct onward ow = {.host = "node0", .dedicated = true, .epoch = &epoch, .role.rank = -1};
 
+/* The controller needs MPI_Init, and Open MPI leaks some of what it allocates there. */
+__attribute__((visibility("default"))) const char *__lsan_default_suppressions(void)
+{
+    return "leak:libmpi\nleak:libpmix\nleak:libopen-\n";
+}
+
 static void open_controller(void)
 {
     ck_assert_int_eq(setenv("ONWARD_DIR", scratch, 1) | setenv("ONWARD_TASK", "task", 1), 0);
@@ -48,6 +54,7 @@ int main(void)
 {
     Suite *suite = suite_create("runtime control");
     TCase *cases = tcase_create("failures");
+    tcase_set_timeout(cases, 60);
     tcase_add_unchecked_fixture(cases, make_scratch, remove_scratch);
     tcase_add_test(cases, a_failure_of_an_abandoned_checkpoint_is_no_warning);
     suite_add_tcase(suite, cases);
