@@ -34,8 +34,9 @@ static void start_threads(struct mlp *mlp, const struct onward_role *role)
         mlp->thread_count++;
 }
 
-/* Each network begins a step with a subtask of the first round. Its later subtasks of that step
- * have the same parameters. The pass must follow if this succeeds. */
+/* Reads a subtask's samples into the network. The parameters do not change within a step, so after
+ * the first round the network may reuse its copy of the weights. On success the caller must compute
+ * the gradient next. */
 static int prepare_pass(struct mlp *mlp, struct network *network, const struct onward_role *role,
                         uint32_t subtask, uint32_t *rows, struct error *error)
 {
