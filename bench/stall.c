@@ -58,13 +58,14 @@ static void do_step(struct onward *ow, const struct loop *loop, const struct onw
 {
     static const struct optimizer sgd = {
         .name = OPTIMIZER_SGD, .learning_rate = 0.001, .momentum = 0.9};
+    static const struct network_batch batch = {1, BATCH / SUBTASKS, 1.0f / BATCH};
     struct optimizer_state state = {.parameters = onward_read(ow, loop->parameters),
                                     .moments = {onward_read(ow, loop->momentum)}};
     onward_sum_begin(ow, ONWARD_FLOAT, loop->shape.parameter_count + 1);
     for (uint32_t k = role->first; k < role->first + role->count; k++) {
         float *gradient = onward_sum_buffer(ow);
         fill_samples(loop, (uint64_t)role->step * SUBTASKS + k);
-        network_gradient(loop->network, state.parameters, BATCH / SUBTASKS, 1.0f / BATCH, gradient,
+        network_gradient(loop->network, state.parameters, &batch, gradient,
                          gradient + loop->shape.parameter_count);
         onward_sum_add(ow, k, gradient);
     }

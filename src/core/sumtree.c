@@ -54,6 +54,14 @@ uint32_t sumtree_cover(uint32_t n, uint32_t first, uint32_t count, struct sumtre
     return found;
 }
 
+uint32_t sumtree_span(uint32_t first, uint32_t most)
+{
+    uint32_t span = 1;
+    while (span <= most / 2 && first % (2 * span) == 0)
+        span *= 2;
+    return span;
+}
+
 void sumtree_start(struct sumtree_stack *stack, uint32_t n)
 {
     stack->depth = 0;

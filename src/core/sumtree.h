@@ -29,6 +29,10 @@ uint32_t sumtree_root_level(uint32_t n);
  * `nodes` needs room for SUMTREE_MAX_NODES. */
 uint32_t sumtree_cover(uint32_t n, uint32_t first, uint32_t count, struct sumtree_node *nodes);
 
+/* Returns the size of the largest whole node that begins at `first` and has at most `most`
+ * subtasks. That is a power of two, and at least 1. */
+uint32_t sumtree_span(uint32_t first, uint32_t most);
+
 /* A stack machine that adds a sequence of nodes, given from left to right without gaps, in tree
  * order. The caller keeps one vector for each stack entry. sumtree_push returns how many times the
  * caller must now fold: top-1 += top, pop. After the last node of the whole range [0, n) exactly

@@ -136,7 +136,15 @@ static void fold(struct sum *sum, char *result)
     sum->open_folds = 0;
 }
 
-int sum_add(struct sum *sum, uint32_t subtask, const void *contribution)
+uint32_t sum_span(const struct sum *sum, uint32_t subtask, uint32_t most)
+{
+    if (!sum->active || subtask - sum->first >= sum->count)
+        return 1;
+    uint32_t rest = sum->first + sum->count - subtask;
+    return sumtree_span(subtask, rest < most ? rest : most);
+}
+
+int sum_add(struct sum *sum, uint32_t subtask, uint32_t span, const void *contribution)
 {
     if (!sum->active || sum->added == sum->count || subtask != sum->first + sum->added)
         return ONWARD_ERR_ORDER;
@@ -145,9 +153,11 @@ int sum_add(struct sum *sum, uint32_t subtask, const void *contribution)
         return ONWARD_ERR_MEMORY;
     if (contribution != buffer)
         memcpy(buffer, contribution, sum->length * sum->element_bytes);
-    sum->open_folds = sumtree_push(&sum->stack, (struct sumtree_node){0, subtask});
+    sum->open_folds =
+        sumtree_push(&sum->stack, (struct sumtree_node){sumtree_root_level(span), subtask / span});
+    sum->added += span;
     /* A worker with all subtasks makes its last additions straight into the total, in sum_end. */
-    if (++sum->added < sum->subtask_count)
+    if (sum->added < sum->subtask_count)
         fold(sum, sum->vectors[sum->stack.depth - 1]);
     return ONWARD_OK;
 }

@@ -25,8 +25,12 @@ int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_co
               uint32_t count);
 /* Where the next contribution goes; NULL when all are added or memory is short. */
 void *sum_buffer(struct sum *sum);
-/* Adds the next contribution, which must be that of `subtask`. */
-int sum_add(struct sum *sum, uint32_t subtask, const void *contribution);
+/* Returns how many of the worker's subtasks from `subtask` on form one node of the tree: from 1 up
+ * to `most`. */
+uint32_t sum_span(const struct sum *sum, uint32_t subtask, uint32_t most);
+/* Adds the next contribution, which must begin at `subtask`. It is the sum of `span` subtasks, a
+ * number that sum_span has given. */
+int sum_add(struct sum *sum, uint32_t subtask, uint32_t span, const void *contribution);
 /* Returns a partial sum that sum_end will send or add, or NULL if index is past the last. *bytes is
  * the size of each partial sum. */
 const void *sum_partial(const struct sum *sum, uint32_t index, size_t *bytes);

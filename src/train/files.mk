@@ -24,6 +24,8 @@ libtrain_la_SOURCES = \
 	src/train/base/network.h \
 	src/train/base/optimizer.c \
 	src/train/base/optimizer.h \
+	src/train/base/pairwise.c \
+	src/train/base/pairwise.h \
 	src/train/base/product.c \
 	src/train/base/product.h \
 	src/train/base/product_avx2.c \

@@ -57,7 +57,14 @@ static void do_sum(struct onward *ow, const struct onward_role *role)
         return;
     onward_sum_begin(ow, here && is("sum-type") ? ONWARD_INT32 : ONWARD_DOUBLE,
                      here && is("length") ? 2 : 1);
-    for (uint32_t k = role->first; k < role->first + role->count; k++) {
+    uint32_t span = is("spans") ? onward_sum_span(ow, role->first, SUBTASKS) : 0;
+    if (here && is("wide-span"))
+        span = 8;
+    for (uint32_t k = role->first; k < role->first + span; k++)
+        part[0] += k;
+    if (span > 0)
+        onward_sum_add_span(ow, role->first, span, part);
+    for (uint32_t k = role->first + span; k < role->first + role->count; k++) {
         part[0] = k;
         if (here && is("mended-order"))
             onward_sum_add(ow, k + 1, part);

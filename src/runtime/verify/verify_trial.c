@@ -127,6 +127,11 @@ static void *with_wrong_bit(struct sum *sum, const void *contribution, size_t by
     return buffer;
 }
 
+bool verify_wants_each_subtask(const struct onward *ow)
+{
+    return ow->verify && ow->verify->trial.contributions;
+}
+
 const void *verify_contribution(struct onward *ow, struct sum *sum, uint32_t subtask,
                                 const void *contribution)
 {

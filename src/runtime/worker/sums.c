@@ -189,16 +189,33 @@ static int refuse_subtask(struct onward *ow, int code, uint32_t subtask)
     return refuse(ow, code, "onward_sum_add got subtask %u, expected %u", subtask, expected);
 }
 
-int onward_sum_add(struct onward *ow, uint32_t subtask, const void *contribution)
+uint32_t onward_sum_span(struct onward *ow, uint32_t subtask, uint32_t most)
 {
+    return verify_wants_each_subtask(ow) ? 1 : sum_span(ow->worker->sums.sum, subtask, most);
+}
+
+int onward_sum_add_span(struct onward *ow, uint32_t subtask, uint32_t span,
+                        const void *contribution)
+{
+    struct sum *sum = ow->worker->sums.sum;
     if (!contribution)
         return refuse(ow, ONWARD_ERR_ARGUMENT, "onward_sum_add: the contribution is NULL");
-    int code = sum_add(ow->worker->sums.sum, subtask,
-                       verify_contribution(ow, ow->worker->sums.sum, subtask, contribution));
+    uint32_t allowed = onward_sum_span(ow, subtask, span);
+    if (span != allowed && sum_is_open(sum))
+        return refuse(ow, ONWARD_ERR_ARGUMENT,
+                      "onward_sum_add_span got %u subtasks from %u on, expected %u as "
+                      "onward_sum_span says",
+                      span, subtask, allowed);
+    int code = sum_add(sum, subtask, span, verify_contribution(ow, sum, subtask, contribution));
     if (code != ONWARD_OK)
         return refuse_subtask(ow, code, subtask);
-    enter_subtask(ow, subtask + 1);
+    enter_subtask(ow, subtask + span);
     return ONWARD_OK;
+}
+
+int onward_sum_add(struct onward *ow, uint32_t subtask, const void *contribution)
+{
+    return onward_sum_add_span(ow, subtask, 1, contribution);
 }
 
 /* Returns the error for an onward_sum_end that came too early. An open sum stays open, so the

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pages.h"
+#include "pairwise.h"
 #include "product.h"
 #include "random.h"
 #include "vectors.h"
@@ -21,6 +22,8 @@ struct network {
     float *memory;                              /* holds the activations and the deltas */
     float *activations[NETWORK_MAX_LAYERS + 1]; /* [0] is the input; the last is the output */
     float *deltas[2];                           /* derivatives, used in turn by the layers */
+    float *bias_parts;                          /* one layer's bias gradient for each part */
+    uint32_t max_rows;
     int32_t *labels;
     struct multiplier *multiplier;
     bool keeps_parameters; /* see network_keep_parameters() */
@@ -80,7 +83,8 @@ static int allocate(struct network *network, uint32_t max_rows)
 {
     const struct network_shape *shape = &network->shape;
     size_t delta_count = align_up(max_rows * find_widest_output(shape));
-    size_t starts[NETWORK_MAX_LAYERS + 2] = {2 * delta_count};
+    size_t starts[NETWORK_MAX_LAYERS + 2] = {
+        2 * delta_count + align_up(PRODUCT_MAX_PARTS * find_widest_output(shape))};
     for (uint32_t layer = 0; layer <= shape->layer_count; layer++)
         starts[layer + 1] = starts[layer] + align_up((size_t)max_rows * shape->widths[layer]);
     network->memory = network_floats(starts[shape->layer_count + 1]);
@@ -90,6 +94,7 @@ static int allocate(struct network *network, uint32_t max_rows)
         return ONWARD_ERR_MEMORY;
     network->deltas[0] = network->memory;
     network->deltas[1] = network->memory + delta_count;
+    network->bias_parts = network->memory + 2 * delta_count;
     for (uint32_t layer = 0; layer <= shape->layer_count; layer++)
         network->activations[layer] = network->memory + starts[layer];
     return ONWARD_OK;
@@ -101,6 +106,7 @@ int network_create(const struct network_shape *shape, uint32_t max_rows, struct 
     *network = calloc(1, sizeof **network);
     if (*network) {
         (*network)->shape = *shape;
+        (*network)->max_rows = max_rows;
         if (allocate(*network, max_rows) == ONWARD_OK)
             return ONWARD_OK;
     }
@@ -115,7 +121,7 @@ void network_destroy(struct network *network)
         return;
     free(network->memory);
     free(network->labels);
-    free(network->multiplier);
+    multiplier_destroy(network->multiplier);
     free(network);
 }
 
@@ -127,6 +133,11 @@ float *network_input(struct network *network)
 int32_t *network_labels(struct network *network)
 {
     return network->labels;
+}
+
+uint32_t network_features(const struct network *network)
+{
+    return network->shape.widths[0];
 }
 
 void network_keep_parameters(struct network *network)
@@ -155,7 +166,7 @@ WIDE_VECTORS static void add_bias_relu(float *restrict rows_of, const float *res
 }
 
 /* Leaves the output before the softmax in the last activations. */
-static void forward(struct network *network, const float *parameters, uint32_t rows)
+static void forward(struct network *network, const float *parameters, uint32_t parts, uint32_t rows)
 {
     const struct network_shape *shape = &network->shape;
     if (!network->keeps_parameters)
@@ -168,12 +179,13 @@ static void forward(struct network *network, const float *parameters, uint32_t r
         const struct product sums = {{rows, outputs, inputs, TRANSPOSED_NONE},
                                      network->activations[layer],
                                      parameters + shape->weights[layer],
-                                     output};
+                                     output,
+                                     parts};
         product_compute_constant(network->multiplier, &sums);
         if (layer + 1 < shape->layer_count)
-            add_bias_relu(output, bias, rows, outputs);
+            add_bias_relu(output, bias, parts * rows, outputs);
         else
-            add_bias(output, bias, rows, outputs);
+            add_bias(output, bias, parts * rows, outputs);
     }
 }
 
@@ -197,13 +209,15 @@ static float softmax_derivative(float *output, uint32_t classes, int32_t label, 
     return logf(sum) - of_label;
 }
 
-static float loss_derivative(struct network *network, uint32_t rows, float scale)
+static float loss_derivative(struct network *network, const struct network_batch *batch)
 {
     uint32_t classes = network->shape.widths[network->shape.layer_count];
     float *output = network->activations[network->shape.layer_count];
-    float loss = 0.0F;
-    for (uint32_t row = 0; row < rows; row++, output += classes)
-        loss += softmax_derivative(output, classes, network->labels[row], scale);
+    float losses[PRODUCT_MAX_PARTS] = {0}, loss;
+    for (uint32_t row = 0; row < batch->parts * batch->rows; row++, output += classes)
+        losses[row / batch->rows] +=
+            softmax_derivative(output, classes, network->labels[row], batch->scale);
+    pairwise_sum(&loss, losses, batch->parts, 1, 1);
     return loss;
 }
 
@@ -237,41 +251,75 @@ static void clear_biases(const struct network_shape *shape, uint32_t layer, floa
     memset(gradient + from, 0, (to - from) * sizeof *gradient);
 }
 
-static void backward(struct network *network, const float *parameters, uint32_t rows,
-                     float *gradient)
+/* Writes a layer's bias gradient, and applies ReLU's mask to delta. */
+static void sum_biases(struct network *network, const struct network_batch *batch, uint32_t layer,
+                       float *delta, float *gradient)
+{
+    const struct network_shape *shape = &network->shape;
+    uint32_t outputs = shape->widths[layer + 1];
+    memset(network->bias_parts, 0, (size_t)batch->parts * outputs * sizeof(float));
+    for (size_t part = 0; part < batch->parts; part++) {
+        size_t first = part * batch->rows * outputs;
+        float *own = network->bias_parts + part * outputs;
+        if (layer + 1 < shape->layer_count)
+            masked_bias_gradient(delta + first, network->activations[layer + 1] + first,
+                                 batch->rows, outputs, own);
+        else
+            bias_gradient(delta + first, batch->rows, outputs, own);
+    }
+    clear_biases(shape, layer, gradient);
+    pairwise_sum(gradient + shape->biases[layer], network->bias_parts, batch->parts, outputs,
+                 outputs);
+}
+
+static struct product_shape shape_of_weights(const struct network_shape *shape, uint32_t layer,
+                                             uint32_t rows)
+{
+    return (struct product_shape){shape->widths[layer], shape->widths[layer + 1], rows,
+                                  TRANSPOSED_LEFT};
+}
+
+static void backward(struct network *network, const float *parameters,
+                     const struct network_batch *batch, float *gradient)
 {
     const struct network_shape *shape = &network->shape;
     float *delta = network->activations[shape->layer_count];
     for (uint32_t layer = shape->layer_count; layer-- > 0;) {
-        uint32_t inputs = shape->widths[layer], outputs = shape->widths[layer + 1];
-        float *of_bias = gradient + shape->biases[layer];
-        clear_biases(shape, layer, gradient);
-        if (layer + 1 < shape->layer_count)
-            masked_bias_gradient(delta, network->activations[layer + 1], rows, outputs, of_bias);
-        else
-            bias_gradient(delta, rows, outputs, of_bias);
-        const struct product of_weights = {{inputs, outputs, rows, TRANSPOSED_LEFT},
-                                           network->activations[layer],
-                                           delta,
-                                           gradient + shape->weights[layer]};
+        sum_biases(network, batch, layer, delta, gradient);
+        const struct product of_weights = {shape_of_weights(shape, layer, batch->rows),
+                                           network->activations[layer], delta,
+                                           gradient + shape->weights[layer], batch->parts};
         product_compute(network->multiplier, &of_weights);
         if (layer == 0)
             break; /* the input needs no gradient */
-        const struct product of_inputs = {{rows, inputs, outputs, TRANSPOSED_RIGHT},
-                                          delta,
-                                          parameters + shape->weights[layer],
-                                          network->deltas[layer % 2]};
-        product_compute(network->multiplier, &of_inputs);
+        const struct product of_inputs = {
+            {batch->rows, shape->widths[layer], shape->widths[layer + 1], TRANSPOSED_RIGHT},
+            delta,
+            parameters + shape->weights[layer],
+            network->deltas[layer % 2],
+            batch->parts};
+        product_compute_constant(network->multiplier, &of_inputs);
         delta = network->deltas[layer % 2];
     }
 }
 
-void network_gradient(struct network *network, const float *parameters, uint32_t rows, float scale,
-                      float *gradient, float *loss)
+uint32_t network_most_parts(struct network *network, uint32_t rows)
 {
-    forward(network, parameters, rows);
-    *loss = loss_derivative(network, rows, scale);
-    backward(network, parameters, rows, gradient);
+    size_t most = network->max_rows / rows;
+    for (uint32_t layer = 0; layer < network->shape.layer_count && most > 1; layer++) {
+        const struct product_shape shape = shape_of_weights(&network->shape, layer, rows);
+        size_t limit = multiplier_most_parts(network->multiplier, &shape);
+        most = limit < most ? limit : most;
+    }
+    return (uint32_t)most;
+}
+
+void network_gradient(struct network *network, const float *parameters,
+                      const struct network_batch *batch, float *gradient, float *loss)
+{
+    forward(network, parameters, batch->parts, batch->rows);
+    *loss = loss_derivative(network, batch);
+    backward(network, parameters, batch, gradient);
 }
 
 static uint32_t largest_of(const float *output, uint32_t classes)
@@ -288,7 +336,7 @@ void network_evaluate(struct network *network, const float *parameters, uint32_t
 {
     uint32_t classes = network->shape.widths[network->shape.layer_count];
     float *output = network->activations[network->shape.layer_count];
-    forward(network, parameters, rows);
+    forward(network, parameters, 1, rows);
     for (uint32_t row = 0; row < rows; row++, output += classes) {
         int32_t label = network->labels[row];
         uint32_t found = largest_of(output, classes);
@@ -304,7 +352,7 @@ void network_predict(struct network *network, const float *parameters, uint32_t 
 {
     uint32_t classes = network->shape.widths[network->shape.layer_count];
     const float *output = network->activations[network->shape.layer_count];
-    forward(network, parameters, rows);
+    forward(network, parameters, 1, rows);
     for (uint32_t row = 0; row < rows; row++, output += classes, probabilities += classes) {
         double sum = 0, largest = (double)output[largest_of(output, classes)];
         for (uint32_t column = 0; column < classes; column++)

@@ -40,11 +40,23 @@ void network_destroy(struct network *network);
 /* Where the caller puts the rows ([rows, features]) and their classes before a pass. */
 float *network_input(struct network *network);
 int32_t *network_labels(struct network *network);
+uint32_t network_features(const struct network *network);
+
+/* The input of a gradient: `parts` runs of `rows` rows each, one behind the other. */
+struct network_batch {
+    uint32_t parts; /* a power of two, up to network_most_parts() */
+    uint32_t rows;
+    float scale;
+};
+
+/* Returns how many parts of that many rows one pass can take. `rows` is from 1 to max_rows. */
+uint32_t network_most_parts(struct network *network, uint32_t rows);
 
 /* gradient = scale * d(sum of the losses of the rows) / d parameters, every element written;
- * *loss is the sum of the losses, not scaled. */
-void network_gradient(struct network *network, const float *parameters, uint32_t rows, float scale,
-                      float *gradient, float *loss);
+ * *loss is the sum of the losses, not scaled. Both have the bits that passes over single
+ * parts would give if their results were added pairwise (pairwise.h). */
+void network_gradient(struct network *network, const float *parameters,
+                      const struct network_batch *batch, float *gradient, float *loss);
 
 /* Promises that the next pass, and only that one, gets the same parameter values as the last pass.
  * It then need not copy the weights again. */

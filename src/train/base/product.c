@@ -6,6 +6,7 @@
 
 #include "blas_core.h"
 #include "pages.h"
+#include "pairwise.h"
 #include "product_avx2.h"
 #include "product_avx512.h"
 #include "random.h"
@@ -13,11 +14,13 @@
 /* Shapes beyond this number go to sgemm. */
 enum { MAX_TRIALS = 64 };
 
-/* With this much room for whole factors, a multiplier still fits one huge page. */
-enum { KEPT_FLOATS = 3 << 17, MAX_KEPT = 8 };
+/* A multiplier's memory holds the scratch, and behind it the copies of whole factors. */
+enum { SCRATCH_FLOATS = PRODUCT_AVX2_SCRATCH_FLOATS, MAX_KEPT = 16 };
+enum { KEPT_FLOATS = MULTIPLIER_BYTES / sizeof(float) - SCRATCH_FLOATS };
 
 struct kept_factor {
     const float *original;
+    enum transposed transposed;
     float *copy;
 };
 
@@ -27,8 +30,7 @@ struct trial {
 };
 
 struct multiplier {
-    float scratch[PRODUCT_AVX2_SCRATCH_FLOATS];
-    float copies[KEPT_FLOATS];
+    float *scratch, *copies;
     size_t copied_count; /* of the floats in `copies` */
     struct kept_factor kept[MAX_KEPT];
     int kept_count;
@@ -36,9 +38,23 @@ struct multiplier {
     int trial_count;
 };
 
+/* The scratch is not cleared, so it takes no memory where it is never used. */
 struct multiplier *multiplier_create(void)
 {
-    return pages_allocate_zeroed(sizeof(struct multiplier));
+    struct multiplier *multiplier = calloc(1, sizeof *multiplier);
+    if (multiplier && (multiplier->scratch = pages_allocate(MULTIPLIER_BYTES)) != NULL) {
+        multiplier->copies = multiplier->scratch + SCRATCH_FLOATS;
+        return multiplier;
+    }
+    free(multiplier);
+    return NULL;
+}
+
+void multiplier_destroy(struct multiplier *multiplier)
+{
+    if (multiplier)
+        free(multiplier->scratch);
+    free(multiplier);
 }
 
 /* memset clears the result faster than sgemm does with beta = 0. On cores other than Zen, beta also
@@ -81,8 +97,8 @@ static bool has_same_bits(struct multiplier *multiplier, struct product_shape sh
         return false;
     float *expected = factors + count, *found = expected + result_count;
     random_uniform(0, 0, 1.0F, factors, count);
-    multiply_by_sgemm(&(struct product){shape, factors, factors, expected});
-    multiply_by_kernel(multiplier, &(struct product){shape, factors, factors, found});
+    multiply_by_sgemm(&(struct product){shape, factors, factors, expected, 1});
+    multiply_by_kernel(multiplier, &(struct product){shape, factors, factors, found, 1});
     bool is_same = memcmp(expected, found, result_count * sizeof *found) == 0;
     free(factors);
     return is_same;
@@ -108,18 +124,52 @@ bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_
     return trial.has_same_bits;
 }
 
-void product_compute(struct multiplier *multiplier, const struct product *product)
+/* Only the AVX2 kernel takes all parts at once, and only it copies its right factor. */
+static bool uses_avx2(struct multiplier *multiplier, const struct product_shape *shape)
 {
-    if (multiplier_uses_kernel(multiplier, &product->shape))
-        multiply_by_kernel(multiplier, product);
-    else
-        multiply_by_sgemm(product);
+    return blas_core_is_zen() && multiplier_uses_kernel(multiplier, shape);
 }
 
-static float *find_copy(const struct multiplier *multiplier, const float *original)
+size_t multiplier_most_parts(struct multiplier *multiplier, const struct product_shape *shape)
+{
+    size_t most = uses_avx2(multiplier, shape) ? PRODUCT_BLOCK_LENGTH / shape->terms
+                                               : SCRATCH_FLOATS / (shape->rows * shape->columns);
+    return most < 1 ? 1 : most < PRODUCT_MAX_PARTS ? most : PRODUCT_MAX_PARTS;
+}
+
+static void multiply_part_by_part(struct multiplier *multiplier, const struct product *product)
+{
+    const struct product_shape *shape = &product->shape;
+    size_t result_count = shape->rows * shape->columns;
+    bool sums = shape->transposed == TRANSPOSED_LEFT && product->parts > 1;
+    for (size_t i = 0; i < product->parts; i++) {
+        const struct product part = {
+            *shape, product->left + i * shape->rows * shape->terms,
+            product->right + (sums ? i * shape->terms * shape->columns : 0),
+            (sums ? multiplier->scratch : product->result) + i * result_count, 1};
+        if (multiplier_uses_kernel(multiplier, shape))
+            multiply_by_kernel(multiplier, &part);
+        else
+            multiply_by_sgemm(&part);
+    }
+    if (sums)
+        pairwise_sum(product->result, multiplier->scratch, product->parts, result_count,
+                     result_count);
+}
+
+void product_compute(struct multiplier *multiplier, const struct product *product)
+{
+    if (uses_avx2(multiplier, &product->shape))
+        multiply_by_kernel(multiplier, product);
+    else
+        multiply_part_by_part(multiplier, product);
+}
+
+static float *find_copy(const struct multiplier *multiplier, const struct product *product)
 {
     for (int i = 0; i < multiplier->kept_count; i++)
-        if (multiplier->kept[i].original == original)
+        if (multiplier->kept[i].original == product->right &&
+            multiplier->kept[i].transposed == product->shape.transposed)
             return multiplier->kept[i].copy;
     return NULL;
 }
@@ -131,16 +181,16 @@ static float *reserve_copy(struct multiplier *multiplier, const struct product *
     if (multiplier->kept_count == MAX_KEPT || count > KEPT_FLOATS - multiplier->copied_count)
         return NULL;
     float *copy = multiplier->copies + multiplier->copied_count;
-    multiplier->kept[multiplier->kept_count++] = (struct kept_factor){product->right, copy};
+    multiplier->kept[multiplier->kept_count++] =
+        (struct kept_factor){product->right, product->shape.transposed, copy};
     multiplier->copied_count += count;
     return copy;
 }
 
-/* Only the AVX2 kernel copies its right factor. */
 void product_compute_constant(struct multiplier *multiplier, const struct product *product)
 {
-    bool copies = blas_core_is_zen() && multiplier_uses_kernel(multiplier, &product->shape);
-    float *copy = copies ? find_copy(multiplier, product->right) : NULL;
+    bool copies = uses_avx2(multiplier, &product->shape);
+    float *copy = copies ? find_copy(multiplier, product) : NULL;
     if (copy)
         product_avx2(product, copy, RIGHT_COPY_KEPT);
     else if (copies && (copy = reserve_copy(multiplier, product)) != NULL)

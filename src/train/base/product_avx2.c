@@ -8,6 +8,8 @@
 #ifdef __x86_64__
 #include <immintrin.h>
 
+#include "pairwise.h"
+
 #define AVX2 __attribute__((target("avx2,fma")))
 #define INLINE inline __attribute__((always_inline))
 
@@ -155,6 +157,119 @@ AVX2 static void copy_strips(const float *right, size_t columns, const struct bl
                                  _mm256_loadu_ps(right + term * columns + strip * LANES));
 }
 
+/* Moves four terms of a strip from its eight columns into place. */
+AVX2 static INLINE void transpose_terms(const float *right, size_t terms, float *to)
+{
+    __m256 pairs[4];
+#pragma GCC unroll 4
+    for (size_t lane = 0; lane < 4; lane++)
+        pairs[lane] = _mm256_loadu2_m128(right + (lane + 4) * terms, right + lane * terms);
+    __m256 low[2] = {_mm256_unpacklo_ps(pairs[0], pairs[1]),
+                     _mm256_unpacklo_ps(pairs[2], pairs[3])};
+    __m256 high[2] = {_mm256_unpackhi_ps(pairs[0], pairs[1]),
+                      _mm256_unpackhi_ps(pairs[2], pairs[3])};
+    _mm256_storeu_ps(to, _mm256_shuffle_ps(low[0], low[1], _MM_SHUFFLE(1, 0, 1, 0)));
+    _mm256_storeu_ps(to + LANES, _mm256_shuffle_ps(low[0], low[1], _MM_SHUFFLE(3, 2, 3, 2)));
+    _mm256_storeu_ps(to + 2 * LANES, _mm256_shuffle_ps(high[0], high[1], _MM_SHUFFLE(1, 0, 1, 0)));
+    _mm256_storeu_ps(to + 3 * LANES, _mm256_shuffle_ps(high[0], high[1], _MM_SHUFFLE(3, 2, 3, 2)));
+}
+
+AVX2 static void copy_transposed_strips(const float *right, size_t terms, const struct block block,
+                                        float *to)
+{
+    for (size_t strip = 0; strip < block.strips; strip++, right += LANES * terms) {
+        size_t term = 0;
+        for (; term + 4 <= block.terms; term += 4, to += 4 * LANES)
+            transpose_terms(right + term, terms, to);
+        for (; term < block.terms; term++)
+            for (size_t lane = 0; lane < LANES; lane++)
+                *to++ = right[lane * terms + term];
+    }
+}
+
+static void copy_right(const struct product *product, size_t term, size_t column,
+                       const struct block block, float *to)
+{
+    size_t terms = product->shape.terms, columns = product->shape.columns;
+    if (product->shape.transposed == TRANSPOSED_RIGHT)
+        copy_transposed_strips(product->right + column * terms + term, terms, block, to);
+    else
+        copy_strips(product->right + term * columns + column, columns, block, to);
+}
+
+/* All parts use a block of the right factor while it is in the cache. */
+static void multiply_parts(const struct product *product, struct block block)
+{
+    const struct product_shape *shape = &product->shape;
+    for (size_t part = 0; part < product->parts; part++) {
+        multiply_block(block, shape->rows);
+        block.left += shape->rows * shape->terms;
+        block.result += shape->rows * shape->columns;
+    }
+}
+
+/* Sums one band of all parts' products, so that only the sum leaves the cache. The second part of
+ * each pair is added as it is stored. */
+static void sum_band(const struct product *product, const struct block band, size_t rows)
+{
+    enum { PAIR_FLOATS = BAND_ROWS * PRODUCT_BLOCK_LENGTH };
+    _Alignas(64) float pairs[PRODUCT_MAX_PARTS / 2 * PAIR_FLOATS];
+    size_t width = band.strips * LANES;
+    for (size_t part = 0; part < product->parts; part++) {
+        struct block own = band;
+        own.left += part * band.terms * band.term_stride;
+        own.right += part * band.terms * width;
+        own.adds = part % 2;
+        if (product->parts > 2) {
+            own.result = pairs + part / 2 * PAIR_FLOATS;
+            own.result_stride = width;
+        }
+        multiply_block(own, rows);
+    }
+    for (size_t row = 0; row < rows && product->parts > 2; row++)
+        pairwise_sum(band.result + row * band.result_stride, pairs + row * width,
+                     product->parts / 2, PAIR_FLOATS, width);
+}
+
+/* The terms of all parts together are one block at most, so their copies fit the scratch. */
+static void sum_parts(const struct product *product, size_t column, struct block block,
+                      float *scratch)
+{
+    size_t rows = product->shape.rows;
+    for (size_t part = 0; part < product->parts; part++)
+        copy_right(product, part * block.terms, column, block,
+                   scratch + part * block.terms * block.strips * LANES);
+    block.right = scratch;
+    for (size_t row = 0; row < rows; row += BAND_ROWS) {
+        struct block band = block;
+        band.left += row;
+        band.result += row * block.result_stride;
+        sum_band(product, band, rows - row < BAND_ROWS ? rows - row : BAND_ROWS);
+    }
+}
+
+/* Does all columns for the block's terms, which begin at `term`. */
+static void multiply_terms(const struct product *product, size_t term, struct block block,
+                           float *copy, enum right_copy kind)
+{
+    size_t columns = product->shape.columns;
+    for (size_t column = 0; column < columns; column += block.strips * LANES) {
+        block.strips = product_block_length(columns - column, LANES) / LANES;
+        block.result = product->result + column;
+        block.is_leftmost = column == 0;
+        if (product->shape.transposed == TRANSPOSED_LEFT && product->parts > 1) {
+            sum_parts(product, column, block, copy);
+            continue;
+        }
+        float *strips =
+            copy + (kind == RIGHT_COPY_BLOCKS ? 0 : term * columns + column * block.terms);
+        if (kind != RIGHT_COPY_KEPT)
+            copy_right(product, term, column, block, strips);
+        block.right = strips;
+        multiply_parts(product, block);
+    }
+}
+
 void product_avx2(const struct product *product, float *copy, enum right_copy kind)
 {
     const struct product_shape *shape = &product->shape;
@@ -166,17 +281,7 @@ void product_avx2(const struct product *product, float *copy, enum right_copy ki
         block.terms = product_block_length(shape->terms - term, LANES);
         block.left = product->left + term * block.term_stride;
         block.adds = term > 0;
-        for (size_t column = 0; column < shape->columns; column += block.strips * LANES) {
-            block.strips = product_block_length(shape->columns - column, LANES) / LANES;
-            block.result = product->result + column;
-            block.is_leftmost = column == 0;
-            size_t before = term * shape->columns;
-            float *strips = copy + (kind == RIGHT_COPY_BLOCKS ? 0 : before + column * block.terms);
-            if (kind != RIGHT_COPY_KEPT)
-                copy_strips(product->right + before + column, shape->columns, block, strips);
-            block.right = strips;
-            multiply_block(block, shape->rows);
-        }
+        multiply_terms(product, term, block, copy, kind);
     }
 }
 
@@ -185,9 +290,8 @@ void product_avx2(const struct product *product, float *copy, enum right_copy ki
 bool product_avx2_fits(const struct product_shape *shape)
 {
     return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") &&
-           __builtin_cpu_is("amd") && shape->transposed != TRANSPOSED_RIGHT &&
-           shape->rows % SHORT_TILE_ROWS == 0 && shape->columns % (4 * LANES) == 0 &&
-           shape->terms > 0;
+           __builtin_cpu_is("amd") && shape->rows % SHORT_TILE_ROWS == 0 &&
+           shape->columns % (4 * LANES) == 0 && shape->terms > 0;
 }
 #else
 bool product_avx2_fits(const struct product_shape *shape)

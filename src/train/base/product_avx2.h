@@ -18,7 +18,8 @@ enum right_copy {
 /* Returns whether this processor runs the kernel, and the kernel takes this shape. */
 bool product_avx2_fits(const struct product_shape *shape);
 
-/* Overwrites the result of a product that fits. */
+/* Overwrites the result of a product that fits. A sum of several parts needs
+ * RIGHT_COPY_BLOCKS, and at most PRODUCT_BLOCK_LENGTH terms in all parts together. */
 void product_avx2(const struct product *product, float *copy, enum right_copy kind);
 
 #endif

@@ -10,7 +10,7 @@
 /* Returns whether this processor runs the kernel, and the kernel takes this shape. */
 bool product_avx512_fits(const struct product_shape *shape);
 
-/* Overwrites the result of a product that fits. */
+/* Overwrites the result of a product that fits, and has one part. */
 void product_avx512(const struct product *product);
 
 #endif

@@ -13,15 +13,20 @@ struct product_shape {
     enum transposed transposed;
 };
 
-/* Describes result = left * right. All matrices are row-major, without gaps between rows. */
+/* Describes result = left * right. All matrices are row-major, without gaps between rows.
+ *
+ * `left` holds the matrices of several parts, one behind the other. With TRANSPOSED_LEFT `right`
+ * does too, and the result is the pairwise sum of their products (pairwise.h). Otherwise all parts
+ * share `right`, and `result` holds a matrix for each. */
 struct product {
-    struct product_shape shape;
-    const float *left;  /* [rows, terms], or [terms, rows] if transposed */
-    const float *right; /* [terms, columns], or [columns, terms] if transposed */
-    float *result;      /* [rows, columns] */
+    struct product_shape shape; /* of one part */
+    const float *left;          /* [rows, terms], or [terms, rows] if transposed */
+    const float *right;         /* [terms, columns], or [columns, terms] if transposed */
+    float *result;              /* [rows, columns] */
+    size_t parts;               /* a power of two, up to PRODUCT_MAX_PARTS */
 };
 
-enum { PRODUCT_BLOCK_LENGTH = 320 };
+enum { PRODUCT_BLOCK_LENGTH = 320, PRODUCT_MAX_PARTS = 8 };
 
 /* Returns the length of sgemm's next block. The last two blocks share what remains about evenly. */
 static inline size_t product_block_length(size_t remaining, size_t lanes)

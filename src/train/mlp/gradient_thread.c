@@ -15,8 +15,7 @@ struct gradient_thread {
     float *gradient;
     size_t parameter_count;
     const float *parameters; /* NULL tells the thread to end */
-    uint32_t rows;
-    float scale;
+    struct network_batch batch;
 };
 
 static void await(sem_t *semaphore)
@@ -29,8 +28,8 @@ static void *compute(void *argument)
 {
     struct gradient_thread *thread = argument;
     for (await(&thread->begun); thread->parameters; await(&thread->begun)) {
-        network_gradient(thread->network, thread->parameters, thread->rows, thread->scale,
-                         thread->gradient, thread->gradient + thread->parameter_count);
+        network_gradient(thread->network, thread->parameters, &thread->batch, thread->gradient,
+                         thread->gradient + thread->parameter_count);
         sem_post(&thread->done);
     }
     return NULL;
@@ -57,7 +56,7 @@ void gradient_thread_destroy(struct gradient_thread *thread)
 {
     if (thread->is_started) {
         gradient_thread_wait(thread);
-        gradient_thread_begin(thread, NULL, 0, 0);
+        gradient_thread_begin(thread, NULL, (struct network_batch){0});
         pthread_join(thread->id, NULL);
     }
     network_destroy(thread->network);
@@ -70,12 +69,11 @@ struct network *gradient_thread_network(struct gradient_thread *thread)
     return thread->network;
 }
 
-void gradient_thread_begin(struct gradient_thread *thread, const float *parameters, uint32_t rows,
-                           float scale)
+void gradient_thread_begin(struct gradient_thread *thread, const float *parameters,
+                           struct network_batch batch)
 {
     thread->parameters = parameters;
-    thread->rows = rows;
-    thread->scale = scale;
+    thread->batch = batch;
     thread->is_busy = true;
     sem_post(&thread->begun);
 }

@@ -1,4 +1,4 @@
-/* gradient_thread.h - a thread that computes the gradient of one subtask at a time.
+/* gradient_thread.h - a thread that computes the gradient of one span of subtasks at a time.
  *
  * A whole subtask stays on one thread, so the number of threads does not change any bit. */
 #ifndef TRAIN_GRADIENT_THREAD_H
@@ -17,8 +17,8 @@ void gradient_thread_destroy(struct gradient_thread *thread);
 struct network *gradient_thread_network(struct gradient_thread *thread);
 
 /* Starts network_gradient on an idle thread. */
-void gradient_thread_begin(struct gradient_thread *thread, const float *parameters, uint32_t rows,
-                           float scale);
+void gradient_thread_begin(struct gradient_thread *thread, const float *parameters,
+                           struct network_batch batch);
 
 /* Waits until the thread is idle. Returns its last gradient, followed by the sum of the losses. */
 const float *gradient_thread_wait(struct gradient_thread *thread);

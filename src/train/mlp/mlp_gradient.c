@@ -1,9 +1,11 @@
 /* mlp_gradient.c - sums the gradient of a batch, on as many threads as the worker may use.
  *
- * The subtasks go in rounds. The worker's own thread takes the first subtask of a round, and each
- * other thread takes one more. Only the worker's own thread reads data and calls onward. */
+ * One pass of the network takes a span of subtasks, and adds up their gradients in the cache. The
+ * spans go in rounds. The worker's own thread takes the first span of a round, and each other
+ * thread takes one more. Only the worker's own thread reads data and calls onward. */
 #include "memory.h"
 #include "mlp_state.h"
+#include "product.h"
 #include "step_error.h"
 
 /* A subtask with fewer multiplications takes about as long as waking a thread. */
@@ -16,8 +18,8 @@ static uint64_t count_fitting_threads(const struct mlp *mlp, int worker_count)
     uint64_t floats = mlp->shape.parameter_count;
     for (uint32_t layer = 0; layer <= mlp->shape.layer_count; layer++)
         floats += (uint64_t)3 * mlp->chunk * mlp->shape.widths[layer];
-    uint64_t count =
-        memory_available_bytes("") / 4 / (uint64_t)worker_count / (floats * sizeof(float));
+    uint64_t count = memory_available_bytes("") / 4 / (uint64_t)worker_count /
+                     (floats * sizeof(float) + MULTIPLIER_BYTES);
     return count < MLP_MAX_THREADS ? count : MLP_MAX_THREADS;
 }
 
@@ -34,64 +36,98 @@ static void start_threads(struct mlp *mlp, const struct onward_role *role)
         mlp->thread_count++;
 }
 
-/* Reads a subtask's samples into the network. The parameters do not change within a step, so after
+/* Returns the longest span that a pass may take. A span needs subtasks of equal size, and must
+ * leave work for all threads. */
+static uint32_t limit_span(struct mlp *mlp, uint32_t remaining_subtasks)
+{
+    uint32_t batch = (uint32_t)mlp->config->batch,
+             share = remaining_subtasks / (mlp->thread_count + 1);
+    if (batch % mlp->subtask_count != 0 || share < 2)
+        return 1;
+    uint32_t most = network_most_parts(mlp->network, batch / mlp->subtask_count);
+    return most < share ? most : share;
+}
+
+/* The spans of a round. Span i has the subtasks from starts[i] to before starts[i + 1]. */
+struct round {
+    const struct onward_role *role;
+    uint32_t count, starts[MLP_MAX_THREADS + 2];
+};
+
+static struct round plan_round(struct mlp *mlp, const struct onward_role *role, uint32_t first)
+{
+    struct round round = {.role = role, .starts = {first}};
+    uint32_t end = role->first + role->count, most = limit_span(mlp, end - first);
+    for (uint32_t next = first; next < end && round.count <= mlp->thread_count;) {
+        next += onward_sum_span(mlp->ow, next, most);
+        round.starts[++round.count] = next;
+    }
+    return round;
+}
+
+/* Reads a span's samples into the network. The parameters do not change within a step, so after
  * the first round the network may reuse its copy of the weights. On success the caller must compute
  * the gradient next. */
-static int prepare_pass(struct mlp *mlp, struct network *network, const struct onward_role *role,
-                        uint32_t subtask, uint32_t *rows, struct error *error)
+static int prepare_pass(struct mlp *mlp, struct network *network, const struct round *round,
+                        uint32_t span, struct network_batch *batch, struct error *error)
 {
-    int code = samples_read(mlp->samples, role->step, subtask, network, rows, error);
-    if (code == ONWARD_OK && subtask > role->first + mlp->thread_count)
+    int code = ONWARD_OK;
+    *batch = (struct network_batch){.scale = 1.0F / (float)mlp->config->batch};
+    for (uint32_t k = round->starts[span]; k < round->starts[span + 1] && code == ONWARD_OK;
+         k++, batch->parts++)
+        code = samples_read(mlp->samples, round->role->step, k, network, batch->parts * batch->rows,
+                            &batch->rows, error);
+    if (code == ONWARD_OK && round->starts[0] > round->role->first)
         network_keep_parameters(network);
     return code;
 }
 
-static int begin_subtask(struct mlp *mlp, struct gradient_thread *thread,
-                         const struct onward_role *role, uint32_t subtask, struct error *error)
+static int begin_span(struct mlp *mlp, const struct round *round, uint32_t span,
+                      struct error *error)
 {
-    uint32_t rows;
-    int code = prepare_pass(mlp, gradient_thread_network(thread), role, subtask, &rows, error);
+    struct gradient_thread *thread = mlp->threads[span - 1];
+    struct network_batch batch;
+    int code = prepare_pass(mlp, gradient_thread_network(thread), round, span, &batch, error);
     if (code == ONWARD_OK)
-        gradient_thread_begin(thread, mlp->state.parameters, rows,
-                              1.0F / (float)mlp->config->batch);
+        gradient_thread_begin(thread, mlp->state.parameters, batch);
     return code;
 }
 
-static int add(struct mlp *mlp, uint32_t subtask, const float *gradient, struct error *error)
+static int add(struct mlp *mlp, const struct round *round, uint32_t span, const float *gradient,
+               struct error *error)
 {
-    int code = onward_sum_add(mlp->ow, subtask, gradient);
+    uint32_t first = round->starts[span];
+    int code = onward_sum_add_span(mlp->ow, first, round->starts[span + 1] - first, gradient);
     return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);
 }
 
 /* The gradient is built in the buffer of the sum, which saves a copy. */
-static int do_subtask(struct mlp *mlp, const struct onward_role *role, uint32_t subtask,
-                      struct error *error)
+static int do_first_span(struct mlp *mlp, const struct round *round, struct error *error)
 {
-    uint32_t rows;
+    struct network_batch batch;
     float *gradient = onward_sum_buffer(mlp->ow);
     if (!gradient)
         return step_error(mlp->ow, ONWARD_ERR_ORDER, error);
-    int code = prepare_pass(mlp, mlp->network, role, subtask, &rows, error);
+    int code = prepare_pass(mlp, mlp->network, round, 0, &batch, error);
     if (code != ONWARD_OK)
         return code;
-    network_gradient(mlp->network, mlp->state.parameters, rows, 1.0F / (float)mlp->config->batch,
-                     gradient, gradient + mlp->shape.parameter_count);
-    return add(mlp, subtask, gradient, error);
+    network_gradient(mlp->network, mlp->state.parameters, &batch, gradient,
+                     gradient + mlp->shape.parameter_count);
+    return add(mlp, round, 0, gradient, error);
 }
 
 /* Waits for all threads after a failure too, because the next step may move the parameters. */
-static int do_round(struct mlp *mlp, const struct onward_role *role, uint32_t first, uint32_t count,
-                    struct error *error)
+static int do_round(struct mlp *mlp, const struct round *round, struct error *error)
 {
     int code = onward_ok(mlp->ow) ? ONWARD_OK : ONWARD_ERR_LOST;
-    for (uint32_t i = 1; i < count && code == ONWARD_OK; i++)
-        code = begin_subtask(mlp, mlp->threads[i - 1], role, first + i, error);
+    for (uint32_t i = 1; i < round->count && code == ONWARD_OK; i++)
+        code = begin_span(mlp, round, i, error);
     if (code == ONWARD_OK)
-        code = do_subtask(mlp, role, first, error);
-    for (uint32_t i = 1; i < count; i++) {
+        code = do_first_span(mlp, round, error);
+    for (uint32_t i = 1; i < round->count; i++) {
         const float *gradient = gradient_thread_wait(mlp->threads[i - 1]);
         if (code == ONWARD_OK)
-            code = add(mlp, first + i, gradient, error);
+            code = add(mlp, round, i, gradient, error);
     }
     return code;
 }
@@ -100,15 +136,15 @@ int mlp_sum_gradient(struct mlp *mlp, const struct onward_role *role, struct err
 {
     if (role->changed)
         start_threads(mlp, role);
-    uint32_t width = mlp->thread_count + 1, end = role->first + role->count;
     int code = onward_sum_begin(mlp->ow, ONWARD_FLOAT, mlp->shape.parameter_count + 1);
     if (code != ONWARD_OK)
         return step_error(mlp->ow, code, error);
     samples_read_ahead(mlp->samples, role);
-    for (uint32_t k = role->first; k < end; k += width) {
-        code = do_round(mlp, role, k, end - k < width ? end - k : width, error);
-        if (code != ONWARD_OK)
+    for (uint32_t next = role->first; next < role->first + role->count;) {
+        const struct round round = plan_round(mlp, role, next);
+        if ((code = do_round(mlp, &round, error)) != ONWARD_OK)
             return code;
+        next = round.starts[round.count];
     }
     code = onward_sum_end(mlp->ow, mlp->total);
     return code == ONWARD_OK ? code : step_error(mlp->ow, code, error);

@@ -196,10 +196,10 @@ void samples_read_ahead(struct samples *samples, const struct onward_role *role)
 }
 
 int samples_read(struct samples *samples, int64_t step, uint32_t subtask, struct network *network,
-                 uint32_t *count, struct error *error)
+                 uint32_t first_row, uint32_t *count, struct error *error)
 {
-    float *x = network_input(network);
-    int32_t *y = network_labels(network);
+    float *x = network_input(network) + (size_t)first_row * network_features(network);
+    int32_t *y = network_labels(network) + first_row;
     *count = choose(samples, step, subtask);
     if (samples->streams)
         return streams_read(samples->streams, samples->rows, samples->numbers, *count, x, y, error);

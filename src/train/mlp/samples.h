@@ -23,9 +23,9 @@ const char *samples_advice(const struct samples *samples);
 /* Has the disk fetch the rows of the worker's coming steps. Call it at the start of each step. */
 void samples_read_ahead(struct samples *samples, const struct onward_role *role);
 
-/* Puts the *count samples of a subtask into the network's input. */
+/* Puts the *count samples of a subtask into the network's input, from first_row on. */
 int samples_read(struct samples *samples, int64_t step, uint32_t subtask, struct network *network,
-                 uint32_t *count, struct error *error);
+                 uint32_t first_row, uint32_t *count, struct error *error);
 
 /* Puts `count` held-out rows, from number `first` on, into the network's input. */
 int samples_read_held(struct samples *samples, uint64_t first, uint32_t count,

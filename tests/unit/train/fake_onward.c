@@ -41,7 +41,8 @@ static struct {
     unsigned turn;
     size_t element_bytes, length;
     void *contributions[MAX_SUBTASKS];
-    void *scratch[MAX_SUBTASKS]; /* sums of nodes */
+    uint32_t spans[MAX_SUBTASKS]; /* of the contribution that begins at each subtask */
+    void *scratch[MAX_SUBTASKS];  /* sums of nodes */
     bool sum_fails;
     int (*program)(struct onward *ow, void *context);
     void *context;
@@ -102,8 +103,10 @@ static void add_worker(struct sumtree_stack *all, void **sums, int rank)
     struct sumtree_stack own;
     void *vectors[SUMTREE_MAX_NODES];
     sumtree_start(&own, n);
-    for (uint32_t k = range.first; k < range.first + range.count; k++) {
-        push(&own, vectors, (struct sumtree_node){0, k}, task.contributions[k]);
+    for (uint32_t k = range.first; k < range.first + range.count; k += task.spans[k]) {
+        struct sumtree_node node = {sumtree_root_level(task.spans[k]), k / task.spans[k]};
+        push(&own, vectors, node, task.contributions[k]);
+        task.outcome.spans += task.spans[k] > 1;
         task.contributions[k] = NULL;
     }
     for (uint32_t i = 0; i < own.depth; i++)
@@ -157,15 +160,30 @@ void *onward_sum_buffer(struct onward *ow)
     return *slot;
 }
 
-int onward_sum_add(struct onward *ow, uint32_t subtask, const void *contribution)
+uint32_t onward_sum_span(struct onward *ow, uint32_t subtask, uint32_t most)
 {
-    if (subtask != ow->sum_subtask)
+    struct lineup_range range =
+        lineup_split(task.plan.subtask_count, (uint32_t)task.living, (uint32_t)ow->rank);
+    uint32_t rest = range.first + range.count - subtask;
+    return task.plan.has_no_spans ? 1 : sumtree_span(subtask, rest < most ? rest : most);
+}
+
+int onward_sum_add_span(struct onward *ow, uint32_t subtask, uint32_t span,
+                        const void *contribution)
+{
+    if (subtask != ow->sum_subtask || span != onward_sum_span(ow, subtask, span))
         return ONWARD_ERR_ORDER;
     void *buffer = onward_sum_buffer(ow);
     if (contribution != buffer)
         memcpy(buffer, contribution, task.length * task.element_bytes);
-    ow->sum_subtask++;
+    task.spans[subtask] = span;
+    ow->sum_subtask += span;
     return ONWARD_OK;
+}
+
+int onward_sum_add(struct onward *ow, uint32_t subtask, const void *contribution)
+{
+    return onward_sum_add_span(ow, subtask, 1, contribution);
 }
 
 int onward_sum_end(struct onward *ow, void *total)

@@ -19,10 +19,12 @@ struct fake_plan {
     int64_t step_count;
     const char *run_directory;
     int64_t lost_sums[FAKE_MAX_LOSSES]; /* numbers from 1 of the sums that fail; 0: none */
+    bool has_no_spans;                  /* onward_sum_span always returns 1 */
 };
 
 struct fake_outcome {
     int64_t sums;      /* that were tried */
+    int64_t spans;     /* contributions of more than one subtask */
     int broken_atomic; /* steps cut short that had changed an array */
     int different;     /* steps after which workers differed */
     double accuracy;   /* newest metrics */

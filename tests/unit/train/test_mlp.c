@@ -166,11 +166,13 @@ static struct fake_plan plan_of(int workers)
                               .run_directory = run_directory};
 }
 
-static void check_equal(const struct fake_plan *plan, uint32_t thread_count)
+/* Returns how many contributions had several subtasks. */
+static int64_t check_equal(const struct fake_plan *plan, uint32_t thread_count)
 {
     struct fake_plan serial = plan_of(1);
     struct fake_outcome outcome;
     struct arrays expected, found;
+    serial.has_no_spans = true;
     run(&serial, &outcome, &expected);
     config.thread_count = thread_count;
     run(plan, &outcome, &found);
@@ -180,6 +182,7 @@ static void check_equal(const struct fake_plan *plan, uint32_t thread_count)
                       "%s differs with %d workers", names[i], plan->workers);
     release(&expected);
     release(&found);
+    return outcome.spans;
 }
 
 static const int worker_counts[] = {1, 2, 3, 4, 7};
@@ -200,6 +203,19 @@ START_TEST(any_number_of_threads_gives_the_same_bits)
     plan.lost_sums[0] = 2;
     plan.lost_sums[1] = 6;
     check_equal(&plan, (uint32_t)(_i * _i - 2));
+}
+END_TEST
+
+/* The wide network suits the kernels, and is large enough for threads. */
+START_TEST(spans_of_subtasks_give_the_same_bits)
+{
+    if (_i >= 3)
+        config.hidden[0] = config.hidden[1] = 192;
+    config.subtasks = 23;
+    config.batch = config.subtasks * (_i >= 3 ? 32 : 3);
+    config.steps = 4;
+    struct fake_plan plan = plan_of(1 + _i % 3);
+    ck_assert_int_gt(check_equal(&plan, _i > 3 ? 3 : 1), 0);
 }
 END_TEST
 
@@ -364,6 +380,7 @@ int main(void)
     tcase_add_loop_test(cases, any_number_of_workers_gives_the_same_bits, 0, 5);
     tcase_add_loop_test(cases, a_loss_leaves_no_trace, 0, sizeof losses / sizeof losses[0]);
     tcase_add_loop_test(cases, any_number_of_threads_gives_the_same_bits, 2, 5);
+    tcase_add_loop_test(cases, spans_of_subtasks_give_the_same_bits, 0, 6);
     tcase_add_test(cases, it_learns_and_reports);
     tcase_add_test(cases, every_row_is_used);
     tcase_add_loop_test(cases, it_ends_when_it_gets_no_better, 0, 5);

@@ -90,7 +90,8 @@ static void set_up(struct bench *bench, int i, float scale)
         bench->precise[k] = (double)bench->parameters[k];
         bench->gradient[k] = NAN; /* every element must be written */
     }
-    network_gradient(bench->network, bench->parameters, ROWS, scale, bench->gradient, &bench->loss);
+    network_gradient(bench->network, bench->parameters, &(struct network_batch){1, ROWS, scale},
+                     bench->gradient, &bench->loss);
 }
 
 static void tear_down(struct bench *bench)
@@ -129,7 +130,8 @@ START_TEST(same_rows_give_the_same_bits)
     struct bench one, other;
     set_up(&one, _i, 1.0F);
     set_up(&other, _i, 1.0F);
-    network_gradient(other.network, other.parameters, ROWS, 1.0F, other.gradient, &other.loss);
+    network_gradient(other.network, other.parameters, &(struct network_batch){1, ROWS, 1.0F},
+                     other.gradient, &other.loss);
     ck_assert_mem_eq(one.gradient, other.gradient,
                      one.shape.parameter_count * sizeof *one.gradient);
     ck_assert_mem_eq(&one.loss, &other.loss, sizeof one.loss);

@@ -11,29 +11,21 @@
 #include "random.h"
 #include "run_suite.h"
 
-/* The AVX-512 kernel takes the first KERNEL_SHAPES shapes, and the AVX2 kernel takes the next as
- * many. They have one, two and three blocks of terms, and every kind of last tile. */
-enum { KERNEL_SHAPES = 7 };
+/* The AVX-512 kernel takes the first AVX512_SHAPES shapes, and the AVX2 kernel takes the next
+ * AVX2_SHAPES. They have one, two and three blocks of terms, and every kind of last tile. */
+enum { AVX512_SHAPES = 7, AVX2_SHAPES = 10 };
 static const struct product_shape shapes[] = {
-    {32, 256, 784, TRANSPOSED_NONE},
-    {29, 128, 321, TRANSPOSED_NONE},
-    {9, 512, 639, TRANSPOSED_NONE},
-    {784, 256, 32, TRANSPOSED_LEFT},
-    {15, 320, 640, TRANSPOSED_LEFT},
-    {787, 32, 513, TRANSPOSED_LEFT},
-    {30000, 128, 1, TRANSPOSED_LEFT},
-    {128, 256, 784, TRANSPOSED_NONE},
-    {4, 32, 7, TRANSPOSED_NONE},
-    {20, 1024, 639, TRANSPOSED_NONE},
-    {24, 352, 1, TRANSPOSED_NONE},
-    {784, 256, 29, TRANSPOSED_LEFT},
-    {8, 512, 321, TRANSPOSED_LEFT},
-    {36, 96, 640, TRANSPOSED_LEFT},
-    {32, 256, 128, TRANSPOSED_RIGHT},
-    {7, 256, 64, TRANSPOSED_NONE},
-    {32, 136, 64, TRANSPOSED_NONE},
-    {32, 544, 320, TRANSPOSED_NONE},
-    {32, 10, 128, TRANSPOSED_NONE},
+    {32, 256, 784, TRANSPOSED_NONE},  {29, 128, 321, TRANSPOSED_NONE},
+    {9, 512, 639, TRANSPOSED_NONE},   {784, 256, 32, TRANSPOSED_LEFT},
+    {15, 320, 640, TRANSPOSED_LEFT},  {787, 32, 513, TRANSPOSED_LEFT},
+    {30000, 128, 1, TRANSPOSED_LEFT}, {128, 256, 784, TRANSPOSED_NONE},
+    {4, 32, 7, TRANSPOSED_NONE},      {20, 1024, 639, TRANSPOSED_NONE},
+    {24, 352, 1, TRANSPOSED_NONE},    {784, 256, 29, TRANSPOSED_LEFT},
+    {8, 512, 321, TRANSPOSED_LEFT},   {36, 96, 640, TRANSPOSED_LEFT},
+    {32, 256, 128, TRANSPOSED_RIGHT}, {20, 352, 331, TRANSPOSED_RIGHT},
+    {20, 352, 40, TRANSPOSED_LEFT},   {128, 10, 29, TRANSPOSED_LEFT},
+    {7, 256, 64, TRANSPOSED_NONE},    {32, 136, 64, TRANSPOSED_NONE},
+    {32, 544, 320, TRANSPOSED_NONE},  {32, 10, 128, TRANSPOSED_NONE},
     {8, 32, 784, TRANSPOSED_NONE} /* On AVX-512, sgemm sums so small a product in one block. */};
 
 static float *left, *right, *expected, *result;
@@ -57,12 +49,11 @@ static struct product prepare(struct product_shape shape)
     right = draw(2, shape.columns * shape.terms);
     result = draw(3, result_count);
     expected = calloc(result_count, sizeof *expected);
-    openblas_set_num_threads(1);
     cblas_sgemm(CblasRowMajor, is_left ? CblasTrans : CblasNoTrans,
                 is_right ? CblasTrans : CblasNoTrans, rows, columns, terms, 1.0F, left,
                 is_left ? rows : terms, right, is_right ? terms : columns, is_left ? 1.0F : 0.0F,
                 expected, columns);
-    return (struct product){shape, left, right, result};
+    return (struct product){shape, left, right, result, 1};
 }
 
 static void tear_down(void)
@@ -81,7 +72,7 @@ START_TEST(a_product_has_the_bits_of_sgemm)
         product_compute(multiplier, &product);
         ck_assert_mem_eq(result, expected, result_count * sizeof *result);
     }
-    free(multiplier);
+    multiplier_destroy(multiplier);
 }
 END_TEST
 
@@ -98,7 +89,50 @@ START_TEST(a_constant_factor_may_change_after_it_is_forgotten)
         product_compute_constant(multiplier, &product);
         ck_assert_mem_eq(result, expected, result_count * sizeof *result);
     }
-    free(multiplier);
+    multiplier_destroy(multiplier);
+}
+END_TEST
+
+/* Writes the sum of the products of `count` parts from `first` on. Each is computed alone. */
+static void sum_singly(struct multiplier *multiplier, struct product_shape shape, size_t first,
+                       size_t count, float *sum)
+{
+    if (count == 1) {
+        product_compute(multiplier,
+                        &(struct product){shape, left + first * shape.terms * shape.rows,
+                                          right + first * shape.terms * shape.columns, sum, 1});
+        return;
+    }
+    float *other = draw(4, result_count);
+    sum_singly(multiplier, shape, first, count / 2, sum);
+    sum_singly(multiplier, shape, first + count / 2, count / 2, other);
+    for (size_t i = 0; i < result_count; i++)
+        sum[i] += other[i];
+    free(other);
+}
+
+START_TEST(several_parts_have_the_bits_of_single_ones)
+{
+    const struct product_shape shape = shapes[_i];
+    struct multiplier *multiplier = multiplier_create();
+    bool sums = shape.transposed == TRANSPOSED_LEFT;
+    size_t most = sums ? multiplier_most_parts(multiplier, &shape) : 2;
+    result_count = shape.rows * shape.columns;
+    left = draw(1, most * shape.rows * shape.terms);
+    right = draw(2, most * shape.columns * shape.terms);
+    result = draw(3, 2 * result_count);
+    expected = draw(4, 2 * result_count);
+    for (size_t parts = 2; parts <= most; parts *= 2) {
+        product_compute(multiplier, &(struct product){shape, left, right, result, parts});
+        for (size_t i = 0; i < parts && !sums; i++)
+            product_compute(multiplier,
+                            &(struct product){shape, left + i * shape.rows * shape.terms, right,
+                                              expected + i * result_count, 1});
+        if (sums)
+            sum_singly(multiplier, shape, 0, parts, expected);
+        ck_assert_mem_eq(result, expected, (sums ? 1 : parts) * result_count * sizeof *result);
+    }
+    multiplier_destroy(multiplier);
 }
 END_TEST
 
@@ -107,7 +141,7 @@ START_TEST(the_kernel_multiplies)
 {
     const struct product product = prepare(shapes[_i]);
     static float scratch[PRODUCT_AVX2_SCRATCH_FLOATS];
-    if (_i < KERNEL_SHAPES) {
+    if (_i < AVX512_SHAPES) {
         ck_assert(product_avx512_fits(&product.shape));
         product_avx512(&product);
     } else {
@@ -126,14 +160,13 @@ START_TEST(the_kernel_passes_its_trial)
     const struct product product = prepare(shapes[_i]);
     struct multiplier *multiplier = multiplier_create();
     ck_assert(multiplier_uses_kernel(multiplier, &product.shape));
-    free(multiplier);
+    multiplier_destroy(multiplier);
 }
 END_TEST
 
 /* Other versions of OpenBLAS may add in another order, and a kernel then fails its trial. */
-static void add_kernel_tests(TCase *cases, int first_shape, const char *core)
+static void add_kernel_tests(TCase *cases, int first_shape, int end, const char *core)
 {
-    int end = first_shape + KERNEL_SHAPES;
     tcase_add_loop_test(cases, the_kernel_multiplies, first_shape, end);
     if (strstr(openblas_get_config(), "0.3.29 ") && strcasecmp(openblas_get_corename(), core) == 0)
         tcase_add_loop_test(cases, the_kernel_passes_its_trial, first_shape, end);
@@ -143,15 +176,18 @@ int main(void)
 {
     Suite *suite = suite_create("train product");
     TCase *cases = tcase_create("product");
+    openblas_set_num_threads(1);
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, NULL, tear_down);
     tcase_add_loop_test(cases, a_product_has_the_bits_of_sgemm, 0, sizeof shapes / sizeof *shapes);
     tcase_add_loop_test(cases, a_constant_factor_may_change_after_it_is_forgotten, 0,
                         sizeof shapes / sizeof *shapes);
+    tcase_add_loop_test(cases, several_parts_have_the_bits_of_single_ones, 0,
+                        sizeof shapes / sizeof *shapes);
     if (product_avx512_fits(&shapes[0]))
-        add_kernel_tests(cases, 0, "cooperlake");
-    if (product_avx2_fits(&shapes[KERNEL_SHAPES]))
-        add_kernel_tests(cases, KERNEL_SHAPES, "zen");
+        add_kernel_tests(cases, 0, AVX512_SHAPES, "cooperlake");
+    if (product_avx2_fits(&shapes[AVX512_SHAPES]))
+        add_kernel_tests(cases, AVX512_SHAPES, AVX512_SHAPES + AVX2_SHAPES, "zen");
     suite_add_tcase(suite, cases);
     return run_suite(suite);
 }

@@ -102,7 +102,8 @@ static void list_rows(struct reader *reader, int *rows)
     for (; role.step < 2 * STEPS_OF_PASS; role.step++, role.changed = false) {
         samples_read_ahead(samples, &role);
         for (uint32_t k = 0, count; k < SUBTASKS; k++) {
-            ck_assert_int_eq(samples_read(samples, role.step, k, network, &count, NULL), ONWARD_OK);
+            ck_assert_int_eq(samples_read(samples, role.step, k, network, 0, &count, NULL),
+                             ONWARD_OK);
             for (uint32_t i = 0; i < count; i++)
                 *rows++ = row_of(i);
         }
@@ -156,7 +157,7 @@ START_TEST(rows_are_fetched_steps_before_they_are_read)
     struct onward_role role = {.first = 1, .count = 1, .changed = true, .step = 17};
     for (uint32_t count; role.step < 300; role.step++, role.changed = false) {
         samples_read_ahead(samples, &role);
-        ck_assert_int_eq(samples_read(samples, role.step + 20, 1, network, &count, NULL),
+        ck_assert_int_eq(samples_read(samples, role.step + 20, 1, network, 0, &count, NULL),
                          ONWARD_OK);
         for (uint32_t i = 0; i < count; i++)
             ck_assert_int_ge(await_fetch(row_of(i)), 1);

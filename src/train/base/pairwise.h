@@ -1,0 +1,11 @@
+/* pairwise.h - adds a few vectors in the order of the canonical sum (doc/sum.md). */
+#ifndef TRAIN_PAIRWISE_H
+#define TRAIN_PAIRWISE_H
+
+#include <stddef.h>
+
+/* Adds `count` vectors as in (a + b) + (c + d); count is a power of two. They begin `stride` floats
+ * apart, and are overwritten. `sum` must lie outside of them. */
+void pairwise_sum(float *sum, float *vectors, size_t count, size_t stride, size_t length);
+
+#endif
