@@ -16,10 +16,15 @@ void *pages_allocate(size_t bytes)
     return memory;
 }
 
-void *pages_allocate_zeroed(size_t bytes)
+void *pages_allocate_rounded(size_t bytes)
 {
     if (bytes >= HUGE_PAGE_BYTES / 8) /* the kernel backs only whole huge pages */
         bytes = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
-    void *memory = pages_allocate(bytes);
+    return pages_allocate(bytes);
+}
+
+void *pages_allocate_zeroed(size_t bytes)
+{
+    void *memory = pages_allocate_rounded(bytes);
     return memory ? memset(memory, 0, bytes) : NULL;
 }

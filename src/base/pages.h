@@ -9,7 +9,11 @@
  * of 70. */
 void *pages_allocate(size_t bytes);
 
-/* As pages_allocate, but the memory is zeroed, and 256 KiB or more are rounded up to huge pages. */
+/* As pages_allocate, but 256 KiB or more are rounded up to huge pages. That suits the few vectors
+ * which every step passes over. */
+void *pages_allocate_rounded(size_t bytes);
+
+/* As pages_allocate_rounded, but the memory is zeroed. */
 void *pages_allocate_zeroed(size_t bytes);
 
 #endif

@@ -107,7 +107,7 @@ uint32_t sum_next(const struct sum *sum)
 static void *vector_at(struct sum *sum, uint32_t position)
 {
     if (!sum->vectors[position])
-        sum->vectors[position] = pages_allocate(sum->vector_bytes + ALIGNMENT_BYTES);
+        sum->vectors[position] = pages_allocate_rounded(sum->vector_bytes + ALIGNMENT_BYTES);
     return sum->vectors[position];
 }
 
@@ -198,7 +198,7 @@ static bool reserve_received(struct sum *sum, size_t bytes)
     if (sum->received && bytes <= sum->received_bytes)
         return true;
     free(sum->received);
-    sum->received = pages_allocate(bytes + 1);
+    sum->received = pages_allocate_rounded(bytes + 1);
     sum->received_bytes = bytes;
     return sum->received != NULL;
 }

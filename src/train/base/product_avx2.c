@@ -8,8 +8,6 @@
 #ifdef __x86_64__
 #include <immintrin.h>
 
-#include "pairwise.h"
-
 #define AVX2 __attribute__((target("avx2,fma")))
 #define INLINE inline __attribute__((always_inline))
 
@@ -17,8 +15,16 @@
  * strip, and a wide tile two. */
 enum { LANES = 8, TILE_ROWS = 6, SHORT_TILE_ROWS = 4, BAND_ROWS = 2 * TILE_ROWS };
 
+/* Holds a tile's sums of 1, 2 and 4 earlier parts, until a sum of as many parts follows. */
+struct waiting {
+    __m256 sums[3][2 * TILE_ROWS];
+};
+_Static_assert(PRODUCT_MAX_PARTS == 1 << 3, "each level of the pairs has a place to wait");
+
 struct block {
     size_t terms, strips;
+    size_t parts; /* The terms are that many equal runs, whose sums are added pairwise. */
+    size_t part_terms;
     const float *left;
     size_t row_stride, term_stride; /* of the left factor */
     const float *right;             /* [strips, terms, LANES] */
@@ -44,54 +50,124 @@ AVX2 static INLINE void add_term(const struct block *block, const float *left, s
             _mm256_fmadd_ps(_mm256_set1_ps(left[row * block->row_stride]), columns, sums[row]);
 }
 
+/* Adds the waiting sums that this part completes. Returns true after the last part, when `sums` are
+ * the totals. */
+AVX2 static INLINE bool end_part(const struct block *block, size_t part, struct waiting *waiting,
+                                 __m256 *sums, size_t count)
+{
+    size_t level = 0;
+    for (; part >> level & 1; level++)
+#pragma GCC unroll 12
+        for (size_t i = 0; i < count; i++)
+            sums[i] += waiting->sums[level][i];
+    if (part + 1 == block->parts)
+        return true;
+#pragma GCC unroll 12
+    for (size_t i = 0; i < count; i++) {
+        waiting->sums[level][i] = sums[i];
+        sums[i] = _mm256_setzero_ps();
+    }
+    return false;
+}
+
+AVX2 static INLINE void add_wide_term(const struct block *block, const float *left, size_t rows,
+                                      const float *right, __m256 *sums)
+{
+    __m256 low = _mm256_loadu_ps(right), high = _mm256_loadu_ps(right + block->terms * LANES);
+#pragma GCC unroll 6
+    for (size_t row = 0; row < rows; row++) {
+        __m256 factor = _mm256_set1_ps(left[row * block->row_stride]);
+        sums[2 * row] = _mm256_fmadd_ps(factor, low, sums[2 * row]);
+        sums[2 * row + 1] = _mm256_fmadd_ps(factor, high, sums[2 * row + 1]);
+    }
+}
+
+AVX2 static INLINE void sum_in_order(const struct block *block, const float *left, size_t rows,
+                                     const float *right, __m256 *sums)
+{
+#pragma GCC unroll 2
+    for (size_t term = 0; term < block->part_terms; term++)
+        add_wide_term(block, left + term * block->term_stride, rows, right + term * LANES, sums);
+}
+
+/* Gives the sums of two narrow tiles, with fewer loads than these take one by one. */
+AVX2 static INLINE void sum_as_narrow(const struct block *block, const float *left, size_t rows,
+                                      const float *right, __m256 *even)
+{
+    __m256 odd[2 * TILE_ROWS] = {0};
+    size_t paired = block->part_terms / LANES * LANES;
+#pragma GCC unroll 4
+    for (size_t term = 1; term < paired; term += 2)
+        add_wide_term(block, left + term * block->term_stride, rows, right + term * LANES, odd);
+#pragma GCC unroll 4
+    for (size_t term = 0; term < paired; term += 2)
+        add_wide_term(block, left + term * block->term_stride, rows, right + term * LANES, even);
+    for (size_t term = paired; term < block->part_terms; term++)
+        add_wide_term(block, left + term * block->term_stride, rows, right + term * LANES, even);
+#pragma GCC unroll 12
+    for (size_t i = 0; i < 2 * rows; i++)
+        even[i] += odd[i];
+}
+
 AVX2 static INLINE void multiply_wide(const struct block *block, size_t first_row, size_t rows,
-                                      size_t strip)
+                                      size_t strip, bool rounds_as_narrow)
 {
     const float *left = block->left + first_row * block->row_stride;
     const float *right = block->right + strip * block->terms * LANES;
     float *result = block->result + first_row * block->result_stride + strip * LANES;
-    __m256 low[TILE_ROWS] = {0}, high[TILE_ROWS] = {0};
+    __m256 sums[2 * TILE_ROWS] = {0};
+    struct waiting waiting;
+    size_t part = 0;
 #pragma GCC unroll 6
     for (size_t row = 0; row < rows; row++)
         __builtin_prefetch(result + row * block->result_stride + LANES);
-#pragma GCC unroll 4
-    for (size_t term = 0; term < block->terms; term++) {
-        const float *lefts = left + term * block->term_stride;
-        __m256 right_low = _mm256_loadu_ps(right + term * LANES);
-        __m256 right_high = _mm256_loadu_ps(right + (block->terms + term) * LANES);
-#pragma GCC unroll 6
-        for (size_t row = 0; row < rows; row++) {
-            __m256 factor = _mm256_set1_ps(lefts[row * block->row_stride]);
-            low[row] = _mm256_fmadd_ps(factor, right_low, low[row]);
-            high[row] = _mm256_fmadd_ps(factor, right_high, high[row]);
-        }
-    }
-#pragma GCC unroll 6
-    for (size_t row = 0; row < rows; row++) {
-        store(result + row * block->result_stride, low[row], block->adds);
-        store(result + row * block->result_stride + LANES, high[row], block->adds);
-    }
+    do {
+        size_t term = part * block->part_terms;
+        if (rounds_as_narrow)
+            sum_as_narrow(block, left + term * block->term_stride, rows, right + term * LANES,
+                          sums);
+        else
+            sum_in_order(block, left + term * block->term_stride, rows, right + term * LANES, sums);
+    } while (!end_part(block, part++, &waiting, sums, 2 * rows));
+#pragma GCC unroll 12
+    for (size_t i = 0; i < 2 * rows; i++)
+        store(result + i / 2 * block->result_stride + i % 2 * LANES, sums[i], block->adds);
 }
 
-/* The terms after the last multiple of LANES all count as even. */
+/* Sums one part. The terms after the last multiple of LANES all count as even. */
+AVX2 static INLINE void sum_even_and_odd(const struct block *block, const float *left, size_t rows,
+                                         const float *right, __m256 *even)
+{
+    __m256 odd[TILE_ROWS] = {0};
+    size_t term = 0;
+    for (; term < block->part_terms / LANES * LANES; term += 2) {
+        add_term(block, left + term * block->term_stride, rows, right + term * LANES, even);
+        add_term(block, left + (term + 1) * block->term_stride, rows, right + (term + 1) * LANES,
+                 odd);
+    }
+    for (; term < block->part_terms; term++)
+        add_term(block, left + term * block->term_stride, rows, right + term * LANES, even);
+#pragma GCC unroll 6
+    for (size_t row = 0; row < rows; row++)
+        even[row] += odd[row];
+}
+
 AVX2 static INLINE void multiply_narrow(const struct block *block, size_t first_row, size_t rows,
                                         size_t strip)
 {
     const float *left = block->left + first_row * block->row_stride;
     const float *right = block->right + strip * block->terms * LANES;
     float *result = block->result + first_row * block->result_stride + strip * LANES;
-    __m256 even[TILE_ROWS] = {0}, odd[TILE_ROWS] = {0};
-    size_t term = 0;
-    for (; term < block->terms / LANES * LANES; term += 2) {
-        add_term(block, left + term * block->term_stride, rows, right + term * LANES, even);
-        add_term(block, left + (term + 1) * block->term_stride, rows, right + (term + 1) * LANES,
-                 odd);
-    }
-    for (; term < block->terms; term++)
-        add_term(block, left + term * block->term_stride, rows, right + term * LANES, even);
+    __m256 sums[TILE_ROWS] = {0};
+    struct waiting waiting;
+    size_t part = 0;
+    do {
+        size_t term = part * block->part_terms;
+        sum_even_and_odd(block, left + term * block->term_stride, rows, right + term * LANES, sums);
+    } while (!end_part(block, part++, &waiting, sums, rows));
 #pragma GCC unroll 6
     for (size_t row = 0; row < rows; row++)
-        store(result + row * block->result_stride, even[row] + odd[row], block->adds);
+        store(result + row * block->result_stride, sums[row], block->adds);
 }
 
 /* The upper six rows begin and end with a narrow tile. */
@@ -99,20 +175,27 @@ AVX2 static void multiply_full_band(const struct block band)
 {
     multiply_narrow(&band, 0, TILE_ROWS, 0);
     for (size_t strip = 0; strip + 1 < band.strips; strip++)
-        multiply_wide(&band, strip % 2 ? 0 : TILE_ROWS, TILE_ROWS, strip);
+        multiply_wide(&band, strip % 2 ? 0 : TILE_ROWS, TILE_ROWS, strip, false);
     multiply_narrow(&band, 0, TILE_ROWS, band.strips - 1);
+}
+
+/* gcc keeps the sums in registers only if this is a function of its own. */
+AVX2 __attribute__((noinline)) static void multiply_two_narrow(const struct block *band, size_t row,
+                                                               size_t strip)
+{
+    multiply_wide(band, row, SHORT_TILE_ROWS, strip, true);
 }
 
 /* The last band may have only four or eight rows. */
 AVX2 static void multiply_short_band(const struct block band, size_t rows)
 {
     bool is_narrow = band.is_leftmost || rows == SHORT_TILE_ROWS;
-    for (size_t strip = 0; strip < band.strips; strip += is_narrow ? 1 : 2)
+    for (size_t strip = 0; strip < band.strips; strip += 2)
         for (size_t row = 0; row < rows; row += SHORT_TILE_ROWS)
             if (is_narrow)
-                multiply_narrow(&band, row, SHORT_TILE_ROWS, strip);
+                multiply_two_narrow(&band, row, strip);
             else
-                multiply_wide(&band, row, SHORT_TILE_ROWS, strip);
+                multiply_wide(&band, row, SHORT_TILE_ROWS, strip, false);
 }
 
 /* A transposed factor has each term in another line of the cache. The copy is much smaller. */
@@ -197,54 +280,14 @@ static void copy_right(const struct product *product, size_t term, size_t column
         copy_strips(product->right + term * columns + column, columns, block, to);
 }
 
-/* All parts use a block of the right factor while it is in the cache. */
+/* Parts that share the right factor all use a block of it while it is in the cache. */
 static void multiply_parts(const struct product *product, struct block block)
 {
     const struct product_shape *shape = &product->shape;
-    for (size_t part = 0; part < product->parts; part++) {
+    for (size_t part = 0; part < product->parts; part += block.parts) {
         multiply_block(block, shape->rows);
         block.left += shape->rows * shape->terms;
         block.result += shape->rows * shape->columns;
-    }
-}
-
-/* Sums one band of all parts' products, so that only the sum leaves the cache. The second part of
- * each pair is added as it is stored. */
-static void sum_band(const struct product *product, const struct block band, size_t rows)
-{
-    enum { PAIR_FLOATS = BAND_ROWS * PRODUCT_BLOCK_LENGTH };
-    _Alignas(64) float pairs[PRODUCT_MAX_PARTS / 2 * PAIR_FLOATS];
-    size_t width = band.strips * LANES;
-    for (size_t part = 0; part < product->parts; part++) {
-        struct block own = band;
-        own.left += part * band.terms * band.term_stride;
-        own.right += part * band.terms * width;
-        own.adds = part % 2;
-        if (product->parts > 2) {
-            own.result = pairs + part / 2 * PAIR_FLOATS;
-            own.result_stride = width;
-        }
-        multiply_block(own, rows);
-    }
-    for (size_t row = 0; row < rows && product->parts > 2; row++)
-        pairwise_sum(band.result + row * band.result_stride, pairs + row * width,
-                     product->parts / 2, PAIR_FLOATS, width);
-}
-
-/* The terms of all parts together are one block at most, so their copies fit the scratch. */
-static void sum_parts(const struct product *product, size_t column, struct block block,
-                      float *scratch)
-{
-    size_t rows = product->shape.rows;
-    for (size_t part = 0; part < product->parts; part++)
-        copy_right(product, part * block.terms, column, block,
-                   scratch + part * block.terms * block.strips * LANES);
-    block.right = scratch;
-    for (size_t row = 0; row < rows; row += BAND_ROWS) {
-        struct block band = block;
-        band.left += row;
-        band.result += row * block.result_stride;
-        sum_band(product, band, rows - row < BAND_ROWS ? rows - row : BAND_ROWS);
     }
 }
 
@@ -257,10 +300,6 @@ static void multiply_terms(const struct product *product, size_t term, struct bl
         block.strips = product_block_length(columns - column, LANES) / LANES;
         block.result = product->result + column;
         block.is_leftmost = column == 0;
-        if (product->shape.transposed == TRANSPOSED_LEFT && product->parts > 1) {
-            sum_parts(product, column, block, copy);
-            continue;
-        }
         float *strips =
             copy + (kind == RIGHT_COPY_BLOCKS ? 0 : term * columns + column * block.terms);
         if (kind != RIGHT_COPY_KEPT)
@@ -274,11 +313,13 @@ void product_avx2(const struct product *product, float *copy, enum right_copy ki
 {
     const struct product_shape *shape = &product->shape;
     bool is_transposed = shape->transposed == TRANSPOSED_LEFT;
-    struct block block = {.row_stride = is_transposed ? 1 : shape->terms,
+    struct block block = {.parts = is_transposed ? product->parts : 1,
+                          .row_stride = is_transposed ? 1 : shape->terms,
                           .term_stride = is_transposed ? shape->rows : 1,
                           .result_stride = shape->columns};
-    for (size_t term = 0; term < shape->terms; term += block.terms) {
-        block.terms = product_block_length(shape->terms - term, LANES);
+    for (size_t term = 0; term < shape->terms; term += block.part_terms) {
+        block.part_terms = product_block_length(shape->terms - term, LANES);
+        block.terms = block.parts * block.part_terms;
         block.left = product->left + term * block.term_stride;
         block.adds = term > 0;
         multiply_terms(product, term, block, copy, kind);
