@@ -79,6 +79,29 @@ struct factors {
     uint64_t down_stride, across_stride, targets_at, samples;
 };
 
+/* Returns whether each product is so large that OpenBLAS takes its usual kernel. Its kernels for
+ * small products may round differently, and a resumed task must keep its bits. */
+static bool has_large_products(const struct ridge *ridge, const struct factors *factors)
+{
+    return ridge->grid_rows == 1 && ridge->block == RIDGE_MOST_BLOCK &&
+           factors->samples >= ridge->block;
+}
+
+/* Computes only the lower half of a block on the diagonal, and returns the first row below it.
+ * Returns `top` and does nothing where dsyrk is not known to round as dgemm does. */
+static uint64_t multiply_diagonal(const struct ridge *ridge, const struct factors *factors,
+                                  uint64_t column, uint64_t top)
+{
+    uint64_t rows = ridge->share.rows;
+    double *gram = onward_part(ridge->ow, ridge->gram, NULL);
+    if (!blas_core_is_zen() || !has_large_products(ridge, factors) || top + ridge->block > rows)
+        return top;
+    cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, (int)ridge->block, (int)factors->samples,
+                1.0, factors->down + top, (int)factors->down_stride, 1.0,
+                gram + column * rows + top, (int)rows);
+    return top + ridge->block;
+}
+
 /* Multiplies for the worker's block columns from `begin` to before `end`, above row `end_row`.
  * Their blocks below the diagonal form a staircase. It is cut into a large rectangle and two
  * smaller staircases, because dgemm copies both factors anew in each call. */
@@ -93,6 +116,7 @@ static void multiply_stairs(const struct ridge *ridge, const struct factors *fac
     uint64_t middle = (begin + end - 1) / 2, left = begin * ridge->block,
              right = (middle + 1) * ridge->block;
     uint64_t top = blocks_first_from(&rows, blocks_global(&columns, middle * ridge->block));
+    top = multiply_diagonal(ridge, factors, middle * ridge->block, top);
     uint64_t width = (right < share->columns ? right : share->columns) - left;
     double *gram = onward_part(ridge->ow, ridge->gram, NULL);
     if (top < end_row)
@@ -108,11 +132,7 @@ static void multiply_gram(const struct ridge *ridge, const struct factors *facto
 {
     const struct ridge_share *share = &ridge->share;
     uint64_t count = (share->columns + ridge->block - 1) / ridge->block;
-    /* OpenBLAS has other kernels for small products, which may round differently. Block columns
-     * share a call only if each product is large, so that a resumed task keeps its bits. */
-    bool is_large = ridge->grid_rows == 1 && ridge->block == RIDGE_MOST_BLOCK &&
-                    factors->samples >= ridge->block;
-    uint64_t together = is_large ? count : 1;
+    uint64_t together = has_large_products(ridge, factors) ? count : 1;
     if (ridge->role.size == 1)
         cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, (int)share->rows,
                     (int)factors->samples, 1.0, factors->down, (int)factors->down_stride, 1.0,
