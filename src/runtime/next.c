@@ -85,7 +85,7 @@ static void wait_a_little(struct onward *ow)
     if (is_at_end && !ow->options.service)
         sums_tell_end(ow);
     service_idle(ow);
-    bell_sleep(&ow->bell, ow->role.rank >= 0 ? END_NS : SPARE_NS);
+    worker_sleep(ow, ow->role.rank >= 0 ? END_NS : SPARE_NS);
 }
 
 static int next(struct onward *ow, struct onward_role *role)
@@ -144,7 +144,7 @@ int onward_control(struct onward *ow)
         if (!ow->end.is_known)
             worker_poll(ow);
         if (!ow->end.is_known && !transport_loss_seen(ow->transport))
-            bell_sleep(&ow->bell, control_pause_ns(ow));
+            worker_sleep(ow, control_pause_ns(ow));
     }
     return ow->end.code;
 }

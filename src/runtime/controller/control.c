@@ -11,6 +11,7 @@
 enum {
     IDLE_NS = 15000000,
     BUSY_NS = 1000000,
+    GIVE_WAY_NS = 100000,
     REPORT_NS = 100000000,
     REQUEST_NS = 200000000,
     ANSWER_NS = 250000000,
@@ -327,6 +328,8 @@ void control_opened(struct onward *ow, const struct seats *before)
     control->cause[0] = '\0';
     control_feed(ow,
                  (struct controller_event){.type = EVENT_OPENED, .epoch = control->opened.epoch});
+    if (ow->dedicated) /* A worker on the same core goes first, because the files below can wait. */
+        sleep_ns(GIVE_WAY_NS);
     control_tell_members(ow, before);
     control_tell_service(ow);
     control_write_status(ow, "running");

@@ -1,4 +1,5 @@
 /* worker.c - what a worker tells the controller, and is told, between two steps. */
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -198,6 +199,22 @@ void worker_poll(struct onward *ow)
         worker_report(ow);
     send_warning(ow);
     ending_tell_give_up(ow, now);
+}
+
+/* A ring can arrive before MPI reports the change, and all members wait for this one. The bell
+ * ignores further rings for a while, so false ones cannot keep the member spinning. */
+void worker_sleep(struct onward *ow, int64_t pause_ns)
+{
+    if (!bell_sleep(&ow->bell, pause_ns))
+        return;
+    for (int64_t until_ns = clock_ns() + POLL_NS; !ow->end.is_known && clock_ns() < until_ns;
+         sched_yield()) {
+        take_messages(ow);
+        if (transport_change_due(ow->transport)) {
+            transport_note_loss(ow->transport);
+            return;
+        }
+    }
 }
 
 /* A poll after a step finds cold caches, and takes some microseconds. Orders come with a lead, and

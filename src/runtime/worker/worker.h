@@ -30,6 +30,9 @@ struct worker {
 void worker_poll(struct onward *ow);
 /* Does the same between two steps, where a plain worker looks less often. */
 void worker_poll_after_step(struct onward *ow);
+/* Sleeps for at most pause_ns, in whole milliseconds. If the member's bell rings, it looks for a
+ * change without pause for a millisecond. */
+void worker_sleep(struct onward *ow, int64_t pause_ns);
 /* Records the time of the newest complete step. A later stall is measured from this time. */
 void worker_note_step(struct onward *ow);
 /* Forgets the previous epoch's orders and unfinished work. */
