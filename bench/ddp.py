@@ -1,7 +1,10 @@
-# ddp.py - the same multi-layer perceptron in PyTorch's DistributedDataParallel with gloo, one thread
-# a worker: prints "ddp SAMPLES_PER_SECOND".
-#     RANK=R WORLD_SIZE=W MASTER_ADDR=localhost MASTER_PORT=P ddp.py BATCH STEPS    for each R
-# Debian's PyTorch has no libuv, which torchrun asks for, so the ranks are started one by one.
+"""The network of bench/mlp in PyTorch's DistributedDataParallel with gloo, on two workers of one thread.
+
+    ddp.py BATCH LOG      trains until it is ended, and writes a line with the time after each step
+"""
+import itertools
+import multiprocessing
+import signal
 import sys
 import time
 
@@ -9,35 +12,35 @@ import torch
 import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 
+WORKERS, WARM_UP_STEPS = 2, 5
 
-def main():
-    batch, steps = int(sys.argv[1]), int(sys.argv[2])
+
+def train(rank: int, batch: int, log: str) -> None:
     torch.set_num_threads(1)
-    dist.init_process_group("gloo", init_method="env://?use_libuv=0")
-    share = batch // dist.get_world_size()
+    # Debian's PyTorch lacks libuv, which the default store asks for.
+    dist.init_process_group("gloo", init_method="tcp://localhost:29511?use_libuv=0", rank=rank,
+                            world_size=WORKERS)
     torch.manual_seed(1)
-    net = torch.nn.Sequential(
+    model = DistributedDataParallel(torch.nn.Sequential(
         torch.nn.Linear(784, 256), torch.nn.ReLU(),
-        torch.nn.Linear(256, 128), torch.nn.ReLU(), torch.nn.Linear(128, 10))
-    model = DistributedDataParallel(net)
+        torch.nn.Linear(256, 128), torch.nn.ReLU(), torch.nn.Linear(128, 10)))
     optimizer = torch.optim.SGD(model.parameters(), lr=0.1, momentum=0.9)
-    loss_of = torch.nn.CrossEntropyLoss()
     data = torch.randint(0, 256, (60000, 784), dtype=torch.uint8)
     labels = torch.randint(0, 10, (60000,))
-    begin = 0.0
-    for step in range(steps + 5):
-        if step == 5:  # the first ones warm up
-            begin = time.perf_counter()
-        rows = torch.randint(0, 60000, (share,))
-        x = data[rows].float().div_(255)
-        optimizer.zero_grad()
-        loss_of(model(x), labels[rows]).backward()
-        optimizer.step()
-    seconds = time.perf_counter() - begin
-    if dist.get_rank() == 0:
-        print("ddp", batch * steps / seconds)
-    dist.destroy_process_group()
+    with open(log, "a") as ends:
+        for step in itertools.count():
+            rows = torch.randint(0, 60000, (batch // WORKERS,))
+            optimizer.zero_grad()
+            torch.nn.functional.cross_entropy(model(data[rows].float().div_(255)), labels[rows]).backward()
+            optimizer.step()
+            if rank == 0 and step >= WARM_UP_STEPS:
+                print(time.time(), file=ends, flush=True)
 
 
 if __name__ == "__main__":
-    main()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # An orderly exit ends the workers, too.
+    workers = [multiprocessing.Process(target=train, args=(rank, int(sys.argv[1]), sys.argv[2]), daemon=True)
+               for rank in range(WORKERS)]
+    for worker in workers:
+        worker.start()
+    workers[0].join()

@@ -1,20 +1,25 @@
-"""Runs python_train.py in turns under onward and torchrun, kills a worker of each run, and prints medians:
+"""Runs python_train.py under onward and under torchrun. All runs first take turns, for their rates. Then
+each runs alone and loses a worker. Prints medians:
 
     python_compare.py BUILD WORK ROUNDS MODEL        prints WAY STEPS_PER_S RECOVERY_S LATER_PAUSE_S REPEATED
 """
+import contextlib
 import glob
 import os
 import signal
 import statistics
-import subprocess
 import sys
 import time
 
+from turns import Job, await_true, take_turns
+
 build, work, rounds, model = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4]
 here = os.path.dirname(os.path.abspath(__file__))
-# Steps: the rate is that between the first two, and then a worker is killed. torchrun saves in between.
+# The rate is that between the first two steps, and a worker is killed at the third.
+# torchrun saves between the second and the third.
 WARM, RATED, KILL = {"network": (50, 490, 550), "large": (10, 45, 75)}[model]
-LIMIT_S, AFTER_S, SOON = 600, 12, 5
+AFTER_S, SOON = 12, 5
+WAYS = ("torchrun", "copying", "kept", "summed")
 
 
 def read(log):
@@ -26,14 +31,9 @@ def read(log):
     return {pid: steps for pid, steps in found.items() if steps}
 
 
-def await_step(log, step, limit):
-    """The steps of each process, once one of them has come so far; after the time `limit`: none."""
-    while time.time() < limit:
-        steps = read(log)
-        if any(each[-1][0] >= step for each in steps.values()):
-            return steps
-        time.sleep(0.01)
-    return {}
+def newest_step(log):
+    """The last step that any process has ended."""
+    return max((each[-1][0] for each in read(log).values()), default=-1)
 
 
 def command(way, log, number):
@@ -41,21 +41,20 @@ def command(way, log, number):
     program = [os.path.join(here, "python_train.py"), way, model, log]
     if way in ("torchrun", "copying"):
         return [sys.executable, os.path.join(here, "torchrun.py"), "--nproc_per_node", "2",
-                "--max_restarts", "3", "--monitor_interval", "0.1", "--master_port", str(29600 + number),
-                *program]
+                "--max_restarts", "3", "--monitor_interval", "0.1",
+                "--master_port", str(29600 + 2 * number + WAYS.index(way)), *program]
     return [os.path.join(build, "onward"), "run", "-q", "-n", "2", "--dir", work, "--task", f"{way}{number}",
             "--", sys.executable, *program]
 
 
-def rate(steps):
-    """Steps a second of one process."""
-    return (RATED - WARM) / (dict(steps)[RATED] - dict(steps)[WARM])
+def rate(job, steps):
+    """Steps a second of one process, in its job's own turns."""
+    return (RATED - WARM) / job.own_seconds(dict(steps)[WARM], dict(steps)[RATED])
 
 
 def judge(steps, old, killed):
-    """Steps a second before the kill, and what it cost: the longest time between the ends of two steps at
-    once, and later, when a replacement joins; and how many steps were done again."""
-    rates = [rate(steps[pid]) for pid in old]
+    """What the kill cost: the longest time between the ends of two steps at once, and later, when a
+    replacement joins; and how many steps were done again."""
     newest = max(step for each in steps.values() for step, end in each if end <= killed)
     ends, again = {}, set()
     for pid, each in steps.items():
@@ -66,42 +65,41 @@ def judge(steps, old, killed):
                 again.add(step)
     times = [killed, *(ends[step] for step in sorted(ends))]
     gaps = [b - a for a, b in zip(times, times[1:])]
-    return statistics.mean(rates), max(gaps[:SOON]), max(gaps[SOON:]), len(again)
+    return max(gaps[:SOON]), max(gaps[SOON:]), len(again)
 
 
-def measure(way, number):
-    """One run."""
-    log = os.path.join(work, f"{way}.{number}")
-    with open(log + ".out", "w") as out:
-        process = subprocess.Popen(command(way, log, number), stdout=out, stderr=out, start_new_session=True)
-    try:
-        before = await_step(log, RATED + 2 if way == "copying" else KILL, time.time() + LIMIT_S)
-        if not before:
-            return None
-        if way == "copying":  # only its rate is wanted
-            return (statistics.mean(map(rate, before.values())),)
-        killed = time.time()
-        os.kill(max(before), signal.SIGKILL)
-        if not await_step(log, KILL + 10 * SOON, killed + LIMIT_S):
-            return None
-        time.sleep(AFTER_S)  # in which a replacement joins
-        return judge(read(log), before, killed)
-    finally:
-        process.terminate()
-        try:
-            process.wait(30)
-        except subprocess.TimeoutExpired:
-            os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
+def lose_worker(job, log):
+    """Lets a paused job run alone, and kills one of its workers."""
+    job.resume()
+    await_true(lambda: newest_step(log) >= KILL)
+    before, killed = read(log), time.time()
+    os.kill(max(before), signal.SIGKILL)
+    await_true(lambda: newest_step(log) >= KILL + 10 * SOON)
+    time.sleep(AFTER_S)  # in which a replacement joins
+    job.end()
+    return judge(read(log), before, killed)
 
 
-results = {way: [] for way in ("torchrun", "copying", "kept", "summed")}
+def measure(stack, number):
+    """One round: returns the figures of each way."""
+    logs, jobs = {way: os.path.join(work, f"{way}.{number}") for way in WAYS}, {}
+    for way, log in logs.items():
+        jobs[way] = Job(command(way, log, number), log + ".out")
+        stack.callback(jobs[way].end)
+        await_true(lambda: newest_step(log) >= WARM // 2)
+        jobs[way].pause()
+    take_turns(lambda: [jobs[way] for way in WAYS if newest_step(logs[way]) < RATED + 2])
+    rates = {way: statistics.mean(rate(jobs[way], steps) for steps in read(logs[way]).values())
+             for way in WAYS}
+    jobs["copying"].end()  # only its rate is wanted
+    return {way: (rates[way], *(lose_worker(jobs[way], logs[way]) if way != "copying" else ()))
+            for way in WAYS}
+
+
+results = {way: [] for way in WAYS}
 for number in range(rounds):
-    for way, rows in results.items():
-        row = measure(way, number)
-        if row:
-            rows.append(row)
-        print(way, row, file=sys.stderr)
+    with contextlib.ExitStack() as stack:
+        for way, row in measure(stack, number).items():
+            results[way].append(row)
 for way, rows in results.items():
-    if rows:
-        print(way, *(f"{statistics.median(column):.6g}" for column in zip(*rows)))
+    print(way, *(f"{statistics.median(column):.6g}" for column in zip(*rows)))
