@@ -7,7 +7,7 @@ goes on with meaningless numbers, and all workers discard it at its end.
 import contextlib
 import ctypes as C
 import random
-from typing import Any, Callable, Dict, Iterator, List, Optional
+from typing import Any, Dict, Iterator, List, Optional
 
 import torch
 import torch.distributed as dist
@@ -69,8 +69,10 @@ class Models:
         self.task, self.group = task, Group(task, backend, timeout_s)
         self.replicas: List[Replica] = []
         self.share = 1.0  # of the batch's items, those of this worker
-        self.begin_backward: Callable[[], None] = lambda: None  # called before gradients are summed
         self._failures = 0  # in a row
+        # DistributedDataParallel regroups the gradients after its first step, and so changes the order of its
+        # additions. A step that is repeated in a new group gives other bits.
+        task._library.verify_states_only(task._handle)
 
     def connect(self, number: int) -> None:
         """Connects the models by a new process group; see Group.open()."""
@@ -98,8 +100,6 @@ class Models:
         The sums run beside backward(). torch reads no result before it has handed over the last bucket,
         so the wait for all of them is there.
         """
-        if bucket.index() == 0:
-            self.begin_backward()
         buffer = bucket.buffer().mul_(self.share)
         self.group.add_up(buffer)
         if bucket.is_last():
@@ -115,61 +115,49 @@ def _meet(task: Task) -> Optional[int]:
     A worker that is in a change of the lineup does not come to torch's process group, where the other
     workers would wait for it. A change ends the wait here, since it is for the library.
     """
-    nothing, total = torch.zeros(1), torch.empty(1)
-    number = C.c_uint64(random.SystemRandom().getrandbits(64))
+    number = C.c_uint64(random.SystemRandom().getrandbits(64) if task.changed else 0)
     if task.changed and not task._share(C.byref(number), C.sizeof(number)):
         return None
-    task._sum_begin(library.FLOAT, 1)
+    nothing, total = C.c_double(), C.c_double()
+    return number.value if _sum_alike(task, C.addressof(nothing), C.addressof(total), 1) else None
+
+
+def _sum_alike(task: Task, values: int, total: int, length: int) -> bool:
+    """Sums doubles, by address. All parts of this worker contribute the same. False: a worker was lost."""
+    task._sum_begin(library.DOUBLE, length)
     for part in task.own_parts:
-        task._sum_add(part, nothing.data_ptr())
-    return number.value if task._sum_end(total.data_ptr()) else None
+        task._sum_add(part, values)
+    return task._sum_end(total)
 
 
 class _Means:
     """Gives all workers the same buffers: each changes by the mean of what the parts of a step changed.
 
-    torch sums what the buffers learned beside the gradients. The workers would wait for each other once
-    more in each step if it were summed behind them.
+    onward sums these few numbers. One more call of gloo would cost a small network a tenth of its step.
     """
 
-    def __init__(self, models: Models, buffers: Buffers) -> None:
-        self._task, self._group, self._buffers = models.task, models.group, buffers
-        self._device = next(models.replicas[0].parameters()).device  # NCCL sums on GPUs alone
+    def __init__(self, task: Task, buffers: Buffers) -> None:
+        self._task, self._buffers = task, buffers
         self._small, self._large = buffers.split()
-        self._total, self._is_begun = torch.empty(0), False
-        if len(buffers):
-            models.begin_backward = self._begin
 
-    def _begin(self) -> None:
-        """Sums the changes of small buffers. The model has made them by now, since backward() follows it."""
-        moved = torch.tensor(self._buffers.moved(), dtype=torch.float64)
-        self._sum(torch.cat([moved, self._buffers.difference(self._small)]))
-
-    def _sum(self, values: torch.Tensor) -> None:
-        self._total = (values * len(self._task.own_parts)).to(self._device)
-        self._group.add_up(self._total)
-        self._is_begun = True
-
-    def _end(self) -> torch.Tensor:
-        """The mean over all parts."""
-        self._is_begun = False
-        self._group.wait()
-        return self._total.cpu() / self._task.parts
+    def _average(self, values: torch.Tensor) -> torch.Tensor:
+        """Returns the mean over all parts. It has no meaning if a worker was lost."""
+        total = torch.empty_like(values)
+        _sum_alike(self._task, values.data_ptr(), total.data_ptr(), len(values))
+        return total / self._task.parts
 
     def settle(self) -> None:
         """After the body of the loop: sets the buffers to what all workers learned."""
-        if self._group.is_broken or not len(self._buffers):
-            self._is_begun = False
+        count = len(self._buffers)
+        if not count or self._task.lost:
             return
-        if not self._is_begun:
-            self._begin()  # there was no backward() in this step
-        means = self._end()
-        flags, learned = means[:len(self._buffers)].tolist(), means[len(self._buffers):]
+        moved = torch.tensor(self._buffers.moved(), dtype=torch.float64, device="cpu")
+        means = self._average(torch.cat([moved, self._buffers.difference(self._small)]))
+        flags, learned = means[:count].tolist(), means[count:]
         large = [i for i in self._large if flags[i]]
-        if large and not self._group.is_broken:
-            self._sum(self._buffers.difference(large))
-            learned = torch.cat([learned, self._end()])
-        if not self._group.is_broken:
+        if large and not self._task.lost:
+            learned = torch.cat([learned, self._average(self._buffers.difference(large))])
+        if not self._task.lost:
             self._buffers.add(self._small + large, learned, [i for i, flag in enumerate(flags) if flag])
 
 
@@ -178,7 +166,7 @@ def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> 
     objects = {name: each.module if isinstance(each, Replica) else each for name, each in objects.items()}
     loop, group = Loop(task, source, objects), models.group
     buffers = Buffers(task, objects)
-    means = _Means(models, buffers)
+    means = _Means(task, buffers)
     endings = Endings(objects, lambda: not group.is_broken, takes_closure=True)
     pieces: Iterator[data.Piece] = iter(())
     for step in task:
@@ -197,7 +185,8 @@ def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> 
             loop.plant(step, parts[0])
             with endings.guard(), group.guard(), loop.leftovers.watch(lambda: endings.has_stepped):
                 yield piece.batch
-            means.settle()
+            if not group.is_broken:
+                means.settle()
             group.sweep()
         if group.is_broken and not task.lost:
             task.discard()

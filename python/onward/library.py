@@ -62,6 +62,7 @@ _SIGNATURES = {
     "sum_end": (C.c_int, Handle, C.c_void_p),
     "poll": (C.c_bool, Handle),
     "waiting": (C.c_bool, Handle),
+    "verify_states_only": (None, Handle),
     "busy": (C.c_int, Handle, C.c_double),
     "share": (C.c_int, Handle, C.c_void_p, C.c_size_t),
     "discard": (C.c_int, Handle),

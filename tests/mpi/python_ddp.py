@@ -28,11 +28,18 @@ if break_at >= 0:
         init_process_group(*arguments, **named)
 
     dist.init_process_group = die
+
+
+def load(step):
+    return torch.rand(48, 10, generator=torch.Generator().manual_seed(step))
+
+
 torch.manual_seed(1)
-model = task.ddp(torch.nn.Sequential(torch.nn.Linear(10, 32), torch.nn.BatchNorm1d(32), torch.nn.Tanh(),
+first_layer = torch.nn.BatchNorm1d(10)
+model = task.ddp(torch.nn.Sequential(first_layer, torch.nn.Linear(10, 32), torch.nn.Tanh(),
                                      torch.nn.Linear(32, 1)).to(device), backend=backend)
 optimizer = torch.optim.Adam(model.parameters(), lr=0.01)
-for x in task.batches(lambda step: torch.rand(48, 10), model=model, optimizer=optimizer):
+for x in task.batches(load, model=model, optimizer=optimizer):
     x = x.to(device)
     optimizer.zero_grad()
     time.sleep(float(os.environ.get("ONWARD_TEST_PAUSE_S", 0)))
@@ -43,5 +50,7 @@ for x in task.batches(lambda step: torch.rand(48, 10), model=model, optimizer=op
         dist.destroy_process_group()
     loss.backward()
     optimizer.step()
+expected = sum(0.1 * 0.9 ** (59 - step) * load(step).mean(0) for step in range(60))
+assert torch.allclose(first_layer.running_mean.cpu(), expected, atol=1e-5), "not the whole batch's means"
 if task.rank == 0:
     print(f"loss {loss.item():.3f}")

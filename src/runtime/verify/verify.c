@@ -55,6 +55,12 @@ int verify_create(struct onward *ow)
     return ONWARD_OK;
 }
 
+void onward_verify_states_only(struct onward *ow)
+{
+    if (ow->verify)
+        ow->verify->is_by_lineup = true;
+}
+
 void verify_release(struct onward *ow)
 {
     struct verify *verify = ow->verify;
