@@ -52,8 +52,7 @@ uint64_t verify_sum_of_state(const struct onward *ow);
  * steps). */
 void verify_want_comparison(struct onward *ow);
 
-/* Returns whether this is a doubled step, which compares the contribution of each single subtask.
- */
+/* Returns whether this is a doubled step, which compares each subtask's own contribution. */
 bool verify_wants_each_subtask(const struct onward *ow);
 /* Call this before a contribution is added to a sum; in a doubled step it records the checksum.
  * Returns the contribution, or a corrupted one if --inject asks for a flip. */

@@ -179,7 +179,7 @@ AVX2 static void multiply_full_band(const struct block band)
     multiply_narrow(&band, 0, TILE_ROWS, band.strips - 1);
 }
 
-/* gcc keeps the sums in registers only if this is a function of its own. */
+/* gcc makes this a third slower when it inlines it. */
 AVX2 __attribute__((noinline)) static void multiply_two_narrow(const struct block *band, size_t row,
                                                                size_t strip)
 {

@@ -44,7 +44,12 @@ static uint32_t limit_span(struct mlp *mlp, uint32_t remaining_subtasks)
              share = remaining_subtasks / (mlp->thread_count + 1);
     if (batch % mlp->subtask_count != 0 || share < 2)
         return 1;
-    uint32_t most = network_most_parts(mlp->network, batch / mlp->subtask_count);
+    uint32_t rows = batch / mlp->subtask_count, most = network_most_parts(mlp->network, rows);
+    for (uint32_t i = 0; i < mlp->thread_count;
+         i++) { /* A trial of a kernel may fail in one thread alone. */
+        uint32_t limit = network_most_parts(gradient_thread_network(mlp->threads[i]), rows);
+        most = limit < most ? limit : most;
+    }
     return most < share ? most : share;
 }
 
