@@ -43,8 +43,9 @@ def command(way, log, number):
         return [sys.executable, os.path.join(here, "torchrun.py"), "--nproc_per_node", "2",
                 "--max_restarts", "3", "--monitor_interval", "0.1",
                 "--master_port", str(29600 + 2 * number + WAYS.index(way)), *program]
+    # The launcher must not take a job that waits for its turn for dead.
     return [os.path.join(build, "onward"), "run", "-q", "-n", "2", "--dir", work, "--task", f"{way}{number}",
-            "--", sys.executable, *program]
+            "--detect", "600", "--hang", "600", "--", sys.executable, *program]
 
 
 def rate(job, steps):
