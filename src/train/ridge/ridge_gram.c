@@ -79,8 +79,9 @@ struct factors {
     uint64_t down_stride, across_stride, targets_at, samples;
 };
 
-/* Returns whether each product is so large that OpenBLAS takes its usual kernel. Its kernels for
- * small products may round differently, and a resumed task must keep its bits. */
+/* OpenBLAS has other kernels for small products, and they may round differently. This function
+ * returns whether all products avoid those kernels. Only then may they be cut in another way
+ * without changing the bits of a resumed task. */
 static bool has_large_products(const struct ridge *ridge, const struct factors *factors)
 {
     return ridge->grid_rows == 1 && ridge->block == RIDGE_MOST_BLOCK &&
