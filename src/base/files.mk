@@ -1,4 +1,5 @@
 # src/base: error texts, the table of errors.
+libbase_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -Wno-pass-failed
 libbase_la_SOURCES = \
 	src/base/background.c \
 	src/base/background.h \
@@ -27,4 +28,5 @@ libbase_la_SOURCES = \
 	src/base/spawned.c \
 	src/base/spawned.h \
 	src/base/told.h \
+	src/base/vectors.c \
 	src/base/vectors.h

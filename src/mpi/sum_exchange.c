@@ -13,6 +13,7 @@
 #include "pages.h"
 #include "sum_rounds.h"
 #include "sumtree.h"
+#include "vectors.h"
 
 /* Up to RADIX workers exchange their slices in a single round. */
 enum { ALIGNMENT_BYTES = 64, PIECE_LENGTH = 1024, RADIX = 8 };
@@ -129,8 +130,8 @@ static void fold(struct sum *sum, char *result)
         for (uint32_t top = bottom + folds; top > bottom; top--) {
             char *left = sum->vectors[top - 1], *right = sum->vectors[top];
             char *out = top - 1 == bottom ? result : left;
-            sum_add_vectors(size, out + begin * size, left + begin * size, right + begin * size,
-                            length);
+            vectors_add(size, out + begin * size, left + begin * size, right + begin * size,
+                        length);
         }
     }
     sum->open_folds = 0;

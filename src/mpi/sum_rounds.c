@@ -30,32 +30,6 @@ struct round {
     bool keeps; /* narrow lies within wide, so the worker sends nothing to itself */
 };
 
-/* gcc vectorizes these loops at -O2 only when it is told to. */
-WIDE_VECTORS static void add_doubles(double *sum, const double *left, const double *right,
-                                     size_t length)
-{
-#pragma omp simd
-    for (size_t i = 0; i < length; i++)
-        sum[i] = left[i] + right[i];
-}
-
-WIDE_VECTORS static void add_floats(float *sum, const float *left, const float *right,
-                                    size_t length)
-{
-#pragma omp simd
-    for (size_t i = 0; i < length; i++)
-        sum[i] = left[i] + right[i];
-}
-
-void sum_add_vectors(size_t element_bytes, void *out, const void *left, const void *right,
-                     size_t length)
-{
-    if (element_bytes == sizeof(double))
-        add_doubles(out, left, right, length);
-    else
-        add_floats(out, left, right, length);
-}
-
 static struct round make_round(const struct sumplan *plan, uint32_t rank,
                                const struct lineup_range groups[2])
 {
@@ -156,7 +130,7 @@ static void fold_node(struct fold *fold, struct sumtree_node node, char *slice)
     bool is_root = sumtree_begin(first) == 0 && sumtree_end(first, all) == all;
     for (; additions > 0; additions--, top--) {
         char *left = fold->operands[top - 1], *out = is_root && top == 1 ? fold->root : left;
-        sum_add_vectors(fold->element_bytes, out, left, fold->operands[top], fold->length);
+        vectors_add(fold->element_bytes, out, left, fold->operands[top], fold->length);
         fold->operands[top - 1] = out;
     }
 }

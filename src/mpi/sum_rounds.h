@@ -6,10 +6,6 @@
 #include "sum_messages.h"
 #include "sumplan.h"
 
-/* out = left + right, where out may be left. Every addition of the canonical sum happens here. */
-void sum_add_vectors(size_t element_bytes, void *out, const void *left, const void *right,
-                     size_t length);
-
 /* How much memory this worker needs for the slices that it receives. */
 size_t sum_rounds_scratch_bytes(const struct sumplan *plan, uint32_t rank);
 

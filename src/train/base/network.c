@@ -217,7 +217,7 @@ static float loss_derivative(struct network *network, const struct network_batch
     for (uint32_t row = 0; row < batch->parts * batch->rows; row++, output += classes)
         losses[row / batch->rows] +=
             softmax_derivative(output, classes, network->labels[row], batch->scale);
-    pairwise_sum(&loss, losses, batch->parts, 1, 1);
+    pairwise_sum(&loss, losses, batch->parts, 1);
     return loss;
 }
 
@@ -268,8 +268,7 @@ static void sum_biases(struct network *network, const struct network_batch *batc
             bias_gradient(delta + first, batch->rows, outputs, own);
     }
     clear_biases(shape, layer, gradient);
-    pairwise_sum(gradient + shape->biases[layer], network->bias_parts, batch->parts, outputs,
-                 outputs);
+    pairwise_sum(gradient + shape->biases[layer], network->bias_parts, batch->parts, outputs);
 }
 
 static struct product_shape shape_of_weights(const struct network_shape *shape, uint32_t layer,

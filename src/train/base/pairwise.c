@@ -5,20 +5,14 @@
 
 #include "vectors.h"
 
-WIDE_VECTORS static void add(float *sum, const float *left, const float *right, size_t length)
-{
-#pragma omp simd
-    for (size_t i = 0; i < length; i++)
-        sum[i] = left[i] + right[i];
-}
-
-void pairwise_sum(float *sum, float *vectors, size_t count, size_t stride, size_t length)
+void pairwise_sum(float *sum, float *vectors, size_t count, size_t length)
 {
     if (count == 1)
         memcpy(sum, vectors, length * sizeof *sum);
     for (size_t distance = 1; distance < count; distance *= 2)
         for (size_t i = 0; i < count; i += 2 * distance) {
-            float *left = vectors + i * stride;
-            add(2 * distance == count ? sum : left, left, left + distance * stride, length);
+            float *left = vectors + i * length;
+            vectors_add(sizeof *sum, 2 * distance == count ? sum : left, left,
+                        left + distance * length, length);
         }
 }

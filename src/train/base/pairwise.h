@@ -4,8 +4,8 @@
 
 #include <stddef.h>
 
-/* Adds `count` vectors as in (a + b) + (c + d); count is a power of two. They begin `stride` floats
- * apart, and are overwritten. `sum` must lie outside of them. */
-void pairwise_sum(float *sum, float *vectors, size_t count, size_t stride, size_t length);
+/* Adds `count` vectors as in (a + b) + (c + d); count is a power of two. They lie one after the
+ * other, and are overwritten. `sum` must lie outside of them. */
+void pairwise_sum(float *sum, float *vectors, size_t count, size_t length);
 
 #endif

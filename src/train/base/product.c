@@ -153,8 +153,7 @@ static void multiply_part_by_part(struct multiplier *multiplier, const struct pr
             multiply_by_sgemm(&part);
     }
     if (sums)
-        pairwise_sum(product->result, multiplier->scratch, product->parts, result_count,
-                     result_count);
+        pairwise_sum(product->result, multiplier->scratch, product->parts, result_count);
 }
 
 void product_compute(struct multiplier *multiplier, const struct product *product)
