@@ -180,6 +180,15 @@ static void take_messages(struct onward *ow)
     }
 }
 
+/* Returns whether the lineup must change, and records that for the member's next calls. */
+static bool notice_change(struct onward *ow)
+{
+    if (!transport_change_due(ow->transport))
+        return false;
+    transport_note_loss(ow->transport);
+    return true;
+}
+
 /* Polls at most a thousand times a second, because onward_next must cost about a microsecond. A
  * controller also does its periodic work here. */
 void worker_poll(struct onward *ow)
@@ -191,10 +200,8 @@ void worker_poll(struct onward *ow)
     take_messages(ow);
     if (ow->control)
         control_tick(ow);
-    if (transport_change_due(ow->transport)) {
-        transport_note_loss(ow->transport);
+    if (notice_change(ow))
         return;
-    }
     if (ow->role.rank >= 0 && now >= ow->worker->telling.report_ns)
         worker_report(ow);
     send_warning(ow);
@@ -210,10 +217,8 @@ void worker_sleep(struct onward *ow, int64_t pause_ns)
     for (int64_t until_ns = clock_ns() + POLL_NS; !ow->end.is_known && clock_ns() < until_ns;
          sched_yield()) {
         take_messages(ow);
-        if (transport_change_due(ow->transport)) {
-            transport_note_loss(ow->transport);
+        if (notice_change(ow))
             return;
-        }
     }
 }
 
