@@ -3,7 +3,7 @@
 Each part begins with the same values. After the last part, each buffer changes by the mean of what the
 parts changed. So all workers have the same bits, whatever parts they computed.
 """
-from typing import Any, Dict, List, Tuple
+from typing import Any, Callable, Dict, List, Tuple
 
 import torch
 
@@ -78,20 +78,28 @@ class Buffers:
                 self._get(i).copy_(self._old[i])
                 self._note(i)
 
+    def mean(self, length: int, values_of: Callable[[int], torch.Tensor]) -> torch.Tensor:
+        """Returns the mean of the doubles of all workers' parts. It has no meaning if a worker was lost."""
+        total = torch.zeros(length, dtype=torch.float64, device="cpu")
+        self._task._sum_begin(library.DOUBLE, length)
+        for part in self._task.own_parts:
+            values = values_of(part)
+            self._task._sum_add(part, values.data_ptr())
+        self._task._sum_end(total.data_ptr())
+        return total / self._task.parts
+
     def average(self, indexes: List[int]) -> None:
         """After the last part: adds the mean of the changes of all parts to the given buffers."""
+        def learned_by(part: int) -> torch.Tensor:
+            learned = self._learned.get(part, {})
+            return torch.cat([learned[i].reshape(-1).cpu() if i in learned else
+                              torch.zeros(self._old[i].numel(), dtype=torch.float64) for i in indexes])
+
         if not indexes:
             return
-        total = torch.zeros(sum(self._old[i].numel() for i in indexes), dtype=torch.float64)
-        self._task._sum_begin(library.DOUBLE, len(total))
-        for part in self._task.own_parts:
-            learned = self._learned.get(part, {})
-            added = torch.cat([learned[i].reshape(-1).cpu() if i in learned else
-                               torch.zeros(self._old[i].numel(), dtype=torch.float64) for i in indexes])
-            self._task._sum_add(part, added.data_ptr())
-        if not self._task._sum_end(total.data_ptr()):
-            return
-        self.add(indexes, total / self._task.parts, indexes)
+        means = self.mean(sum(self._old[i].numel() for i in indexes), learned_by)
+        if not self._task.lost:
+            self.add(indexes, means, indexes)
 
     def difference(self, indexes: List[int]) -> torch.Tensor:
         """By how much these buffers changed since the step began, one after the other."""

@@ -119,15 +119,10 @@ def _meet(task: Task) -> Optional[int]:
     if task.changed and not task._share(C.byref(number), C.sizeof(number)):
         return None
     nothing, total = C.c_double(), C.c_double()
-    return number.value if _sum_alike(task, C.addressof(nothing), C.addressof(total), 1) else None
-
-
-def _sum_alike(task: Task, values: int, total: int, length: int) -> bool:
-    """Sums doubles, by address. All parts of this worker contribute the same. False: a worker was lost."""
-    task._sum_begin(library.DOUBLE, length)
+    task._sum_begin(library.DOUBLE, 1)
     for part in task.own_parts:
-        task._sum_add(part, values)
-    return task._sum_end(total)
+        task._sum_add(part, C.addressof(nothing))
+    return number.value if task._sum_end(C.addressof(total)) else None
 
 
 class _Means:
@@ -141,10 +136,8 @@ class _Means:
         self._small, self._large = buffers.split()
 
     def _average(self, values: torch.Tensor) -> torch.Tensor:
-        """Returns the mean over all parts. It has no meaning if a worker was lost."""
-        total = torch.empty_like(values)
-        _sum_alike(self._task, values.data_ptr(), total.data_ptr(), len(values))
-        return total / self._task.parts
+        """All parts of this worker contribute the same values."""
+        return self._buffers.mean(len(values), lambda _: values)
 
     def settle(self) -> None:
         """After the body of the loop: sets the buffers to what all workers learned."""
