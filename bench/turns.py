@@ -28,7 +28,7 @@ def await_true(condition: Callable[[], bool]) -> None:
     limit = time.monotonic() + _LIMIT_S
     while not condition():
         if time.monotonic() > limit:
-            raise TimeoutError(f"a job of the bench made no progress in {_LIMIT_S} s")
+            raise TimeoutError(f"the jobs of the bench did not reach the awaited step in {_LIMIT_S} s")
         time.sleep(0.005)
 
 
