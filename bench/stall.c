@@ -1,7 +1,7 @@
 /* stall.c - what a step of training feels of copies of the state that are on their way.
  *
  *     mpirun -n W+1 bench-stall STEPS EVERY [sharded]
- *     prints "stall FIRST_S SECOND_S COPY_S"
+ *     prints "stall CHECKPOINT_S QUIET_S COPY_S PLAIN_S"
  *
  * The network, its data and its optimizer are as in the README (784-256-128-10, 512 samples a step,
  * 8 subtasks, SGD with momentum), with random samples; a checkpoint is taken every EVERY steps, on
@@ -9,17 +9,22 @@
  * floats that the workers hold in parts, whose copies go to the next host, where there is one, at
  * the steps that ONWARD_LOCAL_STEPS names.
  *
- * All that a checkpoint takes after the copy in the node-local directory, the removal of the one
- * before included, falls into the first half of the steps up to the next one, where EVERY is large
- * enough; so the mean step of the first halves is compared with that of the second halves, and a
- * step above twice the median counts as twice the median: another process had its turn. A step is
- * from its call of onward_next to the next call. The call that makes the copy is the local level,
- * which a step does wait for: it is left out, and COPY_S is the median of these. */
+ * The steps between two checkpoints fall into three phases of equal length. The checkpoint is on
+ * its way in the first, including the removal of an old one. In the second a plain thread writes
+ * and syncs as many bytes. The third is quiet. The program prints the mean step of each phase. A
+ * step counts as at most twice the median, because other processes also get their turns.
+ *
+ * A step lasts from its call of onward_next to the next call. The call that makes the node-local
+ * copy is left out, and COPY_S is the median of these calls. */
+#include <fcntl.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "background.h"
 #include "bench.h"
 #include "error.h"
 #include "network.h"
@@ -36,10 +41,61 @@ struct loop {
     int parameters, momentum, parts; /* parts: -1 where there are none */
 };
 
+enum phase { PHASE_CHECKPOINT, PHASE_PLAIN, PHASE_QUIET, PHASES };
+
 struct times {
-    double first_s[MAX_STEPS], second_s[MAX_STEPS], copy_s[MAX_STEPS];
-    int first, second, copies;
+    double steps_s[PHASES][MAX_STEPS], copy_s[MAX_STEPS];
+    int steps[PHASES], copies;
 };
+
+/* The least that one worker's share of a checkpoint takes. */
+struct plain_write {
+    struct background_task task;
+    bool has_begun;
+    char path[PATH_MAX];
+    void *bytes;
+    size_t size;
+};
+
+static void fail(const char *what)
+{
+    perror(what);
+    MPI_Abort(MPI_COMM_WORLD, 1);
+}
+
+static void replace_file(void *argument)
+{
+    const struct plain_write *plain = argument;
+    unlink(plain->path);
+    int file = open(plain->path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    if (file < 0 || write(file, plain->bytes, plain->size) != (ssize_t)plain->size ||
+        fsync(file) != 0 || close(file) != 0)
+        fail(plain->path);
+}
+
+static void end_plain_write(struct plain_write *plain)
+{
+    if (plain->has_begun)
+        background_end(&plain->task);
+    plain->has_begun = false;
+}
+
+static void begin_plain_write(struct plain_write *plain, const struct loop *loop,
+                              const struct onward_role *role)
+{
+    const char *directory = getenv("ONWARD_DIR");
+    size_t array_count = loop->parts < 0 ? 2 : 3;
+    end_plain_write(plain);
+    snprintf(plain->path, sizeof plain->path, "%s/plain.%d", directory ? directory : ".",
+             role->rank);
+    plain->size = array_count * loop->shape.parameter_count * sizeof(float) / (size_t)role->size;
+    if (!plain->bytes)
+        plain->bytes = calloc(1, plain->size);
+    if (!plain->bytes ||
+        background_begin(&plain->task, BACKGROUND_NORMAL, replace_file, plain, NULL) != ONWARD_OK)
+        fail("bench-stall: starting the plain write");
+    plain->has_begun = true;
+}
 
 static void fill_samples(const struct loop *loop, uint64_t seed)
 {
@@ -94,29 +150,38 @@ static void count_step(const struct loop *loop, struct times *times, int64_t ste
         times->copy_s[times->copies++] = next_s;
     else
         step_s += next_s;
-    if (since < loop->every / 2)
-        times->first_s[times->first++] = step_s;
-    else
-        times->second_s[times->second++] = step_s;
+    enum phase phase = (enum phase)(since * PHASES / loop->every);
+    times->steps_s[phase][times->steps[phase]++] = step_s;
+}
+
+static void print_times(struct times *times)
+{
+    double mean_s[PHASES];
+    double cap_s = 2 * bench_median(times->steps_s[PHASE_QUIET], times->steps[PHASE_QUIET]);
+    for (int phase = 0; phase < PHASES; phase++)
+        mean_s[phase] = bench_capped_mean(times->steps_s[phase], times->steps[phase], cap_s);
+    printf("stall %.9f %.9f %.9f %.9f\n", mean_s[PHASE_CHECKPOINT], mean_s[PHASE_QUIET],
+           bench_median(times->copy_s, times->copies), mean_s[PHASE_PLAIN]);
 }
 
 static void work(struct onward *ow, const struct loop *loop, struct times *times)
 {
     struct onward_role role;
+    struct plain_write plain = {0};
     for (double begin_s = bench_now_s(); onward_next(ow, &role) == ONWARD_STEP;) {
         double work_s = bench_now_s();
+        if (role.step % loop->every == loop->every / PHASES)
+            begin_plain_write(&plain, loop, &role);
         change_part(ow, loop, role.step);
         do_step(ow, loop, &role);
         double end_s = bench_now_s();
         count_step(loop, times, role.step, end_s - work_s, work_s - begin_s);
         begin_s = end_s;
     }
-    if (role.rank != 0 || times->first == 0 || times->second == 0)
-        return;
-    double cap_s = 2 * bench_median(times->second_s, times->second);
-    printf("stall %.9f %.9f %.9f\n", bench_capped_mean(times->first_s, times->first, cap_s),
-           bench_capped_mean(times->second_s, times->second, cap_s),
-           bench_median(times->copy_s, times->copies));
+    end_plain_write(&plain);
+    free(plain.bytes);
+    if (role.rank == 0 && times->copies > 0)
+        print_times(times);
 }
 
 /* The floats dealt out evenly. */
@@ -158,12 +223,13 @@ int main(int argc, char **argv)
 {
     static struct times times;
     struct loop loop = {.steps = argc > 1 ? atoi(argv[1]) : 2000,
-                        .every = argc > 2 ? atoi(argv[2]) : 20,
+                        .every = argc > 2 ? atoi(argv[2]) : 300,
                         .parts = -1};
     bool is_sharded = argc > 3 && strcmp(argv[3], "sharded") == 0;
     struct onward_options options;
     struct onward *ow;
-    if (loop.steps < 1 || loop.steps > MAX_STEPS - WARM_UP_STEPS || loop.every < 2)
+    if (loop.steps < loop.every || loop.steps > MAX_STEPS - WARM_UP_STEPS || loop.every < PHASES ||
+        loop.every % PHASES != 0)
         return 2;
     MPI_Init(&argc, &argv);
     onward_options_init(&options);
