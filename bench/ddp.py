@@ -2,6 +2,7 @@
 
     ddp.py BATCH LOG      trains until it is ended, and writes a line with the time after each step
 """
+import ctypes
 import itertools
 import multiprocessing
 import signal
@@ -13,9 +14,18 @@ import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 
 WORKERS, WARM_UP_STEPS = 2, 5
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # of malloc.h
+
+
+def keep_freed_memory() -> None:
+    """Otherwise glibc may return large tensors to the kernel in each step, which slows DDP by a quarter."""
+    libc = ctypes.CDLL(None)
+    libc.mallopt(M_TRIM_THRESHOLD, 1 << 30)
+    libc.mallopt(M_MMAP_THRESHOLD, 1 << 25)
 
 
 def train(rank: int, batch: int, log: str) -> None:
+    keep_freed_memory()
     torch.set_num_threads(1)
     # Debian's PyTorch lacks libuv, which the default store asks for.
     dist.init_process_group("gloo", init_method="tcp://localhost:29511?use_libuv=0", rank=rank,
