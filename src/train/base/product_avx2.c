@@ -10,6 +10,7 @@
 
 #define AVX2 __attribute__((target("avx2,fma")))
 #define INLINE inline __attribute__((always_inline))
+#define NOINLINE __attribute__((noinline))
 
 /* A strip is LANES columns of a block, and a band is BAND_ROWS rows. A narrow tile covers one
  * strip, and a wide tile two. */
@@ -85,7 +86,7 @@ AVX2 static INLINE void add_wide_term(const struct block *block, const float *le
 AVX2 static INLINE void sum_in_order(const struct block *block, const float *left, size_t rows,
                                      const float *right, __m256 *sums)
 {
-#pragma GCC unroll 2
+#pragma GCC unroll 8
     for (size_t term = 0; term < block->part_terms; term++)
         add_wide_term(block, left + term * block->term_stride, rows, right + term * LANES, sums);
 }
@@ -171,61 +172,79 @@ AVX2 static INLINE void multiply_narrow(const struct block *block, size_t first_
 }
 
 /* The upper six rows begin and end with a narrow tile. */
-AVX2 static void multiply_full_band(const struct block band)
+AVX2 static INLINE void multiply_full_band(const struct block *band)
 {
-    multiply_narrow(&band, 0, TILE_ROWS, 0);
-    for (size_t strip = 0; strip + 1 < band.strips; strip++)
-        multiply_wide(&band, strip % 2 ? 0 : TILE_ROWS, TILE_ROWS, strip, false);
-    multiply_narrow(&band, 0, TILE_ROWS, band.strips - 1);
-}
-
-/* gcc makes this a third slower when it inlines it. */
-AVX2 __attribute__((noinline)) static void multiply_two_narrow(const struct block *band, size_t row,
-                                                               size_t strip)
-{
-    multiply_wide(band, row, SHORT_TILE_ROWS, strip, true);
+    multiply_narrow(band, 0, TILE_ROWS, 0);
+    for (size_t strip = 0; strip + 1 < band->strips; strip++)
+        multiply_wide(band, strip % 2 ? 0 : TILE_ROWS, TILE_ROWS, strip, false);
+    multiply_narrow(band, 0, TILE_ROWS, band->strips - 1);
 }
 
 /* The last band may have only four or eight rows. */
-AVX2 static void multiply_short_band(const struct block band, size_t rows)
+AVX2 static INLINE void multiply_short_band(const struct block *band, size_t rows)
 {
-    bool is_narrow = band.is_leftmost || rows == SHORT_TILE_ROWS;
-    for (size_t strip = 0; strip < band.strips; strip += 2)
+    bool is_narrow = band->is_leftmost || rows == SHORT_TILE_ROWS;
+    for (size_t strip = 0; strip < band->strips; strip += 2)
         for (size_t row = 0; row < rows; row += SHORT_TILE_ROWS)
             if (is_narrow)
-                multiply_two_narrow(&band, row, strip);
+                multiply_wide(band, row, SHORT_TILE_ROWS, strip, true);
             else
-                multiply_wide(&band, row, SHORT_TILE_ROWS, strip, false);
+                multiply_wide(band, row, SHORT_TILE_ROWS, strip, false);
 }
 
 /* A transposed factor has each term in another line of the cache. The copy is much smaller. */
-AVX2 static void copy_left(struct block *band, size_t rows, float *to)
+AVX2 static INLINE void copy_left(struct block *band, size_t rows, float *to)
 {
     for (size_t term = 0; term < band->terms; term++) {
         const float *from = band->left + term * band->term_stride;
         __builtin_prefetch(from + 2 * BAND_ROWS, 0, 2);
+#pragma GCC unroll 3
         for (size_t row = 0; row < rows; row += SHORT_TILE_ROWS)
             _mm_storeu_ps(to + term * BAND_ROWS + row, _mm_loadu_ps(from + row));
     }
     band->left = to;
+    band->row_stride = 1;
     band->term_stride = BAND_ROWS;
 }
 
-AVX2 static void multiply_block(const struct block block, size_t rows)
+/* Each kind of band has its own function, in which one or both strides are constants. In a single
+ * function for all of them, the innermost loops run out of registers and lose up to a tenth. */
+AVX2 NOINLINE static void multiply_full_in_place(struct block band)
+{
+    band.term_stride = band.parts = 1;
+    multiply_full_band(&band);
+}
+
+AVX2 NOINLINE static void multiply_short_in_place(struct block band, size_t rows)
+{
+    band.term_stride = band.parts = 1;
+    multiply_short_band(&band, rows);
+}
+
+AVX2 NOINLINE static void multiply_full_transposed(struct block band)
 {
     float left[PRODUCT_BLOCK_LENGTH * BAND_ROWS];
-    for (size_t row = 0; row < rows; row += BAND_ROWS) {
-        size_t band_rows = rows - row < BAND_ROWS ? rows - row : BAND_ROWS;
-        struct block band = block;
-        band.left += row * block.row_stride;
-        band.result += row * block.result_stride;
-        if (block.term_stride > 1)
-            copy_left(&band, band_rows, left);
-        if (band_rows == BAND_ROWS)
-            multiply_full_band(band);
-        else
-            multiply_short_band(band, band_rows);
+    copy_left(&band, BAND_ROWS, left);
+    multiply_full_band(&band);
+}
+
+AVX2 NOINLINE static void multiply_short_transposed(struct block band, size_t rows)
+{
+    float left[PRODUCT_BLOCK_LENGTH * BAND_ROWS];
+    copy_left(&band, rows, left);
+    multiply_short_band(&band, rows);
+}
+
+static void multiply_block(struct block band, size_t rows)
+{
+    bool is_transposed = band.term_stride > 1;
+    for (; rows >= BAND_ROWS; rows -= BAND_ROWS) {
+        (is_transposed ? multiply_full_transposed : multiply_full_in_place)(band);
+        band.left += BAND_ROWS * band.row_stride;
+        band.result += BAND_ROWS * band.result_stride;
     }
+    if (rows > 0)
+        (is_transposed ? multiply_short_transposed : multiply_short_in_place)(band, rows);
 }
 
 /* Rows of the right factor often lie a power of two apart, and would evict each other from the
