@@ -61,7 +61,9 @@ libtrain_la_SOURCES = \
 	src/train/predict/predict.h \
 	src/train/predict/predict_data.c \
 	src/train/predict/predict_members.c \
-	src/train/ridge/blocks.h
+	src/train/ridge/blocks.h \
+	src/train/ridge/gram_kernel.c \
+	src/train/ridge/gram_kernel.h
 libridge_la_CPPFLAGS = $(libtrain_la_CPPFLAGS) -I$(srcdir)/src/mpi
 libridge_la_CFLAGS = $(libtrain_la_CFLAGS)
 libridge_la_LIBADD = $(SCALAPACK_LIBS) $(BLAS_LIBS) $(MPI_LIBS)

@@ -3,6 +3,7 @@ unit_tests += \
 	tests/unit/train/test_config \
 	tests/unit/train/test_dataset \
 	tests/unit/train/test_features \
+	tests/unit/train/test_gram_kernel \
 	tests/unit/train/test_mlp \
 	tests/unit/train/test_network \
 	tests/unit/train/test_optimizer \
@@ -17,6 +18,8 @@ tests_unit_train_test_dataset_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_dataset_LDADD = $(train_test_ldadd)
 tests_unit_train_test_features_CPPFLAGS = $(train_test_cppflags)
 tests_unit_train_test_features_LDADD = $(train_test_ldadd)
+tests_unit_train_test_gram_kernel_CPPFLAGS = $(train_test_cppflags)
+tests_unit_train_test_gram_kernel_LDADD = $(train_test_ldadd)
 tests_unit_train_test_mlp_SOURCES = tests/unit/train/test_mlp.c tests/unit/train/test_train_reader.h \
 	tests/unit/train/fake_onward.c tests/unit/train/fake_onward.h
 tests_unit_train_test_mlp_CPPFLAGS = $(train_test_cppflags)

@@ -143,40 +143,65 @@ static void multiply_gram(const struct ridge *ridge, const struct factors *facto
             multiply_stairs(ridge, factors, at, at + together, share->rows);
 }
 
-static void multiply(const struct ridge *ridge, const struct factors *factors)
+static void multiply_moments(const struct ridge *ridge, const struct factors *factors)
 {
     const struct ridge_share *share = &ridge->share;
-    double *moments = onward_part(ridge->ow, ridge->moments, NULL);
-    if (factors->samples == 0 || share->rows == 0)
-        return;
-    multiply_gram(ridge, factors);
     if (share->right > 0)
         cblas_dgemm(CblasColMajor, CblasNoTrans, CblasTrans, (int)share->rows, (int)share->right,
                     (int)factors->samples, 1.0, factors->down, (int)factors->down_stride,
                     factors->across + factors->targets_at, (int)factors->across_stride, 1.0,
-                    moments, (int)share->rows);
+                    onward_part(ridge->ow, ridge->moments, NULL), (int)share->rows);
 }
 
-/* Picks this worker's columns from `count` whole rows of Z, and multiplies. */
-static void multiply_rows(const struct ridge *ridge, uint64_t first, uint64_t count)
+static void multiply(const struct ridge *ridge, const struct factors *factors)
+{
+    if (factors->samples == 0 || ridge->share.rows == 0)
+        return;
+    multiply_gram(ridge, factors);
+    multiply_moments(ridge, factors);
+}
+
+/* Picks columns from `count` whole rows of Z. A single worker needs no copy, as it has them all. */
+static struct factors pick(const struct ridge *ridge, const struct take *take, uint64_t first,
+                           uint64_t count)
 {
     uint64_t stride = ridge->terms + ridge->targets;
-    const struct take take = take_of(ridge, ridge->role.rank, false);
+    const double *rows = ridge->z + first * stride;
+    if (ridge->role.size == 1)
+        return (struct factors){rows, rows, stride, stride, ridge->terms, count};
     double *to = ridge->column_part;
     for (uint64_t i = first; i < first + count; i++)
-        to = copy_row(ridge, &take, i, to);
-    multiply(ridge, &(struct factors){ridge->z + first * stride, ridge->column_part, stride,
-                                      take_width(&take), ridge->share.columns, count});
+        to = copy_row(ridge, take, i, to);
+    return (struct factors){
+        rows, ridge->column_part, stride, take_width(take), blocks_count(&take->first), count};
+}
+
+/* The kernel reads its columns from the whole rows, so only the targets are picked for it. */
+static void multiply_rows(const struct ridge *ridge, uint64_t first, uint64_t count)
+{
+    struct take take = take_of(ridge, ridge->role.rank, false);
+    const struct blocks columns = take.first;
+    bool uses_kernel = ridge->kernel && count == BLAS_ZEN_DGEMM_DEPTH;
+    take.first.extent = uses_kernel ? 0 : columns.extent;
+    const struct factors factors = pick(ridge, &take, first, count);
+    if (uses_kernel)
+        gram_kernel_add(ridge->kernel, factors.down, factors.down_stride, &columns,
+                        onward_part(ridge->ow, ridge->gram, NULL));
+    else
+        multiply_gram(ridge, &factors);
+    multiply_moments(ridge, &factors);
 }
 
 /* In a grid of one row every worker needs all of Z. A few rows at a time stay in the cache for all
- * their products. The rows are cut only where dgemm cuts them itself, which keeps the bits. */
+ * their products. The rows are cut only where BLAS cuts them itself, which keeps the bits. */
 static int gather_and_multiply(struct ridge *ridge, uint64_t samples)
 {
-    uint64_t depth = blas_core_is_zen() ? BLAS_ZEN_DGEMM_DEPTH : samples;
+    bool is_alone = ridge->role.size == 1;
+    bool cuts = is_alone ? ridge->kernel != NULL : blas_core_is_zen();
+    uint64_t depth = cuts ? BLAS_ZEN_DGEMM_DEPTH : samples;
     const struct grid_runs rows = {ridge->z, (int)(ridge->terms + ridge->targets),
                                    ridge->made.rows};
-    int code = grid_gather(ridge->role.comm, &rows);
+    int code = is_alone ? ONWARD_OK : grid_gather(ridge->role.comm, &rows);
     for (uint64_t first = 0, count; first < samples && code == ONWARD_OK; first += count) {
         if (!onward_ok(ridge->ow))
             return ONWARD_ERR_LOST;
@@ -202,15 +227,10 @@ static int exchange_and_multiply(struct ridge *ridge, uint64_t samples)
 
 static int add_batch(struct ridge *ridge, struct error *error)
 {
-    uint64_t stride = ridge->terms + ridge->targets, first, all;
-    int code = ONWARD_OK;
+    uint64_t first, all;
     ridge_samples(ridge, ridge->role.step, 0, (uint32_t)ridge->config->subtasks, &first, &all);
-    if (ridge->role.size == 1)
-        multiply(ridge, &(struct factors){ridge->z, ridge->z, stride, stride, ridge->terms, all});
-    else if (ridge->grid_rows == 1)
-        code = gather_and_multiply(ridge, all);
-    else
-        code = exchange_and_multiply(ridge, all);
+    int code =
+        ridge->grid_rows == 1 ? gather_and_multiply(ridge, all) : exchange_and_multiply(ridge, all);
     if (code == ONWARD_ERR_MEMORY || code == ONWARD_ERR_LIMIT)
         return error_set(error, code, "no room for an exchange of %d workers", ridge->role.size);
     return code;

@@ -12,6 +12,7 @@
 #include "blocks.h"
 #include "dataset.h"
 #include "feature_map.h"
+#include "gram_kernel.h"
 #include "grid.h"
 #include "onward.h"
 #include "train_config.h"
@@ -58,7 +59,8 @@ struct ridge {
     int grid_rows;
     struct ridge_share share;
     struct ridge_made made;
-    struct grid *grid; /* NULL until it is needed */
+    struct grid *grid;          /* NULL until it is needed */
+    struct gram_kernel *kernel; /* NULL: BLAS adds to Z'Z */
 
     /* Work space. z holds rows of Z with their targets.
      * The exchange sends from `packed`, and fills row_part and column_part. */
