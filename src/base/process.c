@@ -4,10 +4,11 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { STAT_BYTES = 512 };
+enum { STAT_BYTES = 512, STATUS_BYTES = 16384 };
 
 size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room)
 {
@@ -37,6 +38,19 @@ bool process_read(pid_t pid, struct process *process)
     process->pid = pid;
     process->parent = (pid_t)parent;
     return process->state != 'Z' && process->state != 'X';
+}
+
+/* The kernel counts each stop as a voluntary context switch. */
+uint64_t process_stop_mark(pid_t pid)
+{
+    static const char key[] = "\nvoluntary_ctxt_switches:";
+    char text[STATUS_BYTES];
+    struct process process;
+    if (!process_read(pid, &process) || process.state != 'T')
+        return 0;
+    process_read_file(pid, "status", text, sizeof text);
+    const char *line = strstr(text, key);
+    return 1 + (line ? strtoull(line + strlen(key), NULL, 10) : 0);
 }
 
 bool process_is_called(pid_t pid, const char *program)

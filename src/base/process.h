@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 struct process {
@@ -13,6 +14,11 @@ struct process {
 
 /* Returns false if the process does not exist or is a zombie. */
 bool process_read(pid_t pid, struct process *process);
+
+/* Returns 0 unless a signal has stopped the process. Otherwise it returns a number that changes if
+ * the process runs and is stopped again. So two looks can tell one long stop from two short ones.
+ */
+uint64_t process_stop_mark(pid_t pid);
 
 /* Returns whether the process runs `program`, a name of 1 to 15 bytes without a path. */
 bool process_is_called(pid_t pid, const char *program);

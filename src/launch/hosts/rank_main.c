@@ -121,18 +121,22 @@ static void kill_program(const struct program *program, struct child *child)
         child_kill_all(child, kill_limit_s);
 }
 
+/* Counts the checks that found the program in the same stop. A clock would mislead, because a batch
+ * system may suspend this process together with the program. */
+struct stop {
+    uint64_t mark;
+    int looks;
+};
+
 /* Kills a program that stays stopped. Before the task is open there are no heartbeats to miss, and
  * the launcher may be on another host. Once the task is open, the limit is long enough for the
- * launcher to act first.
- *
- * *looks counts the consecutive checks that found the program stopped. A clock would mislead,
- * because a batch system may suspend this process together with the program. */
-static void end_stopped(const struct program *program, const struct child *child, int *looks)
+ * launcher to act first. */
+static void end_stopped(const struct program *program, const struct child *child, struct stop *stop)
 {
-    struct process process;
-    bool is_stopped = process_read(child->pid, &process) && process.state == 'T';
-    *looks = is_stopped ? *looks + 1 : 0;
-    if (program->stopped_limit_s <= 0 || *looks * LOOK_MS / 1e3 <= program->stopped_limit_s)
+    uint64_t mark = process_stop_mark(child->pid);
+    stop->looks = mark == 0 ? 0 : mark == stop->mark ? stop->looks + 1 : 1;
+    stop->mark = mark;
+    if (program->stopped_limit_s <= 0 || stop->looks * LOOK_MS / 1e3 <= program->stopped_limit_s)
         return;
     say("rank %d (process %d on host %s) was stopped for %g s, and was killed",
         program->report.notice->rank, child->pid, program->report.notice->host,
@@ -151,7 +155,7 @@ static void look_for_freeze(struct program *program, const struct pollfd *socket
 static void await_end(struct program *program, struct child *child, int signals, int orders)
 {
     struct signalfd_siginfo info;
-    int stopped_looks = 0;
+    struct stop stop = {0};
     struct pollfd fds[] = {{signals, POLLIN, 0},
                            {orders, POLLIN, 0},
                            {program->report.sender.fd, POLLIN, 0},
@@ -161,7 +165,7 @@ static void await_end(struct program *program, struct child *child, int signals,
         if (events < 0 && errno != EINTR)
             sleep_s(LOOK_MS / 1e3);
         if (events == 0 && program->is_elastic)
-            end_stopped(program, child, &stopped_looks);
+            end_stopped(program, child, &stop);
         while (read(signals, &info, sizeof info) > 0)
             ;
         look_for_freeze(program, &fds[2], child->pid);

@@ -49,16 +49,16 @@ void opening_describe_late(const struct supervisor *s, char *text, size_t text_b
 static void look_for_stopped(struct supervisor *s, double now_s)
 {
     struct opening_watch *watch = &s->opening;
-    struct process process;
     char host[BEAT_HOST_BYTES] = "", text[256];
     pid_t pid = s->mpirun.child.pid;
     if (now_s < watch->look_s)
         return;
     watch->look_s = now_s + look_every_s;
-    bool is_stopped = pid > 0 && process_read(pid, &process) && process.state == 'T';
-    if (!is_stopped || watch->stopped_s == 0)
-        watch->stopped_s = is_stopped ? now_s : 0;
-    if (!is_stopped || now_s - watch->stopped_s < s->settings->detect_s)
+    uint64_t mark = pid > 0 ? process_stop_mark(pid) : 0;
+    if (mark != watch->stop_mark)
+        watch->stopped_s = now_s;
+    watch->stop_mark = mark;
+    if (mark == 0 || now_s - watch->stopped_s < s->settings->detect_s)
         return;
     gethostname(host, sizeof host - 1);
     snprintf(text, sizeof text,
@@ -67,7 +67,7 @@ static void look_for_stopped(struct supervisor *s, double now_s)
              pid, host, s->settings->detect_s);
     if (kill(pid, SIGKILL) == 0)
         supervise_warn(s, text);
-    watch->stopped_s = 0;
+    watch->stop_mark = 0;
 }
 
 void opening_look(struct supervisor *s)

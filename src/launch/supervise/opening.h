@@ -12,11 +12,12 @@
 struct supervisor;
 
 struct opening_watch {
-    double moved_s;   /* when a process last started or opened the task */
-    uint32_t arrived; /* the number of starts plus openings at moved_s */
-    bool is_told;     /* The warning about a slow start was given. */
-    double look_s;    /* when to look whether mpirun is stopped */
-    double stopped_s; /* when mpirun was found stopped, or 0 if it is not */
+    double moved_s;     /* when a process last started or opened the task */
+    uint32_t arrived;   /* the number of starts plus openings at moved_s */
+    bool is_told;       /* The warning about a slow start was given. */
+    double look_s;      /* when to look whether mpirun is stopped */
+    double stopped_s;   /* when mpirun's present stop was first seen */
+    uint64_t stop_mark; /* mpirun's process_stop_mark at the last look */
 };
 
 /* Resets the watch for a new incarnation. */
