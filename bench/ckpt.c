@@ -5,12 +5,14 @@
  *     bench-ckpt read DIR BYTES ROUNDS      prints "read ONWARD_S RAW_S"
  *     bench-ckpt blocks DIR BYTES ROUNDS    prints "read ONWARD_S RAW_S"
  *
+ * The times are those of the round with the middle ratio.
+ *
  * local: one worker's copy of BYTES on its host, against the same bytes written to one file there,
- * neither synced; rounds of the two alternate, medians. EXTRA_BYTES is what a checkpoint behind the
+ * neither synced. EXTRA_BYTES is what a checkpoint behind the
  * steps takes in memory over the state: how much the process grows from before it to its end, and,
  * where DIR is in memory, the copy from which it is written; LIMIT_BYTES what is aimed at.
  * write: one worker's shard of BYTES and the commit, against the same bytes written and synced to
- * one file; rounds of the two alternate, medians. PEAK_BYTES is how much more memory the process
+ * one file. PEAK_BYTES is how much more memory the process
  * had at its peak than before with the state in it, state included, in a process of its own;
  * LIMIT_BYTES what is aimed at. read: a checkpoint that 4 workers wrote, of BYTES in all, as 3
  * workers read it, each its own third and one after the other, against plain reads of the same
@@ -44,7 +46,17 @@ struct bench {
     size_t bytes;
     int rounds;
     struct checkpoint_array array;
+    bool is_synced; /* The plain write ends with fsync. */
+    char *into;     /* the place that reads fill */
 };
+
+/* The seconds of onward and of its floor. */
+struct times {
+    double onward_s, raw_s;
+};
+
+/* Does the work once, and returns its seconds. */
+typedef double timed_work(const struct bench *bench);
 
 static struct error error;
 
@@ -54,6 +66,27 @@ static void expect(int holds, const char *what)
         return;
     fprintf(stderr, "bench-ckpt: %s: %s\n", what, error.text);
     exit(1);
+}
+
+static int compare_ratios(const void *left, const void *right)
+{
+    const struct times *a = left, *b = right;
+    return bench_compare(&(double){a->onward_s / a->raw_s}, &(double){b->onward_s / b->raw_s});
+}
+
+/* A round is onward, raw, raw, onward. Of equal writes to memory in a row, every second one is 5 %
+ * slower, so a strict alternation would always put the same side at a disadvantage. */
+static struct times compare(const struct bench *bench, timed_work *onward, timed_work *raw)
+{
+    struct times rounds[MAX_ROUNDS] = {0};
+    for (int i = 0; i < bench->rounds; i++) {
+        rounds[i].onward_s = onward(bench) / 2;
+        rounds[i].raw_s = raw(bench) / 2;
+        rounds[i].raw_s += raw(bench) / 2;
+        rounds[i].onward_s += onward(bench) / 2;
+    }
+    qsort(rounds, (size_t)bench->rounds, sizeof *rounds, compare_ratios);
+    return rounds[bench->rounds / 2];
 }
 
 static void fill(struct bench *bench, size_t columns)
@@ -86,7 +119,7 @@ static void save(const struct bench *bench, int64_t step, uint32_t size)
 }
 
 /* Returns the time it takes, but for the removal of the file. */
-static double write_raw(const struct bench *bench, bool is_synced)
+static double write_raw(const struct bench *bench)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/raw", bench->directory);
@@ -97,7 +130,7 @@ static double write_raw(const struct bench *bench, bool is_synced)
         size_t piece = bench->bytes - done < PIECE_BYTES ? bench->bytes - done : PIECE_BYTES;
         expect(write(fd, (const char *)bench->array.data + done, piece) == (ssize_t)piece, path);
     }
-    expect((!is_synced || fsync(fd) == 0) && close(fd) == 0, path);
+    expect((!bench->is_synced || fsync(fd) == 0) && close(fd) == 0, path);
     double took_s = bench_now_s() - begin_s;
     expect(unlink(path) == 0, path);
     return took_s;
@@ -115,23 +148,24 @@ static double limit_bytes(const struct bench *bench)
     return 1.1 * (double)bench->bytes + (64 << 20);
 }
 
+static double write_checkpoint(const struct bench *bench)
+{
+    double begin_s = bench_now_s();
+    save(bench, 1, 1);
+    double took_s = bench_now_s() - begin_s;
+    checkpoint_remove(bench->directory, 1, NULL);
+    return took_s;
+}
+
 static int bench_write(struct bench *bench)
 {
-    double onward_s[MAX_ROUNDS] = {0}, raw_s[MAX_ROUNDS] = {0};
     double before = peak_bytes();
     fill(bench, COLUMNS);
-    save(bench, 1, 1);
+    write_checkpoint(bench);
     double peak = peak_bytes() - before;
-    checkpoint_remove(bench->directory, 1, NULL);
-    for (int i = 0; i < bench->rounds; i++) {
-        double begin_s = bench_now_s();
-        save(bench, 2, 1);
-        onward_s[i] = bench_now_s() - begin_s;
-        checkpoint_remove(bench->directory, 2, NULL);
-        raw_s[i] = write_raw(bench, true);
-    }
-    printf("write %.6f %.6f %.0f %.0f\n", bench_median(onward_s, bench->rounds),
-           bench_median(raw_s, bench->rounds), peak, limit_bytes(bench));
+    bench->is_synced = true;
+    struct times times = compare(bench, write_checkpoint, write_raw);
+    printf("write %.6f %.6f %.0f %.0f\n", times.onward_s, times.raw_s, peak, limit_bytes(bench));
     return 0;
 }
 
@@ -154,30 +188,31 @@ static double extra_bytes(const struct bench *bench)
     return peak_bytes() - before + (status.f_type == TMPFS_MAGIC ? copy : 0);
 }
 
+static double write_local_copy(const struct bench *bench)
+{
+    struct copy_place place = {.directory = bench->directory, .task = "bench", .run = 1};
+    struct copy_id id = {.incarnation = 1, .epoch = 1, .step = 1, .shard_count = 1};
+    uint64_t bytes = 0;
+    double begin_s = bench_now_s();
+    expect(copy_write(&place, &id, &bench->array, 1, &bytes, &error) == ONWARD_OK, "copy");
+    double took_s = bench_now_s() - begin_s;
+    copy_remove(&place, &id);
+    return took_s;
+}
+
 static int bench_local(struct bench *bench)
 {
-    double onward_s[MAX_ROUNDS] = {0}, raw_s[MAX_ROUNDS] = {0};
-    struct copy_place place = {.directory = bench->directory, .task = "bench", .run = 1};
-    struct copy_id id = {.incarnation = 1, .epoch = 1, .shard_count = 1};
-    uint64_t bytes = 0;
     fill(bench, COLUMNS);
     double extra = extra_bytes(bench);
-    for (int i = 0; i < bench->rounds; i++) {
-        id.step = i + 1;
-        double begin_s = bench_now_s();
-        expect(copy_write(&place, &id, &bench->array, 1, &bytes, &error) == ONWARD_OK, "copy");
-        onward_s[i] = bench_now_s() - begin_s;
-        copy_remove(&place, &id);
-        raw_s[i] = write_raw(bench, false);
-    }
-    printf("local %.6f %.6f %.0f %.0f\n", bench_median(onward_s, bench->rounds),
-           bench_median(raw_s, bench->rounds), extra, limit_bytes(bench));
+    struct times times = compare(bench, write_local_copy, write_raw);
+    printf("local %.6f %.6f %.0f %.0f\n", times.onward_s, times.raw_s, extra, limit_bytes(bench));
     return 0;
 }
 
 /* Seconds of the reading alone, as below. */
-static double read_thirds(const struct bench *bench, char *into)
+static double read_thirds(const struct bench *bench)
 {
+    char *into = bench->into;
     double begin_s = bench_now_s();
     for (uint32_t rank = 0; rank < READERS; rank++) {
         uint64_t first, count;
@@ -266,8 +301,9 @@ static double read_bands(const struct bench *bench)
     return took_s;
 }
 
-static void read_raw(const struct bench *bench, char *into)
+static double read_raw(const struct bench *bench)
 {
+    double begin_s = bench_now_s();
     size_t at = 0;
     for (int rank = 0; rank < WRITERS; rank++) {
         char path[4096];
@@ -276,33 +312,28 @@ static void read_raw(const struct bench *bench, char *into)
                  bench->directory, rank, WRITERS);
         int fd = open(path, O_RDONLY);
         expect(fd >= 0, path);
-        while ((got = read(fd, into + at, PIECE_BYTES)) > 0)
+        while ((got = read(fd, bench->into + at, PIECE_BYTES)) > 0)
             at += (size_t)got;
         close(fd);
     }
     expect(at >= bench->bytes, "the shards are shorter than the state");
+    return bench_now_s() - begin_s;
 }
 
 static int bench_read(struct bench *bench, bool has_blocks)
 {
-    double onward_s[MAX_ROUNDS] = {0}, raw_s[MAX_ROUNDS] = {0};
+    size_t room = bench->bytes + WRITERS * (size_t)PIECE_BYTES;
     fill(bench, has_blocks ? FIELD_COLUMNS : COLUMNS);
     if (has_blocks)
         save_blocks(bench);
     else
         save(bench, 1, WRITERS);
-    char *into = malloc(bench->bytes + WRITERS * (size_t)PIECE_BYTES);
-    expect(into != NULL, "out of memory");
-    memset(into, 0, bench->bytes + WRITERS * (size_t)PIECE_BYTES);
-    for (int i = 0; i < bench->rounds; i++) {
-        onward_s[i] = has_blocks ? read_bands(bench) : read_thirds(bench, into);
-        double begin_s = bench_now_s();
-        read_raw(bench, into);
-        raw_s[i] = bench_now_s() - begin_s;
-    }
+    bench->into = malloc(room);
+    expect(bench->into != NULL, "out of memory");
+    memset(bench->into, 0, room);
+    struct times times = compare(bench, has_blocks ? read_bands : read_thirds, read_raw);
     checkpoint_remove(bench->directory, 1, NULL);
-    printf("read %.6f %.6f\n", bench_median(onward_s, bench->rounds),
-           bench_median(raw_s, bench->rounds));
+    printf("read %.6f %.6f\n", times.onward_s, times.raw_s);
     return 0;
 }
 

@@ -9,10 +9,11 @@
  * floats that the workers hold in parts, whose copies go to the next host, where there is one, at
  * the steps that ONWARD_LOCAL_STEPS names.
  *
- * The steps between two checkpoints fall into three phases of equal length. The checkpoint is on
- * its way in the first, including the removal of an old one. In the second a plain thread writes
- * and syncs as many bytes. The third is quiet. The program prints the mean step of each phase. A
- * step counts as at most twice the median, because other processes also get their turns.
+ * The steps between two checkpoints fall into four phases of equal length. The checkpoint is on
+ * its way in the first, including the removal of an old one. The second does not count, so that
+ * late work of the disk cannot slow a floor. In the third a plain thread writes and syncs as many
+ * bytes. The fourth is quiet. The program prints the mean step of each phase that counts. A step
+ * counts as at most twice the median, because other processes also get their turns.
  *
  * A step lasts from its call of onward_next to the next call. The call that makes the node-local
  * copy is left out, and COPY_S is the median of these calls. */
@@ -41,7 +42,7 @@ struct loop {
     int parameters, momentum, parts; /* parts: -1 where there are none */
 };
 
-enum phase { PHASE_CHECKPOINT, PHASE_PLAIN, PHASE_QUIET, PHASES };
+enum phase { PHASE_CHECKPOINT, PHASE_GAP, PHASE_PLAIN, PHASE_QUIET, PHASES };
 
 struct times {
     double steps_s[PHASES][MAX_STEPS], copy_s[MAX_STEPS];
@@ -170,7 +171,7 @@ static void work(struct onward *ow, const struct loop *loop, struct times *times
     struct plain_write plain = {0};
     for (double begin_s = bench_now_s(); onward_next(ow, &role) == ONWARD_STEP;) {
         double work_s = bench_now_s();
-        if (role.step % loop->every == loop->every / PHASES)
+        if (role.step % loop->every == loop->every / PHASES * PHASE_PLAIN)
             begin_plain_write(&plain, loop, &role);
         change_part(ow, loop, role.step);
         do_step(ow, loop, &role);
@@ -223,7 +224,7 @@ int main(int argc, char **argv)
 {
     static struct times times;
     struct loop loop = {.steps = argc > 1 ? atoi(argv[1]) : 2000,
-                        .every = argc > 2 ? atoi(argv[2]) : 300,
+                        .every = argc > 2 ? atoi(argv[2]) : 400,
                         .parts = -1};
     bool is_sharded = argc > 3 && strcmp(argv[3], "sharded") == 0;
     struct onward_options options;

@@ -1,7 +1,8 @@
-"""Trains on two workers in turns with ddp.py, and prints the samples a second of both.
+"""Lets `onward train` on two workers take turns with another job, and prints the samples a second of both.
 
-    mlp_turns.py BUILD WORK BATCH STEPS      WORK has the config.yaml of that batch and those steps
+    train_turns.py BUILD WORK SAMPLES [BATCH]      WORK has a config.yaml that trains on so many samples
 
+With BATCH the other job is ddp.py at that batch. Otherwise it is the same training on one worker.
 onward's time is from the first step to the checkpoint after the last.
 """
 import contextlib
@@ -10,13 +11,13 @@ import json
 import os
 import shutil
 import sys
-from typing import Dict, List
+from typing import Dict, List, Tuple
 
 from turns import Job, await_true, take_turns
 
-build, work, batch, steps = sys.argv[1], sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
+build, work, samples = sys.argv[1], sys.argv[2], int(sys.argv[3])
 here = os.path.dirname(os.path.abspath(__file__))
-task, log = os.path.join(work, "turns"), os.path.join(work, "ddp.ends")
+log = os.path.join(work, "ddp.ends")
 
 
 def read_lines(path: str) -> List[str]:
@@ -25,14 +26,32 @@ def read_lines(path: str) -> List[str]:
     return []
 
 
-def read_events() -> Dict[str, float]:
-    """Returns the time of the first event of each kind."""
-    events = [json.loads(line) for line in read_lines(os.path.join(task, "events.jsonl"))]
-    return {each["event"]: datetime.datetime.fromisoformat(each["time"].replace("Z", "+00:00")).timestamp()
-            for each in reversed(events)}
+class Training(Job):
+    """`onward train`, paused in its first steps. The stack ends it and removes its run directory."""
+
+    def __init__(self, workers: int, stack: contextlib.ExitStack) -> None:
+        task = f"turns{workers}"
+        self._directory = os.path.join(work, task)
+        super().__init__([os.path.join(build, "onward"), "train", "-n", str(workers), "--dir", work, "--task", task,
+                          "--checkpoint", "1000000", "--quiet", os.path.join(work, "config.yaml")],
+                         self._directory + ".out")
+        stack.callback(shutil.rmtree, self._directory, ignore_errors=True)
+        stack.callback(self.end)
+        await_true(lambda: "epoch" in self._read_events() or self.has_ended)
+        self.pause()
+
+    def _read_events(self) -> Dict[str, float]:
+        """Returns the time of the first event of each kind."""
+        events = [json.loads(line) for line in read_lines(os.path.join(self._directory, "events.jsonl"))]
+        return {each["event"]: datetime.datetime.fromisoformat(each["time"].replace("Z", "+00:00")).timestamp()
+                for each in reversed(events)}
+
+    def compute_rate(self) -> float:
+        times = self._read_events()
+        return samples / self.own_seconds(times["epoch"], times["checkpoint"])
 
 
-def start_ddp(stack: contextlib.ExitStack) -> Job:
+def start_ddp(batch: int, stack: contextlib.ExitStack) -> Job:
     """Returns the job paused after its warm-up."""
     job = Job([sys.executable, os.path.join(here, "ddp.py"), str(batch), log], log + ".out")
     stack.callback(os.unlink, log)
@@ -42,21 +61,23 @@ def start_ddp(stack: contextlib.ExitStack) -> Job:
     return job
 
 
-def start_onward(stack: contextlib.ExitStack) -> Job:
-    """Returns the job paused in its first steps."""
-    job = Job([os.path.join(build, "onward"), "train", "-n", "2", "--dir", work, "--task", "turns",
-               "--checkpoint", "1000000", "--quiet", os.path.join(work, "config.yaml")], task + ".out")
-    stack.callback(shutil.rmtree, task, ignore_errors=True)
-    stack.callback(job.end)
-    await_true(lambda: "epoch" in read_events() or job.has_ended)
-    job.pause()
-    return job
+def compare_with_ddp(batch: int, stack: contextlib.ExitStack) -> Tuple[float, float]:
+    ddp, onward = start_ddp(batch, stack), Training(2, stack)
+    first = len(read_lines(log))
+    take_turns(lambda: [] if onward.has_ended else [ddp, onward])
+    ends = [float(line) for line in read_lines(log)[first:]]
+    return onward.compute_rate(), batch * (len(ends) - 1) / ddp.own_seconds(ends[0], ends[-1])
+
+
+def compare_with_one_worker(stack: contextlib.ExitStack) -> Tuple[float, float]:
+    """The single worker gets twice the turns, so that both jobs end at about the same time.
+
+    The turns are long, because each change costs two workers some milliseconds more than it costs one.
+    """
+    one, two = Training(1, stack), Training(2, stack)
+    take_turns(lambda: [job for job in (one, two, one) if not job.has_ended], turn_s=0.6)
+    return two.compute_rate(), one.compute_rate()
 
 
 with contextlib.ExitStack() as jobs:
-    ddp, onward = start_ddp(jobs), start_onward(jobs)
-    first = len(read_lines(log))
-    take_turns(lambda: [] if onward.has_ended else [ddp, onward])
-    times, ends = read_events(), [float(line) for line in read_lines(log)[first:]]
-    print(batch * steps / onward.own_seconds(times["epoch"], times["checkpoint"]),
-          batch * (len(ends) - 1) / ddp.own_seconds(ends[0], ends[-1]))
+    print(*(compare_with_ddp(int(sys.argv[4]), jobs) if sys.argv[4:] else compare_with_one_worker(jobs)))

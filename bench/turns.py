@@ -11,7 +11,7 @@ import subprocess
 import time
 from typing import Callable, List, Sequence, Tuple
 
-_TURN_S, _LIMIT_S = 0.2, 600
+_LIMIT_S = 600
 
 
 def _find_leaves(pid: int) -> List[int]:
@@ -78,13 +78,13 @@ class Job:
             self._process.wait()
 
 
-def take_turns(find_unfinished: Callable[[], Sequence[Job]]) -> None:
+def take_turns(find_unfinished: Callable[[], Sequence[Job]], turn_s: float = 0.2) -> None:
     """Runs paused jobs in turn until none is unfinished, and leaves them paused."""
     def go_round() -> bool:
         jobs = find_unfinished()
         for job in jobs:
             job.resume()
-            time.sleep(_TURN_S)
+            time.sleep(turn_s)
             job.pause()
         return not jobs
     await_true(go_round)
