@@ -71,7 +71,8 @@ static void expect(int holds, const char *what)
 static int compare_ratios(const void *left, const void *right)
 {
     const struct times *a = left, *b = right;
-    return bench_compare(&(double){a->onward_s / a->raw_s}, &(double){b->onward_s / b->raw_s});
+    double first = a->onward_s / a->raw_s, second = b->onward_s / b->raw_s;
+    return bench_compare(&first, &second);
 }
 
 /* A round is onward, raw, raw, onward. Of equal writes to memory in a row, every second one is 5 %

@@ -1,9 +1,10 @@
-"""Lets `onward train` on two workers take turns with another job, and prints the samples a second of both.
+"""Lets `onward train` take turns with other jobs, and prints the samples a second of each.
 
-    train_turns.py BUILD WORK SAMPLES [BATCH]      WORK has a config.yaml that trains on so many samples
+    train_turns.py BUILD WORK SAMPLES ddp BATCH          two workers, and ddp.py at that batch
+    train_turns.py BUILD WORK SAMPLES floor COMMAND...   two workers, one worker, and the command
 
-With BATCH the other job is ddp.py at that batch. Otherwise it is the same training on one worker.
-onward's time is from the first step to the checkpoint after the last.
+WORK has a config.yaml that trains on so many samples. onward's time is from the first step to the checkpoint
+after the last. COMMAND does the same work on one core, and prints a word and its seconds as it ends.
 """
 import contextlib
 import datetime
@@ -11,7 +12,7 @@ import json
 import os
 import shutil
 import sys
-from typing import Dict, List, Tuple
+from typing import Dict, List
 
 from turns import Job, await_true, take_turns
 
@@ -32,9 +33,9 @@ class Training(Job):
     def __init__(self, workers: int, stack: contextlib.ExitStack) -> None:
         task = f"turns{workers}"
         self._directory = os.path.join(work, task)
-        super().__init__([os.path.join(build, "onward"), "train", "-n", str(workers), "--dir", work, "--task", task,
-                          "--checkpoint", "1000000", "--quiet", os.path.join(work, "config.yaml")],
-                         self._directory + ".out")
+        command = [os.path.join(build, "onward"), "train", "-n", str(workers), "--dir", work, "--task", task,
+                   "--checkpoint", "1000000", "--quiet", os.path.join(work, "config.yaml")]
+        super().__init__(command, self._directory + ".out")
         stack.callback(shutil.rmtree, self._directory, ignore_errors=True)
         stack.callback(self.end)
         await_true(lambda: "epoch" in self._read_events() or self.has_ended)
@@ -43,8 +44,8 @@ class Training(Job):
     def _read_events(self) -> Dict[str, float]:
         """Returns the time of the first event of each kind."""
         events = [json.loads(line) for line in read_lines(os.path.join(self._directory, "events.jsonl"))]
-        return {each["event"]: datetime.datetime.fromisoformat(each["time"].replace("Z", "+00:00")).timestamp()
-                for each in reversed(events)}
+        times = {each["event"]: each["time"].replace("Z", "+00:00") for each in reversed(events)}
+        return {kind: datetime.datetime.fromisoformat(text).timestamp() for kind, text in times.items()}
 
     def compute_rate(self) -> float:
         times = self._read_events()
@@ -61,23 +62,31 @@ def start_ddp(batch: int, stack: contextlib.ExitStack) -> Job:
     return job
 
 
-def compare_with_ddp(batch: int, stack: contextlib.ExitStack) -> Tuple[float, float]:
+def compare_with_ddp(batch: int, stack: contextlib.ExitStack) -> List[float]:
     ddp, onward = start_ddp(batch, stack), Training(2, stack)
     first = len(read_lines(log))
     take_turns(lambda: [] if onward.has_ended else [ddp, onward])
     ends = [float(line) for line in read_lines(log)[first:]]
-    return onward.compute_rate(), batch * (len(ends) - 1) / ddp.own_seconds(ends[0], ends[-1])
+    return [onward.compute_rate(), batch * (len(ends) - 1) / ddp.own_seconds(ends[0], ends[-1])]
 
 
-def compare_with_one_worker(stack: contextlib.ExitStack) -> Tuple[float, float]:
-    """The single worker gets twice the turns, so that both jobs end at about the same time.
+def compare_with_floor(command: List[str], stack: contextlib.ExitStack) -> List[float]:
+    """The jobs on one core get twice the turns, so that all end at about the same time.
 
     The turns are long, because each change costs two workers some milliseconds more than it costs one.
     """
-    one, two = Training(1, stack), Training(2, stack)
-    take_turns(lambda: [job for job in (one, two, one) if not job.has_ended], turn_s=0.6)
-    return two.compute_rate(), one.compute_rate()
+    output = os.path.join(work, "floor.out")
+    one, two, floor = Training(1, stack), Training(2, stack), Job(command, output)
+    stack.callback(floor.end)
+    floor.pause()
+    take_turns(lambda: [job for job in (one, floor, two, one, floor) if not job.has_ended], turn_s=0.6)
+    end, seconds = os.path.getmtime(output), float(read_lines(output)[-1].split()[1])
+    return [two.compute_rate(), one.compute_rate(), samples / floor.own_seconds(end - seconds, end)]
 
 
 with contextlib.ExitStack() as jobs:
-    print(*(compare_with_ddp(int(sys.argv[4]), jobs) if sys.argv[4:] else compare_with_one_worker(jobs)))
+    peer, arguments = sys.argv[4], sys.argv[5:]
+    if peer == "ddp":
+        print(*compare_with_ddp(int(arguments[0]), jobs))
+    else:
+        print(*compare_with_floor(arguments, jobs))
