@@ -29,9 +29,9 @@ libtrain_la_SOURCES = \
 	src/train/base/product.c \
 	src/train/base/product.h \
 	src/train/base/product_avx2.c \
-	src/train/base/product_avx2.h \
 	src/train/base/product_avx512.c \
-	src/train/base/product_avx512.h \
+	src/train/base/product_kernel.c \
+	src/train/base/product_kernel.h \
 	src/train/base/product_shape.h \
 	src/train/base/random.c \
 	src/train/base/random.h \

@@ -12,9 +12,14 @@
 /* On Zen, dgemm sums this many products at a time, while at least twice as many are left. */
 enum { BLAS_ZEN_DGEMM_DEPTH = 256 };
 
+static inline bool blas_core_is(const char *name)
+{
+    return strcasecmp(openblas_get_corename(), name) == 0;
+}
+
 static inline bool blas_core_is_zen(void)
 {
-    return strcasecmp(openblas_get_corename(), "zen") == 0;
+    return blas_core_is("zen");
 }
 
 #endif

@@ -7,16 +7,15 @@
 #include "blas_core.h"
 #include "pages.h"
 #include "pairwise.h"
-#include "product_avx2.h"
-#include "product_avx512.h"
+#include "product_kernel.h"
 #include "random.h"
 
 /* Shapes beyond this number go to sgemm. */
 enum { MAX_TRIALS = 64 };
 
 /* A multiplier's memory holds the scratch, and behind it the copies of whole factors. */
-enum { SCRATCH_FLOATS = PRODUCT_AVX2_SCRATCH_FLOATS, MAX_KEPT = 16 };
-enum { KEPT_FLOATS = MULTIPLIER_BYTES / sizeof(float) - SCRATCH_FLOATS };
+enum { MAX_KEPT = 16 };
+enum { KEPT_FLOATS = MULTIPLIER_BYTES / sizeof(float) - PRODUCT_SCRATCH_FLOATS };
 
 struct kept_factor {
     const float *original;
@@ -30,6 +29,7 @@ struct trial {
 };
 
 struct multiplier {
+    const struct product_kernel *kernel;
     float *scratch, *copies;
     size_t copied_count; /* of the floats in `copies` */
     struct kept_factor kept[MAX_KEPT];
@@ -38,12 +38,21 @@ struct multiplier {
     int trial_count;
 };
 
+/* A wrong choice only fails its trials. */
+static const struct product_kernel *choose_kernel(void)
+{
+    if (blas_core_is_zen())
+        return &product_zen;
+    return blas_core_is("skylakex") ? &product_skylakex : &product_cooperlake;
+}
+
 /* The scratch is not cleared, so it takes no memory where it is never used. */
 struct multiplier *multiplier_create(void)
 {
     struct multiplier *multiplier = calloc(1, sizeof *multiplier);
     if (multiplier && (multiplier->scratch = pages_allocate(MULTIPLIER_BYTES)) != NULL) {
-        multiplier->copies = multiplier->scratch + SCRATCH_FLOATS;
+        multiplier->kernel = choose_kernel();
+        multiplier->copies = multiplier->scratch + PRODUCT_SCRATCH_FLOATS;
         return multiplier;
     }
     free(multiplier);
@@ -74,17 +83,9 @@ static void multiply_by_sgemm(const struct product *product)
                 clears ? 1.0F : 0.0F, product->result, columns);
 }
 
-static bool fits_kernel(const struct product_shape *shape)
-{
-    return blas_core_is_zen() ? product_avx2_fits(shape) : product_avx512_fits(shape);
-}
-
 static void multiply_by_kernel(struct multiplier *multiplier, const struct product *product)
 {
-    if (blas_core_is_zen())
-        product_avx2(product, multiplier->scratch, RIGHT_COPY_BLOCKS);
-    else
-        product_avx512(product);
+    product_kernel_run(multiplier->kernel, product, multiplier->scratch, RIGHT_COPY_BLOCKS);
 }
 
 /* Both factors are read from the same random numbers. Returns false if memory is short. */
@@ -112,7 +113,7 @@ static bool is_same_shape(const struct product_shape *a, const struct product_sh
 
 bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_shape *shape)
 {
-    if (!fits_kernel(shape) || openblas_get_num_threads() > 1)
+    if (!multiplier->kernel->fits(shape) || openblas_get_num_threads() > 1)
         return false;
     for (int i = 0; i < multiplier->trial_count; i++)
         if (is_same_shape(&multiplier->trials[i].shape, shape))
@@ -124,16 +125,11 @@ bool multiplier_uses_kernel(struct multiplier *multiplier, const struct product_
     return trial.has_same_bits;
 }
 
-/* Only the AVX2 kernel takes all parts at once, and only it copies its right factor. */
-static bool uses_avx2(struct multiplier *multiplier, const struct product_shape *shape)
-{
-    return blas_core_is_zen() && multiplier_uses_kernel(multiplier, shape);
-}
-
 size_t multiplier_most_parts(struct multiplier *multiplier, const struct product_shape *shape)
 {
-    size_t most = uses_avx2(multiplier, shape) ? PRODUCT_BLOCK_LENGTH / shape->terms
-                                               : SCRATCH_FLOATS / (shape->rows * shape->columns);
+    size_t most = multiplier_uses_kernel(multiplier, shape)
+                      ? multiplier->kernel->depth / shape->terms
+                      : PRODUCT_SCRATCH_FLOATS / (shape->rows * shape->columns);
     return most < 1 ? 1 : most < PRODUCT_MAX_PARTS ? most : PRODUCT_MAX_PARTS;
 }
 
@@ -147,10 +143,7 @@ static void multiply_part_by_part(struct multiplier *multiplier, const struct pr
             *shape, product->left + i * shape->rows * shape->terms,
             product->right + (sums ? i * shape->terms * shape->columns : 0),
             (sums ? multiplier->scratch : product->result) + i * result_count, 1};
-        if (multiplier_uses_kernel(multiplier, shape))
-            multiply_by_kernel(multiplier, &part);
-        else
-            multiply_by_sgemm(&part);
+        multiply_by_sgemm(&part);
     }
     if (sums)
         pairwise_sum(product->result, multiplier->scratch, product->parts, result_count);
@@ -158,7 +151,7 @@ static void multiply_part_by_part(struct multiplier *multiplier, const struct pr
 
 void product_compute(struct multiplier *multiplier, const struct product *product)
 {
-    if (uses_avx2(multiplier, &product->shape))
+    if (multiplier_uses_kernel(multiplier, &product->shape))
         multiply_by_kernel(multiplier, product);
     else
         multiply_part_by_part(multiplier, product);
@@ -188,12 +181,12 @@ static float *reserve_copy(struct multiplier *multiplier, const struct product *
 
 void product_compute_constant(struct multiplier *multiplier, const struct product *product)
 {
-    bool copies = uses_avx2(multiplier, &product->shape);
+    bool copies = multiplier_uses_kernel(multiplier, &product->shape);
     float *copy = copies ? find_copy(multiplier, product) : NULL;
     if (copy)
-        product_avx2(product, copy, RIGHT_COPY_KEPT);
+        product_kernel_run(multiplier->kernel, product, copy, RIGHT_COPY_KEPT);
     else if (copies && (copy = reserve_copy(multiplier, product)) != NULL)
-        product_avx2(product, copy, RIGHT_COPY_WHOLE);
+        product_kernel_run(multiplier->kernel, product, copy, RIGHT_COPY_WHOLE);
     else
         product_compute(multiplier, product);
 }

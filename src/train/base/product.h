@@ -1,10 +1,12 @@
 /* product.h - the matrix products of a network, with the bits of sgemm.
  *
- * A faster kernel (product_avx2.h, product_avx512.h) replaces sgemm for some shapes. Each shape is
+ * A faster kernel (product_kernel.h) replaces sgemm for some shapes. Each shape is
  * first tried on random numbers with both. The kernel is used only if all bits agree, so a task
  * never depends on which of the two computed it. */
 #ifndef TRAIN_PRODUCT_H
 #define TRAIN_PRODUCT_H
+
+#include <stdbool.h>
 
 #include "product_shape.h"
 

@@ -1,9 +1,9 @@
-/* product_avx2.c - see product_avx2.h.
+/* product_avx2.c - the kernel for AVX2 on Zen; see product_kernel.h.
  *
  * Equal bits need sgemm's order of additions. sgemm cuts the terms and the columns into blocks, and
  * each block of the result into tiles. A wide tile sums its terms from first to last. A narrow tile
  * sums the even and the odd terms apart. So the tiles here lie where sgemm has them. */
-#include "product_avx2.h"
+#include "product_kernel.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>
@@ -15,6 +15,7 @@
 /* A strip is LANES columns of a block, and a band is BAND_ROWS rows. A narrow tile covers one
  * strip, and a wide tile two. */
 enum { LANES = 8, TILE_ROWS = 6, SHORT_TILE_ROWS = 4, BAND_ROWS = 2 * TILE_ROWS };
+enum { DEPTH = 320 };
 
 /* Holds a tile's sums of 1, 2 and 4 earlier parts, until a sum of as many parts follows. */
 struct waiting {
@@ -22,26 +23,13 @@ struct waiting {
 };
 _Static_assert(PRODUCT_MAX_PARTS == 1 << 3, "each level of the pairs has a place to wait");
 
-struct block {
-    size_t terms, strips;
-    size_t parts; /* The terms are that many equal runs, whose sums are added pairwise. */
-    size_t part_terms;
-    const float *left;
-    size_t row_stride, term_stride; /* of the left factor */
-    const float *right;             /* [strips, terms, LANES] */
-    float *result;
-    size_t result_stride;
-    bool adds;        /* The result already holds the sums of earlier terms. */
-    bool is_leftmost; /* The block begins with the first column. */
-};
-
 /* Adding a zero turns a sum of -0 into +0, as in sgemm. */
 AVX2 static INLINE void store(float *to, __m256 sum, bool adds)
 {
     _mm256_storeu_ps(to, sum + (adds ? _mm256_loadu_ps(to) : _mm256_setzero_ps()));
 }
 
-AVX2 static INLINE void add_term(const struct block *block, const float *left, size_t rows,
+AVX2 static INLINE void add_term(const struct product_block *block, const float *left, size_t rows,
                                  const float *right, __m256 *sums)
 {
     __m256 columns = _mm256_loadu_ps(right);
@@ -53,8 +41,8 @@ AVX2 static INLINE void add_term(const struct block *block, const float *left, s
 
 /* Adds the waiting sums that this part completes. Returns true after the last part, when `sums` are
  * the totals. */
-AVX2 static INLINE bool end_part(const struct block *block, size_t part, struct waiting *waiting,
-                                 __m256 *sums, size_t count)
+AVX2 static INLINE bool end_part(const struct product_block *block, size_t part,
+                                 struct waiting *waiting, __m256 *sums, size_t count)
 {
     size_t level = 0;
     for (; part >> level & 1; level++)
@@ -71,8 +59,8 @@ AVX2 static INLINE bool end_part(const struct block *block, size_t part, struct 
     return false;
 }
 
-AVX2 static INLINE void add_wide_term(const struct block *block, const float *left, size_t rows,
-                                      const float *right, __m256 *sums)
+AVX2 static INLINE void add_wide_term(const struct product_block *block, const float *left,
+                                      size_t rows, const float *right, __m256 *sums)
 {
     __m256 low = _mm256_loadu_ps(right), high = _mm256_loadu_ps(right + block->terms * LANES);
 #pragma GCC unroll 6
@@ -83,8 +71,8 @@ AVX2 static INLINE void add_wide_term(const struct block *block, const float *le
     }
 }
 
-AVX2 static INLINE void sum_in_order(const struct block *block, const float *left, size_t rows,
-                                     const float *right, __m256 *sums)
+AVX2 static INLINE void sum_in_order(const struct product_block *block, const float *left,
+                                     size_t rows, const float *right, __m256 *sums)
 {
 #pragma GCC unroll 8
     for (size_t term = 0; term < block->part_terms; term++)
@@ -92,8 +80,8 @@ AVX2 static INLINE void sum_in_order(const struct block *block, const float *lef
 }
 
 /* Gives the sums of two narrow tiles, with fewer loads than these take one by one. */
-AVX2 static INLINE void sum_as_narrow(const struct block *block, const float *left, size_t rows,
-                                      const float *right, __m256 *even)
+AVX2 static INLINE void sum_as_narrow(const struct product_block *block, const float *left,
+                                      size_t rows, const float *right, __m256 *even)
 {
     __m256 odd[2 * TILE_ROWS] = {0};
     size_t paired = block->part_terms / LANES * LANES;
@@ -110,8 +98,8 @@ AVX2 static INLINE void sum_as_narrow(const struct block *block, const float *le
         even[i] += odd[i];
 }
 
-AVX2 static INLINE void multiply_wide(const struct block *block, size_t first_row, size_t rows,
-                                      size_t strip, bool rounds_as_narrow)
+AVX2 static INLINE void multiply_wide(const struct product_block *block, size_t first_row,
+                                      size_t rows, size_t strip, bool rounds_as_narrow)
 {
     const float *left = block->left + first_row * block->row_stride;
     const float *right = block->right + strip * block->terms * LANES;
@@ -136,8 +124,8 @@ AVX2 static INLINE void multiply_wide(const struct block *block, size_t first_ro
 }
 
 /* Sums one part. The terms after the last multiple of LANES all count as even. */
-AVX2 static INLINE void sum_even_and_odd(const struct block *block, const float *left, size_t rows,
-                                         const float *right, __m256 *even)
+AVX2 static INLINE void sum_even_and_odd(const struct product_block *block, const float *left,
+                                         size_t rows, const float *right, __m256 *even)
 {
     __m256 odd[TILE_ROWS] = {0};
     size_t term = 0;
@@ -153,8 +141,8 @@ AVX2 static INLINE void sum_even_and_odd(const struct block *block, const float 
         even[row] += odd[row];
 }
 
-AVX2 static INLINE void multiply_narrow(const struct block *block, size_t first_row, size_t rows,
-                                        size_t strip)
+AVX2 static INLINE void multiply_narrow(const struct product_block *block, size_t first_row,
+                                        size_t rows, size_t strip)
 {
     const float *left = block->left + first_row * block->row_stride;
     const float *right = block->right + strip * block->terms * LANES;
@@ -172,7 +160,7 @@ AVX2 static INLINE void multiply_narrow(const struct block *block, size_t first_
 }
 
 /* The upper six rows begin and end with a narrow tile. */
-AVX2 static INLINE void multiply_full_band(const struct block *band)
+AVX2 static INLINE void multiply_full_band(const struct product_block *band)
 {
     multiply_narrow(band, 0, TILE_ROWS, 0);
     for (size_t strip = 0; strip + 1 < band->strips; strip++)
@@ -181,7 +169,7 @@ AVX2 static INLINE void multiply_full_band(const struct block *band)
 }
 
 /* The last band may have only four or eight rows. */
-AVX2 static INLINE void multiply_short_band(const struct block *band, size_t rows)
+AVX2 static INLINE void multiply_short_band(const struct product_block *band, size_t rows)
 {
     bool is_narrow = band->is_leftmost || rows == SHORT_TILE_ROWS;
     for (size_t strip = 0; strip < band->strips; strip += 2)
@@ -193,7 +181,7 @@ AVX2 static INLINE void multiply_short_band(const struct block *band, size_t row
 }
 
 /* A transposed factor has each term in another line of the cache. The copy is much smaller. */
-AVX2 static INLINE void copy_left(struct block *band, size_t rows, float *to)
+AVX2 static INLINE void copy_left(struct product_block *band, size_t rows, float *to)
 {
     for (size_t term = 0; term < band->terms; term++) {
         const float *from = band->left + term * band->term_stride;
@@ -209,33 +197,33 @@ AVX2 static INLINE void copy_left(struct block *band, size_t rows, float *to)
 
 /* Each kind of band has its own function, in which one or both strides are constants. In a single
  * function for all of them, the innermost loops run out of registers and lose up to a tenth. */
-AVX2 NOINLINE static void multiply_full_in_place(struct block band)
+AVX2 NOINLINE static void multiply_full_in_place(struct product_block band)
 {
     band.term_stride = band.parts = 1;
     multiply_full_band(&band);
 }
 
-AVX2 NOINLINE static void multiply_short_in_place(struct block band, size_t rows)
+AVX2 NOINLINE static void multiply_short_in_place(struct product_block band, size_t rows)
 {
     band.term_stride = band.parts = 1;
     multiply_short_band(&band, rows);
 }
 
-AVX2 NOINLINE static void multiply_full_transposed(struct block band)
+AVX2 NOINLINE static void multiply_full_transposed(struct product_block band)
 {
-    float left[PRODUCT_BLOCK_LENGTH * BAND_ROWS];
+    float left[DEPTH * BAND_ROWS];
     copy_left(&band, BAND_ROWS, left);
     multiply_full_band(&band);
 }
 
-AVX2 NOINLINE static void multiply_short_transposed(struct block band, size_t rows)
+AVX2 NOINLINE static void multiply_short_transposed(struct product_block band, size_t rows)
 {
-    float left[PRODUCT_BLOCK_LENGTH * BAND_ROWS];
+    float left[DEPTH * BAND_ROWS];
     copy_left(&band, rows, left);
     multiply_short_band(&band, rows);
 }
 
-static void multiply_block(struct block band, size_t rows)
+static void multiply_block(struct product_block band, size_t rows)
 {
     bool is_transposed = band.term_stride > 1;
     for (; rows >= BAND_ROWS; rows -= BAND_ROWS) {
@@ -247,123 +235,22 @@ static void multiply_block(struct block band, size_t rows)
         (is_transposed ? multiply_short_transposed : multiply_short_in_place)(band, rows);
 }
 
-/* Rows of the right factor often lie a power of two apart, and would evict each other from the
- * cache if they were read in place. */
-AVX2 static void copy_strips(const float *right, size_t columns, const struct block block,
-                             float *to)
+static void multiply(struct product_block block, size_t rows, size_t count)
 {
-    for (size_t first = 0; first < block.terms; first += LANES)
-        for (size_t strip = 0; strip < block.strips; strip++)
-            for (size_t term = first; term < first + LANES && term < block.terms; term++)
-                _mm256_storeu_ps(to + (strip * block.terms + term) * LANES,
-                                 _mm256_loadu_ps(right + term * columns + strip * LANES));
-}
-
-/* Moves four terms of a strip from its eight columns into place. */
-AVX2 static INLINE void transpose_terms(const float *right, size_t terms, float *to)
-{
-    __m256 pairs[4];
-#pragma GCC unroll 4
-    for (size_t lane = 0; lane < 4; lane++)
-        pairs[lane] = _mm256_loadu2_m128(right + (lane + 4) * terms, right + lane * terms);
-    __m256 low[2] = {_mm256_unpacklo_ps(pairs[0], pairs[1]),
-                     _mm256_unpacklo_ps(pairs[2], pairs[3])};
-    __m256 high[2] = {_mm256_unpackhi_ps(pairs[0], pairs[1]),
-                      _mm256_unpackhi_ps(pairs[2], pairs[3])};
-    _mm256_storeu_ps(to, _mm256_shuffle_ps(low[0], low[1], _MM_SHUFFLE(1, 0, 1, 0)));
-    _mm256_storeu_ps(to + LANES, _mm256_shuffle_ps(low[0], low[1], _MM_SHUFFLE(3, 2, 3, 2)));
-    _mm256_storeu_ps(to + 2 * LANES, _mm256_shuffle_ps(high[0], high[1], _MM_SHUFFLE(1, 0, 1, 0)));
-    _mm256_storeu_ps(to + 3 * LANES, _mm256_shuffle_ps(high[0], high[1], _MM_SHUFFLE(3, 2, 3, 2)));
-}
-
-AVX2 static void copy_transposed_strips(const float *right, size_t terms, const struct block block,
-                                        float *to)
-{
-    for (size_t strip = 0; strip < block.strips; strip++, right += LANES * terms) {
-        size_t term = 0;
-        for (; term + 4 <= block.terms; term += 4, to += 4 * LANES)
-            transpose_terms(right + term, terms, to);
-        for (; term < block.terms; term++)
-            for (size_t lane = 0; lane < LANES; lane++)
-                *to++ = right[lane * terms + term];
+    for (size_t i = 0; i < count; i++) {
+        multiply_block(block, rows);
+        block.left += rows * block.row_stride;
+        block.result += rows * block.result_stride;
     }
 }
 
-static void copy_right(const struct product *product, size_t term, size_t column,
-                       const struct block block, float *to)
-{
-    size_t terms = product->shape.terms, columns = product->shape.columns;
-    if (product->shape.transposed == TRANSPOSED_RIGHT)
-        copy_transposed_strips(product->right + column * terms + term, terms, block, to);
-    else
-        copy_strips(product->right + term * columns + column, columns, block, to);
-}
-
-/* Parts that share the right factor all use a block of it while it is in the cache. */
-static void multiply_parts(const struct product *product, struct block block)
-{
-    const struct product_shape *shape = &product->shape;
-    for (size_t part = 0; part < product->parts; part += block.parts) {
-        multiply_block(block, shape->rows);
-        block.left += shape->rows * shape->terms;
-        block.result += shape->rows * shape->columns;
-    }
-}
-
-/* Does all columns for the block's terms, which begin at `term`. */
-static void multiply_terms(const struct product *product, size_t term, struct block block,
-                           float *copy, enum right_copy kind)
-{
-    size_t columns = product->shape.columns;
-    for (size_t column = 0; column < columns; column += block.strips * LANES) {
-        block.strips = product_block_length(columns - column, LANES) / LANES;
-        block.result = product->result + column;
-        block.is_leftmost = column == 0;
-        float *strips =
-            copy + (kind == RIGHT_COPY_BLOCKS ? 0 : term * columns + column * block.terms);
-        if (kind != RIGHT_COPY_KEPT)
-            copy_right(product, term, column, block, strips);
-        block.right = strips;
-        multiply_parts(product, block);
-    }
-}
-
-void product_avx2(const struct product *product, float *copy, enum right_copy kind)
-{
-    const struct product_shape *shape = &product->shape;
-    bool is_transposed = shape->transposed == TRANSPOSED_LEFT;
-    struct block block = {.parts = is_transposed ? product->parts : 1,
-                          .row_stride = is_transposed ? 1 : shape->terms,
-                          .term_stride = is_transposed ? shape->rows : 1,
-                          .result_stride = shape->columns};
-    for (size_t term = 0; term < shape->terms; term += block.part_terms) {
-        block.part_terms = product_block_length(shape->terms - term, LANES);
-        block.terms = block.parts * block.part_terms;
-        block.left = product->left + term * block.term_stride;
-        block.adds = term > 0;
-        multiply_terms(product, term, block, copy, kind);
-    }
-}
-
-/* The kernel is known to be faster than sgemm only on AMD's processors. With a multiple of 32
- * columns, every block has an even number of strips. */
-bool product_avx2_fits(const struct product_shape *shape)
+/* With a multiple of 32 columns, every block has an even number of strips. */
+static bool fits(const struct product_shape *shape)
 {
     return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma") &&
-           __builtin_cpu_is("amd") && shape->rows % SHORT_TILE_ROWS == 0 &&
-           shape->columns % (4 * LANES) == 0 && shape->terms > 0;
-}
-#else
-bool product_avx2_fits(const struct product_shape *shape)
-{
-    (void)shape;
-    return false;
+           shape->rows % SHORT_TILE_ROWS == 0 && shape->columns % (4 * LANES) == 0 &&
+           shape->terms > 0;
 }
 
-void product_avx2(const struct product *product, float *copy, enum right_copy kind)
-{
-    (void)product;
-    (void)copy;
-    (void)kind;
-}
+const struct product_kernel product_zen = {DEPTH, LANES, LANES, fits, multiply};
 #endif

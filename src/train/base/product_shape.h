@@ -1,8 +1,7 @@
-/* product_shape.h - describes a matrix product, and how sgemm cuts it into blocks. */
+/* product_shape.h - describes a matrix product. */
 #ifndef TRAIN_PRODUCT_SHAPE_H
 #define TRAIN_PRODUCT_SHAPE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum transposed { TRANSPOSED_NONE, TRANSPOSED_LEFT, TRANSPOSED_RIGHT };
@@ -26,16 +25,6 @@ struct product {
     size_t parts;               /* a power of two, up to PRODUCT_MAX_PARTS */
 };
 
-enum { PRODUCT_BLOCK_LENGTH = 320, PRODUCT_MAX_PARTS = 8 };
-
-/* Returns the length of sgemm's next block. The last two blocks share what remains about evenly. */
-static inline size_t product_block_length(size_t remaining, size_t lanes)
-{
-    if (remaining >= 2 * PRODUCT_BLOCK_LENGTH)
-        return PRODUCT_BLOCK_LENGTH;
-    if (remaining > PRODUCT_BLOCK_LENGTH)
-        return (remaining / 2 + lanes - 1) / lanes * lanes;
-    return remaining;
-}
+enum { PRODUCT_MAX_PARTS = 8 };
 
 #endif

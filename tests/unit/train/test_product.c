@@ -6,15 +6,17 @@
 
 #include "blas_core.h"
 #include "product.h"
-#include "product_avx2.h"
-#include "product_avx512.h"
+#include "product_kernel.h"
 #include "random.h"
 #include "run_suite.h"
 
-/* The AVX-512 kernel takes the first AVX512_SHAPES shapes, and the AVX2 kernel takes the next
- * AVX2_SHAPES. They have one, two and three blocks of terms, and every kind of last tile. */
-enum { AVX512_SHAPES = 7, AVX2_SHAPES = 10 };
+/* The AVX-512 kernels pass their trial for the first AVX512_SHAPES shapes, and the AVX2 kernel for
+ * the next AVX2_SHAPES. They have one, two and three blocks of terms, and every kind of last tile.
+ */
+enum { AVX512_SHAPES = 11, AVX2_SHAPES = 10 };
 static const struct product_shape shapes[] = {
+    {35, 96, 1000, TRANSPOSED_NONE},  {37, 672, 449, TRANSPOSED_RIGHT},
+    {101, 160, 901, TRANSPOSED_LEFT}, {785, 96, 53, TRANSPOSED_LEFT},
     {32, 256, 784, TRANSPOSED_NONE},  {29, 128, 321, TRANSPOSED_NONE},
     {9, 512, 639, TRANSPOSED_NONE},   {784, 256, 32, TRANSPOSED_LEFT},
     {15, 320, 640, TRANSPOSED_LEFT},  {787, 32, 513, TRANSPOSED_LEFT},
@@ -136,22 +138,25 @@ START_TEST(several_parts_have_the_bits_of_single_ones)
 }
 END_TEST
 
-/* The tests above pass with a broken kernel too, because sgemm then takes over. */
-START_TEST(the_kernel_multiplies)
+static void check_kernel(const struct product_kernel *kernel, const struct product *product)
 {
-    const struct product product = prepare(shapes[_i]);
-    static float scratch[PRODUCT_AVX2_SCRATCH_FLOATS];
-    if (_i < AVX512_SHAPES) {
-        ck_assert(product_avx512_fits(&product.shape));
-        product_avx512(&product);
-    } else {
-        ck_assert(product_avx2_fits(&product.shape));
-        product_avx2(&product, scratch, RIGHT_COPY_BLOCKS);
-    }
+    static float scratch[PRODUCT_SCRATCH_FLOATS];
     size_t wrong = 0;
+    random_uniform(7, 5, 1.0F, result, result_count);
+    product_kernel_run(kernel, product, scratch, RIGHT_COPY_BLOCKS);
     for (size_t i = 0; i < result_count; i++)
         wrong += !(fabsf(result[i] - expected[i]) <= 1e-3F);
     ck_assert_uint_eq(wrong, 0);
+}
+
+/* The tests above pass with a broken kernel too, because sgemm then takes over. */
+START_TEST(each_kernel_that_fits_multiplies)
+{
+    const struct product_kernel *kernels[] = {&product_zen, &product_skylakex, &product_cooperlake};
+    const struct product product = prepare(shapes[_i]);
+    for (size_t i = 0; i < sizeof kernels / sizeof *kernels; i++)
+        if (kernels[i]->fits(&product.shape))
+            check_kernel(kernels[i], &product);
 }
 END_TEST
 
@@ -165,11 +170,15 @@ START_TEST(the_kernel_passes_its_trial)
 END_TEST
 
 /* Other versions of OpenBLAS may add in another order, and a kernel then fails its trial. */
-static void add_kernel_tests(TCase *cases, int first_shape, int end, const char *core)
+static void add_trials(TCase *cases)
 {
-    tcase_add_loop_test(cases, the_kernel_multiplies, first_shape, end);
-    if (strstr(openblas_get_config(), "0.3.29 ") && strcasecmp(openblas_get_corename(), core) == 0)
-        tcase_add_loop_test(cases, the_kernel_passes_its_trial, first_shape, end);
+    if (!strstr(openblas_get_config(), "0.3.29 "))
+        return;
+    if (blas_core_is("skylakex") || blas_core_is("cooperlake"))
+        tcase_add_loop_test(cases, the_kernel_passes_its_trial, 0, AVX512_SHAPES);
+    if (blas_core_is_zen())
+        tcase_add_loop_test(cases, the_kernel_passes_its_trial, AVX512_SHAPES,
+                            AVX512_SHAPES + AVX2_SHAPES);
 }
 
 int main(void)
@@ -184,10 +193,8 @@ int main(void)
                         sizeof shapes / sizeof *shapes);
     tcase_add_loop_test(cases, several_parts_have_the_bits_of_single_ones, 0,
                         sizeof shapes / sizeof *shapes);
-    if (product_avx512_fits(&shapes[0]))
-        add_kernel_tests(cases, 0, AVX512_SHAPES, "cooperlake");
-    if (product_avx2_fits(&shapes[AVX512_SHAPES]))
-        add_kernel_tests(cases, AVX512_SHAPES, AVX512_SHAPES + AVX2_SHAPES, "zen");
+    tcase_add_loop_test(cases, each_kernel_that_fits_multiplies, 0, sizeof shapes / sizeof *shapes);
+    add_trials(cases);
     suite_add_tcase(suite, cases);
     return run_suite(suite);
 }
