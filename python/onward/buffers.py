@@ -12,17 +12,73 @@ from .task import Task
 
 _SMALL = 1 << 16
 
+Place = Tuple[Dict[str, Any], str]  # a dictionary and a name, since a model may replace the tensor
+
+
+def find_places(objects: Dict[str, Any]) -> List[Place]:
+    """Returns where the models among `objects` keep their buffers."""
+    models = [each for each in objects.values() if isinstance(each, torch.nn.Module)]
+    modules = {id(module): module for model in models for module in model.modules()}.values()
+    return [(each._buffers, name) for each in modules for name, buffer in each._buffers.items()
+            if buffer is not None]
+
+
+def is_small(place: Place) -> bool:
+    """Whether a buffer is cheap to sum in each step. The others hardly ever change."""
+    buffer = place[0][place[1]]
+    return buffer.numel() <= _SMALL and not buffer.is_complex()
+
+
+class SmallBuffers:
+    """Treats many small buffers as one vector of doubles, because each call of torch takes microseconds."""
+
+    def __init__(self, places: List[Place]) -> None:
+        self._places = places
+        self._lay_out([])
+
+    def _lay_out(self, shapes: List[torch.Size]) -> None:
+        sizes = [shape.numel() for shape in shapes]
+        self._shapes = shapes
+        self._values = torch.empty(sum(sizes), dtype=torch.float64, device="cpu")
+        self._old = torch.empty_like(self._values)
+        self._views = [part.view(shape) for part, shape in zip(self._values.split(sizes), shapes)]
+        counts = torch.tensor(sizes, dtype=torch.int64, device="cpu")
+        self._owners = torch.arange(len(sizes), device="cpu").repeat_interleave(counts)
+
+    def _read(self) -> None:
+        for view, (buffers, name) in zip(self._views, self._places):
+            view.copy_(buffers[name].detach())
+
+    def begin_step(self) -> None:
+        """Keeps the values that the step begins with."""
+        shapes = [buffers[name].shape for buffers, name in self._places]
+        if shapes != self._shapes:
+            self._lay_out(shapes)
+        self._read()
+        self._old.copy_(self._values)
+
+    def changes(self) -> torch.Tensor:
+        """Returns for each buffer how many elements changed, and then the change of each element."""
+        self._read()
+        has_changed = self._values != self._old
+        counts = self._old.new_zeros(len(self._places)).index_add_(0, self._owners, has_changed.double())
+        # An infinity that stayed as it was would give a change of NaN.
+        return torch.cat([counts, (self._values - self._old).masked_fill_(~has_changed, 0)])
+
+    def add(self, means: torch.Tensor) -> None:
+        """Takes the mean of changes() of all workers. Buffers that no worker changed are not written."""
+        count = len(self._places)
+        torch.add(self._old, means[count:], out=self._values)
+        for changed, view, (buffers, name) in zip(means[:count].tolist(), self._views, self._places):
+            if changed:
+                buffers[name].detach().copy_(view)
+
 
 class Buffers:
     """The buffers of some models."""
 
-    def __init__(self, task: Task, objects: Dict[str, Any]) -> None:
-        models = [each for each in objects.values() if isinstance(each, torch.nn.Module)]
-        # The dictionary and the name of each buffer, since a model may replace the tensor.
-        self._places: List[Tuple[Dict[str, Any], str]] = []
-        for module in {id(module): module for model in models for module in model.modules()}.values():
-            buffers = module._buffers
-            self._places += [(buffers, name) for name in buffers if buffers[name] is not None]
+    def __init__(self, task: Task, places: List[Place]) -> None:
+        self._places = places
         self._task = task
         self._seen: List[Tuple[torch.Tensor, int]] = [(torch.empty(0), -1)] * len(self._places)
         self._old = [torch.empty(0)] * len(self._places)
@@ -31,12 +87,6 @@ class Buffers:
 
     def __len__(self) -> int:
         return len(self._places)
-
-    def split(self) -> Tuple[List[int], List[int]]:
-        """Small buffers, and the others, which hardly ever change."""
-        indexes = range(len(self))
-        small = [i for i in indexes if self._get(i).numel() <= _SMALL and not self._get(i).is_complex()]
-        return small, [i for i in indexes if i not in small]
 
     def _get(self, i: int) -> torch.Tensor:
         place, name = self._places[i]
@@ -99,24 +149,19 @@ class Buffers:
             return
         means = self.mean(sum(self._old[i].numel() for i in indexes), learned_by)
         if not self._task.lost:
-            self.add(indexes, means, indexes)
+            self.add(indexes, means)
 
     def difference(self, indexes: List[int]) -> torch.Tensor:
         """By how much these buffers changed since the step began, one after the other."""
-        return torch.cat([torch.empty(0, dtype=torch.float64), *(
-            (self._get(i).double() - self._old[i].double()).reshape(-1).cpu() for i in indexes)])
+        return torch.cat([(self._get(i).double() - self._old[i].double()).reshape(-1).cpu() for i in indexes])
 
-    def add(self, indexes: List[int], learned: torch.Tensor, moved: List[int]) -> None:
-        """Sets the buffers in `moved` to their values before the step plus the mean change.
-
-        `learned` has the mean changes of all `indexes`, one after the other.
-        """
+    def add(self, indexes: List[int], learned: torch.Tensor) -> None:
+        """Sets these buffers to their values before the step plus `learned`, their mean changes."""
         for i, mean in zip(indexes, learned.split([self._old[i].numel() for i in indexes])):
-            if i in moved:
-                old = self._old[i]
-                self._old[i] = (old.double() + mean.view(old.shape).to(old.device)).to(old.dtype)
-        self._moved = moved
-        self._restore(moved)
+            old = self._old[i]
+            self._old[i] = (old.double() + mean.view(old.shape).to(old.device)).to(old.dtype)
+        self._moved = indexes
+        self._restore(indexes)
 
     def end_part(self) -> None:
         """Undoes what the body of the loop changed after backward(), as by computing the loss once more."""

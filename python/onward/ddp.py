@@ -1,8 +1,8 @@
 """torch's own DistributedDataParallel inside a task.
 
-onward keeps the lineup, the ranks and the state. torch sums the gradients, in a process group that is
-made again after each change of the lineup. An error in that group never reaches the program: the step
-goes on with meaningless numbers, and all workers discard it at its end.
+onward keeps the lineup, the ranks and the state. torch sums the gradients, unless they are very few. Its
+process group is made again after each change of the lineup. An error in that group never reaches the program:
+the step goes on with meaningless numbers, and all workers discard it at its end.
 """
 import contextlib
 import ctypes as C
@@ -14,13 +14,14 @@ import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 
 from . import data, library
-from .buffers import Buffers
+from .buffers import Buffers, SmallBuffers, find_places, is_small
 from .endings import Endings
 from .group import Group
 from .loop import Loop
 from .task import Task
 
 _MOST_FAILURES = 3
+_MOST_SUMMED = 1 << 21  # elements in all parts together, since onward adds a vector for each part
 
 
 class Replica(torch.nn.Module):
@@ -66,7 +67,7 @@ class Models:
     """All models of task.ddp(), and the process group that they share."""
 
     def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
-        self.task, self.group = task, Group(task, backend, timeout_s)
+        self.task, self.group, self._backend = task, Group(task, backend, timeout_s), backend
         self.replicas: List[Replica] = []
         self.share = 1.0  # of the batch's items, those of this worker
         self._failures = 0  # in a row
@@ -94,6 +95,28 @@ class Models:
             replica.disconnect()
         self.group.close()
 
+    def _is_small_model(self, bucket: dist.GradBucket) -> bool:
+        """Whether onward's sum is faster: gloo takes a millisecond even for a few numbers.
+
+        All workers give the same answer. Inside task.sum() the library's only sum is in use.
+        """
+        buffer = bucket.buffer()
+        return (self._backend == "gloo" and bucket.index() == 0 and bucket.is_last()
+                and buffer.dtype == torch.float32 and buffer.device.type == "cpu" and not buffer.is_sparse
+                and 0 < buffer.numel() * self.task.parts <= _MOST_SUMMED and not self.task._is_summing)
+
+    def _add_up_by_onward(self, values: torch.Tensor) -> None:
+        """A worker's first part contributes the values, and its other parts contribute zeros."""
+        task, parts = self.task, self.task.own_parts
+        if not self.group.is_broken and not task.lost:
+            zeros = torch.zeros_like(values) if len(parts) > 1 else values
+            task._sum_begin(library.FLOAT, values.numel())
+            for part in parts:
+                task._sum_add(part, (values if part == parts[0] else zeros).data_ptr())
+            task._sum_end(values.data_ptr())
+        if task.lost:
+            self.group.give_up()
+
     def reduce(self, _state: Any, bucket: dist.GradBucket) -> torch.futures.Future[torch.Tensor]:
         """The mean over the items of the whole batch, for DistributedDataParallel; never an error.
 
@@ -101,7 +124,10 @@ class Models:
         so the wait for all of them is there.
         """
         buffer = bucket.buffer().mul_(self.share)
-        self.group.add_up(buffer)
+        if self._is_small_model(bucket):
+            self._add_up_by_onward(buffer)
+        else:
+            self.group.add_up(buffer)
         if bucket.is_last():
             self.group.wait()
         result: "torch.futures.Future[torch.Tensor]" = torch.futures.Future()
@@ -131,35 +157,43 @@ class _Means:
     onward sums these few numbers. One more call of gloo would cost a small network a tenth of its step.
     """
 
-    def __init__(self, task: Task, buffers: Buffers) -> None:
-        self._task, self._buffers = task, buffers
-        self._small, self._large = buffers.split()
+    def __init__(self, task: Task, objects: Dict[str, Any]) -> None:
+        places = find_places(objects)
+        self._task, self._has_buffers = task, bool(places)
+        self._small = SmallBuffers([each for each in places if is_small(each)])
+        self._large = Buffers(task, [each for each in places if not is_small(each)])
 
     def _average(self, values: torch.Tensor) -> torch.Tensor:
         """All parts of this worker contribute the same values."""
-        return self._buffers.mean(len(values), lambda _: values)
+        return self._large.mean(len(values), lambda _: values)
+
+    def begin_step(self) -> None:
+        """Before the body of the loop."""
+        if self._has_buffers:
+            self._small.begin_step()
+            self._large.begin_step()
 
     def settle(self) -> None:
         """After the body of the loop: sets the buffers to what all workers learned."""
-        count = len(self._buffers)
-        if not count or self._task.lost:
+        if not self._has_buffers or self._task.lost:
             return
-        moved = torch.tensor(self._buffers.moved(), dtype=torch.float64, device="cpu")
-        means = self._average(torch.cat([moved, self._buffers.difference(self._small)]))
-        flags, learned = means[:count].tolist(), means[count:]
-        large = [i for i in self._large if flags[i]]
-        if large and not self._task.lost:
-            learned = torch.cat([learned, self._average(self._buffers.difference(large))])
-        if not self._task.lost:
-            self._buffers.add(self._small + large, learned, [i for i, flag in enumerate(flags) if flag])
+        changes, count = self._small.changes(), len(self._large)
+        means = self._average(torch.cat([changes.new_tensor(self._large.moved()), changes]))
+        if self._task.lost:
+            return
+        self._small.add(means[count:])
+        moved = [i for i, flag in enumerate(means[:count].tolist()) if flag]
+        if moved:
+            learned = self._average(self._large.difference(moved))
+            if not self._task.lost:
+                self._large.add(moved, learned)
 
 
 def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
     """The batches of a worker, one a step. torch sums the gradients."""
     objects = {name: each.module if isinstance(each, Replica) else each for name, each in objects.items()}
     loop, group = Loop(task, source, objects), models.group
-    buffers = Buffers(task, objects)
-    means = _Means(task, buffers)
+    means = _Means(task, objects)
     endings = Endings(objects, lambda: not group.is_broken, takes_closure=True)
     pieces: Iterator[data.Piece] = iter(())
     for step in task:
@@ -174,7 +208,7 @@ def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> 
             models.connect(number)
         if number is not None and not group.is_broken:
             models.share = piece.share
-            buffers.begin_step()
+            means.begin_step()
             loop.plant(step, parts[0])
             with endings.guard(), group.guard(), loop.leftovers.watch(lambda: endings.has_stepped):
                 yield piece.batch

@@ -6,7 +6,7 @@ from typing import Any, Dict, Iterator
 import torch
 
 from . import data, seeds
-from .buffers import Buffers
+from .buffers import Buffers, find_places
 from .endings import Endings
 from .gradients import Gradients
 from .leftovers import Leftovers
@@ -74,7 +74,7 @@ class Loop:
 def summed(task: Task, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
     """Yields the parts of this worker, step by step. onward sums the gradients."""
     loop = Loop(task, source, objects)
-    buffers = Buffers(task, objects)
+    buffers = Buffers(task, find_places(objects))
     gradients = Gradients(task, objects, buffers, loop.leftovers)
     endings = Endings(objects, gradients.is_due, takes_closure=False)
     pieces: Iterator[data.Piece] = iter(())

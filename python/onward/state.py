@@ -5,6 +5,7 @@ more array has a text with the place of each tensor, and with all values that ar
 may replace its tensors, since none is kept by its address.
 """
 import ctypes as C
+import functools
 import json
 from typing import Any, Dict, List, Tuple
 
@@ -29,9 +30,16 @@ Place = Tuple[str, str, List[int], str, int]  # path, type, shape, array, first 
 
 def _as_tensor(value: Any) -> torch.Tensor:
     if isinstance(value, torch.Tensor):
-        return value.detach()
+        return value.detach() if value.requires_grad else value
     import numpy
     return torch.from_numpy(numpy.array(value))  # a copy, of whatever kind of array it is
+
+
+@functools.lru_cache(maxsize=None)
+def _describe(dtype: torch.dtype, is_tensor: bool) -> Tuple[str, str, int]:
+    """Returns the array for a type, its name in the text, and the bytes of an element."""
+    kind = str(dtype).replace("torch.", "") + ("" if is_tensor else " numpy")
+    return _NAMES.get(dtype, _BYTES), kind, torch.empty((), dtype=dtype).element_size()
 
 
 class Snapshot:
@@ -45,12 +53,10 @@ class Snapshot:
 
     def _take(self, path: str, value: Any) -> int:
         tensor = _as_tensor(value)
-        name = _NAMES.get(tensor.dtype, _BYTES)
-        at = self.sizes.get(name, 0)
-        size = tensor.numel() * tensor.element_size()
-        self.sizes[name] = at + (size + _ALIGNMENT - 1) // _ALIGNMENT * _ALIGNMENT
-        kind = str(tensor.dtype).replace("torch.", "") + ("" if isinstance(value, torch.Tensor) else " numpy")
-        self.places.append((path, kind, list(tensor.shape), name, at))
+        name, kind, element_bytes = _describe(tensor.dtype, isinstance(value, torch.Tensor))
+        at, shape = self.sizes.get(name, 0), tensor.shape
+        self.sizes[name] = at + (shape.numel() * element_bytes + _ALIGNMENT - 1) // _ALIGNMENT * _ALIGNMENT
+        self.places.append((path, kind, list(shape), name, at))
         self.tensors.append(tensor)
         return len(self.tensors) - 1
 

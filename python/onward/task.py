@@ -52,6 +52,7 @@ class Task:
         self._kept: List[Any] = []  # memory that the library uses until the task is closed
         self._hold: Callable[[], ContextManager[None]] = contextlib.nullcontext
         self._models: Any = None  # those of ddp()
+        self._is_summing = False  # inside sum()
         self._metrics: Dict[str, List[float]] = {}
         self._metrics_file = -1
         self._phase = "start"  # then "steps", "final" (behind the loop) and "ended"
@@ -228,6 +229,13 @@ class Task:
         All workers have to call it. If one was lost meanwhile, `lost` is true, and the result has the
         right shape but no meaning.
         """
+        self._is_summing = True
+        try:
+            return self._sum_parts(contribution)
+        finally:
+            self._is_summing = False
+
+    def _sum_parts(self, contribution: Callable[[int], Any]) -> "numpy.ndarray[Any, Any]":
         import numpy
         result = None
         for part in self.own_parts or range(1):
@@ -235,7 +243,7 @@ class Task:
             if result is None:
                 result = numpy.empty(value.shape, "float32" if value.dtype == "float32" else "float64")
                 self._sum_begin(_TYPES[result.dtype.name], result.size)
-            value = numpy.ascontiguousarray(value, result.dtype)
+            value = numpy.asarray(value, result.dtype, order="C")
             if value.shape != result.shape:
                 raise ValueError(f"sum: part {part} has shape {value.shape}, expected {result.shape}")
             if self.own_parts:

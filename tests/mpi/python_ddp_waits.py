@@ -2,6 +2,7 @@
 
     silent   a worker dies in step 5, and another one in step 10, while children hold their sockets open.
              gloo then reports no error, which NCCL does not either.
+    small    as silent, with a model whose gradients onward sums. They are also summed inside task.sum().
     hang     a worker never ends step 5. The program asks for NCCL, for which gloo stands in.
     unused   a parameter gets no gradient, which DistributedDataParallel refuses.
 """
@@ -16,6 +17,7 @@ task = onward.Task(steps=15, parts=6)
 
 import torch  # noqa: E402: the process that leads the others does not come here
 import torch.distributed as dist  # noqa: E402
+from onward import group  # noqa: E402
 
 case = sys.argv[1]
 
@@ -45,12 +47,26 @@ def is_due(step, workers):
     return (task.step, task.workers, task.rank) == (step, workers, 1)
 
 
+def refuse_outside_sum(self, values, add_up=group.Group.add_up):
+    """Stands in for gloo's sum."""
+    assert task._is_summing, "gloo sums the gradients of a small model"
+    add_up(self, values)
+
+
+def count_with_backward(_part):
+    """A contribution to task.sum() that computes gradients."""
+    model(torch.ones(1, 4)).sum().backward()
+    return 1
+
+
 torch.manual_seed(1)
-module = torch.nn.Linear(4, 1)
+dtype = torch.float64 if case == "silent" else torch.float32  # gloo sums float64, however small the model is
+module = torch.nn.Linear(4, 1).to(dtype)
+if case == "small":
+    group.Group.add_up = refuse_outside_sum
 if case == "unused":
     module.unused = torch.nn.Parameter(torch.zeros(1))
 if case == "hang":
-    from onward import group
     init_process_group = dist.init_process_group
     dist.init_process_group = lambda _backend, **named: init_process_group("gloo", **named)
     group._abort_on_gpu = lambda: print("aborted in step", task.step)
@@ -58,14 +74,16 @@ model = task.ddp(module, backend="nccl" if case == "hang" else "gloo").eval()
 optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
 before_group = descriptors()
 for x in task.batches(lambda step: torch.rand(12, 4), model=model, optimizer=optimizer):
+    if case == "small" and task.step == 2:
+        assert task.sum(count_with_backward) == task.parts
     optimizer.zero_grad()
-    loss = (model(x) - 1).pow(2).mean()
-    if case == "silent" and is_due(5, 3):
+    loss = (model(x.to(dtype)) - 1).pow(2).mean()
+    if case in ("silent", "small") and is_due(5, 3):
         die_silently()
     if case == "hang" and is_due(5, 2):
         time.sleep(200)
     loss.backward()
-    if case == "silent" and is_due(10, 2):
+    if case in ("silent", "small") and is_due(10, 2):
         die_silently()
     total = loss.detach() / dist.get_world_size()
     dist.all_reduce(total)
