@@ -13,12 +13,20 @@
  * MPI notices the newcomer's death at all, it does so by then. */
 enum { LOOK_NS = 20000000, LOOKS_WITHOUT_IT = 50 };
 
+/* The controller waits for this thread after the spawn, so the thread sleeps in short naps. */
+static void await_next_look(struct newcomer_watch *watch)
+{
+    enum { NAP_NS = 1000000 };
+    for (int i = 0; i < LOOK_NS / NAP_NS && !atomic_load(&watch->is_over); i++)
+        sleep_ns(NAP_NS);
+}
+
 static void watch_newcomer(void *argument)
 {
     struct newcomer_watch *watch = argument;
     struct process process;
     for (int missed = 0; !atomic_load(&watch->is_over) && missed < LOOKS_WITHOUT_IT;) {
-        sleep_ns(LOOK_NS);
+        await_next_look(watch);
         pid_t pid = spawned_process(watch->path);
         missed = pid > 0 && !process_read(pid, &process) ? missed + 1 : 0;
     }
