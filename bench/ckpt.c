@@ -7,17 +7,18 @@
  *
  * The times are those of the round with the middle ratio.
  *
- * local: one worker's copy of BYTES on its host, against the same bytes written to one file there,
- * neither synced. EXTRA_BYTES is what a checkpoint behind the
- * steps takes in memory over the state: how much the process grows from before it to its end, and,
- * where DIR is in memory, the copy from which it is written; LIMIT_BYTES what is aimed at.
- * write: one worker's shard of BYTES and the commit, against the same bytes written and synced to
- * one file. PEAK_BYTES is how much more memory the process
- * had at its peak than before with the state in it, state included, in a process of its own;
- * LIMIT_BYTES what is aimed at. read: a checkpoint that 4 workers wrote, of BYTES in all, as 3
- * workers read it, each its own third and one after the other, against plain reads of the same
- * bytes from the shards. What was read before is in the page cache for both. blocks: the same of a
- * field that 4 workers wrote in blocks of two by two, and 3 read in bands of rows. */
+ * local: one worker's copy of BYTES on its host, beside a plain write. Neither is synced.
+ * EXTRA_BYTES is how much the process grows in a checkpoint that is written behind the steps. Where
+ * DIR is in memory, that includes the copy. LIMIT_BYTES is the aim.
+ *
+ * write: one worker's shard of BYTES and the commit, beside a plain write and fsync. PEAK_BYTES is
+ * how much a new process grows at its peak, the state included.
+ *
+ * read: 4 workers write BYTES in all, and 3 read a third each, one after the other. The floor is
+ * plain reads of the same shards. Both read from the page cache.
+ *
+ * blocks: as read, for a field that is written in blocks of two by two and read in bands of rows.
+ */
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>

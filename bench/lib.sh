@@ -29,10 +29,10 @@ row_of_rounds() {
         awk '{ line[NR] = $2 " " $3 } END { print NR ? line[int((NR + 1) / 2)] : "nan nan" }')
     row "$1" "${pair% *}" "${pair#* }" /s "$4"
 }
-# rate_until EVENT AMOUNT RUN_DIRECTORY: AMOUNT a second, from the first step to the first such event
-rate_until() {
-    sed -n 's/.*"time": *"[^T]*T\([0-9.:]*\)Z".*"event": *"\([a-z]*\)".*/\2 \1/p' "$3/events.jsonl" |
-        awk -v event="$1" -v amount="$2" '!($1 in at) { split($2, t, ":"); at[$1] = t[1] * 3600 + t[2] * 60 + t[3] }
+# training_rate SAMPLES RUN_DIRECTORY: samples a second, from the first step to the first checkpoint
+training_rate() {
+    sed -n 's/.*"time": *"[^T]*T\([0-9.:]*\)Z".*"event": *"\([a-z]*\)".*/\2 \1/p' "$2/events.jsonl" |
+        awk -v event=checkpoint -v amount="$1" '!($1 in at) { split($2, t, ":"); at[$1] = t[1] * 3600 + t[2] * 60 + t[3] }
             END { if (!(event in at)) { print "nan"; exit }
                 s = at[event] - at["epoch"]; printf "%f\n", amount / (s < 0 ? s + 86400 : s) }'
 }

@@ -58,6 +58,7 @@ AVX2 static void multiply_panels(const double *rows, const double *columns, doub
                                  uint64_t stride)
 {
     __m256d sums[LANES * TILE_PANELS] = {0};
+    /* Elements 1, 6 and 11 of a column touch most of its lines, wherever the column begins. */
 #pragma GCC unroll 12
     for (int i = 0; i < LANES * TILE_PANELS; i++)
         __builtin_prefetch(result + i / TILE_PANELS * stride + i % TILE_PANELS * (LANES + 1) + 1);
