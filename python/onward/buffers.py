@@ -29,6 +29,11 @@ def is_small(place: Place) -> bool:
     return buffer.numel() <= _SMALL and not buffer.is_complex()
 
 
+def _change(old: torch.Tensor, new: torch.Tensor) -> torch.Tensor:
+    """Returns new - old in doubles. An infinity that stayed as it was gives 0, not NaN."""
+    return (new.double() - old.double()).masked_fill_(new == old, 0)
+
+
 class SmallBuffers:
     """Treats many small buffers as one vector of doubles, because each call of torch takes microseconds."""
 
@@ -60,10 +65,9 @@ class SmallBuffers:
     def changes(self) -> torch.Tensor:
         """Returns for each buffer how many elements changed, and then the change of each element."""
         self._read()
-        has_changed = self._values != self._old
-        counts = self._old.new_zeros(len(self._places)).index_add_(0, self._owners, has_changed.double())
-        # An infinity that stayed as it was would give a change of NaN.
-        return torch.cat([counts, (self._values - self._old).masked_fill_(~has_changed, 0)])
+        change = _change(self._old, self._values)
+        counts = change.new_zeros(len(self._places)).index_add_(0, self._owners, (change != 0).double())
+        return torch.cat([counts, change])
 
     def add(self, means: torch.Tensor) -> None:
         """Takes the mean of changes() of all workers. Buffers that no worker changed are not written."""
@@ -119,7 +123,7 @@ class Buffers:
 
     def take(self, part: int) -> None:
         """Notes by how much the part changed the buffers, and undoes the changes."""
-        self._learned[part] = {i: self._get(i).double() - self._old[i].double() for i in self._moved}
+        self._learned[part] = {i: _change(self._old[i], self._get(i)) for i in self._moved}
         self._restore(self._moved)
 
     def _restore(self, indexes: List[int]) -> None:
@@ -153,7 +157,7 @@ class Buffers:
 
     def difference(self, indexes: List[int]) -> torch.Tensor:
         """By how much these buffers changed since the step began, one after the other."""
-        return torch.cat([(self._get(i).double() - self._old[i].double()).reshape(-1).cpu() for i in indexes])
+        return torch.cat([_change(self._old[i], self._get(i)).reshape(-1).cpu() for i in indexes])
 
     def add(self, indexes: List[int], learned: torch.Tensor) -> None:
         """Sets these buffers to their values before the step plus `learned`, their mean changes."""

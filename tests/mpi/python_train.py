@@ -43,6 +43,7 @@ device = os.environ.get("ONWARD_TEST_DEVICE", "cpu")
 torch.manual_seed(1)
 model = torch.nn.Sequential(torch.nn.Linear(10, 32), torch.nn.BatchNorm1d(32), torch.nn.Tanh(),
                             torch.nn.Dropout(0.2), torch.nn.Linear(32, 1)).to(device)
+model.register_buffer("mask", torch.tensor([0, -torch.inf], device=device))
 average = torch.optim.swa_utils.AveragedModel(model)
 optimizer = torch.optim.Adam(model.parameters())
 schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, 0.01, total_steps=70)
@@ -54,6 +55,7 @@ for x, y in task.batches(loader, model=model, optimizer=optimizer, schedule=sche
                          scaler=scaler, total=total, generator=generator):
     optimizer.zero_grad()
     time.sleep(float(os.environ.get("ONWARD_TEST_PAUSE_S", 0)))
+    model.mask[0] += 1
     with torch.autocast(device, torch.bfloat16):
         x, y = (x + 0.01 * torch.randn(x.shape, generator=generator)).to(device), y.to(device)
         halves = [(model(x) - y).pow(2).mean() / 2 for _ in range(2)]
@@ -67,5 +69,6 @@ for x, y in task.batches(loader, model=model, optimizer=optimizer, schedule=sche
     schedule.step()
     average.update_parameters(model)
     total.update(model[0].weight)
+assert model.mask.tolist() == [60, -torch.inf], model.mask
 if task.rank == 0:
     print("loss", (halves[0] + halves[1]).item())
