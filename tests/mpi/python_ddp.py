@@ -18,7 +18,8 @@ backend = os.environ.get("ONWARD_TEST_BACKEND", "gloo")
 if backend == "nccl":
     torch.cuda.set_device(task.local_rank)
 break_at = int(sys.argv[1]) if len(sys.argv) > 1 else -1
-dtype = torch.float64 if break_at >= 0 else torch.float32  # gloo sums float64, however small the model is
+# gloo sums float64, however small the model is. onward sums a small model of float32.
+dtype = getattr(torch, os.environ.get("ONWARD_TEST_DTYPE", "float64"))
 if break_at >= 0:
     init_process_group = dist.init_process_group
 
