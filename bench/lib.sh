@@ -32,9 +32,9 @@ row_of_rounds() {
 # training_rate SAMPLES RUN_DIRECTORY: samples a second, from the first step to the first checkpoint
 training_rate() {
     sed -n 's/.*"time": *"[^T]*T\([0-9.:]*\)Z".*"event": *"\([a-z]*\)".*/\2 \1/p' "$2/events.jsonl" |
-        awk -v event=checkpoint -v amount="$1" '!($1 in at) { split($2, t, ":"); at[$1] = t[1] * 3600 + t[2] * 60 + t[3] }
-            END { if (!(event in at)) { print "nan"; exit }
-                s = at[event] - at["epoch"]; printf "%f\n", amount / (s < 0 ? s + 86400 : s) }'
+        awk -v amount="$1" '!($1 in at) { split($2, t, ":"); at[$1] = t[1] * 3600 + t[2] * 60 + t[3] }
+            END { if (!("checkpoint" in at)) { print "nan"; exit }
+                s = at["checkpoint"] - at["epoch"]; printf "%f\n", amount / (s < 0 ? s + 86400 : s) }'
 }
 # twice COMMAND...: runs two copies at once, each of which prints a rate. Workers that wait for each other can
 # reach twice the lower rate.

@@ -67,7 +67,7 @@ class Models:
     """All models of task.ddp(), and the process group that they share."""
 
     def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
-        self.task, self.group, self._backend = task, Group(task, backend, timeout_s), backend
+        self.task, self.group = task, Group(task, backend, timeout_s)
         self.replicas: List[Replica] = []
         self.share = 1.0  # of the batch's items, those of this worker
         self._failures = 0  # in a row
@@ -101,7 +101,7 @@ class Models:
         All workers give the same answer. Inside task.sum() the library's only sum is in use.
         """
         buffer = bucket.buffer()
-        return (self._backend == "gloo" and bucket.index() == 0 and bucket.is_last()
+        return (self.group.backend == "gloo" and bucket.index() == 0 and bucket.is_last()
                 and buffer.dtype == torch.float32 and buffer.device.type == "cpu" and not buffer.is_sparse
                 and 0 < buffer.numel() * self.task.parts <= _MOST_SUMMED and not self.task._is_summing)
 

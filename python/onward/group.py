@@ -73,7 +73,7 @@ class Group:
     """The process group of one lineup. torch's errors set `is_broken`, and never reach the program."""
 
     def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
-        self._task, self._backend, self._timeout = task, backend, datetime.timedelta(seconds=timeout_s)
+        self._task, self.backend, self._timeout = task, backend, datetime.timedelta(seconds=timeout_s)
         self.is_broken = False
         self._store: Optional[_Store] = None
         self._works: List[Any] = []  # collective calls that were begun and not waited for
@@ -98,19 +98,19 @@ class Group:
         self._store = _Store(self._task, self._find_place(number))
         # torch names its keys in the store by a count of groups, which a failed attempt leaves too high.
         dist.distributed_c10d._group_count = 0
-        dist.init_process_group(self._backend, store=self._store, rank=self._task.rank,
+        dist.init_process_group(self.backend, store=self._store, rank=self._task.rank,
                                 world_size=self._task.workers, timeout=self._timeout)
 
     def give_up(self) -> None:
         """No call of this group is waited for any more."""
-        if not self.is_broken and "nccl" in self._backend and dist.is_initialized():
+        if not self.is_broken and "nccl" in self.backend and dist.is_initialized():
             _abort_on_gpu()
         self.is_broken = True
 
     @property
     def takes_calls(self) -> bool:
         """A broken group of gloo still gets all calls: a gap would pair later ones with the wrong ones."""
-        return not (self.is_broken and "nccl" in self._backend)
+        return not (self.is_broken and "nccl" in self.backend)
 
     def close(self) -> None:
         """Forgets the group. One with unfinished calls is kept alive, since its destructor waits for them."""
@@ -149,7 +149,7 @@ class Group:
 
     def _await(self, work: Any) -> None:
         library, handle, began = self._task._library, self._task._handle, time.monotonic()
-        if self._backend == "gloo":
+        if self.backend == "gloo":
             # gloo wakes this thread at once, and its call goes on after a timeout. NCCL's would be aborted.
             with contextlib.suppress(RuntimeError):
                 work.wait(_LOOK)

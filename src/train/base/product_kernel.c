@@ -14,7 +14,8 @@ struct strips {
     float *floats;
 };
 
-/* Returns the place of a column's first term. Its next term is `strip_columns` further on. */
+/* Returns where the copy holds a column's first term. The column's terms lie `strip_columns` floats
+ * apart. */
 static inline float *place_of(const struct strips *strips, size_t column)
 {
     size_t within = column & (strips->strip_columns - 1);
