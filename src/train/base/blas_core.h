@@ -12,6 +12,9 @@
 /* On Zen, dgemm sums this many products at a time, while at least twice as many are left. */
 enum { BLAS_ZEN_DGEMM_DEPTH = 256 };
 
+/* With AVX-512, dgemm sums in another order for the rows that do not fill a vector. */
+enum { BLAS_AVX512_DOUBLES = 8 };
+
 static inline bool blas_core_is(const char *name)
 {
     return strcasecmp(openblas_get_corename(), name) == 0;
@@ -20,6 +23,11 @@ static inline bool blas_core_is(const char *name)
 static inline bool blas_core_is_zen(void)
 {
     return blas_core_is("zen");
+}
+
+static inline bool blas_core_is_avx512(void)
+{
+    return blas_core_is("skylakex") || blas_core_is("cooperlake");
 }
 
 #endif

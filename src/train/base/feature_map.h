@@ -14,7 +14,8 @@
 
 #include "error.h"
 
-/* features_make passes this many rows to each dgemm call. Another cut may give other bits. */
+/* The features have the bits of one dgemm call for each chunk of this many rows. Another cut may
+ * give other bits. */
 enum { FEATURES_CHUNK = 256 };
 
 struct feature_plan {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pages.h"
 #include "ridge_state.h"
 #include "step_error.h"
 
@@ -108,7 +109,7 @@ static int score_rows(struct ridge *ridge, struct scoring scoring, double *score
 {
     uint64_t lambdas = ridge->config->lambda_count;
     double *total = calloc(count_sums(ridge) + scoring.cells, sizeof *total);
-    scoring.z = calloc((ridge->terms + ridge->targets) * RIDGE_CHUNK, sizeof(double));
+    scoring.z = pages_allocate((ridge->terms + ridge->targets) * RIDGE_CHUNK * sizeof(double));
     scoring.outputs = calloc(lambdas * ridge->targets * RIDGE_CHUNK, sizeof(double));
     int code = total && scoring.z && scoring.outputs
                    ? sum_scores(ridge, &scoring, total, error)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pages.h"
 #include "ridge_state.h"
 #include "step_error.h"
 
@@ -16,7 +17,7 @@ static double *copy_part(const struct ridge *ridge, int array)
 {
     uint64_t count = 0;
     const double *part = onward_part(ridge->ow, array, &count);
-    double *copy = malloc((count + 1) * sizeof *copy);
+    double *copy = pages_allocate((count + 1) * sizeof *copy);
     if (copy && count > 0)
         memcpy(copy, part, count * sizeof *copy);
     return copy;

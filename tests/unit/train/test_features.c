@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "blas_core.h"
 #include "blocks.h"
 #include "feature_map.h"
 #include "random.h"
@@ -72,6 +73,49 @@ START_TEST(features_follow_from_seed_and_sample_alone)
 }
 END_TEST
 
+/* With AVX-512, two chunks in one call would change the bits of the second plan. The chunks of the
+ * third plan are so small that OpenBLAS might choose other kernels for them. */
+static const struct feature_plan cut_plans[] = {
+    {true, 784, 264, 7, 1}, {true, 784, 263, 7, 1}, {true, 400, 8, 7, 1}};
+enum { CUT_ROWS = 3 * FEATURES_CHUNK + 2, CUT_INPUTS = 784, CUT_TERMS = 265 };
+
+/* Computes the features of one chunk in the plainest way. */
+static void make_plainly(const struct features *features, int inputs, const float *samples,
+                         int rows, double *result)
+{
+    static double doubles[FEATURES_CHUNK * CUT_INPUTS];
+    const double *directions, *phases;
+    int width = (int)features_waves(features, &directions, &phases), terms = width + 1;
+    for (int i = 0; i < rows * inputs; i++)
+        doubles[i] = (double)samples[i];
+    for (int i = 0; i < rows; i++)
+        memcpy(result + i * terms, phases, (size_t)width * sizeof *phases);
+    cblas_dgemm(CblasRowMajor, CblasNoTrans, CblasTrans, rows, width, inputs, 1.0, doubles, inputs,
+                directions, inputs, 1.0, result, terms);
+    for (int i = 0; i < rows * terms; i++)
+        result[i] = i % terms < width ? sqrt(2.0 / width) * cos(result[i]) : 1.0;
+}
+
+START_TEST(features_have_the_bits_of_one_dgemm_for_each_chunk)
+{
+    static float samples[CUT_ROWS * CUT_INPUTS];
+    static double found[CUT_ROWS * CUT_TERMS], expected[CUT_ROWS * CUT_TERMS];
+    int inputs = (int)cut_plans[_i].inputs, terms = (int)cut_plans[_i].width + 1;
+    struct features *features;
+    struct error error;
+    ck_assert_int_eq(features_create(&cut_plans[_i], &features, &error), ONWARD_OK);
+    random_uniform(5, 1, 1.0F, samples, CUT_ROWS * CUT_INPUTS);
+    samples[0] = 1e30F;
+    features_make(features, samples, CUT_ROWS, found, (size_t)terms);
+    for (int first = 0; first < CUT_ROWS; first += FEATURES_CHUNK)
+        make_plainly(features, inputs, samples + first * inputs,
+                     CUT_ROWS - first < FEATURES_CHUNK ? CUT_ROWS - first : FEATURES_CHUNK,
+                     expected + first * terms);
+    ck_assert(memcmp(found, expected, (size_t)terms * CUT_ROWS * sizeof *found) == 0);
+    features_destroy(features);
+}
+END_TEST
+
 START_TEST(raw_features_are_the_sample_and_a_constant)
 {
     struct features *features = make(false, 0, 0);
@@ -134,9 +178,12 @@ int main(void)
 {
     Suite *suite = suite_create("train features");
     TCase *cases = tcase_create("features");
+    openblas_set_num_threads(1);
     tcase_set_timeout(cases, 60); /* sanitizers and a busy machine */
     tcase_add_test(cases, inner_products_approximate_the_kernel);
     tcase_add_test(cases, features_follow_from_seed_and_sample_alone);
+    tcase_add_loop_test(cases, features_have_the_bits_of_one_dgemm_for_each_chunk, 0,
+                        sizeof cut_plans / sizeof *cut_plans);
     tcase_add_test(cases, raw_features_are_the_sample_and_a_constant);
     tcase_add_test(cases, normal_numbers_have_their_moments);
     tcase_add_test(cases, blocks_are_dealt_out_in_turn);

@@ -174,7 +174,7 @@ static void add_trials(TCase *cases)
 {
     if (!strstr(openblas_get_config(), "0.3.29 "))
         return;
-    if (blas_core_is("skylakex") || blas_core_is("cooperlake"))
+    if (blas_core_is_avx512())
         tcase_add_loop_test(cases, the_kernel_passes_its_trial, 0, AVX512_SHAPES);
     if (blas_core_is_zen())
         tcase_add_loop_test(cases, the_kernel_passes_its_trial, AVX512_SHAPES,
