@@ -10,7 +10,7 @@
 #include "verify.h"
 #include "worker.h"
 
-enum { POLL_NS = 1000000, STEP_POLL_NS = 4000000 };
+enum { POLL_NS = 1000000, STEP_POLL_NS = 10000000 };
 enum { REPORT_NS = 100000000, REPORT_NS_PER_WORKER = 1000000 };
 
 bool worker_send_bytes(struct onward *ow, const void *bytes, size_t size)
@@ -222,8 +222,9 @@ void worker_sleep(struct onward *ow, int64_t pause_ns)
     }
 }
 
-/* A poll after a step finds cold caches, and takes some microseconds. Orders come with a lead, and
- * the step's own MPI calls notice a loss. A controller or a service must answer sooner. */
+/* A poll after a step finds cold caches, and takes up to 20 us. The step's own MPI calls notice a
+ * loss. An order may need two polls to arrive, and both fit into its lead of 50 ms. A controller or
+ * a service must answer sooner. */
 void worker_poll_after_step(struct onward *ow)
 {
     if (ow->control || ow->options.service ||
