@@ -7,7 +7,6 @@ from typing import Any, Callable, Dict, List, Tuple
 
 import torch
 
-from . import library
 from .task import Task
 
 _SMALL = 1 << 16
@@ -135,11 +134,7 @@ class Buffers:
     def mean(self, length: int, values_of: Callable[[int], torch.Tensor]) -> torch.Tensor:
         """Returns the mean of the doubles of all workers' parts. It has no meaning if a worker was lost."""
         total = torch.zeros(length, dtype=torch.float64, device="cpu")
-        self._task._sum_begin(library.DOUBLE, length)
-        for part in self._task.own_parts:
-            values = values_of(part)
-            self._task._sum_add(part, values.data_ptr())
-        self._task._sum_end(total.data_ptr())
+        self._task._sum_tensors(values_of, total)
         return total / self._task.parts
 
     def average(self, indexes: List[int]) -> None:

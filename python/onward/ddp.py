@@ -13,7 +13,7 @@ import torch
 import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 
-from . import data, library
+from . import data
 from .buffers import Buffers, SmallBuffers, find_places, is_small
 from .endings import Endings
 from .group import Group
@@ -110,10 +110,7 @@ class Models:
         task, parts = self.task, self.task.own_parts
         if not self.group.is_broken and not task.lost:
             zeros = torch.zeros_like(values) if len(parts) > 1 else values
-            task._sum_begin(library.FLOAT, values.numel())
-            for part in parts:
-                task._sum_add(part, (values if part == parts[0] else zeros).data_ptr())
-            task._sum_end(values.data_ptr())
+            task._sum_tensors(lambda part: values if part == parts[0] else zeros, values)
         if task.lost:
             self.group.give_up()
 
@@ -144,11 +141,8 @@ def _meet(task: Task) -> Optional[int]:
     number = C.c_uint64(random.SystemRandom().getrandbits(64) if task.changed else 0)
     if task.changed and not task._share(C.byref(number), C.sizeof(number)):
         return None
-    nothing, total = C.c_double(), C.c_double()
-    task._sum_begin(library.DOUBLE, 1)
-    for part in task.own_parts:
-        task._sum_add(part, C.addressof(nothing))
-    return number.value if task._sum_end(C.addressof(total)) else None
+    nothing = torch.zeros(1, dtype=torch.float64, device="cpu")
+    return number.value if task._sum_tensors(lambda _: nothing, nothing) else None
 
 
 class _Means:
@@ -190,7 +184,7 @@ class _Means:
 
 
 def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
-    """The batches of a worker, one a step. torch sums the gradients."""
+    """The batches of a worker, one a step, for a model of task.ddp()."""
     objects = {name: each.module if isinstance(each, Replica) else each for name, each in objects.items()}
     loop, group = Loop(task, source, objects), models.group
     means = _Means(task, objects)

@@ -24,6 +24,7 @@ from .checkpoint import METRICS
 
 if TYPE_CHECKING:
     import numpy
+    import torch
 
 Setting = Union[str, int, float, bool]
 _TYPES = {"float32": library.FLOAT, "float64": library.DOUBLE, "int32": library.INT32,
@@ -167,7 +168,7 @@ class Task:
         return loop.summed(self, source, state)
 
     def ddp(self, model: Any, *, backend: str = "gloo", timeout_s: float = 1800, **options: Any) -> Any:
-        """`model` for a loop in which torch sums the gradients: in place of DistributedDataParallel(model).
+        """Wraps `model` as DistributedDataParallel(model) does, for a loop that is written for that class.
 
         `backend` and `timeout_s` are those of the process group that all such models share, `options`
         those of DistributedDataParallel. The body of the loop runs once a step, with all items that
@@ -291,6 +292,17 @@ class Task:
 
     def _sum_end(self, address: int) -> bool:
         return self._settle(self._library.sum_end(self._handle, address))
+
+    def _sum_tensors(self, values_of: Callable[[int], "torch.Tensor"], total: "torch.Tensor") -> bool:
+        """Sums a tensor of each part into `total`. False: a worker was lost.
+
+        All tensors must be contiguous, on the CPU, and of one size and type: float32 or float64.
+        """
+        self._sum_begin(library.FLOAT if total.element_size() == 4 else library.DOUBLE, total.numel())
+        for part in self.own_parts:
+            values = values_of(part)  # The name keeps the memory alive until it is added.
+            self._sum_add(part, values.data_ptr())
+        return self._sum_end(total.data_ptr())
 
     def _share(self, address: Any, size: int) -> bool:
         """Copies the bytes at `address` from the first worker to all."""
