@@ -12,6 +12,7 @@ ONWARD_LOCAL_DIR=$(mktemp -d /dev/shm/onward-test.XXXXXX)
 unmount() { :; } # a scenario that mounts something has one of its own
 end_scenario() {
     status=$?
+    [ $status = 0 ] || pkill -P $$ || true # A failed scenario has not ended its background tasks.
     pkill -KILL -f "$work" 2>/dev/null || true
     unmount
     rm -rf "$ONWARD_LOCAL_DIR"

@@ -14,6 +14,7 @@ import struct
 import sys
 import termios
 import time
+import tty
 
 LIMIT_S = 60
 # What a picture may consist of; anything else that begins with ESC came out of a text.
@@ -26,6 +27,10 @@ class Terminal:
     def __init__(self, rows: int, columns: int, script: str) -> None:
         self.master, self.slave = os.openpty()
         self.resize(rows, columns)
+        # By default Ctrl-C and Ctrl-Z discard pending output, which may cut a character in two.
+        modes = termios.tcgetattr(self.slave)
+        modes[tty.LFLAG] |= termios.NOFLSH
+        termios.tcsetattr(self.slave, termios.TCSANOW, modes)
         self.before = termios.tcgetattr(self.slave)
         self.text = ""
         self.decoder = codecs.getincrementaldecoder("utf-8")()
