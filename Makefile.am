@@ -13,21 +13,12 @@ plain_cflags = -std=gnu11 $(WARNING_CFLAGS) -fvisibility=hidden
 AM_CFLAGS = $(plain_cflags) $(SANITIZER_CFLAGS)
 AM_LDFLAGS = -Wl,--as-needed $(SANITIZER_CFLAGS)
 
-core_includes = -I$(srcdir)/include -I$(srcdir)/src/base -I$(srcdir)/src/core
-store_includes = -I$(srcdir)/src/store/io -I$(srcdir)/src/store/rundir -I$(srcdir)/src/store/copies \
-	-I$(srcdir)/src/store/checkpoint -I$(srcdir)/src/store/data -I$(srcdir)/src/store/import \
-	-I$(srcdir)/src/farm/commands -I$(srcdir)/src/farm/journal
-all_includes = $(core_includes) $(store_includes)
-runtime_includes = -I$(srcdir)/src/runtime -I$(srcdir)/src/runtime/partner -I$(srcdir)/src/runtime/member -I$(srcdir)/src/runtime/controller \
-	-I$(srcdir)/src/runtime/state -I$(srcdir)/src/runtime/verify -I$(srcdir)/src/runtime/worker
-launch_includes = -I$(srcdir)/src/launch/base -I$(srcdir)/src/launch/view -I$(srcdir)/src/launch/hosts \
-	-I$(srcdir)/src/launch/batch -I$(srcdir)/src/launch/slurm -I$(srcdir)/src/launch/options -I$(srcdir)/src/launch/detect -I$(srcdir)/src/launch/supervise \
-	-I$(srcdir)/src/launch/drill -I$(srcdir)/src/launch/verbs -I$(srcdir)/src/launch/report -I$(srcdir)/src/launch/top -I$(srcdir)/src/farm -I$(srcdir)/src/gang
+includes = -I$(srcdir)/include -I$(srcdir)/src
 store_cflags = $(HDF5_CFLAGS) $(JANSSON_CFLAGS) $(CYAML_CFLAGS) $(XXHASH_CFLAGS) $(ZLIB_CFLAGS)
 store_libs = $(HDF5_LIBS) $(JANSSON_LIBS) $(CYAML_LIBS) $(XXHASH_LIBS) $(ZLIB_LIBS)
 
 # Everything without flags of its own (tests of core, say) is compiled so.
-AM_CPPFLAGS = -DONWARD_WITHOUT_MPI $(core_includes) -I$(srcdir)/tests/unit
+AM_CPPFLAGS = -DONWARD_WITHOUT_MPI $(includes) -I$(srcdir)/tests/unit
 
 # ---- libraries -------------------------------------------------------------------------------
 noinst_LTLIBRARIES = libbase.la libcore.la libstore.la libonwardmpi.la libruntime.la
@@ -111,7 +102,7 @@ include packaging/files.mk
 # ---- tests -----------------------------------------------------------------------------------
 LDADD = libcore.la libbase.la $(CHECK_LIBS)
 unit_cflags = -I$(srcdir)/tests/unit -I$(srcdir)/tests/unit/store -I$(srcdir)/tests/unit/launch $(CHECK_CFLAGS)
-store_test_cppflags = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(all_includes) $(store_cflags) $(unit_cflags)
+store_test_cppflags = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags) $(unit_cflags)
 store_test_ldadd = libimport.la libstore.la libcore.la libbase.la $(CHECK_LIBS)
 train_test_cppflags = $(libtrain_la_CPPFLAGS) $(unit_cflags)
 train_test_ldadd = libtrain.la libstore.la libcore.la libbase.la $(CHECK_LIBS) -lpthread
@@ -292,14 +283,10 @@ simulate: tests/sim/sim
 	tests/sim/sim --schedules $(SCHEDULES)
 	tests/sim/sim --schedules 20 --members 10000
 
-# The library first, then the programs: both have an options.h.
-run_cppcheck = cppcheck --quiet --error-exitcode=1 --std=c11 --inline-suppr --suppress=missingIncludeSystem \
-	--enable=warning,performance,portability -DONWARD_WITHOUT_MPI $(all_includes) -I$(srcdir)/src/mpi
 cppcheck:
-	$(run_cppcheck) $(runtime_includes) $(srcdir)/src/base $(srcdir)/src/core $(srcdir)/src/mpi $(srcdir)/src/store \
-		$(srcdir)/src/runtime
-	$(run_cppcheck) $(launch_includes) $(train_includes) $(srcdir)/src/farm $(srcdir)/src/gang \
-		$(srcdir)/src/launch $(srcdir)/src/train $(srcdir)/examples $(srcdir)/bench
+	cppcheck --quiet --error-exitcode=1 --std=c11 --inline-suppr --suppress=missingIncludeSystem \
+		--enable=warning,performance,portability -DONWARD_WITHOUT_MPI $(includes) \
+		$(srcdir)/src $(srcdir)/examples $(srcdir)/bench
 
 check-format:
 	$(SHELL) $(srcdir)/scripts/check-format
@@ -316,7 +303,7 @@ fuzzed_launch_sources = src/farm/commands/farm_input.c src/farm/commands/farm_pl
 FUZZ_SECONDS = 30
 fuzz:
 	CLANG='$(CLANG)' FUZZ_SECONDS='$(FUZZ_SECONDS)' \
-	FUZZ_CFLAGS='-DHAVE_CONFIG_H -I. $(libimport_la_CPPFLAGS) $(train_includes) $(launch_includes) $(runtime_includes)' \
+	FUZZ_CFLAGS='-DHAVE_CONFIG_H -I. $(libimport_la_CPPFLAGS)' \
 	FUZZ_LIBS='$(store_libs) $(UTF8PROC_LIBS) $(LIBS)' \
 	$(SHELL) $(srcdir)/scripts/fuzz $(srcdir) $(libbase_la_SOURCES) $(libcore_la_SOURCES) \
 		$(libstore_la_SOURCES) $(libimport_la_SOURCES) $(fuzzed_train_sources) $(fuzzed_launch_sources) \

@@ -29,9 +29,9 @@
 #include <unistd.h>
 
 #include "bench.h"
-#include "checkpoint.h"
-#include "copy.h"
-#include "slab.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/copy.h"
+#include "store/checkpoint/slab.h"
 
 enum {
     MAX_ROUNDS = 100,

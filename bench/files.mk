@@ -1,6 +1,6 @@
 # Figures beside their floors, all in one run; see bench/run.
 bench_programs = bench-ckpt bench-copy bench-cpu bench-empty bench-loss bench-members bench-peak bench-spawn bench-step bench-sum bench-verify
-bench_ckpt_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(all_includes) $(store_cflags)
+bench_ckpt_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
 bench_ckpt_LDADD = libstore.la libcore.la libbase.la
 bench_ckpt_SOURCES = bench/ckpt.c bench/bench.h
 bench_copy_CPPFLAGS = $(trial_CPPFLAGS)
@@ -11,7 +11,7 @@ bench_cpu_SOURCES = bench/cpu.c
 bench_empty_CPPFLAGS = $(MPI_CFLAGS)
 bench_empty_LDADD = $(MPI_LIBS)
 bench_empty_SOURCES = bench/empty.c bench/bench.h
-bench_loss_CPPFLAGS = -I$(srcdir)/src/mpi $(MPI_CFLAGS)
+bench_loss_CPPFLAGS = $(includes) $(MPI_CFLAGS)
 bench_loss_LDADD = $(MPI_LIBS)
 bench_loss_SOURCES = bench/loss.c bench/bench.h src/mpi/ulfm.h
 bench_members_CPPFLAGS = $(libruntime_la_CPPFLAGS)

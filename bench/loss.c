@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "bench.h"
-#include "ulfm.h"
+#include "mpi/ulfm.h"
 
 enum { STEPS = 40, LENGTH = 1000 };
 

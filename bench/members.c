@@ -9,8 +9,8 @@
 #include <sys/resource.h>
 
 #include "bench.h"
-#include "control.h"
-#include "options.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/options.h"
 
 enum { MEMBERS_PER_HOST = 4, STEP_COUNT = 1000000 };
 

@@ -1,5 +1,5 @@
 /* background.c - threads of the library; see background.h. */
-#include "background.h"
+#include "base/background.h"
 
 #include <signal.h>
 #include <sys/resource.h>

@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* Nice values. On a busy core LOW gets a tenth of the time, and LEAST a seventieth. Use NORMAL for
  * work that is short or pauses by itself. */

@@ -1,6 +1,6 @@
 /* beat.c - see beat.h. Anybody can send to the launcher's socket, so a datagram is accepted only
  * after every field is checked. */
-#include "beat.h"
+#include "base/beat.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* beat_sender.c - see beat_sender.h. */
-#include "beat_sender.h"
+#include "base/beat_sender.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -5,8 +5,8 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "beat.h"
-#include "error.h"
+#include "base/beat.h"
+#include "base/error.h"
 
 union beat_address {
     struct sockaddr any;

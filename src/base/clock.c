@@ -1,5 +1,5 @@
 /* clock.c - the time, and a sleep; see clock.h. */
-#include "clock.h"
+#include "base/clock.h"
 
 #include <time.h>
 

@@ -1,6 +1,6 @@
 /* error.c - texts for failures: names and messages from the one table of onward.h, and the
  * formatting of a struct error. */
-#include "error.h"
+#include "base/error.h"
 
 #include <ctype.h>
 #include <errno.h>

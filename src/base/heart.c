@@ -1,6 +1,6 @@
 /* heart.c - the thread that sends heartbeats. A lost datagram is not sent again, since the launcher
  * needs only one heartbeat per detection time. */
-#include "heart.h"
+#include "base/heart.h"
 
 #include <errno.h>
 #include <math.h>
@@ -11,9 +11,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "background.h"
-#include "beat_sender.h"
-#include "clock.h"
+#include "base/background.h"
+#include "base/beat_sender.h"
+#include "base/clock.h"
 
 /* A notice is sent several times, because a datagram may be lost and no later one replaces it. */
 enum { NOTICE_COPIES = 3 };

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "beat.h"
-#include "error.h"
+#include "base/beat.h"
+#include "base/error.h"
 
 /* Only the main thread writes these fields. They are read one by one, so a heartbeat may mix old
  * and new values. */

@@ -1,5 +1,5 @@
 /* inject.c - parses the grammar of inject.h, one fault at a time, on a bounded copy of each. */
-#include "inject.h"
+#include "base/inject.h"
 
 #include <errno.h>
 #include <stdbool.h>

@@ -14,7 +14,7 @@
 
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum inject_kind { INJECT_KILL = 1, INJECT_STOP, INJECT_FLIP };
 enum inject_target {

@@ -1,5 +1,5 @@
 /* memory.c - reads /proc/meminfo, and the limits of the control groups that hold this process. */
-#include "memory.h"
+#include "base/memory.h"
 
 #include <inttypes.h>
 #include <limits.h>

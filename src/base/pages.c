@@ -1,5 +1,5 @@
 /* pages.c - see pages.h. */
-#include "pages.h"
+#include "base/pages.h"
 
 #include <stdlib.h>
 #include <string.h>

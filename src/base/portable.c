@@ -1,6 +1,6 @@
 /* portable.c - see portable.h. */
 #define _GNU_SOURCE
-#include "portable.h"
+#include "base/portable.h"
 
 #include <signal.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* process.c - see process.h. */
 #define _GNU_SOURCE
-#include "process.h"
+#include "base/process.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* spawned.c - the environment file has lines of NAME=VALUE. A value with a line break is left out,
  * since it is usually a shell function. */
-#include "spawned.h"
+#include "base/spawned.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "match.h"
+#include "base/match.h"
 
 extern char **environ;
 

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "error.h"
+#include "base/error.h"
 
 #define SPAWNED_VARIABLE "ONWARD_SPAWNED"
 

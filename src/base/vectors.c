@@ -1,5 +1,5 @@
 /* vectors.c - see vectors.h. */
-#include "vectors.h"
+#include "base/vectors.h"
 
 /* gcc vectorizes these loops at -O2 only when it is told to. */
 WIDE_VECTORS static void add_doubles(double *sum, const double *left, const double *right,

@@ -2,7 +2,7 @@
  *
  * Each type of event has a handler, which validates the event before it changes the state.
  * Afterwards settle() checks, in this order, whether the end, a checkpoint or a spawn is due. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * A join, a drain and a crash take the same path: change_begin, the members' reports, the decision
  * (controller_decide.c), and EVENT_OPENED. An event between the decision and EVENT_OPENED causes
  * another change afterwards. If the pass fails, the next decision covers that event instead. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 static void forget_epoch_work(struct controller *state)
 {

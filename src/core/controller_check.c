@@ -2,9 +2,9 @@
  *
  * Tests and the simulator run the check after each event. controller_load runs it on bytes from
  * another process, so it must be safe for arbitrary field values. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
-#include "lineup.h"
+#include "core/lineup.h"
 
 typedef const char *check(const struct controller *state);
 

@@ -6,7 +6,7 @@
  *
  * With checkpoints every N steps, the next one is ordered as soon as the previous one ends. That
  * order is withdrawn if another checkpoint becomes due earlier. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 #include <assert.h>
 

@@ -2,7 +2,7 @@
  *
  * change_gathered gives up, orders a spawn, or opens an epoch. An opening names the workers and the
  * state that they resume from. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
  *
  * A task stops on request, or shortly before the job's time limit. It first makes a few attempts at
  * a checkpoint that is no older than the request. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 static const int64_t end_reserve_us = 10000000; /* time to shut down after the checkpoint */
 

@@ -2,7 +2,7 @@
  *
  * A request is judged before it changes anything. Changes of the lineup are refused once the task
  * is finishing or stopping, since they would only delay the end. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 static void request_checkpoint(struct controller_plain *plain)
 {

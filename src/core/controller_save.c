@@ -3,7 +3,7 @@
  * The bytes are a header, struct controller_plain, the members, and the lineup's member IDs.
  * Structs are copied as they lie in memory, since both sides run the same build. Loading checks the
  * exact size, that each bool is 0 or 1, and all invariants. */
-#include "controller_state.h"
+#include "core/controller_state.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,11 +5,11 @@
 #ifndef CORE_CONTROLLER_STATE_H
 #define CORE_CONTROLLER_STATE_H
 
-#include "controller.h"
-#include "interval.h"
-#include "policy.h"
-#include "restore.h"
-#include "roster.h"
+#include "core/controller.h"
+#include "core/interval.h"
+#include "core/policy.h"
+#include "core/restore.h"
+#include "core/roster.h"
 
 enum {
     /* After this many failed checkpoints in a row, requests, stops and the finish no longer wait

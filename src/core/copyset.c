@@ -1,5 +1,5 @@
 /* copyset.c - which state can be put together from copies of shards; see copyset.h. */
-#include "copyset.h"
+#include "core/copyset.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* halt.c - see halt.h. */
-#include "halt.h"
+#include "core/halt.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* interval.c - see interval.h. Only integers are used, so that every machine decides the same. */
-#include "interval.h"
+#include "core/interval.h"
 
 static const int64_t second_us = 1000000;
 static const int64_t day_us = 86400 * (int64_t)1000000;

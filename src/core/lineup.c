@@ -2,7 +2,7 @@
  *
  * n subtasks over `size` workers: every worker gets n / size, and the first n % size workers one
  * more. Both directions are closed formulas, so nothing has to be stored or sent. */
-#include "lineup.h"
+#include "core/lineup.h"
 
 #include <assert.h>
 

@@ -1,10 +1,10 @@
 /* place.c - new members go to the host with the most free slots. The first host wins a tie. */
-#include "place.h"
+#include "core/place.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "place_index.h"
+#include "core/place_index.h"
 
 enum { NUMBER_BYTES = 12, MAX_SLOTS = 4096, LEAST_ENTRY_BYTES = 3 };
 

@@ -1,10 +1,10 @@
 /* place_index.c - see place_index.h. The table uses linear probing and never deletes. A search
  * therefore passes only earlier positions on its way to a match. */
-#include "place_index.h"
+#include "core/place_index.h"
 
 #include <string.h>
 
-#include "place.h"
+#include "core/place.h"
 
 static uint32_t first_cell(const char *name)
 {

@@ -1,5 +1,5 @@
 /* policy.c - how many workers an epoch has, and when a lost one is spawned again. */
-#include "policy.h"
+#include "core/policy.h"
 
 static uint32_t min_u32(uint32_t a, uint32_t b)
 {

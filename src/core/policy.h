@@ -2,7 +2,7 @@
 #ifndef CORE_POLICY_H
 #define CORE_POLICY_H
 
-#include "controller.h"
+#include "core/controller.h"
 
 enum { POLICY_MAX_BACKOFF_DOUBLINGS = 6 };
 

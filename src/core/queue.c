@@ -3,7 +3,7 @@
  * A cursor runs over the subtasks that were never given out. Returned subtasks below the cursor are
  * in one of two linked lists: suspects and others. Each slot's subtasks form a doubly linked ring,
  * for removal in O(1). A subtask is in at most one list or ring, so all share the same links. */
-#include "queue.h"
+#include "core/queue.h"
 
 #include <stdlib.h>
 

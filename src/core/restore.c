@@ -1,10 +1,10 @@
 /* restore.c - see restore.h. */
-#include "restore.h"
+#include "core/restore.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "copyset.h"
+#include "core/copyset.h"
 
 int64_t restore_newest(const struct restore_checkpoints *checkpoints)
 {

@@ -6,7 +6,7 @@
 #ifndef CORE_RESTORE_H
 #define CORE_RESTORE_H
 
-#include "roster.h"
+#include "core/roster.h"
 
 /* Committed checkpoints, steps ascending. */
 struct restore_checkpoints {

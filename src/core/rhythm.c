@@ -1,5 +1,5 @@
 /* rhythm.c - see rhythm.h. */
-#include "rhythm.h"
+#include "core/rhythm.h"
 
 #include <stdlib.h>
 #include <string.h>

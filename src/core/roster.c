@@ -1,7 +1,7 @@
 /* roster.c - all registered members, in the order of registration.
  *
  * An array of pointers, ascending by ID: a loss moves pointers and never the members. */
-#include "roster.h"
+#include "core/roster.h"
 
 #include <stdlib.h>
 #include <string.h>

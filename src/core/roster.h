@@ -5,7 +5,7 @@
 #ifndef CORE_ROSTER_H
 #define CORE_ROSTER_H
 
-#include "controller.h"
+#include "core/controller.h"
 
 /* A member's public record (`shown`), with the controller's private flags (0 or 1). */
 struct roster_member {

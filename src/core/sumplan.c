@@ -1,5 +1,5 @@
 /* sumplan.c - see sumplan.h. Every worker computes the same plan, so no part of it is sent. */
-#include "sumplan.h"
+#include "core/sumplan.h"
 
 /* Slices are cut at whole cache lines, at least SLICE_BYTES apart: latency dominates the cost of a
  * smaller message. A short vector therefore has fewer slices than there are workers. */

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lineup.h"
+#include "core/lineup.h"
 
 /* The most rounds of a sum. Each level of the tree at least halves a group (rounding up), so 32
  * levels are enough for any uint32_t number of workers. */

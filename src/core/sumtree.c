@@ -3,7 +3,7 @@
  * A node with an empty right half has the same range and sum as its left child. The highest node of
  * such a chain is the canonical one. Siblings thus meet on the stack at the same level, even at the
  * ragged right edge of the tree. */
-#include "sumtree.h"
+#include "core/sumtree.h"
 
 #include <assert.h>
 

@@ -1,9 +1,9 @@
 /* verdict.c - see verdict.h. */
-#include "verdict.h"
+#include "core/verdict.h"
 
 #include <stddef.h>
 
-#include "lineup.h"
+#include "core/lineup.h"
 
 /* A difference in a doubled step is judged after four passes. By then each of the two lineups has
  * run with two orders of the workers. */

@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "halt.h"
-#include "keeper.h"
+#include "core/halt.h"
+#include "farm/keeper.h"
 #include "onward.h"
 
 enum {

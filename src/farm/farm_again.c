@@ -2,7 +2,7 @@
  *
  * Outputs that were joined in order are first split into one file per command, because the task
  * joins them again at its end. */
-#include "farm_again.h"
+#include "farm/farm_again.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,12 +11,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "commands.h"
-#include "farm_print.h"
-#include "file.h"
-#include "journal_again.h"
-#include "journal_tally.h"
-#include "say.h"
+#include "farm/commands/commands.h"
+#include "farm/journal/farm_print.h"
+#include "farm/journal/journal_again.h"
+#include "farm/journal/journal_tally.h"
+#include "launch/base/say.h"
+#include "store/io/file.h"
 
 enum { PIECE_BYTES = 1 << 18 };
 

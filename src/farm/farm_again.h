@@ -2,8 +2,8 @@
 #ifndef FARM_FARM_AGAIN_H
 #define FARM_FARM_AGAIN_H
 
-#include "error.h"
-#include "rundir.h"
+#include "base/error.h"
+#include "store/rundir/rundir.h"
 
 /* This `prepare` hook reopens the failed commands in the run directory. The task's owner calls it
  * before starting any member. Nothing changes if no command failed. After a kill at any instant,

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "commands.h"
-#include "farm.h"
-#include "farm_command.h"
-#include "file.h"
-#include "match.h"
+#include "base/match.h"
+#include "farm/commands/commands.h"
+#include "farm/farm.h"
+#include "farm/farm_command.h"
+#include "store/io/file.h"
 
 enum { MAX_WORDS = 1024, NUMBER_BYTES = 48, RUN_BYTES = 4000 };
 

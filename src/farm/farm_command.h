@@ -2,7 +2,7 @@
 #ifndef FARM_FARM_COMMAND_H
 #define FARM_FARM_COMMAND_H
 
-#include "keeper.h"
+#include "farm/keeper.h"
 
 struct farm_commands;
 struct farm_commands *farm_commands_create(char *shell);

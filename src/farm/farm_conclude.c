@@ -1,18 +1,18 @@
 /* farm_conclude.c - starts a farm, prints what is left of its outputs when it has ended, and says
  * what failed. */
-#include "farm_conclude.h"
+#include "farm/farm_conclude.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "clock.h"
-#include "event.h"
-#include "farm_again.h"
-#include "farm_stream.h"
-#include "run_file.h"
-#include "say.h"
-#include "start.h"
+#include "base/clock.h"
+#include "farm/farm_again.h"
+#include "farm/farm_stream.h"
+#include "launch/base/say.h"
+#include "launch/supervise/start.h"
+#include "launch/view/event.h"
+#include "store/rundir/run_file.h"
 
 enum { EXIT_FAILED = 1 };
 

@@ -2,8 +2,8 @@
 #ifndef FARM_FARM_CONCLUDE_H
 #define FARM_FARM_CONCLUDE_H
 
-#include "launch_options.h"
-#include "rundir.h"
+#include "launch/options/launch_options.h"
+#include "store/rundir/rundir.h"
 
 /* Runs start_task for a farm, and prints the outputs. Returns the exit status, which is 1 if any
  * subtask failed. */

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "commands.h"
-#include "farm_control.h"
-#include "file.h"
-#include "member.h"
-#include "rundir.h"
+#include "base/clock.h"
+#include "farm/commands/commands.h"
+#include "farm/farm_control.h"
+#include "farm/member.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
 
 enum { SYNC_MS = 300, ROOM_S = 300 };
 

@@ -2,10 +2,10 @@
 #ifndef FARM_FARM_CONTROL_H
 #define FARM_FARM_CONTROL_H
 
-#include "farm.h"
-#include "journal.h"
-#include "journal_row.h"
-#include "queue.h"
+#include "core/queue.h"
+#include "farm/farm.h"
+#include "farm/journal/journal.h"
+#include "farm/journal/journal_row.h"
 
 enum { FARM_TEXT_BYTES = 256 };
 

@@ -1,13 +1,13 @@
 /* farm_foreign.c - see farm_foreign.h. */
-#include "farm_foreign.h"
+#include "farm/farm_foreign.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "option_list.h"
-#include "options.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
 
 /* A row without `ours` and `advice` asks for what onward does anyway. */
 static const struct foreign {

@@ -2,11 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "commands.h"
-#include "farm_result.h"
-#include "file.h"
+#include "farm/commands/commands.h"
+#include "farm/farm_result.h"
 #include "onward.h"
-#include "result.h"
+#include "store/data/result.h"
+#include "store/io/file.h"
 
 /* Above this total size, result.h5 omits the text of the commands. */
 static const uint64_t max_command_bytes = 1ull << 30;

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "farm_control.h"
-#include "member.h"
+#include "farm/farm_control.h"
+#include "farm/member.h"
 
 static uint32_t number_host(struct farm_control *control, const char *name)
 {

@@ -1,5 +1,5 @@
 /* farm_options.c - see farm_options.h. */
-#include "farm_options.h"
+#include "farm/farm_options.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -9,14 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "farm_foreign.h"
-#include "farm_log.h"
-#include "farm_script.h"
-#include "find.h"
-#include "halt.h"
-#include "launch_arguments.h"
-#include "option_list.h"
-#include "options.h"
+#include "core/halt.h"
+#include "farm/farm_foreign.h"
+#include "farm/farm_script.h"
+#include "farm/journal/farm_log.h"
+#include "launch/base/find.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/options/launch_arguments.h"
 
 enum {
     KEY_RETRIES = 1024,

@@ -5,10 +5,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "farm_input.h"
-#include "farm_template.h"
-#include "launch_options.h"
-#include "options.h"
+#include "farm/commands/farm_input.h"
+#include "farm/commands/farm_template.h"
+#include "launch/base/options.h"
+#include "launch/options/launch_options.h"
 
 struct farm_options {
     struct launch_options launch;

@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "commands.h"
-#include "farm.h"
-#include "farm_result.h"
-#include "file.h"
-#include "journal.h"
-#include "run_file.h"
+#include "farm/commands/commands.h"
+#include "farm/farm.h"
+#include "farm/farm_result.h"
+#include "farm/journal/journal.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
 enum { COPY_BYTES = 1 << 20, ROWS_AT_ONCE = 1024 };
 

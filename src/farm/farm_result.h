@@ -4,9 +4,9 @@
 
 #include <stdint.h>
 
-#include "error.h"
-#include "farm.h"
-#include "journal_row.h"
+#include "base/error.h"
+#include "farm/farm.h"
+#include "farm/journal/journal_row.h"
 
 enum farm_state { FARM_DONE = 1, FARM_FAILED, FARM_SET_ASIDE };
 

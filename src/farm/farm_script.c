@@ -1,12 +1,12 @@
 /* farm_script.c - see farm_script.h. */
-#include "farm_script.h"
+#include "farm/farm_script.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "say.h"
+#include "launch/base/say.h"
 
 enum { EXAMINED_BYTES = 65536 };
 

@@ -1,9 +1,9 @@
 /* farm_stream.c - see farm_stream.h. */
-#include "farm_stream.h"
+#include "farm/farm_stream.h"
 
-#include "halt.h"
-#include "rundir_request.h"
-#include "say.h"
+#include "core/halt.h"
+#include "launch/base/say.h"
+#include "store/rundir/rundir_request.h"
 
 enum { MOST_BYTES = 1 << 24, NOT_FOUND = 127 /* a shell's exit status for an unknown command */ };
 

@@ -5,11 +5,11 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#include "display.h"
-#include "farm_log.h"
-#include "farm_print.h"
-#include "launch_options.h"
-#include "rundir.h"
+#include "farm/journal/farm_log.h"
+#include "farm/journal/farm_print.h"
+#include "launch/options/launch_options.h"
+#include "launch/view/display.h"
+#include "store/rundir/rundir.h"
 
 struct farm_stream {
     const struct launch_options *options;

@@ -8,12 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "farm.h"
-#include "farm_result.h"
-#include "farm_worker.h"
-#include "member.h"
-#include "rundir.h"
+#include "base/clock.h"
+#include "farm/farm.h"
+#include "farm/farm_result.h"
+#include "farm/farm_worker.h"
+#include "farm/member.h"
+#include "store/rundir/rundir.h"
 
 enum {
     REPORT_NS = 5000000,     /* the least time between a busy worker's reports */

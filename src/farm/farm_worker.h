@@ -2,7 +2,7 @@
 #ifndef FARM_FARM_WORKER_H
 #define FARM_FARM_WORKER_H
 
-#include "farm.h"
+#include "farm/farm.h"
 
 struct farm_worker;
 struct farm_worker *farm_worker_create(struct keeper *keeper);

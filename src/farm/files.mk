@@ -1,6 +1,6 @@
 # onward-farm: commands, run by workers; include/onward.h, and the core's queue and store's files. All
 # but main() is a library, which the tests link.
-libfarm_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) $(launch_includes) \
+libfarm_la_CPPFLAGS = -D_GNU_SOURCE $(includes) \
 	$(MPI_CFLAGS) $(JANSSON_CFLAGS)
 libfarm_la_SOURCES = \
 	src/farm/farm.h \

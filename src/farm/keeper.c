@@ -1,5 +1,5 @@
 /* keeper.c - the worker's side of the keeper; see keeper.h. */
-#include "keeper.h"
+#include "farm/keeper.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "keeper_internal.h"
+#include "farm/keeper_internal.h"
 
 enum { LEAVE_MS = 3000, SOCKET_BYTES = 1 << 20 };
 

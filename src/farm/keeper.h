@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum {
     KEEPER_MAX_ORDERS = 1024, /* the most unfinished orders */

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "keeper.h"
-#include "match.h"
+#include "base/match.h"
+#include "farm/keeper.h"
 
 /* MPI's variables are removed, or an MPI program among the commands would act as the worker. Of
  * onward's variables, only those that identify the task's processes stay. */

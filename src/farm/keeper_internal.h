@@ -4,7 +4,7 @@
 
 #include <time.h>
 
-#include "keeper.h"
+#include "farm/keeper.h"
 
 enum keeper_message { KEEPER_SETUP = 1, KEEPER_ORDERS, KEEPER_DROP, KEEPER_END_ALL, KEEPER_STOP };
 

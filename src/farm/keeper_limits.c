@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "keeper_internal.h"
-#include "memory.h"
+#include "base/memory.h"
+#include "farm/keeper_internal.h"
 
 /* Counts the runnable processes, excluding the caller. */
 static double running_processes(void)

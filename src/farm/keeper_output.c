@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "keeper_internal.h"
-#include "keeper_output.h"
+#include "farm/keeper_internal.h"
+#include "farm/keeper_output.h"
 
 enum { PIECE_BYTES = 1 << 18 };
 

@@ -2,7 +2,7 @@
 #ifndef FARM_KEEPER_OUTPUT_H
 #define FARM_KEEPER_OUTPUT_H
 
-#include "keeper.h"
+#include "farm/keeper.h"
 
 struct keeper_output;
 struct keeper_output *keeper_output_create(void); /* NULL: out of memory */

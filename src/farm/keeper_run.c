@@ -6,9 +6,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "keeper_internal.h"
-#include "keeper_output.h"
-#include "keeper_spawn.h"
+#include "farm/keeper_internal.h"
+#include "farm/keeper_output.h"
+#include "farm/keeper_spawn.h"
 
 static const double kill_limit_s = 10;
 

@@ -11,10 +11,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "keeper_internal.h"
-#include "keeper_output.h"
-#include "keeper_spawn.h"
-#include "portable.h"
+#include "base/portable.h"
+#include "farm/keeper_internal.h"
+#include "farm/keeper_output.h"
+#include "farm/keeper_spawn.h"
 
 static const double kill_limit_s = 10;
 

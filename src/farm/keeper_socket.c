@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "keeper_internal.h"
-#include "keeper_output.h"
+#include "farm/keeper_internal.h"
+#include "farm/keeper_output.h"
 
 int64_t keeper_clock_us(clockid_t clock)
 {

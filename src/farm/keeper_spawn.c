@@ -12,9 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "keeper_spawn.h"
-#include "processes.h"
+#include "base/clock.h"
+#include "farm/keeper_spawn.h"
+#include "launch/base/processes.h"
 
 enum { LOOK_NS = 2000000 };
 

@@ -4,7 +4,7 @@
 
 #include <sys/types.h>
 
-#include "keeper.h"
+#include "farm/keeper.h"
 
 /* Starts the command in its own process group. Returns its process ID, or -1 with
  * an errno in *problem. */

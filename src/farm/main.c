@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "commands.h"
-#include "farm.h"
-#include "farm_command.h"
-#include "farm_worker.h"
-#include "member.h"
-#include "rundir.h"
+#include "farm/commands/commands.h"
+#include "farm/farm.h"
+#include "farm/farm_command.h"
+#include "farm/farm_worker.h"
+#include "farm/member.h"
+#include "store/rundir/rundir.h"
 
 enum {
     KEY_RETRIES = 256,

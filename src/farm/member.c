@@ -1,10 +1,10 @@
 /* member.c - see member.h. */
-#include "member.h"
+#include "farm/member.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "told.h"
+#include "base/told.h"
 
 static int open_and_work(const struct member_program *program, struct member *member,
                          const struct onward_options *options)

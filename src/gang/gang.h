@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "keeper.h"
+#include "farm/keeper.h"
 #include "onward.h"
 
 enum {

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "gang.h"
-#include "gang_command.h"
+#include "gang/gang.h"
+#include "gang/gang_command.h"
 
 enum { VARIABLES = 18, RUN_BYTES = 4000, VARIABLE_BYTES = RUN_BYTES + 64 };
 

@@ -2,7 +2,7 @@
 #ifndef GANG_GANG_COMMAND_H
 #define GANG_GANG_COMMAND_H
 
-#include "gang.h"
+#include "gang/gang.h"
 
 struct gang_command;
 struct gang_command *gang_command_create(const struct gang_settings *settings, const char *task);

@@ -1,11 +1,11 @@
 /* gang_conclude.c - see gang_conclude.h. The controller records the failed rank in gang.json. */
-#include "gang_conclude.h"
+#include "gang/gang_conclude.h"
 
 #include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
 
-#include "say.h"
+#include "launch/base/say.h"
 
 int gang_conclude(const struct launch_options *options, const struct task_record *record,
                   int exit_code)

@@ -2,8 +2,8 @@
 #ifndef GANG_GANG_CONCLUDE_H
 #define GANG_GANG_CONCLUDE_H
 
-#include "launch_options.h"
-#include "rundir.h"
+#include "launch/options/launch_options.h"
+#include "store/rundir/rundir.h"
 
 /* If a failed rank ended the task, returns that rank's exit status. Otherwise returns exit_code,
  * the result of start_task. */

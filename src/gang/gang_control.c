@@ -8,12 +8,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "clock.h"
-#include "gang.h"
-#include "member.h"
-#include "place.h"
-#include "run_file.h"
-#include "rundir.h"
+#include "base/clock.h"
+#include "core/place.h"
+#include "farm/member.h"
+#include "gang/gang.h"
+#include "store/rundir/run_file.h"
+#include "store/rundir/rundir.h"
 
 enum { SAY_NS = 100000000, PATH_BYTES = 4096 };
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "gang_tee.h"
+#include "gang/gang_tee.h"
 
 enum { LINE_BYTES = 8192, MAX_LINES = 256 };
 

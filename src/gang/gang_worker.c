@@ -7,11 +7,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "gang.h"
-#include "gang_command.h"
-#include "gang_tee.h"
-#include "member.h"
+#include "base/clock.h"
+#include "farm/member.h"
+#include "gang/gang.h"
+#include "gang/gang_command.h"
+#include "gang/gang_tee.h"
 
 /* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };

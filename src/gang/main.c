@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "gang.h"
-#include "gang_command.h"
-#include "member.h"
-#include "rundir.h"
+#include "farm/member.h"
+#include "gang/gang.h"
+#include "gang/gang_command.h"
+#include "store/rundir/rundir.h"
 
 enum { KEY_PER_WORKER = 256, KEY_RESTARTS, KEY_GRACE, KEY_TEE, SUBTASKS = GANG_MAX_MEMBERS };
 

@@ -1,5 +1,5 @@
 # onward: the command; core, store, base, never MPI.
-liblaunch_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(all_includes) $(launch_includes) $(store_cflags) \
+liblaunch_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags) \
 	-DONWARD_BINDIR='"$(bindir)"' -DONWARD_LIBEXECDIR='"$(libexecdir)"' -DONWARD_DATADIR='"$(pkgdatadir)"' \
 	-DONWARD_MANDIR='"$(mandir)"' -DONWARD_MPIRUN='"$(MPIRUN)"'
 liblaunch_la_LIBADD = libimport.la -lm
@@ -25,7 +25,7 @@ onward_host_LDADD = $(onward_LDADD)
 onward_host_SOURCES = src/launch/verbs/host_main.c
 # onward-rank: the parent of the program of one rank. It is started once a rank, so it links no more than
 # it needs.
-onward_rank_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(all_includes) $(launch_includes) $(JANSSON_CFLAGS)
+onward_rank_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(JANSSON_CFLAGS)
 onward_rank_LDADD = libbase.la $(JANSSON_LIBS)
 onward_rank_SOURCES = \
 	src/launch/base/child.c \

@@ -1,5 +1,5 @@
 # src/mpi: the only user of MPI.
-libonwardmpi_la_CPPFLAGS = $(all_includes) -I$(srcdir)/src/mpi $(MPI_CFLAGS)
+libonwardmpi_la_CPPFLAGS = $(includes) $(MPI_CFLAGS)
 libonwardmpi_la_LIBADD = $(MPI_LIBS)
 libonwardmpi_la_SOURCES = \
 	src/mpi/outbox.c \

@@ -1,11 +1,11 @@
 /* grid.c - see grid.h. Calls of BLACS and ScaLAPACK are made under a guard (grid_guard.h). */
-#include "grid.h"
+#include "mpi/grid.h"
 
 #include <limits.h>
 #include <stdlib.h>
 
-#include "grid_guard.h"
-#include "ulfm.h"
+#include "mpi/grid_guard.h"
+#include "mpi/ulfm.h"
 
 int Csys2blacs_handle(MPI_Comm comm);
 void Cblacs_gridinit(int *context, const char *order, int rows, int columns);

@@ -8,15 +8,15 @@
  * for every living worker, even one that has already entered the epoch change.
  *
  * A new communicator is used only if all workers created it, because Open MPI crashes otherwise. */
-#include "grid_guard.h"
+#include "mpi/grid_guard.h"
 
 #include <limits.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "grid.h"
-#include "ulfm.h"
+#include "mpi/grid.h"
+#include "mpi/ulfm.h"
 
 enum { MOST_SENDS = 64, MOST_COMMS = 32 };
 

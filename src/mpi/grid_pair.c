@@ -1,7 +1,7 @@
 /* grid_pair.c - see grid_pair.h. A claim is an empty message, which Open MPI sends eagerly. */
-#include "grid_pair.h"
+#include "mpi/grid_pair.h"
 
-#include "error.h"
+#include "base/error.h"
 
 /* A probe that finds nothing lets MPI take in new messages. Only the next probe sees them. */
 enum { CLAIM_TAG = 1, EMPTY_PROBES = 2 };

@@ -1,6 +1,6 @@
 /* outbox.c - see outbox.h. MPI may read the bytes of an open request at any time, so the bytes of a
  * message that is given up are never freed. */
-#include "outbox.h"
+#include "mpi/outbox.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -17,8 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "heart.h"
-#include "ulfm.h"
+#include "base/heart.h"
+#include "mpi/ulfm.h"
 
 static double now_s(void)
 {

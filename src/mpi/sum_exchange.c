@@ -3,17 +3,17 @@
  * Vectors live in a pool, as many as the tree is deep, 64-byte aligned. A contribution is built in
  * the vector above the top of the stack, so adding it costs nothing but the folds that it closes.
  */
-#include "sum_exchange.h"
+#include "mpi/sum_exchange.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
+#include "base/vectors.h"
+#include "core/sumtree.h"
+#include "mpi/sum_rounds.h"
 #include "onward.h"
-#include "pages.h"
-#include "sum_rounds.h"
-#include "sumtree.h"
-#include "vectors.h"
 
 /* Up to RADIX workers exchange their slices in a single round. */
 enum { ALIGNMENT_BYTES = 64, PIECE_LENGTH = 1024, RADIX = 8 };

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "sum_messages.h"
+#include "mpi/sum_messages.h"
 
 struct sum;
 

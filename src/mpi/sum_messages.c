@@ -1,10 +1,10 @@
 /* sum_messages.c - see sum_messages.h. */
-#include "sum_messages.h"
+#include "mpi/sum_messages.h"
 
 #include <stdlib.h>
 #include <time.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "onward.h"
 
 enum { SETTLE_LIMIT_S = 5, TESTS_PER_LOOK = 16, FIRST_CAPACITY = 64, MAX_MESSAGE_BYTES = 1 << 30 };

@@ -2,13 +2,13 @@
  *
  * On the way up the tree of groups a worker's slice gets shorter and covers more subtasks. At the
  * top it is a slice of the total. On the way down the same pairs of workers exchange the total. */
-#include "sum_rounds.h"
+#include "mpi/sum_rounds.h"
 
 #include <string.h>
 
+#include "base/vectors.h"
+#include "core/sumtree.h"
 #include "onward.h"
-#include "sumtree.h"
-#include "vectors.h"
 
 /* One worker's view of a sum that is under way. */
 struct rounds {

@@ -3,8 +3,8 @@
 #ifndef MPI_SUM_ROUNDS_H
 #define MPI_SUM_ROUNDS_H
 
-#include "sum_messages.h"
-#include "sumplan.h"
+#include "core/sumplan.h"
+#include "mpi/sum_messages.h"
 
 /* How much memory this worker needs for the slices that it receives. */
 size_t sum_rounds_scratch_bytes(const struct sumplan *plan, uint32_t rank);

@@ -1,6 +1,6 @@
 /* transport.c - the control and team communicators, their error handler, messages, and the MPI
  * calls of an epoch change. See transport.h for an overview. */
-#include "transport.h"
+#include "mpi/transport.h"
 
 #include <assert.h>
 #include <limits.h>
@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "transport_internal.h"
-#include "ulfm.h"
+#include "mpi/transport_internal.h"
+#include "mpi/ulfm.h"
 
 enum { MOVE_CHUNK_BYTES = 16 * 1024 * 1024, ORDERS_PER_MEMBER = 8 };
 

@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum {
     TRANSPORT_MAX_MESSAGE_BYTES = 64 * 1024,

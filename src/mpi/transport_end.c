@@ -2,7 +2,7 @@
  * controller breaks a deadlock. */
 #include <stddef.h>
 
-#include "transport_internal.h"
+#include "mpi/transport_internal.h"
 
 static struct {
     void (*call)(void *context);

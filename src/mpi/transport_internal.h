@@ -2,8 +2,8 @@
 #ifndef MPI_TRANSPORT_INTERNAL_H
 #define MPI_TRANSPORT_INTERNAL_H
 
-#include "outbox.h"
-#include "transport.h"
+#include "mpi/outbox.h"
+#include "mpi/transport.h"
 
 enum { CONTROL_TAG = 1, STATE_TAG, CALL_OFF_TAG };
 enum bridge_tag { /* message tags on the bridge */

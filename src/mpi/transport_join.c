@@ -25,8 +25,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "transport_internal.h"
-#include "ulfm.h"
+#include "mpi/transport_internal.h"
+#include "mpi/ulfm.h"
 
 enum { LINGER_TURNS = 200, TURN_NS = 1000000 };
 static const double word_limit_s = 4; /* below the time after which members kill themselves */

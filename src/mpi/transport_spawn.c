@@ -14,8 +14,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "transport_internal.h"
-#include "ulfm.h"
+#include "mpi/transport_internal.h"
+#include "mpi/ulfm.h"
 
 enum { PAUSE_NS = 1000000 };
 

@@ -4,8 +4,8 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "transport.h"
-#include "transport_internal.h"
+#include "mpi/transport.h"
+#include "mpi/transport_internal.h"
 
 enum { PUT_CHUNK_BYTES = 16 * 1024 * 1024 };
 

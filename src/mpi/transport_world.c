@@ -2,7 +2,7 @@
  * probe would miss the messages of collective calls. */
 #include <stdlib.h>
 
-#include "transport_internal.h"
+#include "mpi/transport_internal.h"
 
 /* This Open MPI variable holds one count per rank. If an MPI names it differently, no rank is found
  * waiting. */

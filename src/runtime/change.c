@@ -12,19 +12,19 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "change.h"
-#include "change_pass.h"
-#include "fault.h"
-#include "leave.h"
-#include "marks.h"
-#include "options.h"
-#include "refusals.h"
-#include "shards.h"
-#include "state.h"
-#include "traces.h"
-#include "verify.h"
-#include "watchdog.h"
-#include "worker.h"
+#include "runtime/change.h"
+#include "runtime/change_pass.h"
+#include "runtime/controller/traces.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/marks.h"
+#include "runtime/member/options.h"
+#include "runtime/member/watchdog.h"
+#include "runtime/state/refusals.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify.h"
+#include "runtime/worker/leave.h"
+#include "runtime/worker/worker.h"
 
 enum { MAX_PASSES = 64, AWAIT_LIMIT_S = 600, JOIN_LIMIT_S = 6 };
 

@@ -2,7 +2,7 @@
 #ifndef RUNTIME_CHANGE_PASS_H
 #define RUNTIME_CHANGE_PASS_H
 
-#include "control.h"
+#include "runtime/controller/control.h"
 
 /* A member's votes in the agreement. A flag stays set only if every member sets it. */
 enum {

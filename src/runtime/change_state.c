@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "change_pass.h"
-#include "shards.h"
-#include "state.h"
+#include "runtime/change_pass.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
 
 static void expose(struct onward *ow, const struct opening *opening)
 {

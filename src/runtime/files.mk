@@ -1,5 +1,5 @@
 # src/runtime: libonward proper, joins the others.
-libruntime_la_CPPFLAGS = $(all_includes) -I$(srcdir)/src/mpi $(runtime_includes) $(MPI_CFLAGS) \
+libruntime_la_CPPFLAGS = $(includes) $(MPI_CFLAGS) \
 	$(JANSSON_CFLAGS) $(XXHASH_CFLAGS) -DONWARD_VERSION='"$(PACKAGE_VERSION)"'
 libruntime_la_SOURCES = \
 	src/runtime/change.c \

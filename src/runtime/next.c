@@ -1,14 +1,14 @@
 /* next.c - onward_next: ends a step, goes through a change of the lineup, waits where there is
  * nothing to do, and begins the next step. */
-#include "change.h"
-#include "control.h"
-#include "copies.h"
-#include "fault.h"
-#include "marks.h"
-#include "refusals.h"
-#include "slots.h"
-#include "verify.h"
-#include "worker.h"
+#include "runtime/change.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/marks.h"
+#include "runtime/state/copies.h"
+#include "runtime/state/refusals.h"
+#include "runtime/state/slots.h"
+#include "runtime/verify/verify.h"
+#include "runtime/worker/worker.h"
 
 /* Pauses between polls. SPARE_NS keeps a spare below 1 % of a core. END_NS is for a worker, which
  * never waits long. */

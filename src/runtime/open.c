@@ -4,17 +4,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control.h"
-#include "fault.h"
-#include "leave.h"
-#include "marks.h"
-#include "options.h"
-#include "refusals.h"
-#include "shards.h"
-#include "state.h"
-#include "verify.h"
-#include "watchdog.h"
-#include "worker.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/marks.h"
+#include "runtime/member/options.h"
+#include "runtime/member/watchdog.h"
+#include "runtime/state/refusals.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify.h"
+#include "runtime/worker/leave.h"
+#include "runtime/worker/worker.h"
 
 enum { NEWS_LIMIT_S = 30 };
 

@@ -3,7 +3,7 @@
  *
  * The current header defines onward_options_init and onward_open inline. The functions here
  * therefore have different C names but keep the old linker names. */
-#include "options.h"
+#include "runtime/member/options.h"
 
 ONWARD_API void
 released_options_init(struct onward_options *options) __asm__("onward_options_init");

@@ -1,5 +1,5 @@
 # src/store: files; the only user of HDF5.
-libstore_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(all_includes) $(store_cflags)
+libstore_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
 libstore_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -Wno-pass-failed
 libstore_la_LIBADD = $(store_libs)
 libstore_la_SOURCES =

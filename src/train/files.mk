@@ -1,9 +1,7 @@
 # onward-train: the built-in trainers; include/onward.h, and store's reader and result writer. All
 # but main() is a library, which the tests link. No contraction: every compiler makes the same bits.
 # clang would warn of loops left scalar where optimization is low, as under the sanitizers.
-train_includes = -I$(srcdir)/src/train/base -I$(srcdir)/src/train/mlp -I$(srcdir)/src/train/ridge \
-	-I$(srcdir)/src/train/predict
-libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(all_includes) $(train_includes) $(MPI_CFLAGS) \
+libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(includes) $(MPI_CFLAGS) \
 	$(BLAS_CFLAGS) $(CYAML_CFLAGS) $(ZLIB_CFLAGS) $(JANSSON_CFLAGS)
 libtrain_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -ffp-contract=off -fno-math-errno -Wno-pass-failed
 libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) $(CYAML_LIBS) -lm
@@ -64,7 +62,7 @@ libtrain_la_SOURCES = \
 	src/train/ridge/blocks.h \
 	src/train/ridge/gram_kernel.c \
 	src/train/ridge/gram_kernel.h
-libridge_la_CPPFLAGS = $(libtrain_la_CPPFLAGS) -I$(srcdir)/src/mpi
+libridge_la_CPPFLAGS = $(libtrain_la_CPPFLAGS)
 libridge_la_CFLAGS = $(libtrain_la_CFLAGS)
 libridge_la_LIBADD = $(SCALAPACK_LIBS) $(BLAS_LIBS) $(MPI_LIBS)
 libridge_la_SOURCES = \

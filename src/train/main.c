@@ -11,12 +11,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "file.h"
-#include "mlp.h"
-#include "ridge.h"
-#include "rundir.h"
-#include "same_data.h"
-#include "told.h"
+#include "base/told.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
+#include "train/base/same_data.h"
+#include "train/mlp/mlp.h"
+#include "train/ridge/ridge.h"
 #ifdef HAVE_CONFIG_H
 #include "config.h"
 #endif

@@ -41,7 +41,7 @@ tests_fuzz_replay_journal_CPPFLAGS = $(store_test_cppflags) -DFUZZ_NAME='"journa
 tests_fuzz_replay_journal_LDADD = libstore.la libcore.la libbase.la
 tests_fuzz_replay_partner_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_partner.c \
 	tests/fuzz/fuzz_scratch.h tests/fuzz/partner_message.h $(fuzzed_runtime_sources)
-tests_fuzz_replay_partner_CPPFLAGS = $(store_test_cppflags) $(runtime_includes) -DFUZZ_NAME='"partner"'
+tests_fuzz_replay_partner_CPPFLAGS = $(store_test_cppflags) -DFUZZ_NAME='"partner"'
 tests_fuzz_replay_partner_LDADD = libstore.la libcore.la libbase.la -lpthread
 tests_fuzz_replay_ranks_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_ranks.c \
 	tests/fuzz/fuzz_scratch.h

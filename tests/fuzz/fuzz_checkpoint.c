@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <xxhash.h>
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 enum { ARRAYS = 2, SIZE = 2, FILE_BYTES = 1 << 16, SEAL_BYTES = 512, SEALED_ANEW = 4 };
 

@@ -4,8 +4,8 @@
 #define TESTS_FUZZ_DATA_H
 
 #include "fuzz_scratch.h"
-#include "import.h"
-#include "reader.h"
+#include "store/data/reader.h"
+#include "store/import/import.h"
 
 static void check_row(struct reader *reader, uint64_t row, float *x)
 {

@@ -4,8 +4,8 @@
  * appended behind it is read again. */
 #include <unistd.h>
 
+#include "farm/journal/journal.h"
 #include "fuzz_scratch.h"
-#include "journal.h"
 
 struct seen {
     uint32_t subtask_count, count;

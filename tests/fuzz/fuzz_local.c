@@ -6,7 +6,7 @@
 
 #include <xxhash.h>
 
-#include "local_internal.h"
+#include "store/copies/local_internal.h"
 
 enum { ARRAYS = 2, STEPS = 3, FILE_BYTES = 1 << 16, EDITED_BYTES = 2 * LOCAL_PAGE_BYTES };
 

@@ -3,8 +3,8 @@
  * two files of one table, at its middle. The rows are refused with one line, or all of them can be
  * read. */
 #include "fuzz_scratch.h"
-#include "import.h"
-#include "reader.h"
+#include "store/data/reader.h"
+#include "store/import/import.h"
 
 enum { FEATURES = 3 };
 

@@ -14,8 +14,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "partner_wire.h"
-#include "summed_file.h"
+#include "runtime/partner/partner_wire.h"
+#include "store/io/summed_file.h"
 
 /* A message is in the socket before anybody reads it: it has to fit there. */
 enum { MESSAGE_BYTES = 1 << 15 };

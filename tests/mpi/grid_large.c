@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "grid.h"
+#include "mpi/grid.h"
 
 enum { LENGTH = 1 << 19, RUNS = (1 << 12) + 1 };
 

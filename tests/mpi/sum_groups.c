@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sum_rounds.h"
-#include "sumtree.h"
+#include "core/sumtree.h"
+#include "mpi/sum_rounds.h"
 
 /* The values differ in magnitude, so that another order of additions gives other bits. */
 static float tree_sum(struct sumtree_node node, uint32_t subtask_count, size_t element)

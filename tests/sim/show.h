@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "controller.h"
+#include "core/controller.h"
 
 /* Names as in transcripts; NULL beyond the last. */
 const char *show_event_name(uint8_t type);

@@ -7,7 +7,7 @@
 #ifndef SIM_WORLD_H
 #define SIM_WORLD_H
 
-#include "controller.h"
+#include "core/controller.h"
 
 /* The bytes of an opening, shared by those who received it. */
 struct blob {

@@ -4,14 +4,14 @@ set -u
 check=$(cd "${srcdir:-.}" && pwd)/scripts/check-layers
 work=$(mktemp -d) && trap 'rm -rf "$work"' EXIT
 cd "$work" || exit 1
-mkdir -p src/base src/core src/launch/view tests/unit bench include examples
+mkdir -p src/base src/core src/launch/hosts tests/unit bench include examples
 touch tests/unit/base.mk bench/files.mk
 echo 'int low;' >src/base/low.h
-echo '#include "low.h"' >src/core/middle.h
-printf '#include "middle.h"\n#include "low.h"\n' >src/launch/view/high.c
-touch src/launch/view/high.h src/core/files.mk
+echo '#include "base/low.h"' >src/core/middle.h
+printf '#include "core/middle.h"\n#include "base/low.h"\n' >src/launch/hosts/high.c
+touch src/launch/hosts/high.h src/core/files.mk
 echo 'src/base/low.h src/base/other.c src/core/middle.h src/core/long.c' >src/base/files.mk
-echo 'src/launch/view/high.c src/launch/view/high.h src/attic/old.c' >src/launch/view/files.mk
+echo 'src/launch/hosts/high.c src/launch/hosts/high.h src/attic/old.c' >src/launch/hosts/files.mk
 echo >Makefile.am
 
 failed=0
@@ -25,10 +25,12 @@ refuses() { # refuses FILE TEXT: the file's only finding, in a line with that te
 }
 
 run || { echo "a tree in order was refused:" && cat found && failed=1; }
-echo '#include "middle.h"' >src/base/other.c
-refuses src/base/other.c 'includes "middle.h" of src/core, which stands above'
-echo '#include "high.h"' >src/base/other.c
-refuses src/base/other.c 'includes "high.h" of src/launch/view'
+echo '#include "core/middle.h"' >src/base/other.c
+refuses src/base/other.c 'includes "core/middle.h", whose room comes after src/base'
+echo '#include "launch/hosts/high.h"' >src/base/other.c
+refuses src/base/other.c 'includes "launch/hosts/high.h", whose room'
+echo '#include "low.h"' >src/base/other.c
+refuses src/base/other.c 'expected its room'
 mkdir src/attic && touch src/attic/old.c
 refuses src/attic/old.c 'none of the rooms'
 seq 500 | sed 's/.*/int x&;/' >src/core/long.c
@@ -39,7 +41,7 @@ refuses src/core/long.c 'struct wide has 26 fields'
 echo 'int x;' >src/core/unlisted.c
 refuses src/core/unlisted.c 'in no files.mk'
 echo src/base/loop.h >>src/base/files.mk
-echo '#include "loop.h"' >src/base/low.h
-echo '#include "low.h"' >src/base/loop.h
+echo '#include "base/loop.h"' >src/base/low.h
+echo '#include "base/low.h"' >src/base/loop.h
 refuses src/base/loop.h 'low.h: include each other in a circle'
 exit $failed

@@ -4,19 +4,19 @@ unit_tests += \
 tests_unit_runtime_partner_test_partner_SOURCES = tests/unit/runtime/partner/test_partner.c tests/unit/store/store_fixture.h \
 	src/runtime/partner/partner.c src/runtime/partner/partner_receive.c src/runtime/partner/partner_send.c \
 	src/runtime/partner/partner_wire.c
-tests_unit_runtime_partner_test_partner_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_runtime_partner_test_partner_CPPFLAGS = $(store_test_cppflags)
 tests_unit_runtime_partner_test_partner_LDADD = $(store_test_ldadd) -lpthread
 tests_unit_runtime_partner_test_partner_wire_SOURCES = tests/unit/runtime/partner/test_partner_wire.c tests/unit/store/store_fixture.h \
 	tests/fuzz/partner_message.h $(fuzzed_runtime_sources)
-tests_unit_runtime_partner_test_partner_wire_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_runtime_partner_test_partner_wire_CPPFLAGS = $(store_test_cppflags)
 tests_unit_runtime_partner_test_partner_wire_LDADD = $(store_test_ldadd) -lpthread
 unit_tests += tests/unit/runtime/verify/test_verify_host
 tests_unit_runtime_verify_test_verify_host_SOURCES = tests/unit/runtime/verify/test_verify_host.c src/runtime/verify/verify_host.c
-tests_unit_runtime_verify_test_verify_host_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_runtime_verify_test_verify_host_CPPFLAGS = $(store_test_cppflags)
 tests_unit_runtime_verify_test_verify_host_LDADD = $(store_test_ldadd)
 unit_tests += tests/unit/runtime/member/test_bell tests/unit/mpi/test_outbox
 tests_unit_runtime_member_test_bell_SOURCES = tests/unit/runtime/member/test_bell.c src/runtime/member/bell.c
-tests_unit_runtime_member_test_bell_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_runtime_member_test_bell_CPPFLAGS = $(store_test_cppflags)
 tests_unit_runtime_member_test_bell_LDADD = $(store_test_ldadd)
 tests_unit_mpi_test_outbox_SOURCES = tests/unit/mpi/test_outbox.c src/mpi/outbox.c
 tests_unit_mpi_test_outbox_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS) $(unit_cflags)

@@ -55,11 +55,11 @@ tests_unit_store_checkpoint_test_copy_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_copy_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_crash_SOURCES = tests/unit/store/checkpoint/test_crash.c tests/unit/store/checkpoint/crash_fixture.h \
 	src/runtime/state/saving.c
-tests_unit_store_checkpoint_test_crash_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_store_checkpoint_test_crash_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_crash_LDADD = $(store_test_ldadd) -lpthread
 tests_unit_store_checkpoint_test_crash_slabs_SOURCES = tests/unit/store/checkpoint/test_crash_slabs.c tests/unit/store/checkpoint/crash_fixture.h \
 	tests/unit/store/slab_fixture.h src/runtime/state/saving.c
-tests_unit_store_checkpoint_test_crash_slabs_CPPFLAGS = $(store_test_cppflags) $(runtime_includes)
+tests_unit_store_checkpoint_test_crash_slabs_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_crash_slabs_LDADD = $(store_test_ldadd) -lpthread
 tests_unit_store_checkpoint_test_damage_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_damage_LDADD = $(store_test_ldadd)

@@ -1,5 +1,5 @@
 /* commands.c - writes and reads a farm's commands; see commands.h. */
-#include "commands.h"
+#include "farm/commands/commands.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
+#include "store/io/file.h"
 
 enum {
     HEAD_BYTES = 29, /* the length of the first line */

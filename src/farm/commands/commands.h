@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum { COMMANDS_MAX_BYTES = 131071 }; /* includes the NUL; the limit of execve(2) */
 

@@ -1,12 +1,12 @@
 /* farm_input.c - reads files row by row, or combines groups of values; see farm_input.h. */
-#include "farm_input.h"
+#include "farm/commands/farm_input.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "farm_reader.h"
-#include "farm_rows.h"
-#include "grow.h"
+#include "base/grow.h"
+#include "farm/commands/farm_reader.h"
+#include "farm/commands/farm_rows.h"
 
 enum { MAX_GROUPS = 64 };
 

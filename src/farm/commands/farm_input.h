@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "commands.h"
-#include "error.h"
+#include "base/error.h"
+#include "farm/commands/commands.h"
 
 struct farm_input {
     const char *template;       /* NULL: the lines or values are the commands */

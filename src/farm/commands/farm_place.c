@@ -1,5 +1,5 @@
 /* farm_place.c - parses placeholders and takes paths apart, both as GNU parallel does. */
-#include "farm_place.h"
+#include "farm/commands/farm_place.h"
 
 #include <ctype.h>
 #include <stdbool.h>

@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum farm_place_kind { PLACE_LITERAL, PLACE_ALL, PLACE_NUMBER, PLACE_SLOT, PLACE_COLUMN };
 

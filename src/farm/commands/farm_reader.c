@@ -1,5 +1,5 @@
 /* farm_reader.c - reads lines and rows; see farm_reader.h. */
-#include "farm_reader.h"
+#include "farm/commands/farm_reader.h"
 
 #include <errno.h>
 #include <stdbool.h>
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "farm_template.h"
+#include "farm/commands/farm_template.h"
 
 enum { MAX_COLUMNS = 4096, NAME_BYTES = 256 };
 

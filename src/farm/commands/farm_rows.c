@@ -2,7 +2,7 @@
  *
  * A row is taken apart into columns first (--colsep), then rows are gathered until there are
  * enough for one command (--max-args). */
-#include "farm_rows.h"
+#include "farm/commands/farm_rows.h"
 
 #include <ctype.h>
 #include <regex.h>
@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "farm_template.h"
-#include "grow.h"
+#include "base/grow.h"
+#include "farm/commands/farm_template.h"
 
 /* GATHERED_BYTES limits the values of one command. The limit leaves room for the values to appear
  * twice and to be quoted. */

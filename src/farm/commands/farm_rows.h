@@ -2,7 +2,7 @@
 #ifndef FARM_FARM_ROWS_H
 #define FARM_FARM_ROWS_H
 
-#include "farm_input.h"
+#include "farm/commands/farm_input.h"
 
 struct farm_rows;
 

@@ -1,12 +1,12 @@
 /* farm_template.c - cuts a template into literal text and placeholders, and fills them in. */
-#include "farm_template.h"
+#include "farm/commands/farm_template.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "farm_place.h"
+#include "farm/commands/farm_place.h"
 
 /* The kind of shell quotes that surround a placeholder. */
 enum quotes { QUOTES_NONE, QUOTES_SINGLE, QUOTES_DOUBLE };

@@ -1,14 +1,14 @@
 /* farm_log.c - see farm_log.h. Both files are written anew by each start, from the journal. */
-#include "farm_log.h"
+#include "farm/journal/farm_log.h"
 
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "commands.h"
-#include "file.h"
-#include "journal_row.h"
+#include "farm/commands/commands.h"
+#include "farm/journal/journal_row.h"
+#include "store/io/file.h"
 
 struct farm_log {
     FILE *results, *joblog;

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "journal.h"
+#include "farm/journal/journal.h"
 
 struct farm_log;
 

@@ -2,7 +2,7 @@
  *
  * The output of a command is in a file of its own (logs/T/N.out). Once a task with --keep-order has
  * ended, all outputs are in the joined files instead. */
-#include "farm_print.h"
+#include "farm/journal/farm_print.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,11 +14,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "commands.h"
-#include "farm_template.h"
-#include "file.h"
-#include "grow.h"
-#include "journal_tally.h"
+#include "base/grow.h"
+#include "farm/commands/commands.h"
+#include "farm/commands/farm_template.h"
+#include "farm/journal/journal_tally.h"
+#include "store/io/file.h"
 
 enum { KINDS = 2, PIECE_BYTES = 1 << 16, PIPE_BYTES = 4096, TAG_BYTES = 1024 };
 

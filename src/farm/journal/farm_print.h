@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "journal.h"
+#include "farm/journal/journal.h"
 
 struct farm_print;
 

@@ -1,5 +1,5 @@
 /* journal.c - appends to and reads a farm's journal; see journal.h. */
-#include "journal.h"
+#include "farm/journal/journal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "hash.h"
+#include "store/io/file.h"
+#include "store/io/hash.h"
 
 enum { MAX_WAITING = 16384, READ_RECORDS = 4096 };
 

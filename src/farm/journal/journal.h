@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum journal_kind {
     JOURNAL_HEAD = 1,    /* the first record; `subtask` is the number of subtasks */

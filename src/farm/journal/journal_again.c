@@ -1,12 +1,12 @@
 /* journal_again.c - see journal_again.h. The journal is read twice: first to find the failed
  * subtasks, then to copy the rest. */
-#include "journal_again.h"
+#include "farm/journal/journal_again.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "journal_tally.h"
+#include "farm/journal/journal_tally.h"
 
 struct reopening {
     struct journal_tally tally;

@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* Replaces the journal at path, atomically, by one without the subtasks that failed or were set
  * aside. *dropped counts those subtasks; if it is 0, nothing changed. *settled counts the settled

@@ -1,5 +1,5 @@
 /* journal_row.c - rows of results; see journal_row.h. */
-#include "journal_row.h"
+#include "farm/journal/journal_row.h"
 
 #include <stdlib.h>
 #include <string.h>

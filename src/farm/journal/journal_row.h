@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "journal.h"
+#include "farm/journal/journal.h"
 
 /* Maps the host numbers in journal records to names, as the JOURNAL_HOST records define them. */
 struct journal_hosts {

@@ -1,5 +1,5 @@
 /* journal_tally.c - see journal_tally.h. */
-#include "journal_tally.h"
+#include "farm/journal/journal_tally.h"
 
 #include <stdlib.h>
 

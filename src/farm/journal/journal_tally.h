@@ -3,7 +3,7 @@
 #ifndef FARM_JOURNAL_TALLY_H
 #define FARM_JOURNAL_TALLY_H
 
-#include "journal.h"
+#include "farm/journal/journal.h"
 
 struct journal_tally {
     unsigned char *kinds;  /* the kind of each subtask's final record, or 0 */

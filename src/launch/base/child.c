@@ -2,7 +2,7 @@
  *
  * child_kill_all scans the process table until no descendant is left. One signal is not enough:
  * ranks have their own process groups, and may fork while they are being killed. */
-#include "child.h"
+#include "launch/base/child.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "processes.h"
-#include "say.h"
+#include "launch/base/processes.h"
+#include "launch/base/say.h"
 
 /* Descendants that must survive, such as the background jobs of a script that ran `exec onward'. */
 static struct {

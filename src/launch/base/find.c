@@ -1,5 +1,5 @@
 /* find.c - see find.h. */
-#include "find.h"
+#include "launch/base/find.h"
 
 #include <limits.h>
 #include <stdbool.h>

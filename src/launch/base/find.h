@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* Finds one of onward's programs. The environment variable named by `variable` overrides the
  * search. The search looks beside this executable, then in the installation, then in PATH. */

@@ -1,14 +1,14 @@
 /* help.c - a verb's help: its usage, the most needed options, and then the other options grouped by
  * purpose. */
-#include "help.h"
+#include "launch/base/help.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "option_list.h"
-#include "options.h"
-#include "pager.h"
-#include "words.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/pager.h"
+#include "launch/base/words.h"
 
 enum { COLUMNS = 79, TEXT_COLUMN = 27, FEW = 10 };
 

@@ -1,6 +1,6 @@
 /* library_use.c - searches a program's file for the name libonward, and asks the dynamic linker for
  * the program's libraries. No code of the program runs. */
-#include "library_use.h"
+#include "launch/base/library_use.h"
 
 #include <elf.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "quick.h"
+#include "launch/base/quick.h"
 
 static const char library[] = "libonward";
 static const double list_limit_s = 10;

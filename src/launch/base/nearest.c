@@ -1,6 +1,6 @@
 /* nearest.c - the distance of two words: how many letters have to be added, left out, changed or
  * swapped with the next one. */
-#include "nearest.h"
+#include "launch/base/nearest.h"
 
 #include <stdbool.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* option_list.c - flattens the tables of argp, and finds out what is wrong with an option. */
-#include "option_list.h"
+#include "launch/base/option_list.h"
 
 #include <string.h>
 
-#include "nearest.h"
-#include "words.h"
+#include "launch/base/nearest.h"
+#include "launch/base/words.h"
 
 enum { NAME_BYTES = 64 };
 

@@ -1,6 +1,6 @@
 /* options.c - parses options with argp. Each error prints one line and exits with status 2. The
  * message for a bad number names the option, the text and what was expected. */
-#include "options.h"
+#include "launch/base/options.h"
 
 #include <errno.h>
 #include <math.h>
@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "help.h"
-#include "option_list.h"
-#include "say.h"
+#include "launch/base/help.h"
+#include "launch/base/option_list.h"
+#include "launch/base/say.h"
 
 void options_refuse(const char *format, ...)
 {

@@ -1,5 +1,5 @@
 /* pager.c - a text that may be longer than the terminal. */
-#include "pager.h"
+#include "launch/base/pager.h"
 
 #include <signal.h>
 #include <stdbool.h>
@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "say.h"
+#include "launch/base/say.h"
 
 enum { NOT_FOUND = 127 }; /* The shell exits with this status if a command is missing. */
 

@@ -1,5 +1,5 @@
 /* processes.c - the processes below this one, read from /proc. */
-#include "processes.h"
+#include "launch/base/processes.h"
 
 #include <ctype.h>
 #include <dirent.h>

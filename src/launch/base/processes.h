@@ -2,7 +2,7 @@
 #ifndef LAUNCH_PROCESSES_H
 #define LAUNCH_PROCESSES_H
 
-#include "process.h"
+#include "base/process.h"
 
 /* Lists the living descendants of this process; the caller frees *list. Returns their number, or -1
  * if /proc cannot be read. A process with a lower ID than its parent may be missed. A subreaper

@@ -1,5 +1,5 @@
 /* python_imports.c - follows the imports of a Python program, breadth first. */
-#include "python_imports.h"
+#include "launch/base/python_imports.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* python_use.c - finds the file that Python will run, and prepares its environment. */
-#include "python_use.h"
+#include "launch/base/python_use.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "find.h"
-#include "match.h"
-#include "python_imports.h"
+#include "base/match.h"
+#include "launch/base/find.h"
+#include "launch/base/python_imports.h"
 
 enum { MAX_LINE_BYTES = 4096 };
 

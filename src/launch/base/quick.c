@@ -1,13 +1,13 @@
 /* quick.c - see quick.h. */
-#include "quick.h"
+#include "launch/base/quick.h"
 
 #include <poll.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "say.h"
+#include "launch/base/child.h"
+#include "launch/base/say.h"
 
 struct capture {
     char *text;

@@ -1,5 +1,5 @@
 /* quote.c - see quote.h. */
-#include "quote.h"
+#include "launch/base/quote.h"
 
 void quote_word(FILE *stream, const char *word)
 {

@@ -1,5 +1,5 @@
 /* say.c - see say.h. */
-#include "say.h"
+#include "launch/base/say.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "clock.h"
+#include "base/clock.h"
 
 enum { LINE_BYTES = 1024 };
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum { EXIT_USAGE = 2, EXIT_TOO_FEW = 69, EXIT_RESUMABLE = 75 };
 

@@ -1,5 +1,5 @@
 /* ask.c - see ask.h. */
-#include "ask.h"
+#include "launch/batch/ask.h"
 
 #include <stdio.h>
 #include <stdlib.h>

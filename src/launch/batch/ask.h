@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "quick.h"
+#include "launch/base/quick.h"
 
 enum { ASK_NOT_EXECUTED = 127 };
 

@@ -1,13 +1,13 @@
 /* batch.c - the table of batch systems, and what is the same for all of them. */
-#include "batch.h"
+#include "launch/batch/batch.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "find.h"
-#include "match.h"
+#include "base/match.h"
+#include "launch/base/find.h"
 
 static const struct batch_system *const systems[] = {&slurm_batch, &pbs_batch, &lsf_batch};
 

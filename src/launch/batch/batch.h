@@ -7,9 +7,9 @@
 
 #include <stdbool.h>
 
-#include "job_file.h"
-#include "places.h"
-#include "rundir.h"
+#include "launch/batch/job_file.h"
+#include "launch/hosts/places.h"
+#include "store/rundir/rundir.h"
 
 /* An event from the batch system: a signal for the job, or a host being drained or undrained. */
 struct batch_news {

@@ -1,5 +1,5 @@
 /* job_file.c - records a task's batch job in its run directory, and finds a task by its job ID. */
-#include "job_file.h"
+#include "launch/batch/job_file.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "file.h"
-#include "run_file.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
 void job_file_write(const struct rundir *rundir, const char *file_name, const struct batch_job *job)
 {

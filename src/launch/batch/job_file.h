@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 /* These fields are stored in the job file. The strings are borrowed. */
 struct batch_job {

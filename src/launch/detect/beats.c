@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "beats_state.h"
-#include "place.h"
+#include "core/place.h"
+#include "launch/detect/beats_state.h"
 
 /* After this many detection periods, a slow member no longer excuses an unnoticed loss. */
 enum { OVERDUE_DETECTIONS = 10 };

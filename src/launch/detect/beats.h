@@ -12,7 +12,7 @@
 #ifndef LAUNCH_BEATS_H
 #define LAUNCH_BEATS_H
 
-#include "beat.h"
+#include "base/beat.h"
 
 enum { BEATS_MAX_MEMBERS = 12288 };
 

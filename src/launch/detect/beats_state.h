@@ -3,7 +3,7 @@
 #ifndef LAUNCH_BEATS_STATE_H
 #define LAUNCH_BEATS_STATE_H
 
-#include "beats.h"
+#include "launch/detect/beats.h"
 
 enum { BEATS_SLOTS = 32768 };
 

@@ -1,5 +1,5 @@
 /* detector.c - receives heartbeats, kills silent or hanging members, and logs each kill. */
-#include "detector.h"
+#include "launch/detect/detector.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "place.h"
-#include "processes.h"
-#include "say.h"
-#include "unheard.h"
+#include "core/place.h"
+#include "launch/base/processes.h"
+#include "launch/base/say.h"
+#include "launch/detect/unheard.h"
 
 enum { MAX_BEATS_AT_ONCE = 65536, MEMBER_BYTES = 160, WARNING_BYTES = 256 };
 

@@ -6,11 +6,11 @@
 #ifndef LAUNCH_DETECTOR_H
 #define LAUNCH_DETECTOR_H
 
-#include "beats.h"
-#include "child.h"
-#include "exits.h"
-#include "listen.h"
-#include "rundir.h"
+#include "launch/base/child.h"
+#include "launch/detect/beats.h"
+#include "launch/detect/exits.h"
+#include "launch/detect/listen.h"
+#include "store/rundir/rundir.h"
 
 struct detector_settings {
     double detect_s, hang_s; /* as in struct beats_settings */

@@ -1,12 +1,12 @@
 /* exits.c - see exits.h. */
-#include "exits.h"
+#include "launch/detect/exits.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "place.h"
-#include "portable.h"
+#include "base/portable.h"
+#include "core/place.h"
 
 enum { FIRST_ROOM = 64 };
 

@@ -7,8 +7,8 @@
 #ifndef LAUNCH_EXITS_H
 #define LAUNCH_EXITS_H
 
-#include "beat_sender.h"
-#include "beats.h"
+#include "base/beat_sender.h"
+#include "launch/detect/beats.h"
 
 enum { EXITS_CHAINS = 4096 };
 

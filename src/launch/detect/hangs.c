@@ -5,7 +5,7 @@
  * sum and call onward_next. */
 #include <math.h>
 
-#include "beats_state.h"
+#include "launch/detect/beats_state.h"
 
 /* Unless the user gives a limit, a step may take `steps` times the longest step seen, and at least
  * least_s. */

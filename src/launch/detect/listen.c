@@ -1,5 +1,5 @@
 /* listen.c - see listen.h. */
-#include "listen.h"
+#include "launch/detect/listen.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -3,7 +3,7 @@
 #ifndef LAUNCH_LISTEN_H
 #define LAUNCH_LISTEN_H
 
-#include "beat_sender.h"
+#include "base/beat_sender.h"
 
 struct listener {
     int fd; /* -1: closed */

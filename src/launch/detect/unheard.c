@@ -1,7 +1,7 @@
 /* unheard.c - see unheard.h. */
-#include "unheard.h"
+#include "launch/detect/unheard.h"
 
-#include "words.h"
+#include "launch/base/words.h"
 
 enum { MAX_NAMED = 3 };
 

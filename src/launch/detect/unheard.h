@@ -3,8 +3,8 @@
 #ifndef LAUNCH_UNHEARD_H
 #define LAUNCH_UNHEARD_H
 
-#include "beats.h"
-#include "rundir.h"
+#include "launch/detect/beats.h"
+#include "store/rundir/rundir.h"
 
 enum { UNHEARD_BYTES = 256 };
 

@@ -1,10 +1,10 @@
 /* doctor.c - collects the results of the checks, and prints them. */
-#include "doctor.h"
+#include "launch/doctor/doctor.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "say.h"
+#include "launch/base/say.h"
 
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...)

@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dialect.h"
-#include "error.h"
+#include "base/error.h"
+#include "launch/hosts/dialect.h"
 
 enum { DOCTOR_MAX_CHECKS = 40, DOCTOR_MAX_HOSTS_TOLD = 8 };
 

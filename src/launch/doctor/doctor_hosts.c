@@ -10,15 +10,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "allot.h"
-#include "beats.h"
-#include "doctor.h"
-#include "find.h"
-#include "listen.h"
-#include "mpi_probe.h"
-#include "say.h"
-#include "start.h"
-#include "words.h"
+#include "launch/base/find.h"
+#include "launch/base/say.h"
+#include "launch/base/words.h"
+#include "launch/detect/beats.h"
+#include "launch/detect/listen.h"
+#include "launch/doctor/doctor.h"
+#include "launch/hosts/allot.h"
+#include "launch/hosts/mpi_probe.h"
+#include "launch/supervise/start.h"
 
 static const double answer_limit_s = 10, start_limit_s = 60;
 

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "command.h"
-#include "doctor.h"
-#include "find.h"
-#include "mpi_probe.h"
+#include "launch/base/find.h"
+#include "launch/doctor/doctor.h"
+#include "launch/hosts/command.h"
+#include "launch/hosts/mpi_probe.h"
 
 enum { RECOVERY_RANKS = 3, SPAWN_RANKS = 1 };
 

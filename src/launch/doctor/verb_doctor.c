@@ -5,15 +5,15 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "doctor.h"
-#include "find.h"
-#include "hosts.h"
-#include "launch_arguments.h"
-#include "network.h"
-#include "options.h"
-#include "rundir.h"
-#include "start.h"
-#include "verb.h"
+#include "launch/base/find.h"
+#include "launch/base/options.h"
+#include "launch/doctor/doctor.h"
+#include "launch/hosts/hosts.h"
+#include "launch/hosts/network.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/verb.h"
+#include "store/rundir/rundir.h"
 
 enum { KEY_HOSTS = 256, KEY_AGENT };
 

@@ -1,6 +1,6 @@
 /* draw.c - the draws of a drill, by SplitMix64 (Steele, Lea, Flood: Fast splittable pseudorandom
  * number generators, 2014). Exponential times by inversion. */
-#include "draw.h"
+#include "launch/drill/draw.h"
 
 #include <math.h>
 

@@ -1,12 +1,12 @@
 /* drill.c - see drill.h. A fault never leaves fewer workers than --min, and never takes down the
  * host of the launcher or of the drill. */
-#include "drill.h"
+#include "launch/drill/drill.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "draw.h"
-#include "place.h"
+#include "core/place.h"
+#include "launch/drill/draw.h"
 
 static const double pause_s = 2; /* between two tries to bring a host back */
 /* The time allowed for restarting mpirun while one host does not answer. */

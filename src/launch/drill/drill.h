@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 enum drill_kind { DRILL_PROCESS, DRILL_HOST, DRILL_STOP, DRILL_CUT, DRILL_KINDS };
 

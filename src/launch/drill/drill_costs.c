@@ -1,14 +1,14 @@
 /* drill_costs.c - a fault is answered by the first epoch after its victim's loss, or after a
  * relaunch. The epoch's "cause" is no help, because it names only one of several simultaneous
  * changes. */
-#include "drill_costs.h"
+#include "launch/drill/drill_costs.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "event.h"
-#include "place.h"
+#include "core/place.h"
+#include "launch/view/event.h"
 
 void drill_costs_add(struct drill_costs *costs, int64_t number, int64_t incarnation,
                      uint32_t member, const char *host)

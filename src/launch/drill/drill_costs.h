@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 enum { DRILL_MAX_OPEN = 1024, DRILL_CAUSE_BYTES = 256 };
 

@@ -1,6 +1,6 @@
 /* drill_options.c - the options of onward drill. */
-#include "drill_options.h"
-#include "options.h"
+#include "launch/drill/drill_options.h"
+#include "launch/base/options.h"
 
 #include <string.h>
 #include <time.h>

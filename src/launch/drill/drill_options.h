@@ -2,9 +2,9 @@
 #ifndef LAUNCH_DRILL_OPTIONS_H
 #define LAUNCH_DRILL_OPTIONS_H
 
-#include "drill.h"
-#include "strike.h"
-#include "task_options.h"
+#include "launch/drill/drill.h"
+#include "launch/drill/strike.h"
+#include "launch/verbs/task_options.h"
 
 struct drill_input {
     struct task_options task;

@@ -1,8 +1,8 @@
 /* drill_story.c - see drill_story.h. Fault N has index N - 1 in the list. */
-#include "drill_story.h"
+#include "launch/drill/drill_story.h"
 
-#include "progress.h"
-#include "words.h"
+#include "launch/base/words.h"
+#include "launch/view/progress.h"
 
 enum { SHOWN = 16 };
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "drill.h"
-#include "drill_costs.h"
+#include "launch/drill/drill.h"
+#include "launch/drill/drill_costs.h"
 
 enum { DRILL_STORY_MAX = 10000, DRILL_STORY_BYTES = 512 };
 

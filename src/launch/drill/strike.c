@@ -1,6 +1,6 @@
 /* strike.c - see strike.h. Process IDs are reused, so a member is signalled only if ONWARD_TASK in
  * its environment names the task. */
-#include "strike.h"
+#include "launch/drill/strike.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -10,11 +10,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "host_names.h"
-#include "portable.h"
-#include "process.h"
-#include "say.h"
-#include "words.h"
+#include "base/portable.h"
+#include "base/process.h"
+#include "launch/base/say.h"
+#include "launch/base/words.h"
+#include "launch/hosts/host_names.h"
 
 enum { ENVIRONMENT_BYTES = 1 << 20, COMMAND_BYTES = 1 << 16, MAX_DAEMONS = 64 };
 

@@ -3,7 +3,7 @@
 #ifndef LAUNCH_STRIKE_H
 #define LAUNCH_STRIKE_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 struct strike {
     const char *task;

@@ -11,16 +11,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "draw.h"
-#include "drill_costs.h"
-#include "drill_options.h"
-#include "drill_story.h"
-#include "host_names.h"
-#include "progress.h"
-#include "say.h"
-#include "standing.h"
-#include "verb.h"
-#include "watch.h"
+#include "launch/base/say.h"
+#include "launch/drill/draw.h"
+#include "launch/drill/drill_costs.h"
+#include "launch/drill/drill_options.h"
+#include "launch/drill/drill_story.h"
+#include "launch/hosts/host_names.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/verb.h"
+#include "launch/view/progress.h"
+#include "launch/view/watch.h"
 
 static const double look_s = 0.05;
 

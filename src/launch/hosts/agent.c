@@ -3,7 +3,7 @@
  * Only a window of calls runs at a time, so that a thousand hosts do not need a thousand
  * descriptors. A slow call gives up its place in the window, so hosts that hang never cost other
  * hosts their turn. Each call is a process group, which is killed when its time is over. */
-#include "agent.h"
+#include "launch/hosts/agent.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "quote.h"
-#include "say.h"
+#include "launch/base/quote.h"
+#include "launch/base/say.h"
 
 #ifndef AGENT_AT_ONCE /* Tests define a smaller window. */
 #define AGENT_AT_ONCE 256

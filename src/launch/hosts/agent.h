@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum { AGENT_OUTPUT_BYTES = 4096, AGENT_MOST_LIMITS = 4 };
 

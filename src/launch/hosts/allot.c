@@ -1,5 +1,5 @@
 /* allot.c - hosts and ranks of an incarnation. */
-#include "allot.h"
+#include "launch/hosts/allot.h"
 
 #include <jansson.h>
 #include <stdio.h>

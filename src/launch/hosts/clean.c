@@ -1,8 +1,8 @@
 /* clean.c - see clean.h. Members remove their copies as they leave, but killed members cannot. */
-#include "clean.h"
+#include "launch/hosts/clean.h"
 
-#include "copy.h"
-#include "local.h"
+#include "store/checkpoint/copy.h"
+#include "store/copies/local.h"
 
 void clean_copies(const struct rundir *rundir, const char *task, const char *directory)
 {

@@ -2,7 +2,7 @@
 #ifndef LAUNCH_CLEAN_H
 #define LAUNCH_CLEAN_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 /* Call this only when no member can need the copies any more. directory holds the node-local
  * files. */

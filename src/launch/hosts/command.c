@@ -15,7 +15,7 @@
  * dead host. TCP keepalive reveals a silent host. The daemons get the variables by which
  * leftovers.h finds them. They also get the OpenBLAS variables, because a host with other settings
  * would compute different bits. */
-#include "command.h"
+#include "launch/hosts/command.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -23,8 +23,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "quick.h"
-#include "rank_report.h"
+#include "launch/base/quick.h"
+#include "launch/hosts/rank_report.h"
 
 enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */

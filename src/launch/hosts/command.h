@@ -5,9 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dialect.h"
-#include "error.h"
-#include "hosts.h"
+#include "base/error.h"
+#include "launch/hosts/dialect.h"
+#include "launch/hosts/hosts.h"
 
 enum { COMMAND_PREFIX_BYTES = 64 };
 

@@ -1,10 +1,10 @@
 /* dialect.c - see dialect.h. */
-#include "dialect.h"
+#include "launch/hosts/dialect.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "quick.h"
+#include "launch/base/quick.h"
 
 static const double version_limit_s = 5;
 

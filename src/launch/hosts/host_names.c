@@ -1,7 +1,7 @@
 /* host_names.c - see host_names.h. */
-#include "host_names.h"
+#include "launch/hosts/host_names.h"
 
-#include "place.h"
+#include "core/place.h"
 
 /* An exact match wins over another name of the same host. */
 const char *host_names_own(const json_t *names, const char *name)

@@ -1,6 +1,6 @@
 /* host_watch.c - compares the file's modification time, size and inode. This detects both
  * overwriting and replacement by rename. */
-#include "host_watch.h"
+#include "launch/hosts/host_watch.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
-#include "hosts.h"
+#include "launch/hosts/hosts.h"
 
 /* To initialise a watch, set path and zero the rest. */
 struct host_watch {

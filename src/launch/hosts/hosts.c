@@ -1,6 +1,6 @@
 /* hosts.c - parses host lists, expanding bracketed ranges from left to right. Numbers, names and
  * lists are bounded, so a typo such as n[1-99999999] is an error and cannot exhaust memory. */
-#include "hosts.h"
+#include "launch/hosts/hosts.h"
 
 #include <ctype.h>
 #include <fcntl.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
+#include "store/io/file.h"
 
 enum { MAX_DIGITS = 9, SHOWN_BYTES = 80, FILE_BYTES = 1 << 20, WHERE_BYTES = 512 };
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
-#include "place_index.h"
+#include "base/error.h"
+#include "core/place_index.h"
 
 enum { HOSTS_MAX = 4096, HOSTS_NAME_BYTES = 256, HOSTS_MAX_SLOTS = 4096 };
 

@@ -2,7 +2,7 @@
  *
  * /proc shows only the initial environment. The launcher sets the variables after it starts, so it
  * never matches. Other users' processes are unreadable, but cannot belong to the task. */
-#include "leftovers.h"
+#include "launch/hosts/leftovers.h"
 
 #include <dirent.h>
 #include <signal.h>
@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "processes.h"
-#include "say.h"
+#include "launch/base/processes.h"
+#include "launch/base/say.h"
 
 enum { ENVIRONMENT_BYTES = 1 << 20, MAX_LEFTOVERS = 65536, MAX_ANCESTORS = 256 };
 

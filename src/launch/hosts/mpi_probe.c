@@ -1,12 +1,12 @@
 /* mpi_probe.c - see mpi_probe.h. */
-#include "mpi_probe.h"
+#include "launch/hosts/mpi_probe.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "find.h"
+#include "launch/base/find.h"
 
 static const double here_limit_s = 20;
 

@@ -2,8 +2,8 @@
 #ifndef LAUNCH_MPI_PROBE_H
 #define LAUNCH_MPI_PROBE_H
 
-#include "command.h"
-#include "quick.h"
+#include "launch/base/quick.h"
+#include "launch/hosts/command.h"
 
 /* Runs a command that ends in the probe, for at most limit_s. The output is "" when the probe could
  * not be started or said nothing; the error then says why. */

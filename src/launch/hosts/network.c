@@ -1,12 +1,12 @@
 /* network.c - see network.h. */
-#include "network.h"
+#include "launch/hosts/network.h"
 
 #include <dirent.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "file.h"
-#include "quick.h"
+#include "launch/base/quick.h"
+#include "store/io/file.h"
 
 enum { MAX_DEVICES = 64, INFO_LIMIT_S = 10 };
 

@@ -1,6 +1,6 @@
 /* places.c - runs onward-host on all hosts at once, through the agent. A host answers with one line
  * of JSON; a host without such an answer is not used. */
-#include "places.h"
+#include "launch/hosts/places.h"
 
 #include <arpa/inet.h>
 #include <jansson.h>
@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent.h"
-#include "find.h"
+#include "launch/base/find.h"
+#include "launch/hosts/agent.h"
 
 enum { NUMBER_BYTES = 24, MAX_BITS = 32, NOT_EXECUTED = 127, KILL_ARGUMENTS = 8 };
 

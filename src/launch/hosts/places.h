@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "hosts.h"
+#include "launch/hosts/hosts.h"
 
 enum {
     PLACES_REASON_BYTES = 256,

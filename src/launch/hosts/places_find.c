@@ -1,8 +1,8 @@
 /* places_find.c - finds places by their listed names and their own names. */
 #include <string.h>
 
-#include "place.h"
-#include "places.h"
+#include "core/place.h"
+#include "launch/hosts/places.h"
 
 bool places_is(const struct place *place, const char *name)
 {

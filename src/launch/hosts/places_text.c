@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "places.h"
-#include "words.h"
+#include "launch/base/words.h"
+#include "launch/hosts/places.h"
 
 enum { NUMBER_BYTES = 24, REASONS_SHOWN = 3 };
 

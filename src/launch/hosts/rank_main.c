@@ -33,12 +33,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "portable.h"
-#include "process.h"
-#include "rank_report.h"
-#include "say.h"
-#include "spawned.h"
+#include "base/portable.h"
+#include "base/process.h"
+#include "base/spawned.h"
+#include "launch/base/child.h"
+#include "launch/base/say.h"
+#include "launch/hosts/rank_report.h"
 
 enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
 

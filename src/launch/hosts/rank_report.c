@@ -1,5 +1,5 @@
 /* rank_report.c - see rank_report.h. */
-#include "rank_report.h"
+#include "launch/hosts/rank_report.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,10 +11,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "ranks.h"
-#include "say.h"
-#include "spawned.h"
+#include "base/spawned.h"
+#include "launch/base/say.h"
+#include "launch/hosts/ranks.h"
+#include "store/io/file.h"
 
 /* Each notice is sent several times: a datagram may be lost between hosts, and no later one would
  * make up for it. */

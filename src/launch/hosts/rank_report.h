@@ -11,7 +11,7 @@
 #include <limits.h>
 #include <signal.h>
 
-#include "beat_sender.h"
+#include "base/beat_sender.h"
 
 /* The first argument of onward-rank for a program that uses libonward. */
 #define RANK_ELASTIC "--elastic"

@@ -1,5 +1,5 @@
 /* ranks.c - see ranks.h. A line without a newline is still being written, and is ignored. */
-#include "ranks.h"
+#include "launch/hosts/ranks.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "beat.h"
-#include "file.h"
+#include "base/beat.h"
+#include "store/io/file.h"
 
 int ranks_init(struct ranks *ranks, uint32_t count, struct error *error)
 {

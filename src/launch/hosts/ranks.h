@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum { RANKS_HOST_BYTES = 256, RANKS_LINE_BYTES = 128 };
 

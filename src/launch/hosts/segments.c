@@ -2,7 +2,7 @@
  *
  * A living owner always has its segment open or mapped: it opens, maps, then closes the file.
  * Checking descriptors before mappings therefore cannot miss an owner. */
-#include "segments.h"
+#include "launch/hosts/segments.h"
 
 #include <dirent.h>
 #include <limits.h>

@@ -1,7 +1,7 @@
 /* session.c - creates and removes mpirun's session directory. The launcher holds a lock on the
  * directory until it exits or dies. An unlocked directory was therefore left by a killed
  * launcher. */
-#include "session.h"
+#include "launch/hosts/session.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -15,8 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "process.h"
+#include "base/process.h"
+#include "store/io/file.h"
 
 #define PREFIX "onward-prte."
 #define PRRTE_PREFIX "prted."

@@ -5,7 +5,7 @@
 #ifndef LAUNCH_SESSION_H
 #define LAUNCH_SESSION_H
 
-#include "error.h"
+#include "base/error.h"
 
 enum { SESSION_PATH_BYTES = 256 };
 

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "ask.h"
-#include "batch.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "launch/batch/ask.h"
+#include "launch/batch/batch.h"
 
 enum { ID_BYTES = 64 };
 

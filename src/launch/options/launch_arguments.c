@@ -1,21 +1,21 @@
 /* launch_arguments.c - the options that run, train and resume share. Each value is checked as it is
  * read, so that nothing starts on a bad one. Combinations of options are checked at the end. */
-#include "launch_arguments.h"
+#include "launch/options/launch_arguments.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "checkpoint.h"
-#include "end_time.h"
-#include "find.h"
-#include "hosts.h"
-#include "inject.h"
-#include "option_list.h"
-#include "options.h"
-#include "rhythm.h"
-#include "rundir.h"
+#include "base/inject.h"
+#include "core/rhythm.h"
+#include "launch/base/find.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/hosts/hosts.h"
+#include "launch/slurm/end_time.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/rundir/rundir.h"
 
 enum {
     KEY_TASK = 256,

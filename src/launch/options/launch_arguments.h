@@ -4,7 +4,7 @@
 
 #include <argp.h>
 
-#include "launch_options.h"
+#include "launch/options/launch_options.h"
 
 void launch_options_init(struct launch_options *options);
 void launch_options_clear(struct launch_options *options);

@@ -10,10 +10,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "ask.h"
-#include "batch.h"
-#include "pbs.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "launch/batch/ask.h"
+#include "launch/batch/batch.h"
+#include "launch/pbs/pbs.h"
 
 enum { ID_BYTES = 64 };
 

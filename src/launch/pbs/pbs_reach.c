@@ -20,8 +20,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "pbs.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "launch/pbs/pbs.h"
 
 extern char **environ;
 

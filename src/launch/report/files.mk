@@ -31,7 +31,7 @@ report_page_files = \
 nodist_liblaunch_la_SOURCES = src/launch/report/report_template.c
 src/launch/report/report_template.c: $(report_page)/report.html $(report_page_files)
 	$(AM_V_GEN)$(MKDIR_P) src/launch/report && { \
-	echo '#include "report_template.h"' && echo 'const unsigned char report_template[] = {' && \
+	echo '#include "launch/report/report_template.h"' && echo 'const unsigned char report_template[] = {' && \
 	while IFS= read -r line; do case $$line in \
 		@data@) printf '%s\n' "$$line" ;; \
 		@*@) file=$${line#@} && cat "$(srcdir)/$(report_page)/$${file%@}" && echo ;; \

@@ -5,8 +5,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "rundir.h"
-#include "standing.h"
+#include "launch/verbs/standing.h"
+#include "store/rundir/rundir.h"
 
 /* Collects the facts for the page from a task's run directory. */
 int report_task(const struct rundir *rundir, const struct standing *standing, json_t **task,

@@ -1,5 +1,5 @@
 /* report_curve.c - see report_curve.h. */
-#include "report_curve.h"
+#include "launch/report/report_curve.h"
 
 #include <math.h>
 #include <stdbool.h>
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "report_list.h"
+#include "launch/report/report_list.h"
 
 static struct report_curve *find(struct report_curves *curves, const char *name)
 {

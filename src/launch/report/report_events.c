@@ -1,6 +1,6 @@
 /* report_events.c - see report_events.h. An outage lasts from a loss until the next lineup. All
  * losses in that time count as one outage with one cost. */
-#include "report_events.h"
+#include "launch/report/report_events.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -9,8 +9,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "event.h"
-#include "run_file.h"
+#include "launch/view/event.h"
+#include "store/rundir/run_file.h"
 
 enum { TEXT_BYTES = 600, RECENT_OUTAGES = 8, RECENT_KILLED = 100 };
 

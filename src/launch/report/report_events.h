@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "report_list.h"
+#include "launch/report/report_list.h"
 
 /* The facts collected from the event log so far. Times are milliseconds since 1970. */
 struct report_events {

@@ -1,16 +1,16 @@
 /* report_farm.c - see report_farm.h. The journal is read once. Only the commands that the page
  * shows are kept: the longest ones, and the first ones that failed. */
-#include "report_farm.h"
+#include "launch/report/report_farm.h"
 
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "commands.h"
-#include "file.h"
-#include "journal.h"
-#include "journal_row.h"
-#include "report_list.h"
+#include "farm/commands/commands.h"
+#include "farm/journal/journal.h"
+#include "farm/journal/journal_row.h"
+#include "launch/report/report_list.h"
+#include "store/io/file.h"
 
 enum {
     SHOWN_LONGEST = 10,

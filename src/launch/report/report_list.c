@@ -1,5 +1,5 @@
 /* report_list.c - see report_list.h. */
-#include "report_list.h"
+#include "launch/report/report_list.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* report_metrics.c - see report_metrics.h. The Python module writes metrics.jsonl, one line per
  * step. The trainer mlp puts its scores into result.h5. The controller writes history.jsonl for
  * every task. */
-#include "report_metrics.h"
+#include "launch/report/report_metrics.h"
 
 #include <limits.h>
 #include <math.h>
@@ -10,12 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "event.h"
-#include "file.h"
+#include "launch/report/report_events.h"
+#include "launch/view/event.h"
 #include "onward.h"
-#include "report_events.h"
-#include "result_read.h"
-#include "run_file.h"
+#include "store/data/result_read.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
 static void take_step(void *context, json_t *row)
 {

@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-#include "report_curve.h"
-#include "report_list.h"
+#include "launch/report/report_curve.h"
+#include "launch/report/report_list.h"
 
 /* Reads the metrics from the run directory `run`, skipping anything unreadable. clock receives
  * [time_ms, step] pairs. Set is_trainer if onward-train runs the task. */

@@ -2,8 +2,8 @@
  * run. Each `<' is written as \u003c, so that no text can close that element. */
 #include <string.h>
 
-#include "report.h"
-#include "report_template.h"
+#include "launch/report/report.h"
+#include "launch/report/report_template.h"
 
 enum { DIGITS = 10 };
 

@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "event.h"
-#include "report.h"
-#include "report_curve.h"
-#include "report_events.h"
-#include "report_farm.h"
-#include "report_list.h"
-#include "report_metrics.h"
-#include "run_file.h"
+#include "launch/report/report.h"
+#include "launch/report/report_curve.h"
+#include "launch/report/report_events.h"
+#include "launch/report/report_farm.h"
+#include "launch/report/report_list.h"
+#include "launch/report/report_metrics.h"
+#include "launch/view/event.h"
+#include "store/rundir/run_file.h"
 
 enum { CONFIG_BYTES = 1 << 16, WORDS_BYTES = 4096 };
 

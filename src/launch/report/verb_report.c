@@ -6,12 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "options.h"
-#include "report.h"
-#include "say.h"
-#include "standing.h"
-#include "verb.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/report/report.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/verb.h"
+#include "store/io/file.h"
 
 struct report_input {
     struct task_names names;

@@ -1,5 +1,5 @@
 /* end_time.c - the value of --end-time: a time of day with its zone, or a number of seconds. */
-#include "end_time.h"
+#include "launch/slurm/end_time.h"
 
 #include <ctype.h>
 #include <math.h>

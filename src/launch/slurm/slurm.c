@@ -3,7 +3,7 @@
  * The job's environment lists the hosts. Each host is reached by its own job step, so losing one
  * host does not affect the other steps. The next incarnation starts new steps without waiting for
  * Slurm to notice the loss. */
-#include "slurm.h"
+#include "launch/slurm/slurm.h"
 
 #include <sched.h>
 #include <stdio.h>
@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "ask.h"
-#include "slurm_ask.h"
+#include "launch/batch/ask.h"
+#include "launch/slurm/slurm_ask.h"
 
 enum { MAX_COUNT = 1000000 };
 

@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "hosts.h"
-#include "places.h"
+#include "launch/hosts/hosts.h"
+#include "launch/hosts/places.h"
 
 /* Returns whether SLURM_JOB_ID is set, as under sbatch or salloc. */
 bool slurm_is_inside(void);

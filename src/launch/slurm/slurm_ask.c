@@ -2,17 +2,17 @@
  *
  * A busy controller lets its clients time out, and a backup takes over only after SlurmctldTimeout,
  * 120 s by default. A missing answer therefore says nothing about the job. */
-#include "slurm_ask.h"
+#include "launch/slurm/slurm_ask.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "ask.h"
-#include "match.h"
-#include "say.h"
-#include "slurm.h"
+#include "base/match.h"
+#include "launch/base/say.h"
+#include "launch/batch/ask.h"
+#include "launch/slurm/slurm.h"
 
 extern char **environ;
 

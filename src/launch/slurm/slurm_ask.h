@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-#include "hosts.h"
-#include "quick.h"
+#include "launch/base/quick.h"
+#include "launch/hosts/hosts.h"
 
 /* Runs squeue, sinfo or scontrol for at most limit_s. The user's SQUEUE_* and SINFO_* variables are
  * ignored, because some hide jobs and nodes. Times are printed in seconds since 1970. Returns false

@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "batch.h"
-#include "slurm.h"
-#include "slurm_ask.h"
-#include "slurm_joined.h"
-#include "slurm_news.h"
+#include "launch/batch/batch.h"
+#include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_ask.h"
+#include "launch/slurm/slurm_joined.h"
+#include "launch/slurm/slurm_news.h"
 
 static bool find_job(struct batch_job *job)
 {

@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent.h"
-#include "place.h"
-#include "say.h"
-#include "slurm.h"
-#include "slurm_ask.h"
+#include "core/place.h"
+#include "launch/base/say.h"
+#include "launch/hosts/agent.h"
+#include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_ask.h"
 
 static const double query_limit_s = 15, give_limit_s = 30;
 

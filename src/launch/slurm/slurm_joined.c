@@ -1,5 +1,5 @@
 /* slurm_joined.c - see slurm_joined.h. */
-#include "slurm_joined.h"
+#include "launch/slurm/slurm_joined.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "hosts.h"
+#include "launch/hosts/hosts.h"
 
 enum { SLURM_JOINED_JOB_BYTES = 64 };
 

@@ -6,7 +6,7 @@
  * `onward-host watch' queries Slurm's controller, so a hanging query does not block the launcher.
  * Slurm's manual discourages polling. Queries therefore run once a minute, less often after slow
  * answers, and only if the answer matters. */
-#include "slurm_news.h"
+#include "launch/slurm/slurm_news.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,11 +17,11 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "say.h"
-#include "slurm.h"
-#include "slurm_ask.h"
-#include "slurm_joined.h"
+#include "launch/base/child.h"
+#include "launch/base/say.h"
+#include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_ask.h"
+#include "launch/slurm/slurm_joined.h"
 
 enum { NOT_EXECUTED = 127, LINE_BYTES = 512 };
 enum { HEAR, WATCH, DEPUTIZE, SOURCES };

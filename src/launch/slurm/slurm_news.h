@@ -3,7 +3,7 @@
 #ifndef LAUNCH_SLURM_NEWS_H
 #define LAUNCH_SLURM_NEWS_H
 
-#include "batch.h"
+#include "launch/batch/batch.h"
 
 /* Listens through child processes. `stop` does not end them: the caller does (child_kill_all).
  * Draining nodes are reported only with gives_back, because Slurm lets running jobs finish there.

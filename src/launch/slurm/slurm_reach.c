@@ -9,11 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "match.h"
-#include "quote.h"
-#include "say.h"
-#include "slurm.h"
-#include "slurm_joined.h"
+#include "base/match.h"
+#include "launch/base/quote.h"
+#include "launch/base/say.h"
+#include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_joined.h"
 
 extern char **environ;
 

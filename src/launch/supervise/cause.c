@@ -1,11 +1,11 @@
 /* cause.c - see cause.h. */
-#include "cause.h"
+#include "launch/supervise/cause.h"
 
 #include <stdio.h>
 #include <sys/wait.h>
 
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/supervise_internal.h"
 
 int64_t cause_newest_step(const struct supervisor *s)
 {

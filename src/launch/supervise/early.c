@@ -11,10 +11,10 @@
  *
  * A program without libonward cannot wait for the claim, so it is never started early. The
  * previous incarnation might still be writing its restart files. */
-#include "early.h"
+#include "launch/supervise/early.h"
 
-#include "lost_hosts.h"
-#include "supervise_internal.h"
+#include "launch/supervise/lost_hosts.h"
+#include "launch/supervise/supervise_internal.h"
 
 /* Marks the hosts that seem alive as usable. Returns false if they have too few slots. */
 static bool choose(struct supervisor *s)

@@ -1,5 +1,5 @@
 /* ending.c - see ending.h. */
-#include "ending.h"
+#include "launch/supervise/ending.h"
 
 #include <jansson.h>
 #include <limits.h>
@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "journal.h"
-#include "notify.h"
-#include "progress.h"
-#include "rehearsal.h"
-#include "rundir_completion.h"
-#include "say.h"
+#include "farm/journal/journal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/rehearsal.h"
+#include "launch/view/progress.h"
+#include "store/rundir/rundir_completion.h"
 
 static const char *result_place(const struct rundir *rundir, char *path, size_t path_bytes)
 {

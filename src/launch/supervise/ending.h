@@ -2,9 +2,9 @@
 #ifndef LAUNCH_ENDING_H
 #define LAUNCH_ENDING_H
 
-#include "launch_options.h"
-#include "rundir.h"
-#include "supervise.h"
+#include "launch/options/launch_options.h"
+#include "launch/supervise/supervise.h"
+#include "store/rundir/rundir.h"
 
 /* Calls launch_options.conclude, then prints how the task ended. Returns the exit status and also
  * stores it in result. The line goes to standard error if the recorded program uses standard output

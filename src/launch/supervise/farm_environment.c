@@ -1,5 +1,5 @@
 /* farm_environment.c - see farm_environment.h. */
-#include "farm_environment.h"
+#include "launch/supervise/farm_environment.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 /* freeze.c - see freeze.h. */
-#include "freeze.h"
+#include "launch/supervise/freeze.h"
 
 #include <math.h>
 
-#include "lost_hosts.h"
-#include "rank_report.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/hosts/rank_report.h"
+#include "launch/supervise/lost_hosts.h"
+#include "launch/supervise/supervise_internal.h"
 
 enum { ORDERS_AT_ONCE = 64 }; /* Their answers must fit into the socket's buffer. */
 

@@ -6,16 +6,16 @@
  * enough others exist.
  *
  * A new host is probed before mpirun starts on it. */
-#include "host_changes.h"
+#include "launch/supervise/host_changes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "launch_options.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/options/launch_options.h"
+#include "launch/supervise/supervise_internal.h"
+#include "store/rundir/rundir_request.h"
 
 enum { SLOTS_BYTES = 16 }; /* room for a slot count, its separators and the final NUL */
 

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "hosts.h"
+#include "launch/hosts/hosts.h"
 
 struct supervisor;
 

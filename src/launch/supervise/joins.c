@@ -1,5 +1,5 @@
 /* joins.c - reads and writes the files in joins/, and updates the task's hosts to match. */
-#include "joins.h"
+#include "launch/supervise/joins.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/supervise_internal.h"
 
 static const char directory_name[] = "joins", suffix[] = ".json";
 static const double look_s = 2, answer_limit_s = 15;

@@ -6,7 +6,7 @@
 #ifndef LAUNCH_JOINS_H
 #define LAUNCH_JOINS_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 struct supervisor;
 

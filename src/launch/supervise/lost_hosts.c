@@ -1,10 +1,10 @@
 /* lost_hosts.c - see lost_hosts.h. */
-#include "lost_hosts.h"
+#include "launch/supervise/lost_hosts.h"
 
 #include <stdio.h>
 
-#include "notify.h"
-#include "supervise_internal.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/supervise_internal.h"
 
 /* Losses this soon after a restart count as part of the outage that caused the restart. */
 static const double same_outage_s = 1;

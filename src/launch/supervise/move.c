@@ -7,15 +7,15 @@
  * because a restart for another reason may replace them first. The delay grows each time, so that a
  * task with constant losses still progresses (refill.h). A farm is refilled only on request,
  * because its running commands would start over. */
-#include "move.h"
+#include "launch/supervise/move.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "joins.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/joins.h"
+#include "launch/supervise/supervise_internal.h"
+#include "store/rundir/rundir_request.h"
 
 static const double gather_s = 1;
 

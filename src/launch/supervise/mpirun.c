@@ -1,5 +1,5 @@
 /* mpirun.c - see mpirun.h. */
-#include "mpirun.h"
+#include "launch/supervise/mpirun.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,8 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "store/io/file.h"
 
 enum { TAIL_BYTES = 4096 };
 

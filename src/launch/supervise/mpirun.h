@@ -2,10 +2,10 @@
 #ifndef LAUNCH_MPIRUN_H
 #define LAUNCH_MPIRUN_H
 
-#include "child.h"
-#include "output.h"
-#include "places.h"
-#include "rundir.h"
+#include "launch/base/child.h"
+#include "launch/hosts/places.h"
+#include "launch/view/output.h"
+#include "store/rundir/rundir.h"
 
 struct mpirun {
     struct child child;

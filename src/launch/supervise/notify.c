@@ -1,5 +1,5 @@
 /* notify.c - see notify.h. */
-#include "notify.h"
+#include "launch/supervise/notify.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "child.h"
-#include "portable.h"
-#include "say.h"
+#include "base/portable.h"
+#include "launch/base/child.h"
+#include "launch/base/say.h"
 
 /* The launcher sends each notification to the runner process as one such packet. */
 struct message {

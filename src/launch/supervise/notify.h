@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 #ifndef NOTIFY_LIMIT_S
 #define NOTIFY_LIMIT_S 30.0

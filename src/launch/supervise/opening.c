@@ -1,14 +1,14 @@
 /* opening.c - see opening.h. */
-#include "opening.h"
+#include "launch/supervise/opening.h"
 
 #include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "process.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "base/process.h"
+#include "launch/base/say.h"
+#include "launch/supervise/supervise_internal.h"
 
 /* A start draws a warning once it exceeds both slow_s and slow_factor times the longest start so
  * far. */

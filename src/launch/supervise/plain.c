@@ -1,5 +1,5 @@
 /* plain.c - see plain.h. */
-#include "plain.h"
+#include "launch/supervise/plain.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,13 +9,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "file.h"
-#include "restart_file.h"
-#include "rundir_completion.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "base/clock.h"
+#include "launch/base/say.h"
+#include "launch/supervise/restart_file.h"
+#include "launch/supervise/supervise_internal.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir_completion.h"
+#include "store/rundir/rundir_request.h"
 
 static const double look_every_s = 0.2, report_limit_s = 3;
 /* A run of this length counts as progress if no restart files exist. */

@@ -10,7 +10,7 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#include "ranks.h"
+#include "launch/hosts/ranks.h"
 
 struct supervisor;
 

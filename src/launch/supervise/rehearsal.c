@@ -1,6 +1,6 @@
 /* rehearsal.c - see rehearsal.h. The list stays as it was given, so that a number always means the
  * same fault. */
-#include "rehearsal.h"
+#include "launch/supervise/rehearsal.h"
 
 #include <limits.h>
 #include <stdio.h>

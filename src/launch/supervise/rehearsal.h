@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 /* Returns true if the fault happened in any incarnation from first to last. */
 bool rehearsal_has_happened(const struct rundir *rundir, int64_t first, int64_t last,

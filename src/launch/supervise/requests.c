@@ -1,14 +1,14 @@
 /* requests.c - see requests.h. */
-#include "requests.h"
+#include "launch/supervise/requests.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "batch.h"
-#include "host_changes.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/batch/batch.h"
+#include "launch/supervise/host_changes.h"
+#include "launch/supervise/supervise_internal.h"
+#include "store/rundir/rundir_request.h"
 
 /* A request that cannot be read or moved away fails on every call, so its error is reported only
  * once. */

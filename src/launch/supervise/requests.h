@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "rundir.h"
-#include "rundir_request.h"
+#include "store/rundir/rundir.h"
+#include "store/rundir/rundir_request.h"
 
 struct supervisor;
 

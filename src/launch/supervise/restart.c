@@ -4,7 +4,7 @@
  * there. The next incarnation uses the hosts that answer. budget.h limits the number of restarts.
  * Several incarnations without progress end the task, with an error that names the step and the
  * workers lost at it. */
-#include "restart.h"
+#include "launch/supervise/restart.h"
 
 #include <limits.h>
 #include <signal.h>
@@ -13,15 +13,15 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "early.h"
-#include "joins.h"
-#include "lost_hosts.h"
-#include "notify.h"
-#include "portable.h"
-#include "rehearsal.h"
-#include "say.h"
-#include "segments.h"
-#include "supervise_internal.h"
+#include "base/portable.h"
+#include "launch/base/say.h"
+#include "launch/hosts/segments.h"
+#include "launch/supervise/early.h"
+#include "launch/supervise/joins.h"
+#include "launch/supervise/lost_hosts.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/rehearsal.h"
+#include "launch/supervise/supervise_internal.h"
 
 enum { CAUSE_BYTES = 1024, REASONS_BYTES = 400 };
 

@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cause.h"
-#include "error.h"
+#include "base/error.h"
+#include "launch/supervise/cause.h"
 
 struct supervisor;
 

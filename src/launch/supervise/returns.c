@@ -3,7 +3,7 @@
  * The probe process writes the names of the usable hosts to a pipe. It then writes a reason for
  * each unusable host that an operator named. The launcher waits for the end of the pipe, because
  * any call of child_reap may reap the process. */
-#include "returns.h"
+#include "launch/supervise/returns.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,9 +13,9 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "agent.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/hosts/agent.h"
+#include "launch/supervise/supervise_internal.h"
 
 static const double ask_every_s = 10, grace_s = 5;
 /* Probes are rarer in a batch job, because the batch system must start a job step for each. */

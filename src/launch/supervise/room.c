@@ -1,13 +1,13 @@
 /* room.c - see room.h. Writes to a nearly full disk fail and succeed in turn, so a failure or a
  * recovery is reported only once it has lasted. */
-#include "room.h"
+#include "launch/supervise/room.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
 
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/supervise_internal.h"
 
 static const double told_after_s = 1, calm_s = 3, default_limit_s = 300, retry_s = 0.5;
 static const double default_end_limit_s = 5;

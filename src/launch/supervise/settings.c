@@ -1,13 +1,13 @@
 /* settings.c - see settings.h. Unused variables are unset, because an inherited value would belong
  * to another task. */
-#include "settings.h"
+#include "launch/supervise/settings.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "farm_environment.h"
+#include "launch/supervise/farm_environment.h"
 
 static void export_number(const char *name, int64_t number, bool is_set)
 {

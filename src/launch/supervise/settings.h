@@ -2,8 +2,8 @@
 #ifndef LAUNCH_SETTINGS_H
 #define LAUNCH_SETTINGS_H
 
-#include "launch_options.h"
-#include "rundir.h"
+#include "launch/options/launch_options.h"
+#include "store/rundir/rundir.h"
 
 /* Sets the variables that the library reads when it opens the task. base is the parent of the run
  * directory. */

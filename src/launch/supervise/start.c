@@ -1,6 +1,6 @@
 /* start.c - finds the programs, claims the run directory and exports the settings. It then
  * supervises the task and reports the result. */
-#include "start.h"
+#include "launch/supervise/start.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -11,23 +11,23 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "allot.h"
-#include "batch.h"
-#include "display.h"
-#include "ending.h"
-#include "find.h"
-#include "local_strays.h"
-#include "mpi_probe.h"
-#include "network.h"
-#include "notify.h"
-#include "plain.h"
-#include "portable.h"
-#include "python_use.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "session.h"
-#include "settings.h"
-#include "supervise.h"
+#include "base/portable.h"
+#include "launch/base/find.h"
+#include "launch/base/python_use.h"
+#include "launch/base/say.h"
+#include "launch/batch/batch.h"
+#include "launch/hosts/allot.h"
+#include "launch/hosts/mpi_probe.h"
+#include "launch/hosts/network.h"
+#include "launch/hosts/session.h"
+#include "launch/supervise/ending.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/plain.h"
+#include "launch/supervise/settings.h"
+#include "launch/supervise/supervise.h"
+#include "launch/view/display.h"
+#include "store/copies/local_strays.h"
+#include "store/rundir/rundir_request.h"
 
 enum { MAX_STALE_REQUESTS = 1000, NAME_BYTES = 32 };
 

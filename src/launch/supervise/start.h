@@ -2,9 +2,9 @@
 #ifndef LAUNCH_START_H
 #define LAUNCH_START_H
 
-#include "launch_options.h"
-#include "places.h"
-#include "rundir.h"
+#include "launch/hosts/places.h"
+#include "launch/options/launch_options.h"
+#include "store/rundir/rundir.h"
 
 /* Starts the task of record, or continues it if it exists. Returns the exit status when the task
  * ends. The record's strings are borrowed. Set `again` for a resume, which never creates a task. */

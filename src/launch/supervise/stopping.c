@@ -1,16 +1,16 @@
 /* stopping.c - see stopping.h. */
-#include "stopping.h"
+#include "launch/supervise/stopping.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "portable.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "base/clock.h"
+#include "base/portable.h"
+#include "launch/base/say.h"
+#include "launch/supervise/supervise_internal.h"
+#include "store/rundir/rundir_request.h"
 
 /* A stopping task finishes its step and writes its state, which may take long. A long limit is
  * safe: the controller abandons work that makes no progress, and is itself watched. */

@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <stdbool.h>
 
-#include "error.h"
+#include "base/error.h"
 
 struct supervisor;
 

@@ -6,7 +6,7 @@
  * incarnation fences any process that is still alive elsewhere.
  *
  * One loop waits for signals, output and time; every wait in it has a bound. */
-#include "supervise.h"
+#include "launch/supervise/supervise.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,19 +20,19 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "clean.h"
-#include "clock.h"
-#include "file.h"
-#include "freeze.h"
-#include "host_changes.h"
-#include "joins.h"
-#include "lost_hosts.h"
-#include "notify.h"
-#include "prometheus.h"
-#include "say.h"
-#include "segments.h"
-#include "session.h"
-#include "supervise_internal.h"
+#include "base/clock.h"
+#include "launch/base/say.h"
+#include "launch/hosts/clean.h"
+#include "launch/hosts/segments.h"
+#include "launch/hosts/session.h"
+#include "launch/supervise/freeze.h"
+#include "launch/supervise/host_changes.h"
+#include "launch/supervise/joins.h"
+#include "launch/supervise/lost_hosts.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/supervise_internal.h"
+#include "launch/view/prometheus.h"
+#include "store/io/file.h"
 
 enum { TURN_MS = 50 };
 

@@ -3,9 +3,9 @@
 #ifndef LAUNCH_SUPERVISE_H
 #define LAUNCH_SUPERVISE_H
 
-#include "allot.h"
-#include "display.h"
-#include "rundir.h"
+#include "launch/hosts/allot.h"
+#include "launch/view/display.h"
+#include "store/rundir/rundir.h"
 
 struct notify;
 struct plain_settings;

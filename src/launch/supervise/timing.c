@@ -1,11 +1,11 @@
 /* timing.c - see timing.h. */
-#include "timing.h"
+#include "launch/supervise/timing.h"
 
 #include <math.h>
 #include <string.h>
 
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/supervise_internal.h"
 
 static const double longest_turn_s = 2, again_limit_s = 20, again_factor = 5;
 /* The controller writes no status while the lineup changes, which may take a while. */

@@ -1,16 +1,16 @@
 /* waiting.c - see waiting.h. Lost hosts may return, and the host file or an operator may name new
  * ones. No controller runs during the wait, so the launcher answers requests itself. */
-#include "waiting.h"
+#include "launch/supervise/waiting.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "host_changes.h"
-#include "joins.h"
-#include "notify.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "supervise_internal.h"
+#include "launch/base/say.h"
+#include "launch/supervise/host_changes.h"
+#include "launch/supervise/joins.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/supervise_internal.h"
+#include "store/rundir/rundir_request.h"
 
 enum { MAX_PAUSE_S = 15 };
 

@@ -1,5 +1,5 @@
 /* ask.c - see ask.h. */
-#include "ask.h"
+#include "launch/top/ask.h"
 
 #include <ctype.h>
 #include <signal.h>
@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "say.h"
-#include "terminal.h"
+#include "launch/base/say.h"
+#include "launch/top/terminal.h"
 
 struct ask_kind {
     int key;

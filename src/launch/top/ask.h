@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "child.h"
-#include "rundir.h"
+#include "launch/base/child.h"
+#include "store/rundir/rundir.h"
 
 struct ask {
     enum { ASK_NOTHING, ASK_VALUE, ASK_SURE } stage;

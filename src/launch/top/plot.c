@@ -1,5 +1,5 @@
 /* plot.c - a curve as characters. */
-#include "plot.h"
+#include "launch/top/plot.h"
 
 #include <math.h>
 

@@ -2,8 +2,8 @@
 #ifndef LAUNCH_PLOT_H
 #define LAUNCH_PLOT_H
 
-#include "report_curve.h"
-#include "screen.h"
+#include "launch/report/report_curve.h"
+#include "launch/top/screen.h"
 
 /* Draws the curve in an area of rows x columns whose top left is at row, column. */
 void plot_curve(struct screen *screen, int row, int column, int rows, int columns,

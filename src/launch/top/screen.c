@@ -1,5 +1,5 @@
 /* screen.c - a picture of characters. */
-#include "screen.h"
+#include "launch/top/screen.h"
 
 #include <limits.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <wctype.h>
 
-#include "options.h"
+#include "launch/base/options.h"
 
 enum { TEXT_BYTES = 1024 };
 

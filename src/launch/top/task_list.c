@@ -1,11 +1,11 @@
 /* task_list.c - all tasks of a directory. */
-#include "task_list.h"
+#include "launch/top/task_list.h"
 
 #include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "plot.h"
+#include "launch/top/plot.h"
 
 enum { WIDE_COLUMNS = 70, STATE_COLUMNS = 12, BAR_COLUMNS = 14 };
 

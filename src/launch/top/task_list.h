@@ -2,8 +2,8 @@
 #ifndef LAUNCH_TASK_LIST_H
 #define LAUNCH_TASK_LIST_H
 
-#include "screen.h"
-#include "standing.h"
+#include "launch/top/screen.h"
+#include "launch/verbs/standing.h"
 
 struct task_list {
     struct listed_task {

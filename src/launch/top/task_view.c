@@ -1,15 +1,15 @@
 /* task_view.c - the facts of one task, from the readers that `onward status', the launcher's line
  * of progress and `onward report' use. Only the end of the event log is read. */
-#include "task_view.h"
+#include "launch/top/task_view.h"
 
 #include <string.h>
 #include <time.h>
 
-#include "event.h"
-#include "report_events.h"
-#include "report_list.h"
-#include "report_metrics.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "launch/report/report_events.h"
+#include "launch/report/report_list.h"
+#include "launch/report/report_metrics.h"
+#include "launch/view/event.h"
 
 /* TAIL_BYTES of the event log are read at first. One refresh reads at most READS more pieces. */
 enum { TAIL_BYTES = 60000, READS = 64 };

@@ -2,11 +2,11 @@
 #ifndef LAUNCH_TASK_VIEW_H
 #define LAUNCH_TASK_VIEW_H
 
-#include "progress.h"
-#include "report_curve.h"
-#include "screen.h"
-#include "standing.h"
-#include "watch.h"
+#include "launch/report/report_curve.h"
+#include "launch/top/screen.h"
+#include "launch/verbs/standing.h"
+#include "launch/view/progress.h"
+#include "launch/view/watch.h"
 
 enum { VIEW_EVENTS = 64 };
 

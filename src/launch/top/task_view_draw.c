@@ -2,9 +2,9 @@
  * fewer hosts and events. */
 #include <string.h>
 
-#include "plot.h"
-#include "task_view.h"
-#include "words.h"
+#include "launch/base/words.h"
+#include "launch/top/plot.h"
+#include "launch/top/task_view.h"
 
 enum {
     ROOMY = 19,

@@ -1,6 +1,6 @@
 /* terminal.c - the terminal while a live view has it. Signals are read in order with the keys, so
  * that none can come in the middle of a picture. */
-#include "terminal.h"
+#include "launch/top/terminal.h"
 
 #include <poll.h>
 #include <signal.h>

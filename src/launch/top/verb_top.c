@@ -7,13 +7,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "ask.h"
-#include "options.h"
-#include "say.h"
-#include "task_list.h"
-#include "task_view.h"
-#include "terminal.h"
-#include "verb.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/top/ask.h"
+#include "launch/top/task_list.h"
+#include "launch/top/task_view.h"
+#include "launch/top/terminal.h"
+#include "launch/verbs/verb.h"
 
 enum { PLAIN_ROWS = 40, FRAME_ROWS = 3 };
 

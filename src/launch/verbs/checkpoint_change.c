@@ -7,12 +7,12 @@
 #include <strings.h>
 #include <sys/stat.h>
 
-#include "checkpoint.h"
-#include "checkpoint_verb.h"
-#include "file.h"
-#include "find.h"
-#include "quick.h"
-#include "say.h"
+#include "launch/base/find.h"
+#include "launch/base/quick.h"
+#include "launch/base/say.h"
+#include "launch/verbs/checkpoint_verb.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/io/file.h"
 
 /* An export must have time to read and write the whole model once. */
 static const double export_limit_s = 3600;

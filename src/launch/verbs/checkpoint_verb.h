@@ -2,8 +2,8 @@
 #ifndef LAUNCH_CHECKPOINT_VERB_H
 #define LAUNCH_CHECKPOINT_VERB_H
 
-#include "rundir.h"
-#include "task_options.h"
+#include "launch/verbs/task_options.h"
+#include "store/rundir/rundir.h"
 
 struct ckpt_input {
     struct task_options task;

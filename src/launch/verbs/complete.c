@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "file.h"
-#include "option_list.h"
-#include "options.h"
-#include "rundir.h"
-#include "say.h"
-#include "verb.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/verbs/verb.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
 
 enum { FORM_BYTES = 64 };
 

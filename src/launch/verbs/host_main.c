@@ -16,17 +16,17 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "batch.h"
-#include "clean.h"
-#include "leftovers.h"
-#include "local_strays.h"
-#include "options.h"
-#include "portable.h"
-#include "rundir.h"
-#include "say.h"
-#include "segments.h"
-#include "session.h"
-#include "start.h"
+#include "base/portable.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/batch/batch.h"
+#include "launch/hosts/clean.h"
+#include "launch/hosts/leftovers.h"
+#include "launch/hosts/segments.h"
+#include "launch/hosts/session.h"
+#include "launch/supervise/start.h"
+#include "store/copies/local_strays.h"
+#include "store/rundir/rundir.h"
 
 static const double kill_limit_s = 3;
 

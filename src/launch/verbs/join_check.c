@@ -1,6 +1,6 @@
 /* join_check.c - checks whether a Slurm job may join a task. The check runs at submission, and
  * again when the job starts, which may be much later. */
-#include "join_check.h"
+#include "launch/verbs/join_check.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "standing.h"
+#include "launch/verbs/standing.h"
 
 static int check_owner(const char *task, const char *path, struct error *error)
 {

@@ -2,7 +2,7 @@
 #ifndef LAUNCH_JOIN_CHECK_H
 #define LAUNCH_JOIN_CHECK_H
 
-#include "task_options.h"
+#include "launch/verbs/task_options.h"
 
 struct error;
 struct rundir;

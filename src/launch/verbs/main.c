@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "say.h"
-#include "verb.h"
+#include "launch/base/say.h"
+#include "launch/verbs/verb.h"
 
 extern const struct verb verb_run, verb_train, verb_farm, verb_gang, verb_resume, verb_submit,
     verb_join, verb_status, verb_top, verb_report, verb_stop, verb_checkpoint, verb_scale,

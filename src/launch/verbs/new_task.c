@@ -1,11 +1,11 @@
 /* new_task.c - see new_task.h. */
-#include "new_task.h"
+#include "launch/verbs/new_task.h"
 
 #include <limits.h>
 #include <unistd.h>
 
 #include "config.h"
-#include "start.h"
+#include "launch/supervise/start.h"
 
 struct task_record new_task(const struct launch_options *options, const char *program,
                             const char *name)

@@ -2,8 +2,8 @@
 #ifndef LAUNCH_NEW_TASK_H
 #define LAUNCH_NEW_TASK_H
 
-#include "launch_options.h"
-#include "rundir.h"
+#include "launch/options/launch_options.h"
+#include "store/rundir/rundir.h"
 
 /* Returns a record with the options and the defaults. `program` is the record's field of that name.
  * Without --task, the task is named after the file `name`. The record borrows all its strings, and

@@ -1,14 +1,14 @@
 /* standing.c - see standing.h. A status file outlives its writer, so only the lock shows whether
  * the task is running. */
-#include "standing.h"
+#include "launch/verbs/standing.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "file.h"
-#include "local.h"
-#include "say.h"
+#include "launch/base/say.h"
+#include "store/copies/local.h"
+#include "store/io/file.h"
 
 int standing_open(const struct task_options *options, struct rundir **rundir, struct error *error)
 {

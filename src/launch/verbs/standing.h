@@ -2,9 +2,9 @@
 #ifndef LAUNCH_STANDING_H
 #define LAUNCH_STANDING_H
 
-#include "rundir.h"
-#include "rundir_completion.h"
-#include "task_options.h"
+#include "launch/verbs/task_options.h"
+#include "store/rundir/rundir.h"
+#include "store/rundir/rundir_completion.h"
 
 struct standing {
     bool owned; /* a living process runs the task */

@@ -1,9 +1,9 @@
 /* task_options.c - see task_options.h. The ID of a batch job is accepted in place of its task's
  * name. */
-#include "task_options.h"
+#include "launch/verbs/task_options.h"
 
-#include "batch.h"
-#include "options.h"
+#include "launch/base/options.h"
+#include "launch/batch/batch.h"
 
 #include <stdlib.h>
 

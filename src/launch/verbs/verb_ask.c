@@ -3,14 +3,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "answer.h"
-#include "options.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "standing.h"
-#include "task_options.h"
-#include "verb.h"
-#include "watch.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "launch/view/answer.h"
+#include "launch/view/watch.h"
+#include "store/rundir/rundir_request.h"
 
 static const double default_wait_s = 120, look_s = 0.1;
 

@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint.h"
-#include "checkpoint_verb.h"
-#include "h5.h"
-#include "options.h"
-#include "say.h"
-#include "standing.h"
-#include "task_options.h"
-#include "verb.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/verbs/checkpoint_verb.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/io/h5.h"
 
 enum { KEY_STEP = 256, MAX_STEPS = 10000 };
 

@@ -4,11 +4,11 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "farm_conclude.h"
-#include "farm_options.h"
-#include "new_task.h"
-#include "say.h"
-#include "verb.h"
+#include "farm/farm_conclude.h"
+#include "farm/farm_options.h"
+#include "launch/base/say.h"
+#include "launch/verbs/new_task.h"
+#include "launch/verbs/verb.h"
 
 static int publish(void *farm_options, const char *run, struct error *error)
 {

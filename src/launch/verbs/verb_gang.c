@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "find.h"
-#include "gang_conclude.h"
-#include "launch_arguments.h"
-#include "new_task.h"
-#include "option_list.h"
-#include "options.h"
-#include "say.h"
-#include "start.h"
-#include "verb.h"
+#include "gang/gang_conclude.h"
+#include "launch/base/find.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/new_task.h"
+#include "launch/verbs/verb.h"
 
 enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, KEY_TEE, MAX_PER_WORKER = 256 };
 enum { MAX_GANG_RESTARTS = 1000000 };

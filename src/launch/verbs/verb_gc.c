@@ -11,15 +11,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
-#include "local_strays.h"
-#include "options.h"
-#include "progress.h"
-#include "say.h"
-#include "segments.h"
-#include "session.h"
-#include "standing.h"
-#include "verb.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/hosts/segments.h"
+#include "launch/hosts/session.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/verb.h"
+#include "launch/view/progress.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/copies/local_strays.h"
 
 enum { MAX_DIRECTORIES = 64 };
 

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "find.h"
-#include "nearest.h"
-#include "say.h"
-#include "verb.h"
+#include "launch/base/find.h"
+#include "launch/base/nearest.h"
+#include "launch/base/say.h"
+#include "launch/verbs/verb.h"
 
 static int list_verbs(const struct verb *const *verbs)
 {

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "import.h"
-#include "option_list.h"
-#include "options.h"
-#include "say.h"
-#include "verb.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/verbs/verb.h"
+#include "store/import/import.h"
 
 static const double line_interval_s = 3;
 

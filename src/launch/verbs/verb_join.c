@@ -8,16 +8,16 @@
 #include <string.h>
 #include <time.h>
 
-#include "batch.h"
-#include "event.h"
-#include "join_check.h"
-#include "joins.h"
-#include "options.h"
-#include "say.h"
-#include "standing.h"
-#include "task_options.h"
-#include "verb.h"
-#include "watch.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/batch/batch.h"
+#include "launch/supervise/joins.h"
+#include "launch/verbs/join_check.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "launch/view/event.h"
+#include "launch/view/watch.h"
 
 static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120;
 /* The hosts leave this long before the job ends, plus the time of two checkpoints. */

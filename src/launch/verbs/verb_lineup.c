@@ -4,18 +4,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "answer.h"
-#include "host_names.h"
-#include "hosts.h"
-#include "options.h"
-#include "place.h"
-#include "rundir_request.h"
-#include "say.h"
-#include "standing.h"
-#include "task_options.h"
-#include "verb.h"
-#include "watch.h"
-#include "words.h"
+#include "core/place.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/base/words.h"
+#include "launch/hosts/host_names.h"
+#include "launch/hosts/hosts.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "launch/view/answer.h"
+#include "launch/view/watch.h"
+#include "store/rundir/rundir_request.h"
 
 enum { KEY_NO_WAIT = 256, KEY_HOSTS, MAX_WORKERS = 16384, HOSTS_SHOWN = 8 };
 

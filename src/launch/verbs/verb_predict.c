@@ -8,16 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "find.h"
-#include "launch_arguments.h"
-#include "new_task.h"
-#include "option_list.h"
-#include "options.h"
-#include "quick.h"
-#include "say.h"
-#include "start.h"
-#include "verb.h"
+#include "launch/base/find.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/quick.h"
+#include "launch/base/say.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/new_task.h"
+#include "launch/verbs/verb.h"
+#include "store/io/file.h"
 
 enum { KEY_SPLIT = 1024, KEY_LEAVE_OUT, KEY_HEADER, KEY_DECIMAL, KEY_ENCODING };
 

@@ -3,15 +3,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "find.h"
-#include "local_strays.h"
-#include "options.h"
-#include "rundir.h"
-#include "say.h"
-#include "start.h"
-#include "task_options.h"
-#include "verb.h"
+#include "launch/base/find.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "store/copies/local_strays.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
 
 static error_t parse_remove(int key, char *text, struct argp_state *state)
 {

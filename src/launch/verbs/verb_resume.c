@@ -5,18 +5,18 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "farm_conclude.h"
-#include "file.h"
-#include "gang_conclude.h"
-#include "launch_arguments.h"
-#include "option_list.h"
-#include "options.h"
-#include "say.h"
-#include "standing.h"
-#include "start.h"
-#include "task_options.h"
-#include "verb.h"
-#include "verb_train.h"
+#include "farm/farm_conclude.h"
+#include "gang/gang_conclude.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "launch/verbs/verb_train.h"
+#include "store/io/file.h"
 
 enum { KEY_FAILED = 1024 };
 

@@ -2,16 +2,16 @@
  * --elastic, the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
 
-#include "find.h"
-#include "launch_arguments.h"
-#include "library_use.h"
-#include "new_task.h"
-#include "option_list.h"
-#include "options.h"
-#include "python_use.h"
-#include "say.h"
-#include "start.h"
-#include "verb.h"
+#include "launch/base/find.h"
+#include "launch/base/library_use.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/python_use.h"
+#include "launch/base/say.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/new_task.h"
+#include "launch/verbs/verb.h"
 
 enum { KEY_PLAIN = 1024, KEY_ELASTIC, KEY_RESTART_COMMAND, KEY_RESTART_FILE, KEY_DONE_FILE };
 

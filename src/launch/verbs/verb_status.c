@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "options.h"
-#include "progress.h"
-#include "say.h"
-#include "standing.h"
-#include "task_options.h"
-#include "verb.h"
+#include "launch/base/options.h"
+#include "launch/base/say.h"
+#include "launch/verbs/standing.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "launch/view/progress.h"
 
 enum { MAX_TASKS = 100000 };
 

@@ -12,18 +12,18 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "batch.h"
-#include "find.h"
-#include "join_check.h"
-#include "match.h"
-#include "options.h"
-#include "quick.h"
-#include "quote.h"
-#include "rundir.h"
-#include "say.h"
-#include "start.h"
-#include "task_options.h"
-#include "verb.h"
+#include "base/match.h"
+#include "launch/base/find.h"
+#include "launch/base/options.h"
+#include "launch/base/quick.h"
+#include "launch/base/quote.h"
+#include "launch/base/say.h"
+#include "launch/batch/batch.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/join_check.h"
+#include "launch/verbs/task_options.h"
+#include "launch/verbs/verb.h"
+#include "store/rundir/rundir.h"
 
 enum { MAX_SUBMIT_WORDS = 8 };
 

@@ -4,16 +4,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "find.h"
-#include "launch_arguments.h"
-#include "new_task.h"
-#include "option_list.h"
-#include "options.h"
-#include "quick.h"
-#include "say.h"
-#include "start.h"
-#include "verb.h"
-#include "verb_train.h"
+#include "launch/base/find.h"
+#include "launch/base/option_list.h"
+#include "launch/base/options.h"
+#include "launch/base/quick.h"
+#include "launch/base/say.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/supervise/start.h"
+#include "launch/verbs/new_task.h"
+#include "launch/verbs/verb.h"
+#include "launch/verbs/verb_train.h"
 
 static const double check_limit_s = 600;
 

@@ -2,15 +2,15 @@
  *
  * The controller answers with a `request` event that carries the request's name. If the lineup
  * changes, `joined` and `drained` events follow, and then an `epoch` event. */
-#include "answer.h"
+#include "launch/view/answer.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "event.h"
-#include "place.h"
-#include "rundir_request.h"
-#include "words.h"
+#include "core/place.h"
+#include "launch/base/words.h"
+#include "launch/view/event.h"
+#include "store/rundir/rundir_request.h"
 
 void answer_start(struct answer *answer, const struct run_request *request)
 {

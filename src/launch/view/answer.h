@@ -3,8 +3,8 @@
 #ifndef LAUNCH_ANSWER_H
 #define LAUNCH_ANSWER_H
 
-#include "rundir.h"
-#include "rundir_request.h"
+#include "store/rundir/rundir.h"
+#include "store/rundir/rundir_request.h"
 
 enum { ANSWER_LIST_MAX = 16, ANSWER_TEXT_BYTES = 768 };
 

@@ -1,6 +1,6 @@
 /* display.c - see display.h. The live line has no newline, and is cut to the terminal's width.
  * Other output erases the live line, and the next status draws it again. */
-#include "display.h"
+#include "launch/view/display.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "say.h"
+#include "launch/base/say.h"
 
 enum { DEFAULT_COLUMNS = 80 };
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "progress.h"
+#include "launch/view/progress.h"
 
 struct display {
     bool quiet;    /* Only warnings and the program's output are shown. */

@@ -1,5 +1,5 @@
 /* event.c - see event.h. */
-#include "event.h"
+#include "launch/view/event.h"
 
 const char *event_text(const json_t *event, const char *key)
 {

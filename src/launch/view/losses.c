@@ -1,11 +1,11 @@
 /* losses.c - see losses.h. */
-#include "losses.h"
+#include "launch/view/losses.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "event.h"
-#include "lineup.h"
+#include "core/lineup.h"
+#include "launch/view/event.h"
 
 enum { POISON_LIMIT = 3 };
 

@@ -3,7 +3,7 @@
 #ifndef LAUNCH_LOSSES_H
 #define LAUNCH_LOSSES_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 enum { LOSS_SUBTASKS = 8 };
 

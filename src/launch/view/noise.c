@@ -4,12 +4,12 @@
  * contains one of block_words. A single line is dropped if it starts with one of line_beginnings,
  * or if one of line_words follows "[host:pid]". In doubt a line is shown, because hiding the
  * program's output would be worse. */
-#include "noise.h"
+#include "launch/view/noise.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "match.h"
+#include "base/match.h"
 
 enum { DASHES = 74 };
 

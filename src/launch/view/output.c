@@ -1,6 +1,6 @@
 /* output.c - what mpirun writes, cut into lines. A line longer than the buffer is passed on in
  * pieces. */
-#include "output.h"
+#include "launch/view/output.h"
 
 #include <errno.h>
 #include <stdio.h>

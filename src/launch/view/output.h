@@ -2,8 +2,8 @@
 #ifndef LAUNCH_OUTPUT_H
 #define LAUNCH_OUTPUT_H
 
-#include "display.h"
-#include "noise.h"
+#include "launch/view/display.h"
+#include "launch/view/noise.h"
 
 enum { OUTPUT_LINE_BYTES = 4096 };
 

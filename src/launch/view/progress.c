@@ -1,12 +1,12 @@
 /* progress.c - see progress.h. */
-#include "progress.h"
+#include "launch/view/progress.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "event.h"
-#include "words.h"
+#include "launch/base/words.h"
+#include "launch/view/event.h"
 
 enum { TELL_STATE_BYTES = 1000000000 };
 

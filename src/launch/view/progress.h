@@ -3,7 +3,7 @@
 #ifndef LAUNCH_PROGRESS_H
 #define LAUNCH_PROGRESS_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 enum { PROGRESS_LINE_BYTES = 512, PROGRESS_SIZE_BYTES = 16 };
 

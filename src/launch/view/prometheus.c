@@ -1,6 +1,6 @@
 /* prometheus.c - see prometheus.h. Names and units follow Prometheus's conventions. Samples have no
  * timestamps, because the collector rejects them. */
-#include "prometheus.h"
+#include "launch/view/prometheus.h"
 
 #include <limits.h>
 #include <math.h>
@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "file.h"
+#include "store/io/file.h"
 
 struct family {
     const char *name, *type, *help;

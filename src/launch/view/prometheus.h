@@ -3,7 +3,7 @@
 #ifndef LAUNCH_PROMETHEUS_H
 #define LAUNCH_PROMETHEUS_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 /* Writes the metrics from status.json. A non-NULL state overrides the recorded state. Returns
  * false, leaving the old file, if there is no status yet or the write fails. No warning is given,

@@ -1,15 +1,15 @@
 /* watch.c - reads status.json, complete.json and the new lines of events.jsonl. A missing or
  * damaged file is tried again at the next look. */
-#include "watch.h"
+#include "launch/view/watch.h"
 
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "file.h"
-#include "rundir_completion.h"
-#include "say.h"
+#include "base/clock.h"
+#include "launch/base/say.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir_completion.h"
 
 enum { EVENTS_AT_ONCE_BYTES = 65536, PATH_BYTES = 4096 };
 

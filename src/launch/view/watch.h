@@ -2,8 +2,8 @@
 #ifndef LAUNCH_WATCH_H
 #define LAUNCH_WATCH_H
 
-#include "rundir.h"
-#include "rundir_completion.h"
+#include "store/rundir/rundir.h"
+#include "store/rundir/rundir_completion.h"
 
 struct watch {
     struct rundir *rundir;

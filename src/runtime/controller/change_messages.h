@@ -3,8 +3,8 @@
 #ifndef RUNTIME_CHANGE_MESSAGES_H
 #define RUNTIME_CHANGE_MESSAGES_H
 
-#include "copy.h"
-#include "handle.h"
+#include "runtime/member/handle.h"
+#include "store/checkpoint/copy.h"
 
 enum { OPENING_MAGIC = 0x0e9e0001, REPORT_TEXT_BYTES = 256, REPORT_TRACES = 4, CAUSE_BYTES = 64 };
 

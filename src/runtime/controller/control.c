@@ -1,8 +1,8 @@
 /* control.c - the controller's messages, time, and its part in an epoch change. What it does on
  * behalf of the core is in control_act.c. */
-#include "control.h"
-#include "fault.h"
-#include "waits.h"
+#include "runtime/controller/control.h"
+#include "runtime/controller/waits.h"
+#include "runtime/member/fault.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,19 +6,19 @@
 #ifndef RUNTIME_CONTROL_H
 #define RUNTIME_CONTROL_H
 
-#include "control_change.h"
-#include "control_commit.h"
-#include "control_copies.h"
-#include "control_end.h"
-#include "control_hosts.h"
-#include "control_members.h"
-#include "control_saved.h"
-#include "control_status.h"
-#include "control_verify.h"
-#include "epoch.h"
-#include "service.h"
-#include "spawn.h"
-#include "waits.h"
+#include "runtime/controller/control_change.h"
+#include "runtime/controller/control_commit.h"
+#include "runtime/controller/control_copies.h"
+#include "runtime/controller/control_end.h"
+#include "runtime/controller/control_hosts.h"
+#include "runtime/controller/control_members.h"
+#include "runtime/controller/control_saved.h"
+#include "runtime/controller/control_status.h"
+#include "runtime/controller/control_verify.h"
+#include "runtime/controller/epoch.h"
+#include "runtime/controller/service.h"
+#include "runtime/controller/spawn.h"
+#include "runtime/controller/waits.h"
 
 struct control_timers {
     int64_t request_ns; /* when to poll for a request next */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
+#include "runtime/controller/control.h"
 
 void control_event_at(struct onward *ow, const char *event, int64_t step, json_t *extra)
 {

@@ -8,7 +8,7 @@
  * picks a future step, where all workers write a copy and wait. The change begins when all have
  * answered. If a worker is already past that step, a later step is tried, up to COPY_TRIES times.
  * If a worker cannot write, the change begins at once. */
-#include "control.h"
+#include "runtime/controller/control.h"
 
 /* FIRST_MARGIN is the first try's lead, in the units of controller_order_step(). The lead is
  * generous: a late worker delays all others, and a planned change is not urgent. */

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "background.h"
-#include "control.h"
+#include "base/background.h"
+#include "runtime/controller/control.h"
 
 enum { QUICK_SHARDS = 64, QUICK_BYTES = 1 << 26 };
 

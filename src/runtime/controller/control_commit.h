@@ -3,8 +3,8 @@
 #ifndef RUNTIME_CONTROL_COMMIT_H
 #define RUNTIME_CONTROL_COMMIT_H
 
-#include "checkpoint.h"
-#include "rundir.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/rundir/rundir.h"
 
 struct commit; /* control_commit.c */
 struct message;

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "copyset.h"
+#include "core/copyset.h"
+#include "runtime/controller/control.h"
 
 /* This bit in a holder number marks a partner copy, sent from another host. The other bits are the
  * candidate rank. copyset prefers the lowest number, so a worker's own copy wins. */

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "change_messages.h"
+#include "runtime/controller/change_messages.h"
 
 /* control_copies.c alone knows the fields. */
 struct control_copies {

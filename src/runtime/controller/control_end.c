@@ -1,12 +1,12 @@
 /* control_end.c - see control_end.h. */
-#include "control_end.h"
+#include "runtime/controller/control_end.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
-#include "options.h"
-#include "rundir_completion.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/options.h"
+#include "store/rundir/rundir_completion.h"
 
 /* Records that the task ends. The members learn of it from the next opening. */
 static void decide(struct onward *ow, int code, const char *text)

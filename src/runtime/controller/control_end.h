@@ -2,7 +2,7 @@
 #ifndef RUNTIME_CONTROL_END_H
 #define RUNTIME_CONTROL_END_H
 
-#include "change_messages.h"
+#include "runtime/controller/change_messages.h"
 
 /* control_end.c alone knows the fields. */
 struct control_end {

@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "options.h"
-#include "place.h"
-#include "rundir_request.h"
+#include "core/place.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/options.h"
+#include "store/rundir/rundir_request.h"
 
 /* Returns the host list with the changes applied; the caller frees it. Returns NULL if either list
  * is malformed or memory is short. */

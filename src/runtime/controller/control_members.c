@@ -1,13 +1,13 @@
 /* control_members.c - see control_members.h. */
-#include "control_members.h"
+#include "runtime/controller/control_members.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "place.h"
-#include "traces.h"
+#include "core/place.h"
+#include "runtime/controller/control.h"
+#include "runtime/controller/traces.h"
 
 /* Returns the reporter's member ID, or 0. A member learns its ID only when a pass succeeds. A
  * member without an ID is looked up by host and PID in the previous pass's seats. Ranks never grow

@@ -3,7 +3,7 @@
 #ifndef RUNTIME_CONTROL_MEMBERS_H
 #define RUNTIME_CONTROL_MEMBERS_H
 
-#include "change_messages.h"
+#include "runtime/controller/change_messages.h"
 
 /* control_members.c alone knows the fields. */
 struct control_members {

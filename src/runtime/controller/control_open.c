@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "options.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/options.h"
 
 static const int64_t claim_limit_ns = 20000000000, claim_poll_ns = 5000000;
 

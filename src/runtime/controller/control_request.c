@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
-#include "place.h"
-#include "rundir_request.h"
+#include "core/place.h"
+#include "runtime/controller/control.h"
+#include "store/rundir/rundir_request.h"
 
 struct request_name {
     const char *name;

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
-#include "options.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/options.h"
 
 /* The smallest state whose restore is slow enough to be announced by a "restore" event. */
 #define TELL_STATE_BYTES ((uint64_t)32 << 20)

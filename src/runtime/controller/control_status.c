@@ -1,14 +1,14 @@
 /* control_status.c - see control_status.h. */
-#include "control_status.h"
+#include "runtime/controller/control_status.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "control.h"
-#include "marks.h"
-#include "options.h"
+#include "base/clock.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/marks.h"
+#include "runtime/member/options.h"
 
 static const double max_end_s = 1e9; /* an end further away than this counts as no end */
 

@@ -2,7 +2,7 @@
 #ifndef RUNTIME_CONTROL_STATUS_H
 #define RUNTIME_CONTROL_STATUS_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 struct controller_event;
 struct message;

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
-#include "rundir_request.h"
+#include "runtime/controller/control.h"
+#include "store/rundir/rundir_request.h"
 
 static const char by_whom[] = "the verification of steps";
 

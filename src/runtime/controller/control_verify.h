@@ -2,7 +2,7 @@
 #ifndef RUNTIME_CONTROL_VERIFY_H
 #define RUNTIME_CONTROL_VERIFY_H
 
-#include "change_messages.h"
+#include "runtime/controller/change_messages.h"
 
 /* control_verify.c alone knows the fields. */
 struct control_verdicts {

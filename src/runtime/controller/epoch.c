@@ -1,13 +1,13 @@
 /* epoch.c - see epoch.h. */
-#include "epoch.h"
+#include "runtime/controller/epoch.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
-#include "control.h"
+#include "base/clock.h"
+#include "runtime/controller/control.h"
 
 /* Returns the time since the launcher saw the previous incarnation's last step. */
 static double restart_stall_s(void)

@@ -5,7 +5,7 @@
 #ifndef RUNTIME_EPOCH_H
 #define RUNTIME_EPOCH_H
 
-#include "change_messages.h"
+#include "runtime/controller/change_messages.h"
 
 /* epoch.c alone knows the fields. */
 struct epoch {

@@ -1,13 +1,13 @@
 /* newcomer.c - see newcomer.h. */
-#include "newcomer.h"
+#include "runtime/controller/newcomer.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "process.h"
-#include "spawned.h"
+#include "base/clock.h"
+#include "base/process.h"
+#include "base/spawned.h"
 
 /* The controller kills itself once the newcomer is missing in 50 polls in a row, or one second. If
  * MPI notices the newcomer's death at all, it does so by then. */

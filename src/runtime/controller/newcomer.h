@@ -7,7 +7,7 @@
 
 #include <limits.h>
 
-#include "background.h"
+#include "base/background.h"
 
 struct newcomer_watch {
     struct background_task task;

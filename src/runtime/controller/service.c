@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "fault.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/fault.h"
 
 enum { TELL_NS = 100000000, SERVE_NS = 30000000 };
 

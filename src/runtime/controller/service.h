@@ -3,7 +3,7 @@
 #ifndef RUNTIME_SERVICE_H
 #define RUNTIME_SERVICE_H
 
-#include "change_messages.h"
+#include "runtime/controller/change_messages.h"
 
 /* The controller's part; service.c alone knows the fields. */
 struct served {

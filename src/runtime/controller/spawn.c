@@ -17,16 +17,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control.h"
-#include "fault.h"
-#include "file.h"
-#include "marks.h"
-#include "newcomer.h"
-#include "options.h"
-#include "place.h"
-#include "process.h"
-#include "spawned.h"
-#include "watchdog.h"
+#include "base/process.h"
+#include "base/spawned.h"
+#include "core/place.h"
+#include "runtime/controller/control.h"
+#include "runtime/controller/newcomer.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/marks.h"
+#include "runtime/member/options.h"
+#include "runtime/member/watchdog.h"
+#include "store/io/file.h"
 
 enum {
     NEWCOMER_LIMIT_S = 120,

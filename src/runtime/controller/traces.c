@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control.h"
-#include "marks.h"
-#include "process.h"
-#include "traces.h"
+#include "base/process.h"
+#include "runtime/controller/control.h"
+#include "runtime/controller/traces.h"
+#include "runtime/member/marks.h"
 
 enum { CLOSE_LOOKS = 16, KEY_BYTES = HOST_BYTES + 16 };
 

@@ -2,8 +2,8 @@
 #ifndef RUNTIME_TRACES_H
 #define RUNTIME_TRACES_H
 
-#include "change_messages.h"
-#include "trace.h"
+#include "runtime/controller/change_messages.h"
+#include "store/copies/trace.h"
 
 void traces_of_dead(const struct onward *ow, struct change_report *report);
 /* Puts the traces of all reports into a table for traces_find. The caller releases it. */

@@ -1,11 +1,11 @@
 /* waits.c - see waits.h. */
-#include "waits.h"
+#include "runtime/controller/waits.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
+#include "runtime/controller/control.h"
 
 enum { ENOUGH_ROUNDS = 2, WAIT_TEXT_BYTES = 96 };
 

@@ -1,6 +1,6 @@
 /* bell.c - see bell.h. A bell is a datagram socket in Linux's abstract namespace. No other host can
  * reach it, and it leaves no file behind when its process is killed. */
-#include "bell.h"
+#include "runtime/member/bell.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -9,7 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 
 /* For ALERT_NS after a ring, each sleep lasts ALERT_PAUSE_NS, because the ring can arrive before
  * MPI reports the change. These sleeps ignore the socket, so that a flood of rings cannot make the

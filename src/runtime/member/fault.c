@@ -4,7 +4,7 @@
  * A fault happens once: the launcher tells each incarnation which faults have happened. The victim
  * cannot tell the others, and another member may take its place at the same step. An exclusively
  * created file in the run directory therefore records the fault. */
-#include "fault.h"
+#include "runtime/member/fault.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "options.h"
-#include "process.h"
+#include "base/process.h"
+#include "runtime/member/options.h"
+#include "store/io/file.h"
 
 enum { MAX_FAULTS = 32 };
 

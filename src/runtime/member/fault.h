@@ -3,7 +3,7 @@
 #ifndef RUNTIME_FAULT_H
 #define RUNTIME_FAULT_H
 
-#include "handle.h"
+#include "runtime/member/handle.h"
 
 /* Parses options.inject. ONWARD_INJECTED names the faults that have already happened. */
 int fault_open(struct onward *ow);

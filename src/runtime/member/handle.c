@@ -1,5 +1,5 @@
 /* handle.c - see handle.h. */
-#include "handle.h"
+#include "runtime/member/handle.h"
 
 #include <stdio.h>
 

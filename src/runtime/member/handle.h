@@ -9,19 +9,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "bell.h"
-#include "checkpoint.h"
-#include "clock.h"
-#include "controller.h"
-#include "error.h"
-#include "inject.h"
-#include "lineup.h"
-#include "marks.h"
-#include "messages.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/inject.h"
+#include "core/controller.h"
+#include "core/lineup.h"
+#include "mpi/transport.h"
 #include "onward.h"
-#include "rundir.h"
-#include "seats.h"
-#include "transport.h"
+#include "runtime/member/bell.h"
+#include "runtime/member/marks.h"
+#include "runtime/member/messages.h"
+#include "runtime/member/seats.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/rundir/rundir.h"
 
 struct control; /* controller/control.h */
 struct epoch;   /* controller/epoch.h */

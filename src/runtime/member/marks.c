@@ -1,8 +1,8 @@
 /* marks.c - see marks.h. Each mark is a single store, because only the main thread writes marks. */
-#include "marks.h"
+#include "runtime/member/marks.h"
 
-#include "handle.h"
-#include "local_strays.h"
+#include "runtime/member/handle.h"
+#include "store/copies/local_strays.h"
 
 int marks_begin(struct onward *ow)
 {

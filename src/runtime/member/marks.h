@@ -4,9 +4,9 @@
 #ifndef RUNTIME_MARKS_H
 #define RUNTIME_MARKS_H
 
-#include "heart.h"
-#include "local.h"
-#include "trace.h"
+#include "base/heart.h"
+#include "store/copies/local.h"
+#include "store/copies/trace.h"
 
 struct onward;
 

@@ -2,9 +2,9 @@
 #ifndef RUNTIME_MESSAGES_H
 #define RUNTIME_MESSAGES_H
 
-#include "checkpoint.h"
 #include "onward.h"
-#include "rundir.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/rundir/rundir.h"
 
 struct onward;
 

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "options.h"
-#include "place.h"
-#include "settings.h"
-#include "spawned.h"
+#include "base/spawned.h"
+#include "core/place.h"
+#include "runtime/member/options.h"
+#include "runtime/member/settings.h"
 
 enum { STATE_BYTES_PER_S = 10 << 20 };
 enum { DEFAULT_KEEP = 3, DEFAULT_REFORM_LIMIT_S = 30, DEFAULT_SPAWN_LIMIT_S = 30, DETECTIONS = 4 };

@@ -2,8 +2,8 @@
 #ifndef RUNTIME_OPTIONS_H
 #define RUNTIME_OPTIONS_H
 
-#include "controller.h"
-#include "error.h"
+#include "base/error.h"
+#include "core/controller.h"
 #include "onward.h"
 
 /* struct onward_options of the first released onward.h ends after `service`. */

@@ -1,5 +1,5 @@
 /* seats.c - see seats.h. */
-#include "seats.h"
+#include "runtime/member/seats.h"
 
 #include <stddef.h>
 #include <string.h>

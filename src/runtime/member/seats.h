@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "partner.h"
+#include "runtime/partner/partner.h"
 
 enum { HOST_BYTES = 64 };
 

@@ -2,7 +2,7 @@
  *
  * A new field of struct onward_options gets one line here. It can then be set by onward_set, and
  * by the launcher where the line names a variable. */
-#include "settings.h"
+#include "runtime/member/settings.h"
 
 #include <errno.h>
 #include <float.h>
@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint.h"
-#include "options.h"
+#include "runtime/member/options.h"
+#include "store/checkpoint/checkpoint.h"
 
 enum setting_kind {
     KIND_TEXT,

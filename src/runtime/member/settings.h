@@ -3,7 +3,7 @@
 #ifndef RUNTIME_SETTINGS_H
 #define RUNTIME_SETTINGS_H
 
-#include "error.h"
+#include "base/error.h"
 #include "onward.h"
 
 /* Applies the launcher's environment variables to the options. An invalid variable leaves its

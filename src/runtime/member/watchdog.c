@@ -1,5 +1,5 @@
 /* watchdog.c - one thread that waits on a condition with the armed deadline. */
-#include "watchdog.h"
+#include "runtime/member/watchdog.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "background.h"
-#include "clock.h"
+#include "base/background.h"
+#include "base/clock.h"
 
 struct watchdog {
     pthread_t thread;

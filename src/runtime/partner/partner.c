@@ -2,7 +2,7 @@
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE 1 /* pthread_timedjoin_np */
 #endif
-#include "partner.h"
+#include "runtime/partner/partner.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -16,8 +16,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "background.h"
-#include "partner_wire.h"
+#include "base/background.h"
+#include "runtime/partner/partner_wire.h"
 
 enum { BACKLOG = 1024, STOP_LIMIT_S = 2 };
 

@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "copy.h"
-#include "error.h"
+#include "base/error.h"
+#include "store/checkpoint/copy.h"
 
 enum { PARTNER_MAX_ADDRESSES = 4 };
 

@@ -12,9 +12,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "background.h"
-#include "clock.h"
-#include "partner_wire.h"
+#include "base/background.h"
+#include "base/clock.h"
+#include "runtime/partner/partner_wire.h"
 
 enum { POLL_MS = 100 };
 

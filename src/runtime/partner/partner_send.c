@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "background.h"
-#include "partner_wire.h"
+#include "base/background.h"
+#include "runtime/partner/partner_wire.h"
 
 enum { CONNECT_LIMIT_MS = 2000, CHUNK_BYTES = 1 << 20 };
 

@@ -1,11 +1,11 @@
 /* partner_wire.c - validates heads and computes timeouts; see partner_wire.h. */
-#include "partner_wire.h"
+#include "runtime/partner/partner_wire.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#include "summed_file.h"
+#include "store/io/summed_file.h"
 
 bool partner_write(int fd, const void *bytes, size_t size)
 {

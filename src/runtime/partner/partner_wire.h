@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "partner.h"
+#include "runtime/partner/partner.h"
 
 #define PARTNER_MAGIC "onwardP"
 #define PARTNER_MAX_BYTES ((uint64_t)1 << 50)

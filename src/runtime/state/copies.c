@@ -1,13 +1,13 @@
 /* copies.c - schedules, writes and lists the node-local copies of shards; see copies.h. */
-#include "copies.h"
+#include "runtime/state/copies.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "copies_keep.h"
-#include "shards.h"
-#include "state.h"
+#include "runtime/state/copies_keep.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
 
 /* Writing copies may take 1 / COST_DIVISOR of the time. */
 enum { COST_DIVISOR = 100, MAX_INTERVAL = 1000000 };

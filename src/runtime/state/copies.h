@@ -12,9 +12,9 @@
 #ifndef RUNTIME_COPIES_H
 #define RUNTIME_COPIES_H
 
-#include "copies_flight.h"
-#include "copy.h"
-#include "handle.h"
+#include "runtime/member/handle.h"
+#include "runtime/state/copies_flight.h"
+#include "store/checkpoint/copy.h"
 
 /* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {

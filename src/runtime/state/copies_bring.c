@@ -4,14 +4,14 @@
  * worker needs. Workers read the copies on their own host. A shard's holder sends workers on other
  * hosts the elements that they need. All members take the shards in the same order, which prevents
  * deadlock. Data travels in pieces, so two buffers of PIECE_BYTES suffice for any state. */
-#include "copies.h"
+#include "runtime/state/copies.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "shards.h"
-#include "slab.h"
-#include "state.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
+#include "store/checkpoint/slab.h"
 
 enum { PIECE_BYTES = 4 << 20 };
 

@@ -1,10 +1,10 @@
 /* copies_flight.c - see copies_flight.h. */
-#include "copies_flight.h"
+#include "runtime/state/copies_flight.h"
 
 #include <string.h>
 
-#include "shards.h"
-#include "state.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
 
 static bool takes_copies(const struct seat *seat)
 {

@@ -3,9 +3,9 @@
 #ifndef RUNTIME_COPIES_FLIGHT_H
 #define RUNTIME_COPIES_FLIGHT_H
 
-#include "copy.h"
-#include "partner.h"
-#include "rundir.h"
+#include "runtime/partner/partner.h"
+#include "store/checkpoint/copy.h"
+#include "store/rundir/rundir.h"
 
 struct onward;
 

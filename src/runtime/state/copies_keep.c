@@ -3,9 +3,9 @@
  * The newest set that all workers have written always stays. With several hosts, the newest set
  * that reached the partners stays too, on both sides. Older sets are removed as soon as the workers
  * agree. If a new set does not fit, a checkpoint that is at least as new replaces the kept sets. */
-#include "copies_keep.h"
+#include "runtime/state/copies_keep.h"
 
-#include "state.h"
+#include "runtime/state/state.h"
 
 /* An earlier epoch's set is given up after this many sets in a row failed to reach the partners. */
 enum { FLIGHT_TRIES = 3 };

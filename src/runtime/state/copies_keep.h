@@ -2,7 +2,7 @@
 #ifndef RUNTIME_COPIES_KEEP_H
 #define RUNTIME_COPIES_KEEP_H
 
-#include "handle.h"
+#include "runtime/member/handle.h"
 
 struct copies_agreement {
     int64_t interval;     /* steps to the next copy */

@@ -1,11 +1,11 @@
 /* held.c - see held.h. */
-#include "held.h"
+#include "runtime/state/held.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "state.h"
+#include "runtime/state/state.h"
 
 void unread_note(struct onward *ow, int code, const char *text)
 {

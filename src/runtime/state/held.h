@@ -3,8 +3,8 @@
 #ifndef RUNTIME_HELD_H
 #define RUNTIME_HELD_H
 
-#include "copy.h"
-#include "handle.h"
+#include "runtime/member/handle.h"
+#include "store/checkpoint/copy.h"
 
 struct local_copy; /* store's local.h */
 

@@ -1,12 +1,12 @@
 /* refusals.c - see refusals.h. */
-#include "refusals.h"
+#include "runtime/state/refusals.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "change_messages.h"
-#include "state.h"
+#include "runtime/controller/change_messages.h"
+#include "runtime/state/state.h"
 
 struct refusal {
     struct refusal *next;

@@ -1,10 +1,10 @@
 /* saving.c - the thread that writes a shard to the run directory; see saving.h. */
-#include "saving.h"
+#include "runtime/state/saving.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "background.h"
+#include "base/background.h"
 
 struct saving {
     struct background_task task;

@@ -8,8 +8,8 @@
 
 #include <stdbool.h>
 
-#include "checkpoint.h"
-#include "error.h"
+#include "base/error.h"
+#include "store/checkpoint/checkpoint.h"
 
 struct saving;
 

@@ -1,12 +1,12 @@
 /* shards.c - the parts of sharded arrays; see shards.h. */
-#include "shards.h"
+#include "runtime/state/shards.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "slab.h"
-#include "state.h"
+#include "runtime/state/state.h"
+#include "store/checkpoint/slab.h"
 
 enum { ALIGNMENT_BYTES = 64 };
 

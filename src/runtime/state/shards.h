@@ -5,7 +5,7 @@
 #ifndef RUNTIME_SHARDS_H
 #define RUNTIME_SHARDS_H
 
-#include "handle.h"
+#include "runtime/member/handle.h"
 
 /* One worker's part of a sharded array. */
 struct array_part {

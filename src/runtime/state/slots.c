@@ -1,14 +1,14 @@
 /* slots.c - see slots.h. */
-#include "slots.h"
+#include "runtime/state/slots.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
-#include "pages.h"
-#include "shards.h"
-#include "state.h"
+#include "base/clock.h"
+#include "base/pages.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
 
 enum { REMOVAL_CHECK_NS = 20000000 };
 

@@ -6,8 +6,8 @@
 #ifndef RUNTIME_SLOTS_H
 #define RUNTIME_SLOTS_H
 
-#include "handle.h"
-#include "local.h"
+#include "runtime/member/handle.h"
+#include "store/copies/local.h"
 
 /* slots.c alone knows the fields. */
 struct slots {

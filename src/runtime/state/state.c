@@ -5,10 +5,10 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "memory.h"
-#include "refusals.h"
-#include "shards.h"
-#include "state.h"
+#include "base/memory.h"
+#include "runtime/state/refusals.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
 
 enum { ALIGNMENT_BYTES = 64 };
 

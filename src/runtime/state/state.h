@@ -2,9 +2,9 @@
 #ifndef RUNTIME_STATE_H
 #define RUNTIME_STATE_H
 
-#include "copies.h"
-#include "held.h"
-#include "slots.h"
+#include "runtime/state/copies.h"
+#include "runtime/state/held.h"
+#include "runtime/state/slots.h"
 
 struct array_part; /* shards.h */
 struct refusal;    /* refusals.h */

@@ -1,13 +1,13 @@
 /* verify.c - when the workers meet to verify their work, and what they gather then; see verify.h.
  */
-#include "verify.h"
-#include "fault.h"
+#include "runtime/verify/verify.h"
+#include "runtime/member/fault.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "shards.h"
-#include "verify_parts.h"
+#include "runtime/state/shards.h"
+#include "runtime/verify/verify_parts.h"
 
 /* A meeting is a collective exchange between two steps, which takes the maximum of each of these
  * values. MINUS_ values are negated to get a minimum. In a comparison, the checksums of a struct

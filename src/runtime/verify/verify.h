@@ -19,8 +19,8 @@
 #ifndef RUNTIME_VERIFY_H
 #define RUNTIME_VERIFY_H
 
-#include "control.h"
-#include "sum_exchange.h"
+#include "mpi/sum_exchange.h"
+#include "runtime/controller/control.h"
 
 struct verify;
 

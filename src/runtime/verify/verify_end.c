@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fault.h"
-#include "state.h"
-#include "verify_parts.h"
+#include "runtime/member/fault.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify_parts.h"
 
 /* How long the others wait for a worker that was found wrong to kill itself. */
 static const int64_t end_limit_ns = 10000000000;

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "hash.h"
-#include "verify_host.h"
+#include "runtime/verify/verify_host.h"
+#include "store/io/hash.h"
 
 /* Returns whether this line of /proc/cpuinfo identifies the kind of processor. */
 static bool tells_kind(const char *line)

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hash.h"
-#include "verify_parts.h"
+#include "runtime/verify/verify_parts.h"
+#include "store/io/hash.h"
 
 enum { MAX_ROOM = 1 << 20, FIRST_ROOM = 1 << 10, BLOCK_BYTES = 1024 };
 

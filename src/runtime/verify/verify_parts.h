@@ -2,10 +2,10 @@
 #ifndef RUNTIME_VERIFY_PARTS_H
 #define RUNTIME_VERIFY_PARTS_H
 
-#include "rhythm.h"
-#include "verdict.h"
-#include "verify.h"
-#include "verify_host.h"
+#include "core/rhythm.h"
+#include "core/verdict.h"
+#include "runtime/verify/verify.h"
+#include "runtime/verify/verify_host.h"
 
 /* The verified state, in memory of this process. */
 struct verify_copy {

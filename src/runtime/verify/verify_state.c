@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "file.h"
-#include "hash.h"
-#include "pages.h"
-#include "state.h"
-#include "verify_parts.h"
+#include "base/pages.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify_parts.h"
+#include "store/io/file.h"
+#include "store/io/hash.h"
 
 static uint64_t state_bytes(const struct onward *ow)
 {

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fault.h"
-#include "hash.h"
-#include "verify_parts.h"
-#include "watchdog.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/watchdog.h"
+#include "runtime/verify/verify_parts.h"
+#include "store/io/hash.h"
 
 /* A doubled step compares the contributions to its first MAX_SUMS sums. It takes fewer sums, but at
  * least one, if they have more than MAX_CONTRIBUTIONS. */

@@ -1,14 +1,14 @@
 /* ending.c - see ending.h. */
-#include "ending.h"
+#include "runtime/worker/ending.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
-#include "fault.h"
-#include "marks.h"
-#include "refusals.h"
-#include "worker.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/marks.h"
+#include "runtime/state/refusals.h"
+#include "runtime/worker/worker.h"
 
 enum { LOOK_NS = 1000000 };
 

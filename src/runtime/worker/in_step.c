@@ -1,8 +1,8 @@
 /* in_step.c - what a program tells and asks the library in the middle of its work. */
-#include "control.h"
-#include "fault.h"
-#include "marks.h"
-#include "worker.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/fault.h"
+#include "runtime/member/marks.h"
+#include "runtime/worker/worker.h"
 
 enum { MAX_BUSY_S = 30 * 24 * 3600 };
 

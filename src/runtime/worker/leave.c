@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "control.h"
-#include "leave.h"
-#include "marks.h"
-#include "state.h"
-#include "watchdog.h"
-#include "worker.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/marks.h"
+#include "runtime/member/watchdog.h"
+#include "runtime/state/state.h"
+#include "runtime/worker/leave.h"
+#include "runtime/worker/worker.h"
 
 enum { LEAVE_LIMIT_S = 5 };
 

@@ -10,19 +10,19 @@
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE 1 /* sched_getaffinity */
 #endif
-#include "sums.h"
-#include "fault.h"
+#include "runtime/worker/sums.h"
+#include "runtime/member/fault.h"
 
 #include <sched.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "control.h"
-#include "slots.h"
-#include "sum_exchange.h"
-#include "verify.h"
-#include "worker.h"
+#include "mpi/sum_exchange.h"
+#include "runtime/controller/control.h"
+#include "runtime/state/slots.h"
+#include "runtime/verify/verify.h"
+#include "runtime/worker/worker.h"
 
 static const int64_t tell_pause_ns = 1000000000;
 

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "messages.h"
+#include "runtime/member/messages.h"
 
 enum { REFUSED_BYTES = 192 };
 

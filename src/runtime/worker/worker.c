@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "copies.h"
-#include "slots.h"
-#include "verify.h"
-#include "worker.h"
+#include "runtime/controller/control.h"
+#include "runtime/state/copies.h"
+#include "runtime/state/slots.h"
+#include "runtime/verify/verify.h"
+#include "runtime/worker/worker.h"
 
 enum { POLL_NS = 1000000, STEP_POLL_NS = 10000000 };
 enum { REPORT_NS = 100000000, REPORT_NS_PER_WORKER = 1000000 };

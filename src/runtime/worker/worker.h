@@ -2,10 +2,10 @@
 #ifndef RUNTIME_WORKER_H
 #define RUNTIME_WORKER_H
 
-#include "ending.h"
-#include "messages.h"
-#include "sums.h"
-#include "worker_checkpoint.h"
+#include "runtime/member/messages.h"
+#include "runtime/worker/ending.h"
+#include "runtime/worker/sums.h"
+#include "runtime/worker/worker_checkpoint.h"
 
 /* Data and timers for messages to the controller. Only worker.c uses the fields. */
 struct telling {

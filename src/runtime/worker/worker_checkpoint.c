@@ -8,19 +8,19 @@
  * An abandoned save may stay in a write or sync for any time, and no step waits for it. New orders
  * fail meanwhile, and the controller orders again later. If no step follows, the order waits
  * instead. */
-#include "worker_checkpoint.h"
+#include "runtime/worker/worker_checkpoint.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "control.h"
-#include "fault.h"
-#include "saving.h"
-#include "shards.h"
-#include "slots.h"
-#include "verify.h"
-#include "worker.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/fault.h"
+#include "runtime/state/saving.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/slots.h"
+#include "runtime/verify/verify.h"
+#include "runtime/worker/worker.h"
 
 /* The longest time for which a worker holds back its next step. Another worker may have begun that
  * step before the order came, and would wait there for this worker. */

@@ -3,7 +3,7 @@
 #ifndef RUNTIME_WORKER_CHECKPOINT_H
 #define RUNTIME_WORKER_CHECKPOINT_H
 
-#include "messages.h"
+#include "runtime/member/messages.h"
 
 struct saving; /* saving.h */
 

@@ -1,6 +1,6 @@
 /* checkpoint.c - builds the paths of checkpoint files, validates arrays, and writes a worker's
  * shard. */
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint_internal.h"
-#include "checkpoint_part.h"
-#include "file.h"
-#include "h5.h"
-#include "image.h"
-#include "slab.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_part.h"
+#include "store/checkpoint/slab.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 int checkpoint_directory(char *path, const char *run, struct error *error)
 {

@@ -32,9 +32,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
-#include "fence.h"
+#include "base/error.h"
 #include "onward.h"
+#include "store/io/fence.h"
 
 enum {
     CHECKPOINT_MAX_DIMS = 8,      /* as ONWARD_MAX_DIMS */

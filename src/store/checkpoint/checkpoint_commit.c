@@ -11,13 +11,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "checkpoint_part.h"
-#include "file.h"
-#include "h5.h"
-#include "image.h"
-#include "slab.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_part.h"
+#include "store/checkpoint/slab.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 /* A virtual dataset while it is laid out. */
 struct mapping {

@@ -16,12 +16,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "file.h"
-#include "h5.h"
-#include "image.h"
-#include "rundir.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
+#include "store/rundir/rundir.h"
 
 /* Attributes of the root of a master that mean nothing without its shards. */
 static bool is_of_master_alone(const char *name)

@@ -2,7 +2,7 @@
 #ifndef STORE_CHECKPOINT_INTERNAL_H
 #define STORE_CHECKPOINT_INTERNAL_H
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 /* The _NUMBERS are the lengths of a row of array_shapes and of slab_table; see checkpoint.h. */
 enum {

@@ -10,13 +10,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "checkpoint_list.h"
-#include "checkpoint_master.h"
-#include "file.h"
-#include "grow.h"
-#include "h5.h"
+#include "base/grow.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_list.h"
+#include "store/checkpoint/checkpoint_master.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
 
 bool checkpoint_parse_name(const char *name, const char *ending, int64_t *step)
 {

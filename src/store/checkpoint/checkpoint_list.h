@@ -4,7 +4,7 @@
 
 #include <sys/stat.h>
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 struct step_list {
     int64_t *steps; /* newest first */

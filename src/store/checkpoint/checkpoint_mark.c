@@ -16,11 +16,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "file.h"
-#include "hash.h"
-#include "image.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/io/file.h"
+#include "store/io/hash.h"
+#include "store/io/image.h"
 
 enum { HEAD_TEXT_BYTES = 17, MAX_MARK_BYTES = 4096, MAX_TRIES = 3 };
 

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "checkpoint_master.h"
-#include "h5.h"
-#include "image.h"
-#include "slab.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_master.h"
+#include "store/checkpoint/slab.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 /* Another format version is not damage: the onward that wrote the master can still use it. */
 static int check_version(hid_t file, const char *path, struct error *error)

@@ -2,7 +2,7 @@
 #ifndef STORE_CHECKPOINT_MASTER_H
 #define STORE_CHECKPOINT_MASTER_H
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 /* A master, read and checked. */
 struct checkpoint_master {

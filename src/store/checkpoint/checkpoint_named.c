@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint_internal.h"
-#include "h5.h"
-#include "image.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 static const char text_name[] = "state.text";
 

@@ -11,9 +11,9 @@
 #include <unistd.h>
 #include <zlib.h>
 
-#include "checkpoint_internal.h"
-#include "file.h"
-#include "h5.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
 
 enum {
     ALIGNMENT = 64,

@@ -11,13 +11,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "checkpoint_master.h"
-#include "checkpoint_part.h"
-#include "h5.h"
-#include "h5_driver.h"
-#include "slab.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_master.h"
+#include "store/checkpoint/checkpoint_part.h"
+#include "store/checkpoint/slab.h"
+#include "store/io/h5.h"
+#include "store/io/h5_driver.h"
 
 /* Returns the index of the first slab that does not sort before (array, shard). */
 static uint32_t first_slab(const struct checkpoint_master *master, uint32_t array, uint32_t shard)

@@ -2,8 +2,8 @@
 #ifndef STORE_CHECKPOINT_PART_H
 #define STORE_CHECKPOINT_PART_H
 
-#include "checkpoint_master.h"
-#include "summed_file.h"
+#include "store/checkpoint/checkpoint_master.h"
+#include "store/io/summed_file.h"
 
 /* A part of an array that one shard holds as a dense dataset. */
 struct checkpoint_part {

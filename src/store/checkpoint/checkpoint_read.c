@@ -9,14 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "checkpoint_master.h"
-#include "checkpoint_part.h"
-#include "h5.h"
-#include "hash.h"
-#include "image.h"
-#include "slab.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_master.h"
+#include "store/checkpoint/checkpoint_part.h"
+#include "store/checkpoint/slab.h"
+#include "store/io/h5.h"
+#include "store/io/hash.h"
+#include "store/io/image.h"
 
 enum { SUM_PIECE_BYTES = 1 << 26 };
 

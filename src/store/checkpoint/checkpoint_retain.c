@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
-#include "checkpoint_internal.h"
-#include "checkpoint_list.h"
-#include "file.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_list.h"
+#include "store/io/file.h"
 
 /* The shards that a master names. */
 struct named {

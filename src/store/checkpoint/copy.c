@@ -1,5 +1,5 @@
 /* copy.c - copies of shards in the node-local directory; see copy.h. */
-#include "copy.h"
+#include "store/checkpoint/copy.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -10,13 +10,13 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "checkpoint_internal.h"
-#include "checkpoint_part.h"
-#include "file.h"
-#include "grow.h"
-#include "h5.h"
-#include "image.h"
-#include "local_internal.h"
+#include "base/grow.h"
+#include "store/checkpoint/checkpoint_internal.h"
+#include "store/checkpoint/checkpoint_part.h"
+#include "store/copies/local_internal.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 bool copy_is_before(const struct copy_id *id, int64_t incarnation, int64_t epoch)
 {

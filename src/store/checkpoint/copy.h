@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 enum { COPY_PATH_BYTES = 4096, COPY_NAME_BYTES = 128 };
 

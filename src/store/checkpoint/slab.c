@@ -1,5 +1,5 @@
 /* slab.c - hyperslabs and what two of them share; see slab.h. */
-#include "slab.h"
+#include "store/checkpoint/slab.h"
 
 #include <stdlib.h>
 #include <string.h>

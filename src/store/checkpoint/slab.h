@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 #include "onward.h"
 
 struct onward_slab slab_whole(int ndims, const uint64_t *dims);

@@ -4,7 +4,7 @@
  * ... A slab's weight is then a product of geometric series, so no element is visited. A wrong
  * cover passes only if the bases are a root of its error polynomial. The chance of that is about
  * the sum of the array's extents over 2^61. */
-#include "slab.h"
+#include "store/checkpoint/slab.h"
 
 #define PRIME (((uint64_t)1 << 61) - 1)
 

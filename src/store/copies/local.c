@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "hash.h"
-#include "local_internal.h"
+#include "store/copies/local_internal.h"
+#include "store/io/file.h"
+#include "store/io/hash.h"
 
 enum { MAX_ATTEMPTS = 16 };
 

@@ -11,10 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "background.h"
-#include "file.h"
-#include "local_internal.h"
-#include "match.h"
+#include "base/background.h"
+#include "base/match.h"
+#include "store/copies/local_internal.h"
+#include "store/io/file.h"
 
 enum { MAX_FILES = 65536, MAX_COPIES = 3, COMPARED_BYTES = 1 << 20 };
 

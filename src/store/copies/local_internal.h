@@ -8,7 +8,7 @@
 
 #include <limits.h>
 
-#include "local.h"
+#include "store/copies/local.h"
 
 enum {
     LOCAL_FORMAT = 1,

@@ -1,5 +1,5 @@
 /* local_strays.c - see local_strays.h. In case of doubt, a directory is kept. */
-#include "local_strays.h"
+#include "store/copies/local_strays.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,12 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "local_internal.h"
-#include "match.h"
-#include "process.h"
-#include "rundir.h"
-#include "rundir_completion.h"
+#include "base/match.h"
+#include "base/process.h"
+#include "store/copies/local_internal.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
+#include "store/rundir/rundir_completion.h"
 
 enum { MAX_STRAYS = 65536 };
 

@@ -1,5 +1,5 @@
 /* trace.c - see trace.h. */
-#include "trace.h"
+#include "store/copies/trace.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,8 +10,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "local_internal.h"
+#include "store/copies/local_internal.h"
+#include "store/io/file.h"
 
 #define TRACE_MAGIC "onwardT"
 

@@ -7,7 +7,7 @@
 #ifndef STORE_TRACE_H
 #define STORE_TRACE_H
 
-#include "local.h"
+#include "store/copies/local.h"
 
 enum { TRACE_NO_SUBTASK = -1 };
 

@@ -4,13 +4,13 @@
  * A larger split is read in runs of consecutive rows, through HDF5 or, after reader_expect,
  * straight from a contiguous file. Labels are checked when the split opens, so a bad one shows
  * before training. */
-#include "reader_internal.h"
+#include "store/data/reader_internal.h"
 
 #include <inttypes.h>
 #include <string.h>
 #include <sys/mman.h>
 
-#include "vectors.h"
+#include "base/vectors.h"
 
 uint64_t reader_rows(const struct reader *reader)
 {

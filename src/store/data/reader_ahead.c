@@ -1,11 +1,11 @@
 /* reader_ahead.c - see reader_ahead.h. The thread never calls HDF5, which is not thread-safe. */
-#include "reader_ahead.h"
+#include "store/data/reader_ahead.h"
 
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "background.h"
+#include "base/background.h"
 
 enum { QUEUE_LENGTH = 1 << 16 };
 /* Linux cuts a longer request to the disk's read-ahead size, which is 128 KiB by default. */

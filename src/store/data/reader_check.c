@@ -1,7 +1,7 @@
 /* reader_check.c - checks that a split's values are fit for training, and computes its checksum. */
-#include "hash.h"
-#include "reader_internal.h"
-#include "result_names.h"
+#include "store/data/reader_internal.h"
+#include "store/data/result_names.h"
+#include "store/io/hash.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -3,12 +3,12 @@
  * H5Dget_chunk_info may walk the whole index to find one chunk, and most releases of HDF5 1.10 lack
  * H5Dchunk_iter. H5Dread_chunk searches the index in logarithmic time. The dataset is therefore
  * opened a second time, through a driver that notes the place of a chunk instead of reading it. */
-#include "reader_chunks.h"
+#include "store/data/reader_chunks.h"
 
 #include <limits.h>
 #include <stdlib.h>
 
-#include "h5_driver.h"
+#include "store/io/h5_driver.h"
 
 /* HDF5 before 1.10.3 cannot locate a chunk, so none is read ahead. */
 #if !H5_VERSION_GE(1, 10, 3)

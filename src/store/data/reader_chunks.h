@@ -2,8 +2,8 @@
 #ifndef STORE_READER_CHUNKS_H
 #define STORE_READER_CHUNKS_H
 
-#include "h5.h"
-#include "reader_ahead.h"
+#include "store/data/reader_ahead.h"
+#include "store/io/h5.h"
 
 struct chunks;
 

@@ -1,5 +1,5 @@
 /* reader_direct.c - see reader_direct.h. */
-#include "reader_direct.h"
+#include "store/data/reader_direct.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "read_queue.h"
-#include "reader_chunks.h"
+#include "store/data/reader_chunks.h"
+#include "store/io/file.h"
+#include "store/io/read_queue.h"
 
 struct direct {
     int descriptor;

@@ -6,9 +6,9 @@
 #ifndef STORE_READER_DIRECT_H
 #define STORE_READER_DIRECT_H
 
-#include "h5.h"
-#include "reader.h"
-#include "reader_ahead.h"
+#include "store/data/reader.h"
+#include "store/data/reader_ahead.h"
+#include "store/io/h5.h"
 
 struct direct;
 

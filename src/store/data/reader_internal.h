@@ -2,9 +2,9 @@
 #ifndef STORE_READER_INTERNAL_H
 #define STORE_READER_INTERNAL_H
 
-#include "h5.h"
-#include "reader.h"
-#include "reader_direct.h"
+#include "store/data/reader.h"
+#include "store/data/reader_direct.h"
+#include "store/io/h5.h"
 
 enum { PIECE_BYTES = 1 << 20, READER_MAX_DIMS = 6 };
 

@@ -1,5 +1,5 @@
 /* reader_open.c - opening a split: its datasets, their types and extents, its classes. */
-#include "reader_internal.h"
+#include "store/data/reader_internal.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pages.h"
+#include "base/pages.h"
 
 enum { READER_MAX_FEATURES = 1 << 28, LIST_BYTES = 200 };
 

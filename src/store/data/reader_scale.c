@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "reader_internal.h"
+#include "store/data/reader_internal.h"
 
 static const uint64_t most_bytes = (uint64_t)1 << 30;
 enum { LOOKED_AT_ROWS = 1000 };

@@ -1,9 +1,9 @@
 /* reader_streams.c - see reader_streams.h. */
-#include "reader_streams.h"
+#include "store/data/reader_streams.h"
 
 #include <stdlib.h>
 
-#include "reader_internal.h"
+#include "store/data/reader_internal.h"
 
 struct stream {
     struct reader_run held; /* the rows that x and y hold */

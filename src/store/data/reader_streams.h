@@ -5,7 +5,7 @@
 #ifndef STORE_READER_STREAMS_H
 #define STORE_READER_STREAMS_H
 
-#include "reader.h"
+#include "store/data/reader.h"
 
 struct streams;
 

@@ -2,16 +2,16 @@
 #ifdef HAVE_CONFIG_H
 #include "config.h"
 #endif
-#include "result.h"
+#include "store/data/result.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "file.h"
-#include "h5.h"
-#include "image.h"
-#include "result_names.h"
+#include "store/data/result_names.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 enum { RESULT_FORMAT_VERSION = 1, RESULT_MAX_DIMS = 8, RESULT_NAME_BYTES = 128 };
 

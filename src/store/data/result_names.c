@@ -1,11 +1,11 @@
 /* result_names.c - see result_names.h. */
-#include "result_names.h"
+#include "store/data/result_names.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "h5.h"
+#include "store/io/h5.h"
 
 int names_put(hid_t file, const char *name, const char *texts, size_t text_bytes, uint64_t count,
               hid_t *dataset, struct error *error)

@@ -2,11 +2,11 @@
 #ifndef STORE_RESULT_NAMES_H
 #define STORE_RESULT_NAMES_H
 
-#include "h5_late.h"
+#include "store/io/h5_late.h"
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* Writes `count` UTF-8 texts, each padded with NULs to text_bytes. If `dataset` is not NULL, it
  * receives the open dataset for adding attributes, and the caller closes it. */

@@ -1,11 +1,11 @@
 /* result_read.c - see result_read.h. */
-#include "result_read.h"
+#include "store/data/result_read.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "h5.h"
-#include "result_names.h"
+#include "store/data/result_names.h"
+#include "store/io/h5.h"
 
 enum { MAX_DIMS = 8 };
 

@@ -1,18 +1,18 @@
 /* import.c - writes the data file for all importers. HDF5 lays it out in memory once the sizes are
  * known, and rows go to their places by plain writes; see image.h. */
-#include "import.h"
+#include "store/import/import.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "clock.h"
-#include "file.h"
-#include "h5.h"
-#include "image.h"
-#include "import_internal.h"
-#include "result_names.h"
+#include "base/clock.h"
+#include "store/data/result_names.h"
+#include "store/import/import_internal.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/image.h"
 
 enum { DATA_FORMAT_VERSION = 1, REPORT_INTERVAL_US = 100000 };
 

@@ -1,5 +1,5 @@
 /* import_classes.c - see import_classes.h. */
-#include "import_classes.h"
+#include "store/import/import_classes.h"
 
 #include <ctype.h>
 #include <math.h>

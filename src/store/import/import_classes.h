@@ -6,8 +6,8 @@
 #ifndef STORE_IMPORT_CLASSES_H
 #define STORE_IMPORT_CLASSES_H
 
-#include "import_field.h"
-#include "import_internal.h"
+#include "store/import/import_field.h"
+#include "store/import/import_internal.h"
 
 struct classes {
     uint8_t *is_used; /* marks which labels from 0 to IMPORT_MAX_LABEL occur */

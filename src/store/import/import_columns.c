@@ -7,8 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "import_internal.h"
-#include "import_table.h"
+#include "store/import/import_internal.h"
+#include "store/import/import_table.h"
 
 int64_t table_find_name(const struct table *table, const char *name, uint64_t from,
                         const int32_t *taken)

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "import_classes.h"
-#include "import_rows.h"
-#include "import_scale.h"
+#include "store/import/import_classes.h"
+#include "store/import/import_rows.h"
+#include "store/import/import_scale.h"
 
 /* The user is told about more classes than this if each has only a few samples. */
 enum { MANY_CLASSES = 30 };

@@ -1,5 +1,5 @@
 /* import_field.c - see import_field.h. */
-#include "import_field.h"
+#include "store/import/import_field.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <zlib.h>
 
-#include "import.h"
-#include "import_internal.h"
+#include "store/import/import.h"
+#include "store/import/import_internal.h"
 
 enum { GZIP_BUFFER_BYTES = 1 << 17 };
 

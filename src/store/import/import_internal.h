@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "import.h"
-#include "import_field.h"
+#include "store/import/import.h"
+#include "store/import/import_field.h"
 
 enum {
     IMPORT_MAX_SPLITS = 16,

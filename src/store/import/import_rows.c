@@ -1,5 +1,5 @@
 /* import_rows.c - see import_rows.h. */
-#include "import_rows.h"
+#include "store/import/import_rows.h"
 
 #include <float.h>
 #include <inttypes.h>

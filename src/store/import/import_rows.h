@@ -2,7 +2,7 @@
 #ifndef STORE_IMPORT_ROWS_H
 #define STORE_IMPORT_ROWS_H
 
-#include "import_texts.h"
+#include "store/import/import_texts.h"
 
 struct rows {
     const struct table *table;

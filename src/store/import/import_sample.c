@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "import_table.h"
+#include "store/import/import_table.h"
 
 enum { SAMPLE_BYTES = 1 << 23, SURE_COLUMN_NUMBERS = 8 };
 

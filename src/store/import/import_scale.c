@@ -1,5 +1,5 @@
 /* import_scale.c - see import_scale.h. */
-#include "import_scale.h"
+#include "store/import/import_scale.h"
 
 #include <inttypes.h>
 #include <math.h>

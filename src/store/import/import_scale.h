@@ -7,7 +7,7 @@
 #ifndef STORE_IMPORT_SCALE_H
 #define STORE_IMPORT_SCALE_H
 
-#include "import_table.h"
+#include "store/import/import_table.h"
 
 struct feature {
     /* `count` counts the values. most_line and most_path locate the largest magnitude. */

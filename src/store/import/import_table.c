@@ -1,5 +1,5 @@
 /* import_table.c - see import_table.h. */
-#include "import_table.h"
+#include "store/import/import_table.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@
 #ifndef STORE_IMPORT_TABLE_H
 #define STORE_IMPORT_TABLE_H
 
-#include "import_internal.h"
-#include "import_text.h"
+#include "store/import/import_internal.h"
+#include "store/import/import_text.h"
 
 enum { COLUMN_TEXT_BYTES = FIELD_NAME_BYTES + 32 }; /* room for the result of table_column */
 enum { PLACE_LABEL = -1, PLACE_LEFT_OUT = -2, NO_COLUMN = -1 };

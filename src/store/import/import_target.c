@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "h5.h"
-#include "import_internal.h"
+#include "store/import/import_internal.h"
+#include "store/io/h5.h"
 
 static bool is_same_file(const struct stat *output, const char *input)
 {

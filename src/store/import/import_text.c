@@ -1,5 +1,5 @@
 /* import_text.c - see import_text.h. */
-#include "import_text.h"
+#include "store/import/import_text.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <zlib.h>
 
-#include "error.h"
+#include "base/error.h"
 
 struct text_file {
     const char *path;

@@ -1,5 +1,5 @@
 /* import_texts.c - see import_texts.h. */
-#include "import_texts.h"
+#include "store/import/import_texts.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -7,8 +7,8 @@
 #ifndef STORE_IMPORT_TEXTS_H
 #define STORE_IMPORT_TEXTS_H
 
-#include "import_classes.h"
-#include "import_table.h"
+#include "store/import/import_classes.h"
+#include "store/import/import_table.h"
 
 /* The columns of a table that are features, in their order. */
 struct texts {

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "import_texts.h"
+#include "store/import/import_texts.h"
 
 /* A feature of the model as COLUMN=TEXT. */
 struct wanted_text {

@@ -5,7 +5,7 @@
 #ifndef STORE_FENCE_H
 #define STORE_FENCE_H
 
-#include "error.h"
+#include "base/error.h"
 
 /* If `check` returns an error, the fenced operation is skipped and returns that error. */
 struct fence {

@@ -1,5 +1,5 @@
 /* file.c - paths, whole writes and atomic replacement; see file.h. */
-#include "file.h"
+#include "store/io/file.h"
 
 #include <errno.h>
 #include <fcntl.h>

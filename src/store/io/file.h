@@ -12,8 +12,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "error.h"
-#include "fence.h"
+#include "base/error.h"
+#include "store/io/fence.h"
 
 /* path = directory/name. ONWARD_ERR_ARGUMENT when it does not fit. */
 int file_join(char *path, size_t path_bytes, const char *directory, const char *name,

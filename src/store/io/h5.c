@@ -1,5 +1,5 @@
 /* h5.c - small helpers around the HDF5 library; see h5.h. */
-#include "h5.h"
+#include "store/io/h5.h"
 
 #include <ctype.h>
 #include <limits.h>

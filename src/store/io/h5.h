@@ -5,11 +5,11 @@
 #ifndef STORE_H5_H
 #define STORE_H5_H
 
-#include "h5_late.h"
+#include "store/io/h5_late.h"
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 struct h5_quiet {
     H5E_auto2_t function;

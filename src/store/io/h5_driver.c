@@ -3,7 +3,7 @@
  * HDF5's own drivers cannot lay out an image. The file driver needs a path, which a memfd lacks.
  * Its memory driver allocates every byte of every dataset, where a memfd leaves holes. A driver is
  * registered for one call; the open file keeps it alive. */
-#include "h5_driver.h"
+#include "store/io/h5_driver.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "h5.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
 
 /* HDF5 leaves these driver numbers to applications. */
 enum { IMAGE_DRIVER_NUMBER = 600, SUMMED_DRIVER_NUMBER = 601, LOCATING_DRIVER_NUMBER = 602 };

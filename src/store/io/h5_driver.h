@@ -3,8 +3,8 @@
 #ifndef STORE_H5_DRIVER_H
 #define STORE_H5_DRIVER_H
 
-#include "h5_late.h"
-#include "summed_file.h"
+#include "store/io/h5_late.h"
+#include "store/io/summed_file.h"
 
 /* Creates an empty HDF5 file in fd, in a format with checksums on all metadata. fd and *write_errno
  * must outlive the file. *write_errno starts at 0 and receives the errno of the first failed write;

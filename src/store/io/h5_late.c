@@ -1,5 +1,5 @@
 /* h5_late.c - see h5_late.h. */
-#include "h5_late.h"
+#include "store/io/h5_late.h"
 
 #ifdef HDF5_SONAME
 

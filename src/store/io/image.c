@@ -1,6 +1,6 @@
 /* image.c - HDF5 files laid out in memory and written by plain writes; see image.h. */
 #define _GNU_SOURCE 1 /* memfd_create */
-#include "image.h"
+#include "store/io/image.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,13 +14,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "file.h"
-#include "grow.h"
-#include "h5.h"
-#include "h5_driver.h"
-#include "hash.h"
-#include "summed_file.h"
+#include "base/clock.h"
+#include "base/grow.h"
+#include "store/io/file.h"
+#include "store/io/h5.h"
+#include "store/io/h5_driver.h"
+#include "store/io/hash.h"
+#include "store/io/summed_file.h"
 
 /* A piece is small enough to be still in the CPU cache when it is hashed. Disks get larger pieces,
  * which the page cache handles faster. */

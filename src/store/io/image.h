@@ -12,13 +12,13 @@
 #ifndef STORE_IMAGE_H
 #define STORE_IMAGE_H
 
-#include "h5_late.h"
+#include "store/io/h5_late.h"
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "error.h"
-#include "fence.h"
+#include "base/error.h"
+#include "store/io/fence.h"
 
 enum { IMAGE_SEAL_BYTES = 512 };
 

@@ -2,7 +2,7 @@
  *
  * Ranges are numbered as they are announced, and range n is read into slot n % slot_count. The
  * reads use Linux's native asynchronous I/O, because many clusters switch io_uring off. */
-#include "read_queue.h"
+#include "store/io/read_queue.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "pages.h"
+#include "base/pages.h"
 
 enum { SECTOR_BYTES = 4096, BUFFER_BYTES = 16 << 20, MAX_SLOTS = 256, MAX_RANGES = 1 << 16 };
 enum { LEAST_SLOTS = 4, WAIT_LIMIT_S = 60 };

@@ -1,12 +1,12 @@
 /* sum_helper.c - a second thread for checksums of blocks; see sum_helper.h. */
-#include "sum_helper.h"
+#include "store/io/sum_helper.h"
 
 #include <assert.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdlib.h>
 
-#include "background.h"
+#include "base/background.h"
 
 /* Below 16 MiB the writer is done before a thread has begun. */
 enum { MIN_BLOCKS = (16 << 20) / SUMMED_BLOCK_BYTES };

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "summed_file.h"
+#include "store/io/summed_file.h"
 
 struct sum_helper;
 

@@ -1,5 +1,5 @@
 /* summed_file.c - files with a checksum for each block; see summed_file.h. */
-#include "summed_file.h"
+#include "store/io/summed_file.h"
 
 #include <inttypes.h>
 #include <stdbool.h>
@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "hash.h"
-#include "sum_helper.h"
+#include "store/io/file.h"
+#include "store/io/hash.h"
+#include "store/io/sum_helper.h"
 
 struct block_sums {
     XXH3_state_t *hash; /* the running checksum of the current block */

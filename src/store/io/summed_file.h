@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 enum { SUMMED_BLOCK_BYTES = 1 << 18, SUMMED_FOOT_BYTES = 128, SUMMED_SUM_BYTES = 33 };
 

@@ -1,12 +1,12 @@
 /* run_file.c - see run_file.h. */
-#include "run_file.h"
+#include "store/rundir/run_file.h"
 
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "file.h"
+#include "store/io/file.h"
 
 json_t *run_file_load(const char *run, const char *name)
 {

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <math.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* Returns a new reference, or NULL if the file is missing or damaged. */
 json_t *run_file_load(const char *run, const char *name);

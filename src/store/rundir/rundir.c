@@ -2,7 +2,7 @@
  *
  * An existing task is checked before anything is created, so a record that does not match changes
  * nothing. */
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "rundir_internal.h"
+#include "store/rundir/rundir_internal.h"
 
 int rundir_check_task(const char *task, struct error *error)
 {

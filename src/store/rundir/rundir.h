@@ -19,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
-#include "file.h"
+#include "base/error.h"
+#include "store/io/file.h"
 
 enum {
     RUNDIR_TASK_BYTES = 64, /* includes the NUL */

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "rundir_internal.h"
+#include "base/clock.h"
+#include "store/rundir/rundir_internal.h"
 
 /* A claim waits half a second for an owner that may be about to be refused. It waits a tenth of a
  * second for an owner to write its name into the lock file. */

@@ -2,8 +2,8 @@
  * exists. */
 #include <string.h>
 
-#include "rundir_completion.h"
-#include "rundir_internal.h"
+#include "store/rundir/rundir_completion.h"
+#include "store/rundir/rundir_internal.h"
 
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
                             struct error *error)

@@ -3,7 +3,7 @@
 #ifndef STORE_RUNDIR_COMPLETION_H
 #define STORE_RUNDIR_COMPLETION_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 struct run_completion {
     int64_t incarnation, epoch, step;

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "match.h"
-#include "rundir_internal.h"
+#include "base/match.h"
+#include "store/rundir/rundir_internal.h"
 
 enum { KEPT_LIMIT_BYTES = 1 << 18 };
 

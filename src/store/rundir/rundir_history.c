@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "rundir_internal.h"
+#include "base/clock.h"
+#include "store/rundir/rundir_internal.h"
 
 /* The pause between two lines is the writer's running time divided by PAUSE_PART. A day then takes
  * about 10,000 lines. */

@@ -5,8 +5,8 @@
 #include <limits.h>
 #include <time.h>
 
-#include "file.h"
-#include "rundir.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
 
 enum { RUNDIR_FILE_LIMIT_BYTES = 1 << 23 }; /* far above the size of any valid file */
 

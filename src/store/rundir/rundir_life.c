@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "rundir_internal.h"
+#include "store/rundir/rundir_internal.h"
 
 #ifndef RUNDIR_MOUNTS /* a test substitutes its own mount table */
 #define RUNDIR_MOUNTS "/proc/self/mountinfo"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "rundir_internal.h"
+#include "store/rundir/rundir_internal.h"
 
 static json_t *encode_member(const struct run_member *member)
 {

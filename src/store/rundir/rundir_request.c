@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "match.h"
-#include "rundir_internal.h"
-#include "rundir_request.h"
+#include "base/match.h"
+#include "store/rundir/rundir_internal.h"
+#include "store/rundir/rundir_request.h"
 
 #define SUFFIX ".json"
 

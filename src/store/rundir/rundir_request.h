@@ -3,7 +3,7 @@
 #ifndef STORE_RUNDIR_REQUEST_H
 #define STORE_RUNDIR_REQUEST_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 struct run_request {
     char name[64];    /* file name without .json; given by rundir_put_request */

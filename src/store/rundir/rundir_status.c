@@ -4,8 +4,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "run_file.h"
-#include "rundir_internal.h"
+#include "store/rundir/run_file.h"
+#include "store/rundir/rundir_internal.h"
 
 /* The scalar fields of status.json, in the file's order. INT64 and COUNT fields are required. */
 static const struct field {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hash.h"
-#include "rundir_internal.h"
+#include "store/io/hash.h"
+#include "store/rundir/rundir_internal.h"
 
 enum { MAX_ARGUMENTS = 65536 };
 

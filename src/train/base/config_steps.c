@@ -1,5 +1,5 @@
 /* config_steps.c - how many steps a task has, once the number of training rows is known. */
-#include "train_config.h"
+#include "train/base/train_config.h"
 
 int64_t config_batch_steps(const struct config *config)
 {

@@ -5,7 +5,7 @@
  * keeps the first message and builds the path from the backtrace. The line of a key is looked up
  * in the text, since libcyaml's is that of the value read last. Conversion of values is left to
  * train_config.c: libcyaml takes "1.5" for an integer and any word for a boolean. */
-#include "config_yaml.h"
+#include "train/base/config_yaml.h"
 
 #include <ctype.h>
 #include <cyaml/cyaml.h>

@@ -1,5 +1,5 @@
 /* confusion.c - see confusion.h. */
-#include "confusion.h"
+#include "train/base/confusion.h"
 
 #include <stdlib.h>
 

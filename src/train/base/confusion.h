@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 #include "onward.h"
-#include "result.h"
+#include "store/data/result.h"
 
 /* Allocates a zeroed matrix, which the caller frees. Without classes or with over 1000, *matrix is
  * NULL. Returns false if out of memory. */

@@ -1,13 +1,13 @@
 /* dataset.c - finding and checking the data file. */
-#include "dataset.h"
+#include "train/base/dataset.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "config_yaml.h"
-#include "memory.h"
+#include "base/memory.h"
+#include "train/base/config_yaml.h"
 
 enum { PLACE_BYTES = 320 };
 

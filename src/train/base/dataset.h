@@ -4,8 +4,8 @@
 
 #include <stdint.h>
 
-#include "reader.h"
-#include "train_config.h"
+#include "store/data/reader.h"
+#include "train/base/train_config.h"
 
 struct dataset {
     char path[PATH_MAX]; /* as found */

@@ -1,15 +1,15 @@
 /* feature_map.c - see feature_map.h. W x for a few hundred samples at a time is one dgemm. */
-#include "feature_map.h"
+#include "train/base/feature_map.h"
 
 #include <cblas.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "pages.h"
-#include "random.h"
-#include "vectors.h"
+#include "base/pages.h"
+#include "base/vectors.h"
+#include "train/base/blas_core.h"
+#include "train/base/random.h"
 
 enum { COSINES = 2048, RANGES = 128, DOUBLE_CHUNK = 2 * FEATURES_CHUNK };
 enum stream { STREAM_DIRECTIONS = 1, STREAM_PHASES = 2 };

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* The features have the bits of one dgemm call for each chunk of this many rows. Another cut may
  * give other bits. */

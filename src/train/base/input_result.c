@@ -1,5 +1,5 @@
 /* input_result.c - see input_result.h. */
-#include "input_result.h"
+#include "train/base/input_result.h"
 
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 #ifndef TRAIN_INPUT_RESULT_H
 #define TRAIN_INPUT_RESULT_H
 
-#include "dataset.h"
-#include "result.h"
+#include "store/data/result.h"
+#include "train/base/dataset.h"
 
 /*     features       attribute: how many a sample has
  *     input_scale    attribute: what stored values were multiplied by: 1/255 for bytes

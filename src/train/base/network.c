@@ -3,17 +3,17 @@
  * Matrix products write where their result is wanted (the gradient goes straight into the caller's
  * array); what lies between two products is one pass over the small activations: bias and ReLU
  * forward, ReLU's mask and the bias gradient backward, softmax with loss and its derivative. */
-#include "network.h"
+#include "train/base/network.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pages.h"
-#include "pairwise.h"
-#include "product.h"
-#include "random.h"
-#include "vectors.h"
+#include "base/pages.h"
+#include "base/vectors.h"
+#include "train/base/pairwise.h"
+#include "train/base/product.h"
+#include "train/base/random.h"
 
 enum { ALIGNMENT_BYTES = 64, ALIGNMENT_FLOATS = ALIGNMENT_BYTES / (int)sizeof(float) };
 

@@ -1,12 +1,12 @@
 /* optimizer.c - the update of the parameters, fused in one pass over gradient, moments and
  * parameters. Built with -ffp-contract=off, so that no compiler makes other bits by fusing a
  * multiplication with an addition. */
-#include "optimizer.h"
+#include "train/base/optimizer.h"
 
 #include <float.h>
 #include <math.h>
 
-#include "vectors.h"
+#include "base/vectors.h"
 
 int optimizer_moment_count(const struct optimizer *optimizer)
 {

@@ -1,9 +1,9 @@
 /* pairwise.c - see pairwise.h. */
-#include "pairwise.h"
+#include "train/base/pairwise.h"
 
 #include <string.h>
 
-#include "vectors.h"
+#include "base/vectors.h"
 
 void pairwise_sum(float *sum, float *vectors, size_t count, size_t length)
 {

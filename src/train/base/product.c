@@ -1,14 +1,14 @@
 /* product.c - see product.h. */
-#include "product.h"
+#include "train/base/product.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "pages.h"
-#include "pairwise.h"
-#include "product_kernel.h"
-#include "random.h"
+#include "base/pages.h"
+#include "train/base/blas_core.h"
+#include "train/base/pairwise.h"
+#include "train/base/product_kernel.h"
+#include "train/base/random.h"
 
 /* Shapes beyond this number go to sgemm. */
 enum { MAX_TRIALS = 64 };

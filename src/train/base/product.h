@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "product_shape.h"
+#include "train/base/product_shape.h"
 
 /* Holds the results of the trials, and copies of factors. One thread uses it at a time. */
 struct multiplier;

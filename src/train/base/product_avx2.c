@@ -3,7 +3,7 @@
  * Equal bits need sgemm's order of additions. sgemm cuts the terms and the columns into blocks, and
  * each block of the result into tiles. A wide tile sums its terms from first to last. A narrow tile
  * sums the even and the odd terms apart. So the tiles here lie where sgemm has them. */
-#include "product_kernel.h"
+#include "train/base/product_kernel.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

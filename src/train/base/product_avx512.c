@@ -2,7 +2,7 @@
  *
  * Equal bits need sgemm's order of additions. sgemm sums each block of terms from first to last,
  * and adds that sum to the result. Any tiling gives the same bits if it keeps this order. */
-#include "product_kernel.h"
+#include "train/base/product_kernel.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

@@ -1,5 +1,5 @@
 /* product_kernel.c - see product_kernel.h. */
-#include "product_kernel.h"
+#include "train/base/product_kernel.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "product_shape.h"
+#include "train/base/product_shape.h"
 
 /* A block has at most this many terms and columns. */
 enum { PRODUCT_BLOCK_TERMS = 448, PRODUCT_BLOCK_COLUMNS = 320 };

@@ -5,7 +5,7 @@
  * inside (cycle walking, fewer than two rounds on average). Philox gives the round keys; the round
  * function is a multiply-and-shift mixer, as a Philox call per round would show in the time of a
  * step. */
-#include "random.h"
+#include "train/base/random.h"
 
 #include <assert.h>
 #include <math.h>

@@ -1,12 +1,12 @@
 /* same_data.c - see same_data.h. The file has a line for each split, as md5sum writes them. */
-#include "same_data.h"
+#include "train/base/same_data.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
+#include "store/io/file.h"
 
 static const char file_name[] = "data.sum";
 

@@ -5,7 +5,7 @@
 #ifndef TRAIN_SAME_DATA_H
 #define TRAIN_SAME_DATA_H
 
-#include "dataset.h"
+#include "train/base/dataset.h"
 
 struct data_sums {
     char train[READER_SUM_BYTES], test[READER_SUM_BYTES];

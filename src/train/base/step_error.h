@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "error.h"
+#include "base/error.h"
 
 /* Passes ONWARD_ERR_LOST through, because onward_next repeats the step. Any other error becomes
  * this worker's failure, with onward's text. Ignoring it would let an unfinished step count. */

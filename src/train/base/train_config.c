@@ -3,7 +3,7 @@
  *
  * The text is read whole, parsed into strings (config_yaml.c), converted strictly here, and copied
  * to the caller when all of it is right. */
-#include "train_config.h"
+#include "train/base/train_config.h"
 
 #include <errno.h>
 #include <math.h>
@@ -12,7 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "config_yaml.h"
+#include "train/base/config_yaml.h"
 
 enum kind { KIND_FILE, KIND_NAME, KIND_WHOLE, KIND_NUMBER, KIND_BOOL, KIND_CHOICE };
 

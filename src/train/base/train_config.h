@@ -11,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "error.h"
-#include "network.h"
-#include "optimizer.h"
+#include "base/error.h"
+#include "train/base/network.h"
+#include "train/base/optimizer.h"
 
 enum {
     CONFIG_NAME_BYTES = 64,

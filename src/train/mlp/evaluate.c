@@ -1,10 +1,10 @@
 /* evaluate.c - each worker scores the parts of its own subtasks; onward_sum adds them in double. */
-#include "evaluate.h"
+#include "train/mlp/evaluate.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "step_error.h"
+#include "train/base/step_error.h"
 
 static int read_rows(const struct evaluator *evaluator, uint64_t first, uint32_t rows,
                      struct error *error)

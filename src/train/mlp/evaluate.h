@@ -2,10 +2,10 @@
 #ifndef TRAIN_EVALUATE_H
 #define TRAIN_EVALUATE_H
 
-#include "dataset.h"
-#include "network.h"
 #include "onward.h"
-#include "samples.h"
+#include "train/base/dataset.h"
+#include "train/base/network.h"
+#include "train/mlp/samples.h"
 
 struct evaluation {
     double accuracy;   /* part of the rows whose class was found, 0 to 1 */

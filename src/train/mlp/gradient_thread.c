@@ -1,11 +1,11 @@
 /* gradient_thread.c - see gradient_thread.h. Both sides sleep while they wait. */
-#include "gradient_thread.h"
+#include "train/mlp/gradient_thread.h"
 
 #include <errno.h>
 #include <semaphore.h>
 #include <stdlib.h>
 
-#include "background.h"
+#include "base/background.h"
 
 struct gradient_thread {
     pthread_t id;

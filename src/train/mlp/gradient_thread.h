@@ -4,7 +4,7 @@
 #ifndef TRAIN_GRADIENT_THREAD_H
 #define TRAIN_GRADIENT_THREAD_H
 
-#include "network.h"
+#include "train/base/network.h"
 
 struct gradient_thread;
 

@@ -5,15 +5,15 @@
  * in the role that onward_next gives.
  *
  * With train.patience the steps after an early end change nothing: each takes some microseconds. */
-#include "mlp.h"
+#include "train/mlp/mlp.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "confusion.h"
-#include "mlp_state.h"
-#include "step_error.h"
+#include "train/base/confusion.h"
+#include "train/base/step_error.h"
+#include "train/mlp/mlp_state.h"
 
 /* Scores the parameters on the test split or on the held-out rows. */
 static int score_parameters(struct mlp *mlp, const struct onward_role *role, bool on_test,

@@ -2,9 +2,9 @@
 #ifndef TRAIN_MLP_H
 #define TRAIN_MLP_H
 
-#include "dataset.h"
 #include "onward.h"
-#include "train_config.h"
+#include "train/base/dataset.h"
+#include "train/base/train_config.h"
 
 /* Runs a worker's steps and writes result.h5. Returns an error only if this worker itself failed.
  * onward_close gives the task's outcome. */

@@ -3,10 +3,10 @@
  * One pass of the network takes a span of subtasks, and adds up their gradients in the cache. The
  * spans go in rounds. The worker's own thread takes the first span of a round, and each other
  * thread takes one more. Only the worker's own thread reads data and calls onward. */
-#include "memory.h"
-#include "mlp_state.h"
-#include "product.h"
-#include "step_error.h"
+#include "base/memory.h"
+#include "train/base/product.h"
+#include "train/base/step_error.h"
+#include "train/mlp/mlp_state.h"
 
 /* A subtask with fewer multiplications takes about as long as waking a thread. */
 enum { LEAST_THREAD_WORK = 1 << 20 };

@@ -14,10 +14,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "confusion.h"
-#include "input_result.h"
-#include "mlp_state.h"
-#include "result.h"
+#include "store/data/result.h"
+#include "train/base/confusion.h"
+#include "train/base/input_result.h"
+#include "train/mlp/mlp_state.h"
 
 enum { NAME_BYTES = 64 };
 

@@ -1,9 +1,9 @@
 /* mlp_state.c - memory of the trainer `mlp`, its initial values, and its protection. */
-#include "mlp_state.h"
+#include "train/mlp/mlp_state.h"
 
 #include <stdlib.h>
 
-#include "confusion.h"
+#include "train/base/confusion.h"
 
 /* Rows of an evaluation that go through the network at once, unless a subtask has more. */
 enum { MIN_CHUNK = 256 };

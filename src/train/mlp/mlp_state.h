@@ -6,13 +6,13 @@
 #ifndef TRAIN_MLP_STATE_H
 #define TRAIN_MLP_STATE_H
 
-#include "dataset.h"
-#include "evaluate.h"
-#include "gradient_thread.h"
-#include "network.h"
 #include "onward.h"
-#include "optimizer.h"
-#include "train_config.h"
+#include "train/base/dataset.h"
+#include "train/base/network.h"
+#include "train/base/optimizer.h"
+#include "train/base/train_config.h"
+#include "train/mlp/evaluate.h"
+#include "train/mlp/gradient_thread.h"
 
 /* One evaluation of the history, at step number * evaluate_every. */
 enum history_column { HISTORY_ACCURACY, HISTORY_LOSS, HISTORY_TRAINING_LOSS, HISTORY_COLUMNS };

@@ -1,11 +1,11 @@
 /* samples.c - see samples.h. */
-#include "samples.h"
+#include "train/mlp/samples.h"
 
 #include <stdlib.h>
 
-#include "memory.h"
-#include "reader_streams.h"
-#include "shuffle.h"
+#include "base/memory.h"
+#include "store/data/reader_streams.h"
+#include "train/mlp/shuffle.h"
 
 /* A window is one block of each stream. These two numbers decide the order of `shuffle: blocks`. A
  * change would give a resumed task other samples. */

@@ -6,9 +6,9 @@
 #ifndef TRAIN_SAMPLES_H
 #define TRAIN_SAMPLES_H
 
-#include "dataset.h"
-#include "network.h"
 #include "onward.h"
+#include "train/base/dataset.h"
+#include "train/base/network.h"
 
 struct samples;
 

@@ -1,7 +1,7 @@
 /* shuffle.c - see shuffle.h. */
-#include "shuffle.h"
+#include "train/mlp/shuffle.h"
 
-#include "dataset.h"
+#include "train/base/dataset.h"
 
 void shuffle_init(struct shuffle *shuffle, const struct shuffle_plan *plan, uint64_t pass)
 {

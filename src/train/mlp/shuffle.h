@@ -6,7 +6,7 @@
 #ifndef TRAIN_SHUFFLE_H
 #define TRAIN_SHUFFLE_H
 
-#include "random.h"
+#include "train/base/random.h"
 
 struct shuffle_plan {
     uint64_t seed, rows;

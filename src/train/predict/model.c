@@ -1,5 +1,5 @@
 /* model.c - finds a model, and computes with it. */
-#include "model.h"
+#include "train/predict/model.h"
 
 #include <cblas.h>
 #include <inttypes.h>
@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "rundir.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
 
 bool model_has_classes(const struct model *model)
 {

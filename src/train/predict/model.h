@@ -10,11 +10,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "error.h"
-#include "feature_map.h"
-#include "network.h"
-#include "reader.h"
-#include "train_config.h"
+#include "base/error.h"
+#include "store/data/reader.h"
+#include "train/base/feature_map.h"
+#include "train/base/network.h"
+#include "train/base/train_config.h"
 
 enum { MODEL_CHUNK = 256 }; /* rows at a time, at most */
 

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
-#include "dataset.h"
-#include "file.h"
-#include "model.h"
 #include "onward.h"
-#include "result_read.h"
-#include "rundir.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/data/result_read.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
+#include "train/base/dataset.h"
+#include "train/predict/model.h"
 
 enum { LAYER_NAME_BYTES = 64 };
 

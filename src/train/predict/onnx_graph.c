@@ -1,5 +1,5 @@
 /* onnx_graph.c - see onnx_graph.h. The messages are those that protoc-c made out of onnx.proto. */
-#include "onnx_graph.h"
+#include "train/predict/onnx_graph.h"
 
 #include <obstack.h>
 #include <search.h>

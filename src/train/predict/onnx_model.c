@@ -1,12 +1,12 @@
 /* onnx_model.c - see onnx_model.h. The operators compute what model_predict does. */
-#include "onnx_model.h"
+#include "train/predict/onnx_model.h"
 
 #include <jansson.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "onnx_graph.h"
+#include "train/predict/onnx_graph.h"
 
 static const char *feature_name(const struct model *model, uint32_t feature)
 {

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "model.h"
+#include "train/predict/model.h"
 
 int onnx_write_model(const struct model *model, FILE *file, struct error *error);
 

@@ -1,5 +1,5 @@
 /* predict.c - runs a model over rows and writes the predictions as text. */
-#include "predict.h"
+#include "train/predict/predict.h"
 
 #include <inttypes.h>
 #include <math.h>

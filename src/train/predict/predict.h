@@ -7,8 +7,8 @@
 
 #include <stdio.h>
 
-#include "import.h"
-#include "model.h"
+#include "store/import/import.h"
+#include "train/predict/model.h"
 
 /* The input of a prediction: a table, IDX images or an HDF5 data file. */
 struct predict_data {

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <zlib.h>
 
-#include "predict.h"
+#include "train/predict/predict.h"
 
 /* Reads the first four bytes of a file after decompression. A shorter file leaves zeros. */
 static void read_start(const char *path, unsigned char start[4])

@@ -11,13 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "file.h"
+#include "store/io/file.h"
 #ifdef HAVE_ONNX
-#include "onnx_model.h"
+#include "train/predict/onnx_model.h"
 #endif
+#include "base/told.h"
 #include "onward.h"
-#include "predict.h"
-#include "told.h"
+#include "train/predict/predict.h"
 
 enum {
     KEY_SPLIT = 256,

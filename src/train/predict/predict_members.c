@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "file.h"
 #include "onward.h"
-#include "predict.h"
-#include "step_error.h"
+#include "store/io/file.h"
+#include "train/base/step_error.h"
+#include "train/predict/predict.h"
 
 enum { PART_ROWS = 4096, SUBTASKS = 16, COPY_BYTES = 1 << 16 };
 

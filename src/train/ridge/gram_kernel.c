@@ -2,14 +2,14 @@
  *
  * OpenBLAS sums the products of DEPTH samples from first to last with fused multiply-adds, and
  * then adds that sum to the result. Any tiling gives the same bits if it keeps this order. */
-#include "gram_kernel.h"
+#include "train/ridge/gram_kernel.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "pages.h"
-#include "random.h"
+#include "base/pages.h"
+#include "train/base/blas_core.h"
+#include "train/base/random.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

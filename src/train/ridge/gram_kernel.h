@@ -5,7 +5,7 @@
 #ifndef TRAIN_GRAM_KERNEL_H
 #define TRAIN_GRAM_KERNEL_H
 
-#include "blocks.h"
+#include "train/ridge/blocks.h"
 
 struct gram_kernel;
 

@@ -3,11 +3,11 @@
  * The first steps each add one batch to Z'Z and Z'Y. Then one step per lambda solves for its
  * weights, and a last step scores them all. After a loss the workers leave the step at once, and
  * the new lineup continues from the restored state. */
-#include "ridge.h"
+#include "train/ridge/ridge.h"
 
-#include "confusion.h"
-#include "ridge_state.h"
-#include "step_error.h"
+#include "train/base/confusion.h"
+#include "train/base/step_error.h"
+#include "train/ridge/ridge_state.h"
 
 static int do_step(struct ridge *ridge, struct error *error)
 {

@@ -3,9 +3,9 @@
 #ifndef TRAIN_RIDGE_H
 #define TRAIN_RIDGE_H
 
-#include "dataset.h"
 #include "onward.h"
-#include "train_config.h"
+#include "train/base/dataset.h"
+#include "train/base/train_config.h"
 
 /* Works like mlp_run. If a lambda's system is not positive definite, the task ends with an error
  * that names the lambda. */

@@ -3,8 +3,8 @@
  * Workers differ in their share of Z'Z, and cores differ in speed. In a grid of one row every
  * worker has room for the whole batch, so workers 2k and 2k + 1 pool their rows (grid_pair.h).
  * A piece is the same dgemm call on either worker, so the bits do not depend on who claims it. */
-#include "grid_pair.h"
-#include "ridge_state.h"
+#include "mpi/grid_pair.h"
+#include "train/ridge/ridge_state.h"
 
 /* Returns the training rows of a worker's subtasks. */
 static struct reader_run rows_of(const struct ridge *ridge, int64_t step, int rank)

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "ridge_state.h"
-#include "step_error.h"
+#include "train/base/blas_core.h"
+#include "train/base/step_error.h"
+#include "train/ridge/ridge_state.h"
 
 /* The columns that one worker needs: `first` selects terms, and `then` selects targets. */
 struct take {

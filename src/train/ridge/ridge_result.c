@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "confusion.h"
-#include "input_result.h"
-#include "result.h"
-#include "ridge_state.h"
+#include "store/data/result.h"
+#include "train/base/confusion.h"
+#include "train/base/input_result.h"
+#include "train/ridge/ridge_state.h"
 
 static int put_weights(struct result *result, const struct ridge *ridge, uint32_t best,
                        struct error *error)

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pages.h"
-#include "ridge_state.h"
-#include "step_error.h"
+#include "base/pages.h"
+#include "train/base/step_error.h"
+#include "train/ridge/ridge_state.h"
 
 /* Each lambda has two sums: the rows classified right, and the squared errors. */
 enum { SUM_CORRECT, SUM_SQUARES, SUM_COUNT };

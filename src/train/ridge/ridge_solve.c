@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pages.h"
-#include "ridge_state.h"
-#include "step_error.h"
+#include "base/pages.h"
+#include "train/base/step_error.h"
+#include "train/ridge/ridge_state.h"
 
 /* Copies of this worker's parts of Z'Z and Z'Y, for ScaLAPACK to overwrite. */
 struct copies {

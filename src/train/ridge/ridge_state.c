@@ -1,10 +1,10 @@
 /* ridge_state.c - memory of the trainer `ridge`, its protection, and the layout of its parts. */
-#include "ridge_state.h"
+#include "train/ridge/ridge_state.h"
 
 #include <stdlib.h>
 
-#include "confusion.h"
-#include "pages.h"
+#include "base/pages.h"
+#include "train/base/confusion.h"
 
 /* Blocks should be large for dgemm, but numerous enough to spread a small system evenly. */
 enum { LEAST_BLOCK = 4, BLOCKS_AT_LEAST = 16 };

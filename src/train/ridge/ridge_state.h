@@ -9,13 +9,13 @@
 #ifndef TRAIN_RIDGE_STATE_H
 #define TRAIN_RIDGE_STATE_H
 
-#include "blocks.h"
-#include "dataset.h"
-#include "feature_map.h"
-#include "gram_kernel.h"
-#include "grid.h"
+#include "mpi/grid.h"
 #include "onward.h"
-#include "train_config.h"
+#include "train/base/dataset.h"
+#include "train/base/feature_map.h"
+#include "train/base/train_config.h"
+#include "train/ridge/blocks.h"
+#include "train/ridge/gram_kernel.h"
 
 /* Scores of one lambda, over held-out rows and test rows. */
 enum score_column {

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "beat.h"
+#include "base/beat.h"
 #include "run_suite.h"
 
 static const struct beat sample = {.token = 0x0123456789abcdef,

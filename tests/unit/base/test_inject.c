@@ -2,7 +2,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "inject.h"
+#include "base/inject.h"
 #include "run_suite.h"
 
 static const struct {

@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "memory.h"
+#include "base/memory.h"
 #include "run_suite.h"
 
 static char root[] = "/tmp/onward-memory.XXXXXX";

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/spawned.h"
 #include "run_suite.h"
-#include "spawned.h"
 
 START_TEST(hands_down)
 {

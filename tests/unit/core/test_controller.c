@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller.h"
+#include "core/controller.h"
 #include "run_suite.h"
 
 static const struct controller_policy good = {.subtask_count = 8,

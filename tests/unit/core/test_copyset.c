@@ -1,7 +1,7 @@
 /* test_copyset.c - which state is put together from copies of shards. */
 #include <check.h>
 
-#include "copyset.h"
+#include "core/copyset.h"
 #include "run_suite.h"
 
 enum { MOST = 12 };

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lineup.h"
+#include "core/lineup.h"
+#include "core/sumtree.h"
 #include "run_suite.h"
-#include "sumtree.h"
 
 static const struct {
     uint32_t subtasks, size, rank, first, count;

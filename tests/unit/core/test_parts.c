@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "interval.h"
-#include "place.h"
-#include "place_index.h"
-#include "policy.h"
-#include "restore.h"
-#include "roster.h"
+#include "core/interval.h"
+#include "core/place.h"
+#include "core/place_index.h"
+#include "core/policy.h"
+#include "core/restore.h"
+#include "core/roster.h"
 #include "run_suite.h"
 
 START_TEST(roster_never_uses_an_id_again)

@@ -1,8 +1,8 @@
 /* test_queue.c - a farm's subtasks: done exactly once, whatever is lost on the way. */
 #include <check.h>
 
-#include "halt.h"
-#include "queue.h"
+#include "core/halt.h"
+#include "core/queue.h"
 #include "run_suite.h"
 
 static struct queue *create(uint32_t subtasks, uint32_t slots, uint32_t give, uint32_t tries,

@@ -1,6 +1,6 @@
 /* test_sumplan.c - the groups and slices of a sum, for more workers than a test can start. */
+#include "core/sumplan.h"
 #include "run_suite.h"
-#include "sumplan.h"
 
 static const struct {
     uint32_t workers, rounds;

@@ -4,10 +4,10 @@
 #include <check.h>
 #include <string.h>
 
-#include "lineup.h"
-#include "rhythm.h"
+#include "core/lineup.h"
+#include "core/rhythm.h"
+#include "core/verdict.h"
 #include "run_suite.h"
-#include "verdict.h"
 
 enum { MOST_WORKERS = 5, SUBTASKS = 7, STEPS = 4, SUMS = 2, STATE_SUMS = STEPS * SUMS };
 

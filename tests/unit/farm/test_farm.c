@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "farm.h"
-#include "farm_command.h"
+#include "farm/farm.h"
+#include "farm/farm_command.h"
 #include "run_suite.h"
 
 static char directory[] = "/tmp/onward-test-keeper.XXXXXX";

@@ -2,8 +2,8 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
+#include "mpi/outbox.h"
 #include "onward.h"
-#include "outbox.h"
 #include "run_suite.h"
 
 enum { MANY = 1000 };

@@ -5,8 +5,8 @@
 #define TESTS_DAMAGE_FIXTURE_H
 
 #include "run_suite.h"
+#include "store/io/summed_file.h"
 #include "store_fixture.h"
-#include "summed_file.h"
 
 enum { MAX_ARRAYS = 3, FILES = 16, SEEDS = 10, MAX_FILE_BYTES = 1 << 20 };
 

@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "file.h"
-#include "rundir_completion.h"
-#include "rundir_request.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir_completion.h"
+#include "store/rundir/rundir_request.h"
 #include "test_record.h"
 
 static char base[64];

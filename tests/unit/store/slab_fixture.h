@@ -5,7 +5,7 @@
 
 #include "store_fixture.h"
 
-#include "slab.h"
+#include "store/checkpoint/slab.h"
 
 enum { MAX_EXTENT = 512 };
 

@@ -21,7 +21,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 
 #ifndef __has_feature
 #define __has_feature(feature) 0

@@ -2,7 +2,7 @@
 #ifndef TESTS_TEST_RECORD_H
 #define TESTS_TEST_RECORD_H
 
-#include "rundir.h"
+#include "store/rundir/rundir.h"
 
 static __attribute__((unused)) struct task_record plain_record(const char *task)
 {

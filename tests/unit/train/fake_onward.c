@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lineup.h"
-#include "sumtree.h"
+#include "core/lineup.h"
+#include "core/sumtree.h"
 
 enum { MAX_SUBTASKS = 64, MAX_ARRAYS = 8 };
 

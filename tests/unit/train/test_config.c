@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "run_suite.h"
-#include "train_config.h"
+#include "train/base/train_config.h"
 
 #define GOOD_DATA "trainer: mlp\ndata: {file: a.h5}\n"
 #define GOOD_TRAIN "train:\n  batch: 64\n  steps: 5\n  optimizer:\n    learning_rate: 0.1\n"

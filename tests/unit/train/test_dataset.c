@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dataset.h"
 #include "run_suite.h"
 #include "test_train_reader.h"
+#include "train/base/dataset.h"
 
 struct reader {
     const char *split;

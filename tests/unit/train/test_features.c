@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "blocks.h"
-#include "feature_map.h"
-#include "random.h"
 #include "run_suite.h"
+#include "train/base/blas_core.h"
+#include "train/base/feature_map.h"
+#include "train/base/random.h"
+#include "train/ridge/blocks.h"
 
 enum { INPUTS = 6, WIDTH = 4096, ROWS = 300 };
 

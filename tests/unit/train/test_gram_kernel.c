@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "gram_kernel.h"
-#include "random.h"
 #include "run_suite.h"
+#include "train/base/blas_core.h"
+#include "train/base/random.h"
+#include "train/ridge/gram_kernel.h"
 
 /* The numbers of terms leave every remainder for a tile. Targets follow the terms in each row. */
 enum { LEAST_TERMS = 257, REMAINDERS = 12, TARGETS = 3, BLOCK = 32, MOST_WORKERS = 3 };

@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "fake_onward.h"
-#include "mlp.h"
-#include "random.h"
-#include "reader.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
 #include "test_train_reader.h"
+#include "train/base/random.h"
+#include "train/mlp/mlp.h"
 
 enum { FEATURES = 12, CLASSES = 3, TRAIN_ROWS = 203, TEST_ROWS = 101 };
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "network.h"
-#include "random.h"
 #include "run_suite.h"
+#include "train/base/network.h"
+#include "train/base/random.h"
 
 enum { ROWS = 7, MAX_WIDTH = 32 };
 

@@ -3,8 +3,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "optimizer.h"
 #include "run_suite.h"
+#include "train/base/optimizer.h"
 
 enum { MAX_COUNT = 37 };
 

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "blas_core.h"
-#include "product.h"
-#include "product_kernel.h"
-#include "random.h"
 #include "run_suite.h"
+#include "train/base/blas_core.h"
+#include "train/base/product.h"
+#include "train/base/product_kernel.h"
+#include "train/base/random.h"
 
 /* The AVX-512 kernels pass their trial for the first AVX512_SHAPES shapes, and the AVX2 kernel for
  * the next AVX2_SHAPES. They have one, two and three blocks of terms, and every kind of last tile.

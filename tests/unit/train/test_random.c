@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "random.h"
 #include "run_suite.h"
+#include "train/base/random.h"
 
 /* The known-answer vectors of Random123 for philox4x32 with 10 rounds. */
 static const struct {

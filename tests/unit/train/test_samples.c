@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "run_suite.h"
-#include "samples.h"
-#include "shuffle.h"
+#include "train/mlp/samples.h"
+#include "train/mlp/shuffle.h"
 
 enum { ROWS = 20011, HELD = 1511, FEATURES = 3, CLASSES = 7, BATCH = 100, SUBTASKS = 3 };
 enum { STEPS_OF_PASS = (ROWS - HELD) / BATCH, FILE_BYTES = 1 << 20 };

@@ -4,7 +4,7 @@
 #ifndef TESTS_TRAIN_READER_H
 #define TESTS_TRAIN_READER_H
 
-#include "reader_streams.h"
+#include "store/data/reader_streams.h"
 
 int reader_open_place(const struct reader_place *place, size_t cache_bytes, struct reader **reader,
                       struct error *error)

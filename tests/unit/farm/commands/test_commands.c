@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "farm_input.h"
-#include "farm_template.h"
+#include "farm/commands/farm_input.h"
+#include "farm/commands/farm_template.h"
 #include "run_suite.h"
 
 static char directory[] = "/tmp/onward-test-farm.XXXXXX";

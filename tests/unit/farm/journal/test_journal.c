@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "commands.h"
-#include "journal.h"
-#include "journal_again.h"
+#include "farm/commands/commands.h"
+#include "farm/journal/journal.h"
+#include "farm/journal/journal_again.h"
 #include "run_suite.h"
 
 static char directory[] = "/tmp/onward-test-journal.XXXXXX";

@@ -1,7 +1,7 @@
 /* test_nearest.c - which name a mistyped word is answered with. */
 #include <check.h>
 
-#include "nearest.h"
+#include "launch/base/nearest.h"
 #include "run_suite.h"
 
 START_TEST(finds_the_nearest_name)

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "python_use.h"
+#include "launch/base/python_use.h"
 #include "run_suite.h"
 
 static char directory[] = "/tmp/onward-test-python.XXXXXX";

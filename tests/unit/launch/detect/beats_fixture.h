@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "beats.h"
+#include "launch/detect/beats.h"
 
 static struct beats *beats;
 static double now_s;

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "beats_fixture.h"
-#include "exits.h"
+#include "launch/detect/exits.h"
 #include "run_suite.h"
 
 static struct exits exits;

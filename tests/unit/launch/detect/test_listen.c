@@ -5,8 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "beat_sender.h"
-#include "listen.h"
+#include "base/beat_sender.h"
+#include "launch/detect/listen.h"
 #include "run_suite.h"
 
 static void send_beat(int fd, const struct sockaddr_in *to, uint64_t token)

@@ -2,8 +2,8 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "launch/detect/unheard.h"
 #include "run_suite.h"
-#include "unheard.h"
 
 static struct beats *beats;
 static json_t *told;

@@ -3,10 +3,10 @@
  * host command that only writes down what it is asked for. */
 #include <jansson.h>
 
-#include "drill.h"
+#include "launch/drill/drill.h"
+#include "launch/verbs/verb.h"
 #include "run_suite.h"
 #include "rundir_fixture.h"
-#include "verb.h"
 
 extern const struct verb verb_drill;
 

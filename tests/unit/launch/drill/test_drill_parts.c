@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "draw.h"
-#include "drill.h"
-#include "drill_costs.h"
-#include "drill_story.h"
-#include "host_names.h"
+#include "launch/drill/draw.h"
+#include "launch/drill/drill.h"
+#include "launch/drill/drill_costs.h"
+#include "launch/drill/drill_story.h"
+#include "launch/hosts/host_names.h"
 #include "run_suite.h"
 
 START_TEST(draws_the_same_from_the_same_seed)

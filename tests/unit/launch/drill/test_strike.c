@@ -8,8 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "launch/drill/strike.h"
 #include "run_suite.h"
-#include "strike.h"
 
 /* Does on this machine what it would have done on the host. */
 #define AGENT "f() { [ \"$1\" = far ] && sh -c \"$2\"; }; f"

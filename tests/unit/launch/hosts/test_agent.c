@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent.h"
+#include "launch/base/say.h"
+#include "launch/hosts/agent.h"
 #include "run_suite.h"
-#include "say.h"
 
 static char script[] = "/tmp/test-agent-XXXXXX";
 static char *const command[] = {"echo", "well", NULL};

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "command.h"
-#include "places.h"
+#include "launch/hosts/command.h"
+#include "launch/hosts/places.h"
 #include "run_suite.h"
 
 static void build(const struct command_settings *settings, char *text, size_t text_bytes)

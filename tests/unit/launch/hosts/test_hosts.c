@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host_watch.h"
+#include "launch/hosts/host_watch.h"
 #include "run_suite.h"
 
 static const struct {

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "command.h"
+#include "launch/hosts/command.h"
 #include "run_suite.h"
 
 /* A directory with a prte_info that prints this. */

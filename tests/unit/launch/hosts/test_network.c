@@ -1,5 +1,5 @@
 /* test_network.c - which devices count as a fast network, and what is said of them. */
-#include "network.h"
+#include "launch/hosts/network.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #include <math.h>
 #include <time.h>
 
-#include "batch.h"
 #include "commands_fixture.h"
+#include "launch/batch/batch.h"
 #include "run_suite.h"
 
 static void begin_pbs(const char *job, const char *hosts)

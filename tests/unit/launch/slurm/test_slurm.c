@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_joined.h"
 #include "run_suite.h"
-#include "slurm.h"
-#include "slurm_joined.h"
 
 static void set_environment(const char *nodes, const char *tasks, const char *cpus)
 {

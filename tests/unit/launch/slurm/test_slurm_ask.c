@@ -1,10 +1,10 @@
 /* test_slurm_ask.c - what is asked of Slurm, and what its answers are taken for. */
 #include <unistd.h>
 
-#include "batch.h"
+#include "launch/batch/batch.h"
+#include "launch/slurm/slurm.h"
+#include "launch/slurm/slurm_ask.h"
 #include "run_suite.h"
-#include "slurm.h"
-#include "slurm_ask.h"
 #include "slurm_fixture.h"
 
 /* SQUEUE_PARTITION leaves jobs of other partitions out, also where one is asked for by its ID. */

@@ -4,10 +4,10 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "launch/base/say.h"
+#include "launch/slurm/slurm_news.h"
 #include "run_suite.h"
-#include "say.h"
 #include "slurm_fixture.h"
-#include "slurm_news.h"
 
 static const double wait_limit_s = 20;
 

@@ -3,8 +3,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "launch/slurm/slurm.h"
 #include "run_suite.h"
-#include "slurm.h"
 #include "slurm_fixture.h"
 
 /* As Slurm does: of the job a step knows its ID and its own number of tasks. */

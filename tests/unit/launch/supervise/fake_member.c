@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "beat.h"
+#include "base/beat.h"
 
 enum { BEATS_PER_S = 10, TURN_US = 1000000 / BEATS_PER_S };
 

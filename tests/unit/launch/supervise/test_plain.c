@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "library_use.h"
-#include "ranks.h"
-#include "restart_file.h"
+#include "launch/base/library_use.h"
+#include "launch/hosts/ranks.h"
+#include "launch/supervise/restart_file.h"
 #include "run_suite.h"
 
 static char directory[] = "/tmp/onward-test-plain.XXXXXX";

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "launch/top/screen.h"
 #include "run_suite.h"
-#include "screen.h"
 
 enum { ROWS = 2, COLUMNS = 10 };
 

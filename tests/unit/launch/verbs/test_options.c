@@ -6,12 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "end_time.h"
-#include "launch_arguments.h"
-#include "options.h"
+#include "launch/base/options.h"
+#include "launch/options/launch_arguments.h"
+#include "launch/slurm/end_time.h"
+#include "launch/supervise/start.h"
 #include "run_suite.h"
-#include "rundir.h"
-#include "start.h"
+#include "store/rundir/rundir.h"
 
 enum { MAX_WORDS = 32 };
 

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "answer.h"
+#include "launch/view/answer.h"
 #include "run_suite.h"
-#include "rundir_request.h"
+#include "store/rundir/rundir_request.h"
 
 #define REQUEST "{\"event\":\"request\",\"name\":\"r\",\"epoch\":1,\"step\":9,\"accepted\":"
 #define CHANGES REQUEST "true,\"changes\":true}"

@@ -4,8 +4,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "noise.h"
-#include "progress.h"
+#include "launch/view/noise.h"
+#include "launch/view/progress.h"
 #include "run_suite.h"
 
 static const struct {

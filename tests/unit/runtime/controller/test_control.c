@@ -1,9 +1,9 @@
 /* test_control.c - which failures of a worker's shard the controller writes into the event log. */
 #include "store_fixture.h"
 
-#include "control.h"
-#include "options.h"
 #include "run_suite.h"
+#include "runtime/controller/control.h"
+#include "runtime/member/options.h"
 
 static struct epoch epoch;
 static struct onward ow = {.host = "node0", .dedicated = true, .epoch = &epoch, .role.rank = -1};

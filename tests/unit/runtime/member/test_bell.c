@@ -1,8 +1,8 @@
 /* test_bell.c - a ring ends the sleep of the process that it names, and of no other. */
 #include <unistd.h>
 
-#include "bell.h"
 #include "run_suite.h"
+#include "runtime/member/bell.h"
 
 enum { RINGER = 1, SLEEPER = 2, SHORT_NS = 1000000 };
 

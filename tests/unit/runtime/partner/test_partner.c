@@ -7,10 +7,10 @@
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 
-#include "copy.h"
-#include "partner_wire.h"
 #include "run_suite.h"
-#include "summed_file.h"
+#include "runtime/partner/partner_wire.h"
+#include "store/checkpoint/copy.h"
+#include "store/io/summed_file.h"
 
 enum { LIMIT_S = 20, LOOK_US = 2000 };
 

@@ -3,8 +3,8 @@
 #include <check.h>
 
 #include "run_suite.h"
-#include "state.h"
-#include "worker.h"
+#include "runtime/state/state.h"
+#include "runtime/worker/worker.h"
 
 enum { LENGTH = 3 };
 static float weights[LENGTH];

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "run_suite.h"
-#include "verify_host.h"
+#include "runtime/verify/verify_host.h"
 
 static int64_t kind_of(const char *text)
 {

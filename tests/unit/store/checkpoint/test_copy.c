@@ -2,8 +2,8 @@
  * that a damaged one, one of another program and a full disk are errors. */
 #include "store_fixture.h"
 
-#include "copy.h"
 #include "run_suite.h"
+#include "store/checkpoint/copy.h"
 
 static struct checkpoint_array state = {
     .name = "state", .type = ONWARD_DOUBLE, .ndims = 1, .dims = {100000}};

@@ -14,9 +14,9 @@
  * Exit status 77 (skipped) where a child may not be traced. */
 #include "store_fixture.h"
 
-#include "background.h"
+#include "base/background.h"
 #include "run_suite.h"
-#include "saving.h"
+#include "runtime/state/saving.h"
 
 #include "crash_fixture.h"
 

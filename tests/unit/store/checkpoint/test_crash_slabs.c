@@ -14,10 +14,10 @@
  * Exit status 77 (skipped) where a child may not be traced. */
 #include "slab_fixture.h"
 
-#include "background.h"
-#include "h5.h"
+#include "base/background.h"
 #include "run_suite.h"
-#include "saving.h"
+#include "runtime/state/saving.h"
+#include "store/io/h5.h"
 
 #include "crash_fixture.h"
 

@@ -11,8 +11,8 @@
  *     test_store_damage_copies [SEED [ROUNDS]]      one seed alone, as a failure names it */
 #include "slab_fixture.h"
 
-#include "copy.h"
-#include "copyset.h"
+#include "core/copyset.h"
+#include "store/checkpoint/copy.h"
 
 #include "damage_fixture.h"
 

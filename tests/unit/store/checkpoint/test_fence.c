@@ -7,7 +7,7 @@
 
 #include <dirent.h>
 
-#include "file.h"
+#include "store/io/file.h"
 
 static struct checkpoint_array array = {
     .name = "x", .type = ONWARD_DOUBLE, .ndims = 1, .dims = {3}, .data = NULL};

@@ -1,10 +1,10 @@
 /* test_mark.c - a checkpoint that failed to be restored is passed over, without being read
  * again, until it is found whole or replaced; and one of another version of onward without a mark.
  */
-#include "h5.h"
-#include "hash.h"
-#include "image.h"
 #include "run_suite.h"
+#include "store/io/h5.h"
+#include "store/io/hash.h"
+#include "store/io/image.h"
 #include "store_fixture.h"
 
 static struct checkpoint_array array = {

@@ -6,8 +6,8 @@
 #include <signal.h>
 #include <sys/resource.h>
 
-#include "copy.h"
 #include "run_suite.h"
+#include "store/checkpoint/copy.h"
 
 static struct checkpoint_array array = {
     .name = "x", .type = ONWARD_DOUBLE, .ndims = 1, .dims = {400000}, .data = NULL};

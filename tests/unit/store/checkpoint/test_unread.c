@@ -4,9 +4,9 @@
 #include "store_fixture.h"
 
 #include "failing_read.h"
-#include "h5.h"
-#include "local.h"
 #include "run_suite.h"
+#include "store/copies/local.h"
+#include "store/io/h5.h"
 
 #define MASTER "step-00000020.h5"
 #define MARK "ckpt/step-00000020.failed"

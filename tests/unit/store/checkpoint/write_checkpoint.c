@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "checkpoint.h"
+#include "store/checkpoint/checkpoint.h"
 #include "test_record.h"
 
 enum { WEIGHTS = 30, COUNTS = 3, MAX_SHARDS = 16 };

@@ -3,7 +3,7 @@
 #ifndef TESTS_LOCAL_FIXTURE_H
 #define TESTS_LOCAL_FIXTURE_H
 
-#include "local_internal.h"
+#include "store/copies/local_internal.h"
 #include "store_fixture.h"
 
 enum { ARRAYS = 3, RUN = 77 };

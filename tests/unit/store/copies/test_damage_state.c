@@ -11,7 +11,7 @@
  *     test_store_damage_state [SEED [ROUNDS]]      one seed alone, as a failure names it */
 #include "damage_fixture.h"
 
-#include "local_internal.h"
+#include "store/copies/local_internal.h"
 
 enum { STATES = 5, SIZES = 3, LARGEST_BYTES = 5000, RUN = 77, PRESENT = 3, ROUNDS = 500 };
 

@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 
 #include "run_suite.h"
-#include "trace.h"
+#include "store/copies/trace.h"
 
 enum { RUN = 77 };
 

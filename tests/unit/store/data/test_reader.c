@@ -6,8 +6,8 @@
 #include <math.h>
 #include <sys/resource.h>
 
-#include "reader.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
 
 enum { ROWS = 3000, FEATURES = 700 }; /* more than one piece of rows */
 

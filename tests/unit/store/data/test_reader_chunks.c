@@ -5,9 +5,9 @@
 #include <hdf5.h>
 #include <stdatomic.h>
 
-#include "clock.h"
-#include "reader.h"
+#include "base/clock.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
 
 enum { ROWS = 2030, HEIGHT = 6, WIDTH = 5, FEATURES = HEIGHT * WIDTH, FILE_BYTES = 10 << 20 };
 

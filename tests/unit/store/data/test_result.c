@@ -5,9 +5,9 @@
 #include <signal.h>
 #include <sys/resource.h>
 
-#include "file.h"
-#include "result.h"
 #include "run_suite.h"
+#include "store/data/result.h"
+#include "store/io/file.h"
 
 static void check_text(hid_t object, const char *name, const char *expected)
 {

@@ -4,10 +4,10 @@
 
 #include <zlib.h>
 
-#include "import.h"
-#include "reader.h"
-#include "result.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
+#include "store/data/result.h"
+#include "store/import/import.h"
 
 static struct import_options options;
 

@@ -5,9 +5,9 @@
 #include <iconv.h>
 #include <zlib.h>
 
-#include "import.h"
-#include "reader.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
+#include "store/import/import.h"
 
 static struct import_options options;
 static char told[4096], warned[4096]; /* lines of the newest import */

@@ -7,9 +7,9 @@
 #include <math.h>
 #include <zlib.h>
 
-#include "import.h"
-#include "reader.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
+#include "store/import/import.h"
 
 enum { FEATURES = 3, MOST_ROWS = 12, TABLES = 400, TEXT_BYTES = 1 << 14 };
 

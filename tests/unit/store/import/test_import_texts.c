@@ -2,9 +2,9 @@
  * ones whatever texts they have. */
 #include "store_fixture.h"
 
-#include "import.h"
-#include "reader.h"
 #include "run_suite.h"
+#include "store/data/reader.h"
+#include "store/import/import.h"
 
 static struct import_options options;
 static char warned[4096];

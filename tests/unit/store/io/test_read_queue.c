@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "read_queue.h"
 #include "run_suite.h"
+#include "store/io/read_queue.h"
 
 enum { FILE_BYTES = 1000003, MOST_BYTES = 5000, RANGES = 3000, SKIPPED = 77 };
 

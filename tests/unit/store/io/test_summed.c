@@ -4,9 +4,9 @@
 
 #include <time.h>
 
-#include "image.h"
 #include "run_suite.h"
-#include "summed_file.h"
+#include "store/io/image.h"
+#include "store/io/summed_file.h"
 
 enum { LAST_BYTES = 1000, FULL = 3, BYTES = FULL * SUMMED_BLOCK_BYTES + LAST_BYTES };
 

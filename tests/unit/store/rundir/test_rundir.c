@@ -1,9 +1,9 @@
 /* test_rundir.c - opening and owning a run directory: what is there survives every failed call, and
  * there is one owner at a time. */
 #include "run_suite.h"
-#include "rundir_completion.h"
 #include "rundir_fixture.h"
-#include "rundir_request.h"
+#include "store/rundir/rundir_completion.h"
+#include "store/rundir/rundir_request.h"
 
 static const struct {
     const char *task;
