@@ -77,23 +77,20 @@ EXTRA_DIST =
 CLEANFILES =
 include man/files.mk
 include completion/files.mk
+include src/host/files.mk
 include src/launch/files.mk
-noinst_LTLIBRARIES += liblaunch.la
-onward_CPPFLAGS = $(liblaunch_la_CPPFLAGS)
-onward_LDADD = liblaunch.la libstore.la libcore.la libbase.la
-onward_SOURCES = src/launch/verbs/main.c
+include src/cli/files.mk
 
-include src/train/files.mk
+include src/apps/train/files.mk
 # The trainer ridge and its process grid: libonward itself does not link ScaLAPACK.
 if HAVE_SCALAPACK
 noinst_LTLIBRARIES += libridge.la
 ridge_libs = libridge.la
 endif
 
-include src/farm/files.mk
-noinst_LTLIBRARIES += libfarm.la
+include src/apps/farm/files.mk
 
-include src/gang/files.mk
+include src/apps/gang/files.mk
 
 include python/files.mk
 include examples/files.mk
@@ -103,7 +100,7 @@ include packaging/files.mk
 LDADD = libcore.la libbase.la $(CHECK_LIBS)
 unit_cflags = -I$(srcdir)/tests/unit -I$(srcdir)/tests/unit/store -I$(srcdir)/tests/unit/launch $(CHECK_CFLAGS)
 store_test_cppflags = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags) $(unit_cflags)
-store_test_ldadd = libimport.la libstore.la libcore.la libbase.la $(CHECK_LIBS)
+store_test_ldadd = libimport.la libfarmfiles.la libstore.la libcore.la libbase.la $(CHECK_LIBS)
 train_test_cppflags = $(libtrain_la_CPPFLAGS) $(unit_cflags)
 train_test_ldadd = libtrain.la libstore.la libcore.la libbase.la $(CHECK_LIBS) -lpthread
 
@@ -180,7 +177,7 @@ tests_unit_slow_files_la_CFLAGS = $(plain_cflags)
 tests_unit_slow_files_la_LDFLAGS = $(preload_ldflags)
 preload_ldflags = -module -avoid-version -shared -rpath '$(abs_builddir)'
 journal_CPPFLAGS = $(store_test_cppflags)
-journal_LDADD = libstore.la libcore.la libbase.la
+journal_LDADD = libfarmfiles.la libstore.la libcore.la libbase.la
 journal_SOURCES = tests/mpi/journal.c
 
 heat_CPPFLAGS = $(MPI_CFLAGS)
@@ -291,23 +288,24 @@ cppcheck:
 check-format:
 	$(SHELL) $(srcdir)/scripts/check-format
 
-# What the fuzzers need of src/train, which is otherwise built with MPI's flags.
-fuzzed_train_sources = src/train/base/config_steps.c src/train/base/config_yaml.c src/train/base/train_config.c
+# What the fuzzers need of src/apps/train, which is otherwise built with MPI's flags.
+fuzzed_train_sources = src/apps/train/base/config_steps.c src/apps/train/base/config_yaml.c src/apps/train/base/train_config.c
 
 fuzzed_runtime_sources = src/runtime/partner/partner_receive.c src/runtime/partner/partner_wire.c
 
-fuzzed_launch_sources = src/farm/commands/farm_input.c src/farm/commands/farm_place.c src/farm/commands/farm_reader.c src/farm/commands/farm_rows.c \
-	src/farm/commands/farm_template.c src/launch/hosts/hosts.c src/launch/hosts/ranks.c
+fuzzed_launch_sources = src/apps/farm/commands/farm_input.c src/apps/farm/commands/farm_place.c src/apps/farm/commands/farm_reader.c src/apps/farm/commands/farm_rows.c \
+	src/apps/farm/commands/farm_template.c src/launch/hosts/hosts.c src/host/rank/ranks.c
 
 # Each fuzzer of tests/fuzz for FUZZ_SECONDS, with clang's libFuzzer and the sanitizers.
 FUZZ_SECONDS = 30
 fuzz:
 	CLANG='$(CLANG)' FUZZ_SECONDS='$(FUZZ_SECONDS)' \
 	FUZZ_CFLAGS='-DHAVE_CONFIG_H -I. $(libimport_la_CPPFLAGS)' \
-	FUZZ_LIBS='$(store_libs) $(UTF8PROC_LIBS) $(LIBS)' \
+	FUZZ_LIBS='$(store_libs) $(UTF8PROC_LIBS) $(LIBS) -lm' \
 	$(SHELL) $(srcdir)/scripts/fuzz $(srcdir) $(libbase_la_SOURCES) $(libcore_la_SOURCES) \
 		$(libstore_la_SOURCES) $(libimport_la_SOURCES) $(fuzzed_train_sources) $(fuzzed_launch_sources) \
-		$(fuzzed_runtime_sources)
+		$(fuzzed_runtime_sources) src/apps/farm/commands/commands.c \
+		src/apps/farm/journal/journal.c
 
 # A farm of a million commands, all of which run: takes minutes.
 million: all journal

@@ -25,12 +25,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "apps/train/base/network.h"
+#include "apps/train/base/optimizer.h"
 #include "base/background.h"
 #include "base/error.h"
 #include "bench.h"
 #include "onward.h"
-#include "train/base/network.h"
-#include "train/base/optimizer.h"
 
 enum { BATCH = 512, SUBTASKS = 8, WARM_UP_STEPS = 100, MAX_STEPS = 100000 };
 

@@ -1,4 +1,4 @@
-# completion: of the command line in bash, zsh and fish. All three ask onward (src/launch/verbs/complete.c).
+# completion: of the command line in bash, zsh and fish. All three ask onward (src/cli/verbs/complete.c).
 bashcompletiondir = $(datadir)/bash-completion/completions
 dist_bashcompletion_DATA = completion/onward.bash
 zshcompletiondir = $(datadir)/zsh/site-functions

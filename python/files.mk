@@ -21,7 +21,7 @@ python_files = \
 if HAVE_PYTHON
 onwardpythondir = $(pythondir)/onward
 onwardpython_DATA = $(python_files)
-# A folder with nothing but this module, which onward can show to any Python (src/launch/base/python_use.c).
+# A folder with nothing but this module, which onward can show to any Python (src/launch/programs/python_use.c).
 install-data-hook:
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/python'
 	ln -sfnr '$(DESTDIR)$(onwardpythondir)' '$(DESTDIR)$(pkgdatadir)/python/onward'

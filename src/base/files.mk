@@ -1,4 +1,5 @@
-# src/base: error texts, the table of errors.
+# src/base: errors, messages, clocks and processes.
+libbase_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(JANSSON_CFLAGS)
 libbase_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -Wno-pass-failed
 libbase_la_SOURCES = \
 	src/base/background.c \
@@ -25,8 +26,14 @@ libbase_la_SOURCES = \
 	src/base/portable.h \
 	src/base/process.c \
 	src/base/process.h \
+	src/base/quote.c \
+	src/base/quote.h \
+	src/base/say.c \
+	src/base/say.h \
 	src/base/spawned.c \
 	src/base/spawned.h \
 	src/base/told.h \
 	src/base/vectors.c \
-	src/base/vectors.h
+	src/base/vectors.h \
+	src/base/words.h
+include src/base/process/files.mk

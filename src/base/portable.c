@@ -1,5 +1,4 @@
 /* portable.c - see portable.h. */
-#define _GNU_SOURCE
 #include "base/portable.h"
 
 #include <signal.h>

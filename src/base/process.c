@@ -1,5 +1,4 @@
 /* process.c - see process.h. */
-#define _GNU_SOURCE
 #include "base/process.h"
 
 #include <fcntl.h>

@@ -12,8 +12,6 @@ libcore_la_SOURCES = \
 	src/core/controller_state.h \
 	src/core/copyset.c \
 	src/core/copyset.h \
-	src/core/halt.c \
-	src/core/halt.h \
 	src/core/interval.c \
 	src/core/interval.h \
 	src/core/lineup.c \
@@ -24,8 +22,6 @@ libcore_la_SOURCES = \
 	src/core/place_index.h \
 	src/core/policy.c \
 	src/core/policy.h \
-	src/core/queue.c \
-	src/core/queue.h \
 	src/core/restore.c \
 	src/core/restore.h \
 	src/core/rhythm.c \

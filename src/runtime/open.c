@@ -45,7 +45,7 @@ bool onward_is_controller(const struct onward *ow)
 }
 
 /* The launcher recognizes a program that contains the library by this string
- * (src/launch/base/library_use.h). */
+ * (src/launch/programs/library_use.h). */
 static const char mark[] __attribute__((used)) = "libonward " ONWARD_VERSION;
 
 static int exchange_news(struct onward *ow, struct open_news *news)

@@ -7,5 +7,4 @@ include src/store/io/files.mk
 include src/store/rundir/files.mk
 include src/store/copies/files.mk
 include src/store/checkpoint/files.mk
-include src/store/data/files.mk
-include src/store/import/files.mk
+include src/store/result/files.mk

@@ -30,7 +30,7 @@ tests_fuzz_replay_checkpoint_CPPFLAGS = $(store_test_cppflags) -DFUZZ_NAME='"che
 tests_fuzz_replay_checkpoint_LDADD = libstore.la libcore.la libbase.la
 tests_fuzz_replay_hosts_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_hosts.c
 tests_fuzz_replay_hosts_CPPFLAGS = $(liblaunch_la_CPPFLAGS) -DFUZZ_NAME='"hosts"'
-tests_fuzz_replay_hosts_LDADD = liblaunch.la libstore.la libcore.la libbase.la
+tests_fuzz_replay_hosts_LDADD = libcli.la libstore.la libcore.la libbase.la
 tests_fuzz_replay_local_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_local.c \
 	tests/fuzz/fuzz_scratch.h
 tests_fuzz_replay_local_CPPFLAGS = $(store_test_cppflags) -DFUZZ_NAME='"local"'
@@ -38,7 +38,7 @@ tests_fuzz_replay_local_LDADD = libstore.la libcore.la libbase.la
 tests_fuzz_replay_journal_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_journal.c \
 	tests/fuzz/fuzz_scratch.h
 tests_fuzz_replay_journal_CPPFLAGS = $(store_test_cppflags) -DFUZZ_NAME='"journal"'
-tests_fuzz_replay_journal_LDADD = libstore.la libcore.la libbase.la
+tests_fuzz_replay_journal_LDADD = libfarmfiles.la libstore.la libcore.la libbase.la
 tests_fuzz_replay_partner_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_partner.c \
 	tests/fuzz/fuzz_scratch.h tests/fuzz/partner_message.h $(fuzzed_runtime_sources)
 tests_fuzz_replay_partner_CPPFLAGS = $(store_test_cppflags) -DFUZZ_NAME='"partner"'
@@ -46,8 +46,8 @@ tests_fuzz_replay_partner_LDADD = libstore.la libcore.la libbase.la -lpthread
 tests_fuzz_replay_ranks_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_ranks.c \
 	tests/fuzz/fuzz_scratch.h
 tests_fuzz_replay_ranks_CPPFLAGS = $(liblaunch_la_CPPFLAGS) -DFUZZ_NAME='"ranks"'
-tests_fuzz_replay_ranks_LDADD = liblaunch.la libstore.la libcore.la libbase.la
+tests_fuzz_replay_ranks_LDADD = libcli.la libstore.la libcore.la libbase.la
 tests_fuzz_replay_table_SOURCES = tests/fuzz/replay.c tests/fuzz/fuzz_table.c \
 	tests/fuzz/fuzz_scratch.h
 tests_fuzz_replay_table_CPPFLAGS = $(liblaunch_la_CPPFLAGS) -DFUZZ_NAME='"table"'
-tests_fuzz_replay_table_LDADD = liblaunch.la libstore.la libcore.la libbase.la
+tests_fuzz_replay_table_LDADD = libcli.la libstore.la libcore.la libbase.la

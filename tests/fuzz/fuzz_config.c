@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "train/base/train_config.h"
+#include "apps/train/base/train_config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

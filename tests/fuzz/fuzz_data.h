@@ -3,9 +3,9 @@
 #ifndef TESTS_FUZZ_DATA_H
 #define TESTS_FUZZ_DATA_H
 
+#include "apps/train/data/reader.h"
+#include "apps/train/import/import.h"
 #include "fuzz_scratch.h"
-#include "store/data/reader.h"
-#include "store/import/import.h"
 
 static void check_row(struct reader *reader, uint64_t row, float *x)
 {

@@ -4,7 +4,7 @@
  * appended behind it is read again. */
 #include <unistd.h>
 
-#include "farm/journal/journal.h"
+#include "apps/farm/journal/journal.h"
 #include "fuzz_scratch.h"
 
 struct seen {

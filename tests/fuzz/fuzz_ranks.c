@@ -1,7 +1,7 @@
 /* fuzz_ranks.c - any bytes as what the ranks of a program report. Byte 0 says how many ranks there
  * are. What comes of it is in range and adds up. */
 #include "fuzz_scratch.h"
-#include "launch/hosts/ranks.h"
+#include "host/rank/ranks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

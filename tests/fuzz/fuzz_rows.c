@@ -2,9 +2,9 @@
  * that the model knows no names, so that the columns count by their order; bit 1 cuts the rest in
  * two files of one table, at its middle. The rows are refused with one line, or all of them can be
  * read. */
+#include "apps/train/data/reader.h"
+#include "apps/train/import/import.h"
 #include "fuzz_scratch.h"
-#include "store/data/reader.h"
-#include "store/import/import.h"
 
 enum { FEATURES = 3 };
 

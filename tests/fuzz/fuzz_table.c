@@ -2,8 +2,8 @@
  * and tab: lines), byte 1 has options, see below; up to the first newline stands the template ("":
  * the lines are the commands), then the file. It is refused with one line, or each command is read
  * again from what was written. */
-#include "farm/commands/commands.h"
-#include "farm/commands/farm_input.h"
+#include "apps/farm/commands/commands.h"
+#include "apps/farm/commands/farm_input.h"
 #include "fuzz_scratch.h"
 
 static void check_command(struct commands *commands, uint32_t subtask)

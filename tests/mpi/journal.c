@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "farm/journal/journal.h"
+#include "apps/farm/journal/journal.h"
 
 static void print(void *context, const struct journal_record *record)
 {

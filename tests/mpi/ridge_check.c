@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "train/base/dataset.h"
-#include "train/base/feature_map.h"
+#include "apps/train/base/dataset.h"
+#include "apps/train/base/feature_map.h"
 
 void dpotrf_(const char *uplo, const int *n, double *a, const int *lda, int *info,
              size_t uplo_size);

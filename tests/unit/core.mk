@@ -3,6 +3,6 @@ unit_tests += \
 	tests/unit/core/test_copyset \
 	tests/unit/core/test_lineup \
 	tests/unit/core/test_parts \
-	tests/unit/core/test_queue \
+	tests/unit/apps/farm/schedule/test_queue \
 	tests/unit/core/test_sumplan \
 	tests/unit/core/test_verdict

@@ -1,19 +1,19 @@
 unit_tests += \
 	tests/unit/launch/hosts/test_agent \
-	tests/unit/launch/view/test_answer \
+	tests/unit/cli/view/test_answer \
 	tests/unit/launch/detect/test_beats \
 	tests/unit/launch/supervise/test_budget \
-	tests/unit/launch/drill/test_drill \
-	tests/unit/launch/drill/test_drill_parts \
+	tests/unit/cli/drill/test_drill \
+	tests/unit/cli/drill/test_drill_parts \
 	tests/unit/launch/detect/test_exits \
-	tests/unit/farm/commands/test_commands \
+	tests/unit/apps/farm/commands/test_commands \
 	tests/unit/launch/detect/test_hangs \
 	tests/unit/launch/hosts/test_command \
 	tests/unit/launch/hosts/test_hosts \
 	tests/unit/launch/hosts/test_keepalive \
 	tests/unit/launch/hosts/test_network \
 	tests/unit/launch/detect/test_listen \
-	tests/unit/launch/verbs/test_options \
+	tests/unit/cli/verbs/test_options \
 	tests/unit/launch/lsf/test_lsf \
 	tests/unit/launch/pbs/test_pbs \
 	tests/unit/launch/supervise/test_notify \
@@ -23,87 +23,87 @@ unit_tests += \
 	tests/unit/launch/slurm/test_slurm_ask \
 	tests/unit/launch/slurm/test_slurm_news \
 	tests/unit/launch/slurm/test_slurm_reach \
-	tests/unit/launch/drill/test_strike \
-	tests/unit/launch/base/test_nearest \
-	tests/unit/launch/top/test_screen \
-	tests/unit/launch/view/test_text \
+	tests/unit/cli/drill/test_strike \
+	tests/unit/cli/base/test_nearest \
+	tests/unit/cli/top/test_screen \
+	tests/unit/launch/follow/test_text \
 	tests/unit/launch/detect/test_unheard
-tests_unit_farm_commands_test_commands_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_farm_commands_test_commands_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_apps_farm_commands_test_commands_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_apps_farm_commands_test_commands_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_hosts_test_agent_SOURCES = tests/unit/launch/hosts/test_agent.c src/launch/hosts/agent.c
 tests_unit_launch_hosts_test_agent_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) -DAGENT_AT_ONCE=4
-tests_unit_launch_hosts_test_agent_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_view_test_answer_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_view_test_answer_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_hosts_test_agent_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_view_test_answer_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_view_test_answer_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_supervise_test_budget_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_supervise_test_budget_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_drill_test_drill_SOURCES = tests/unit/launch/drill/test_drill.c tests/unit/store/rundir_fixture.h
-tests_unit_launch_drill_test_drill_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_drill_test_drill_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_drill_test_drill_parts_SOURCES = tests/unit/launch/drill/test_drill_parts.c
-tests_unit_launch_drill_test_drill_parts_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_drill_test_drill_parts_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_supervise_test_budget_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_drill_test_drill_SOURCES = tests/unit/cli/drill/test_drill.c tests/unit/store/rundir_fixture.h
+tests_unit_cli_drill_test_drill_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_drill_test_drill_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_drill_test_drill_parts_SOURCES = tests/unit/cli/drill/test_drill_parts.c
+tests_unit_cli_drill_test_drill_parts_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_drill_test_drill_parts_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_hosts_test_command_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_hosts_test_command_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_hosts_test_command_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_hosts_test_hosts_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_hosts_test_hosts_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_hosts_test_hosts_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_hosts_test_network_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_hosts_test_network_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_hosts_test_network_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_hosts_test_keepalive_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_hosts_test_keepalive_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_hosts_test_keepalive_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_beats_SOURCES = tests/unit/launch/detect/test_beats.c tests/unit/launch/detect/beats_fixture.h
 tests_unit_launch_detect_test_exits_SOURCES = tests/unit/launch/detect/test_exits.c tests/unit/launch/detect/beats_fixture.h
 tests_unit_launch_detect_test_exits_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_detect_test_exits_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_detect_test_exits_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_hangs_SOURCES = tests/unit/launch/detect/test_hangs.c tests/unit/launch/detect/beats_fixture.h
 tests_unit_launch_detect_test_hangs_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_detect_test_hangs_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_detect_test_hangs_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_beats_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_detect_test_beats_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_detect_test_beats_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_listen_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_detect_test_listen_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_verbs_test_options_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_verbs_test_options_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_detect_test_listen_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_verbs_test_options_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_verbs_test_options_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_lsf_test_lsf_SOURCES = tests/unit/launch/lsf/test_lsf.c tests/unit/launch/commands_fixture.h
 tests_unit_launch_lsf_test_lsf_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_lsf_test_lsf_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_lsf_test_lsf_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_pbs_test_pbs_SOURCES = tests/unit/launch/pbs/test_pbs.c tests/unit/launch/commands_fixture.h
 tests_unit_launch_pbs_test_pbs_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_pbs_test_pbs_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_pbs_test_pbs_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_supervise_test_plain_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_supervise_test_plain_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_supervise_test_plain_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_supervise_test_refill_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_supervise_test_refill_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_supervise_test_refill_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_slurm_test_slurm_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_slurm_test_slurm_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_ask_SOURCES = tests/unit/launch/slurm/test_slurm_ask.c tests/unit/launch/slurm/slurm_fixture.h
 tests_unit_launch_slurm_test_slurm_ask_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_slurm_test_slurm_ask_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_slurm_test_slurm_ask_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_news_SOURCES = tests/unit/launch/slurm/test_slurm_news.c \
 	tests/unit/launch/slurm/slurm_fixture.h src/launch/slurm/slurm_news.c
 tests_unit_launch_slurm_test_slurm_news_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) -DSLURM_NEWS_INTERVAL_S=0.1
-tests_unit_launch_slurm_test_slurm_news_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_slurm_test_slurm_news_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_reach_SOURCES = tests/unit/launch/slurm/test_slurm_reach.c tests/unit/launch/slurm/slurm_fixture.h
 tests_unit_launch_slurm_test_slurm_reach_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_slurm_test_slurm_reach_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_drill_test_strike_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_drill_test_strike_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_base_test_nearest_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_base_test_nearest_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_top_test_screen_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_top_test_screen_LDADD = liblaunch.la $(store_test_ldadd)
-tests_unit_launch_view_test_text_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_view_test_text_LDADD = liblaunch.la $(store_test_ldadd)
+tests_unit_launch_slurm_test_slurm_reach_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_drill_test_strike_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_drill_test_strike_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_base_test_nearest_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_base_test_nearest_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_top_test_screen_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_top_test_screen_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_launch_follow_test_text_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_launch_follow_test_text_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_unheard_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_detect_test_unheard_LDADD = liblaunch.la $(store_test_ldadd)
-script_tests += tests/unit/launch/hosts/host.sh tests/unit/launch/verbs/complete.sh tests/unit/launch/verbs/help.sh tests/unit/launch/verbs/tidy.sh tests/unit/launch/lsf/lsf.sh tests/unit/launch/pbs/pbs.sh \
+tests_unit_launch_detect_test_unheard_LDADD = libcli.la $(store_test_ldadd)
+script_tests += tests/unit/launch/hosts/host.sh tests/unit/cli/verbs/complete.sh tests/unit/cli/verbs/help.sh tests/unit/cli/verbs/tidy.sh tests/unit/launch/lsf/lsf.sh tests/unit/launch/pbs/pbs.sh \
 	tests/unit/launch/slurm/supervise_slurm.sh tests/unit/launch/supervise/supervise.sh \
 	tests/unit/launch/supervise/supervise_hosts.sh tests/unit/launch/supervise/supervise_owner.sh \
 	tests/unit/launch/supervise/supervise_waits.sh
 tests_unit_launch_supervise_test_notify_SOURCES = tests/unit/launch/supervise/test_notify.c src/launch/supervise/notify.c
 tests_unit_launch_supervise_test_notify_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) \
 	-DNOTIFY_LIMIT_S=0.5 -DNOTIFY_GATHER_S=1000.0 -DNOTIFY_APART_S=1000.0
-tests_unit_launch_supervise_test_notify_LDADD = liblaunch.la $(store_test_ldadd)
-script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/view/monitor.sh
-script_tests += tests/unit/launch/report/report.sh tests/unit/launch/report/report_page.sh
-EXTRA_DIST += tests/unit/launch/report/report_lib.sh
+tests_unit_launch_supervise_test_notify_LDADD = libcli.la $(store_test_ldadd)
+script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh
+script_tests += tests/unit/cli/report/report.sh tests/unit/cli/report/report_page.sh
+EXTRA_DIST += tests/unit/cli/report/report_lib.sh

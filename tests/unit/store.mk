@@ -15,25 +15,25 @@ unit_tests += \
 	tests/unit/store/copies/test_damage_state \
 	tests/unit/store/checkpoint/test_export \
 	tests/unit/store/checkpoint/test_fence \
-	tests/unit/store/import/test_import \
-	tests/unit/store/import/test_import_csv \
-	tests/unit/store/import/test_import_texts \
-	tests/unit/store/import/test_import_forms \
-	tests/unit/farm/journal/test_journal \
+	tests/unit/apps/train/import/test_import \
+	tests/unit/apps/train/import/test_import_csv \
+	tests/unit/apps/train/import/test_import_texts \
+	tests/unit/apps/train/import/test_import_forms \
+	tests/unit/apps/farm/journal/test_journal \
 	tests/unit/store/copies/test_leave \
 	tests/unit/store/copies/test_local \
 	tests/unit/store/copies/test_renew \
 	tests/unit/store/checkpoint/test_mark \
 	tests/unit/store/checkpoint/test_no_room \
-	tests/unit/store/data/test_reader \
-	tests/unit/store/data/test_reader_chunks \
-	tests/unit/store/data/test_result \
+	tests/unit/apps/train/data/test_reader \
+	tests/unit/apps/train/data/test_reader_chunks \
+	tests/unit/store/result/test_result \
 	tests/unit/store/checkpoint/test_retain \
 	tests/unit/store/checkpoint/test_slab \
 	tests/unit/store/copies/test_trace \
 	tests/unit/store/checkpoint/test_unread
-tests_unit_farm_journal_test_journal_CPPFLAGS = $(store_test_cppflags)
-tests_unit_farm_journal_test_journal_LDADD = $(store_test_ldadd)
+tests_unit_apps_farm_journal_test_journal_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_farm_journal_test_journal_LDADD = $(store_test_ldadd)
 tests_unit_store_rundir_test_rundir_SOURCES = tests/unit/store/rundir/test_rundir.c tests/unit/store/rundir_fixture.h
 tests_unit_store_rundir_test_rundir_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_rundir_test_rundir_LDADD = $(store_test_ldadd)
@@ -79,14 +79,14 @@ tests_unit_store_copies_test_damage_state_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_copies_test_damage_state_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_export_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_export_LDADD = $(store_test_ldadd)
-tests_unit_store_import_test_import_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_import_test_import_LDADD = $(store_test_ldadd)
-tests_unit_store_import_test_import_forms_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_import_test_import_forms_LDADD = $(store_test_ldadd)
-tests_unit_store_import_test_import_csv_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_import_test_import_texts_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_import_test_import_csv_LDADD = $(store_test_ldadd)
-tests_unit_store_import_test_import_texts_LDADD = $(store_test_ldadd)
+tests_unit_apps_train_import_test_import_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_train_import_test_import_LDADD = $(store_test_ldadd)
+tests_unit_apps_train_import_test_import_forms_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_train_import_test_import_forms_LDADD = $(store_test_ldadd)
+tests_unit_apps_train_import_test_import_csv_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_train_import_test_import_texts_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_train_import_test_import_csv_LDADD = $(store_test_ldadd)
+tests_unit_apps_train_import_test_import_texts_LDADD = $(store_test_ldadd)
 tests_unit_store_copies_test_leave_SOURCES = tests/unit/store/copies/test_leave.c tests/unit/store/copies/local_fixture.h tests/unit/store/store_fixture.h
 tests_unit_store_copies_test_leave_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_copies_test_leave_LDADD = $(store_test_ldadd)
@@ -102,10 +102,10 @@ tests_unit_store_checkpoint_test_no_room_SOURCES = tests/unit/store/checkpoint/t
 	tests/unit/store/store_fixture.h
 tests_unit_store_checkpoint_test_no_room_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_no_room_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_reader_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_reader_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_reader_chunks_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_reader_chunks_LDADD = $(store_test_ldadd)
+tests_unit_apps_train_data_test_reader_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_train_data_test_reader_LDADD = $(store_test_ldadd)
+tests_unit_apps_train_data_test_reader_chunks_CPPFLAGS = $(store_test_cppflags)
+tests_unit_apps_train_data_test_reader_chunks_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_slab_SOURCES = tests/unit/store/checkpoint/test_slab.c tests/unit/store/slab_fixture.h tests/unit/store/store_fixture.h
 tests_unit_store_checkpoint_test_slab_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_slab_LDADD = $(store_test_ldadd)
@@ -116,12 +116,12 @@ tests_unit_store_checkpoint_test_unread_SOURCES = tests/unit/store/checkpoint/te
 	tests/unit/failing_read.h tests/unit/store/store_fixture.h
 tests_unit_store_checkpoint_test_unread_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_unread_LDADD = $(store_test_ldadd)
-tests_unit_store_data_test_result_CPPFLAGS = $(store_test_cppflags)
-tests_unit_store_data_test_result_LDADD = $(store_test_ldadd)
+tests_unit_store_result_test_result_CPPFLAGS = $(store_test_cppflags)
+tests_unit_store_result_test_result_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_fence_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_fence_LDADD = $(store_test_ldadd)
 tests_unit_store_checkpoint_test_retain_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_test_retain_LDADD = $(store_test_ldadd)
-script_tests += tests/unit/store/checkpoint/ckpt.sh tests/unit/store/import/import.sh
+script_tests += tests/unit/store/checkpoint/ckpt.sh tests/unit/apps/train/import/import.sh
 tests_unit_store_io_test_read_queue_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_io_test_read_queue_LDADD = $(store_test_ldadd)

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "launch/base/quick.h"
+#include "base/process/captured_command.h"
 
 enum { ASK_NOT_EXECUTED = 127 };
 

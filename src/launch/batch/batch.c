@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/match.h"
-#include "launch/base/find.h"
+#include "launch/programs/find.h"
 
 static const struct batch_system *const systems[] = {&slurm_batch, &pbs_batch, &lsf_batch};
 

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
 

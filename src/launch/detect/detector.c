@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/process/descendants.h"
+#include "base/say.h"
 #include "core/place.h"
-#include "launch/base/processes.h"
-#include "launch/base/say.h"
 #include "launch/detect/unheard.h"
 
 enum { MAX_BEATS_AT_ONCE = 65536, MEMBER_BYTES = 160, WARNING_BYTES = 256 };

@@ -6,7 +6,7 @@
 #ifndef LAUNCH_DETECTOR_H
 #define LAUNCH_DETECTOR_H
 
-#include "launch/base/child.h"
+#include "base/process/child.h"
 #include "launch/detect/beats.h"
 #include "launch/detect/exits.h"
 #include "launch/detect/listen.h"

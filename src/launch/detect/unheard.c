@@ -1,7 +1,7 @@
 /* unheard.c - see unheard.h. */
 #include "launch/detect/unheard.h"
 
-#include "launch/base/words.h"
+#include "base/words.h"
 
 enum { MAX_NAMED = 3 };
 

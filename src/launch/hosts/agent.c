@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "launch/base/quote.h"
-#include "launch/base/say.h"
+#include "base/quote.h"
+#include "base/say.h"
 
 #ifndef AGENT_AT_ONCE /* Tests define a smaller window. */
 #define AGENT_AT_ONCE 256

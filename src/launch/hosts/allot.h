@@ -3,9 +3,9 @@
 #ifndef LAUNCH_ALLOT_H
 #define LAUNCH_ALLOT_H
 
+#include "host/session.h"
 #include "launch/hosts/command.h"
 #include "launch/hosts/places.h"
-#include "launch/hosts/session.h"
 
 struct allotment {
     struct places places;            /* empty if the task runs only on this machine */

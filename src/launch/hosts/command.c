@@ -23,8 +23,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "launch/base/quick.h"
-#include "launch/hosts/rank_report.h"
+#include "base/process/captured_command.h"
+#include "host/rank/rank_report.h"
 
 enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */

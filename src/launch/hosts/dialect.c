@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "launch/base/quick.h"
+#include "base/process/captured_command.h"
 
 static const double version_limit_s = 5;
 

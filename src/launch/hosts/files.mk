@@ -1,11 +1,9 @@
-# src/launch/hosts: which hosts, how to reach them, what is left on them.
+# src/launch/hosts: which hosts, how to reach them, and the command of mpirun for them.
 liblaunch_la_SOURCES += \
 	src/launch/hosts/agent.c \
 	src/launch/hosts/agent.h \
 	src/launch/hosts/allot.c \
 	src/launch/hosts/allot.h \
-	src/launch/hosts/clean.c \
-	src/launch/hosts/clean.h \
 	src/launch/hosts/command.c \
 	src/launch/hosts/command.h \
 	src/launch/hosts/dialect.c \
@@ -16,8 +14,6 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/host_watch.h \
 	src/launch/hosts/hosts.c \
 	src/launch/hosts/hosts.h \
-	src/launch/hosts/leftovers.c \
-	src/launch/hosts/leftovers.h \
 	src/launch/hosts/mpi_probe.c \
 	src/launch/hosts/mpi_probe.h \
 	src/launch/hosts/network.c \
@@ -25,10 +21,4 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/places.c \
 	src/launch/hosts/places.h \
 	src/launch/hosts/places_find.c \
-	src/launch/hosts/places_text.c \
-	src/launch/hosts/ranks.c \
-	src/launch/hosts/ranks.h \
-	src/launch/hosts/segments.c \
-	src/launch/hosts/segments.h \
-	src/launch/hosts/session.c \
-	src/launch/hosts/session.h
+	src/launch/hosts/places_text.c

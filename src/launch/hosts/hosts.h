@@ -10,6 +10,7 @@
 #include "core/place_index.h"
 
 enum { HOSTS_MAX = 4096, HOSTS_NAME_BYTES = 256, HOSTS_MAX_SLOTS = 4096 };
+enum { LAUNCH_MAX_WORKERS = 4096 };
 
 struct host {
     char name[HOSTS_NAME_BYTES];

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "launch/base/find.h"
+#include "launch/programs/find.h"
 
 static const double here_limit_s = 20;
 

@@ -2,7 +2,7 @@
 #ifndef LAUNCH_MPI_PROBE_H
 #define LAUNCH_MPI_PROBE_H
 
-#include "launch/base/quick.h"
+#include "base/process/captured_command.h"
 #include "launch/hosts/command.h"
 
 /* Runs a command that ends in the probe, for at most limit_s. The output is "" when the probe could

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "launch/base/quick.h"
+#include "base/process/captured_command.h"
 #include "store/io/file.h"
 
 enum { MAX_DEVICES = 64, INFO_LIMIT_S = 10 };

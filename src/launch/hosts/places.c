@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "launch/base/find.h"
 #include "launch/hosts/agent.h"
+#include "launch/programs/find.h"
 
 enum { NUMBER_BYTES = 24, MAX_BITS = 32, NOT_EXECUTED = 127, KILL_ARGUMENTS = 8 };
 

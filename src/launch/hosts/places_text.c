@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "launch/base/words.h"
+#include "base/words.h"
 #include "launch/hosts/places.h"
 
 enum { NUMBER_BYTES = 24, REASONS_SHOWN = 3 };

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/batch/ask.h"
 #include "launch/batch/batch.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/match.h"
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/batch/ask.h"
 #include "launch/slurm/slurm.h"
 

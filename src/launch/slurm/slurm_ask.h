@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "launch/base/quick.h"
+#include "base/process/captured_command.h"
 #include "launch/hosts/hosts.h"
 
 /* Runs squeue, sinfo or scontrol for at most limit_s. The user's SQUEUE_* and SINFO_* variables are

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/say.h"
 #include "core/place.h"
-#include "launch/base/say.h"
 #include "launch/hosts/agent.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"

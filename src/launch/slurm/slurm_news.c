@@ -17,8 +17,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "launch/base/child.h"
-#include "launch/base/say.h"
+#include "base/process/child.h"
+#include "base/say.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_ask.h"
 #include "launch/slurm/slurm_joined.h"

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "base/match.h"
-#include "launch/base/quote.h"
-#include "launch/base/say.h"
+#include "base/quote.h"
+#include "base/say.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_joined.h"
 

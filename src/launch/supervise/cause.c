@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/supervise_internal.h"
 
 int64_t cause_newest_step(const struct supervisor *s)

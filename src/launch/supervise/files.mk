@@ -6,10 +6,6 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/cause.h \
 	src/launch/supervise/early.c \
 	src/launch/supervise/early.h \
-	src/launch/supervise/ending.c \
-	src/launch/supervise/ending.h \
-	src/launch/supervise/farm_environment.c \
-	src/launch/supervise/farm_environment.h \
 	src/launch/supervise/freeze.c \
 	src/launch/supervise/freeze.h \
 	src/launch/supervise/host_changes.c \
@@ -42,10 +38,6 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/returns.h \
 	src/launch/supervise/room.c \
 	src/launch/supervise/room.h \
-	src/launch/supervise/settings.c \
-	src/launch/supervise/settings.h \
-	src/launch/supervise/start.c \
-	src/launch/supervise/start.h \
 	src/launch/supervise/stopping.c \
 	src/launch/supervise/stopping.h \
 	src/launch/supervise/supervise.c \

@@ -3,8 +3,8 @@
 
 #include <math.h>
 
-#include "launch/base/say.h"
-#include "launch/hosts/rank_report.h"
+#include "base/say.h"
+#include "host/rank/rank_report.h"
 #include "launch/supervise/lost_hosts.h"
 #include "launch/supervise/supervise_internal.h"
 

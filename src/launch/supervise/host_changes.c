@@ -12,8 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "launch/base/say.h"
-#include "launch/options/launch_options.h"
+#include "base/say.h"
 #include "launch/supervise/supervise_internal.h"
 #include "store/rundir/rundir_request.h"
 

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/supervise_internal.h"
 #include "store/rundir/rundir_request.h"

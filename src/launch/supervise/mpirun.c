@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "store/io/file.h"
 
 enum { TAIL_BYTES = 4096 };

@@ -2,9 +2,9 @@
 #ifndef LAUNCH_MPIRUN_H
 #define LAUNCH_MPIRUN_H
 
-#include "launch/base/child.h"
+#include "base/process/child.h"
+#include "launch/follow/output.h"
 #include "launch/hosts/places.h"
-#include "launch/view/output.h"
 #include "store/rundir/rundir.h"
 
 struct mpirun {

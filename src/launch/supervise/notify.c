@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "base/portable.h"
-#include "launch/base/child.h"
-#include "launch/base/say.h"
+#include "base/process/child.h"
+#include "base/say.h"
 
 /* The launcher sends each notification to the runner process as one such packet. */
 struct message {

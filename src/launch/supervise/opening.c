@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/process.h"
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/supervise_internal.h"
 
 /* A start draws a warning once it exceeds both slow_s and slow_factor times the longest start so

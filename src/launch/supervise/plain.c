@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/restart_file.h"
 #include "launch/supervise/supervise_internal.h"
 #include "store/io/file.h"

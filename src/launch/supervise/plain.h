@@ -10,7 +10,7 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#include "launch/hosts/ranks.h"
+#include "host/rank/ranks.h"
 
 struct supervisor;
 

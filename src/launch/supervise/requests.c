@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/batch/batch.h"
 #include "launch/supervise/host_changes.h"
 #include "launch/supervise/supervise_internal.h"

@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 
 #include "base/portable.h"
-#include "launch/base/say.h"
-#include "launch/hosts/segments.h"
+#include "base/say.h"
+#include "host/segments.h"
 #include "launch/supervise/early.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/lost_hosts.h"

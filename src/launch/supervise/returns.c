@@ -13,7 +13,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/hosts/agent.h"
 #include "launch/supervise/supervise_internal.h"
 

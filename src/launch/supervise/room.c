@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/supervise_internal.h"
 
 static const double told_after_s = 1, calm_s = 3, default_limit_s = 300, retry_s = 0.5;

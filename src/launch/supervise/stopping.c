@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/portable.h"
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/supervise_internal.h"
 #include "store/rundir/rundir_request.h"
 

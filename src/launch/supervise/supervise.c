@@ -21,17 +21,17 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "launch/base/say.h"
-#include "launch/hosts/clean.h"
-#include "launch/hosts/segments.h"
-#include "launch/hosts/session.h"
+#include "base/say.h"
+#include "host/clean.h"
+#include "host/segments.h"
+#include "host/session.h"
+#include "launch/follow/prometheus.h"
 #include "launch/supervise/freeze.h"
 #include "launch/supervise/host_changes.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/lost_hosts.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/supervise_internal.h"
-#include "launch/view/prometheus.h"
 #include "store/io/file.h"
 
 enum { TURN_MS = 50 };

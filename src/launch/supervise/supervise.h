@@ -3,8 +3,8 @@
 #ifndef LAUNCH_SUPERVISE_H
 #define LAUNCH_SUPERVISE_H
 
+#include "launch/follow/display.h"
 #include "launch/hosts/allot.h"
-#include "launch/view/display.h"
 #include "store/rundir/rundir.h"
 
 struct notify;

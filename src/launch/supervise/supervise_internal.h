@@ -3,9 +3,12 @@
 #ifndef LAUNCH_SUPERVISE_INTERNAL_H
 #define LAUNCH_SUPERVISE_INTERNAL_H
 
-#include "launch/base/words.h"
+#include "base/words.h"
 #include "launch/batch/batch.h"
 #include "launch/detect/detector.h"
+#include "launch/follow/losses.h"
+#include "launch/follow/progress.h"
+#include "launch/follow/watch.h"
 #include "launch/hosts/host_watch.h"
 #include "launch/supervise/budget.h"
 #include "launch/supervise/cause.h"
@@ -22,9 +25,6 @@
 #include "launch/supervise/supervise.h"
 #include "launch/supervise/timing.h"
 #include "launch/supervise/waiting.h"
-#include "launch/view/losses.h"
-#include "launch/view/progress.h"
-#include "launch/view/watch.h"
 
 struct supervisor {
     const struct supervise_settings *settings;

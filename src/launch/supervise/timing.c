@@ -4,7 +4,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/supervise_internal.h"
 
 static const double longest_turn_s = 2, again_limit_s = 20, again_factor = 5;

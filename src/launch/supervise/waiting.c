@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/supervise/host_changes.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/notify.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/hosts/agent.h"
 #include "run_suite.h"
 

@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "launch/base/say.h"
+#include "base/say.h"
 #include "launch/slurm/slurm_news.h"
 #include "run_suite.h"
 #include "slurm_fixture.h"

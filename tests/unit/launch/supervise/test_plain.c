@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "launch/base/library_use.h"
-#include "launch/hosts/ranks.h"
+#include "host/rank/ranks.h"
+#include "launch/programs/library_use.h"
 #include "launch/supervise/restart_file.h"
 #include "run_suite.h"
 

@@ -1,0 +1,14 @@
+# src/apps/farm/commands: the commands of a farm, from what the user gives.
+libfarmfiles_la_SOURCES += \
+	src/apps/farm/commands/commands.c \
+	src/apps/farm/commands/commands.h \
+	src/apps/farm/commands/farm_input.c \
+	src/apps/farm/commands/farm_input.h \
+	src/apps/farm/commands/farm_place.c \
+	src/apps/farm/commands/farm_place.h \
+	src/apps/farm/commands/farm_reader.c \
+	src/apps/farm/commands/farm_reader.h \
+	src/apps/farm/commands/farm_rows.c \
+	src/apps/farm/commands/farm_rows.h \
+	src/apps/farm/commands/farm_template.c \
+	src/apps/farm/commands/farm_template.h

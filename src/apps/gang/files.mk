@@ -1,0 +1,12 @@
+# onward-gang: a command once a rank; include/onward.h, and the farm's runner.
+onward_gang_CPPFLAGS = $(libfarm_la_CPPFLAGS)
+onward_gang_LDADD = libfarm.la $(onward_parts) $(MPI_LIBS)
+onward_gang_SOURCES = \
+	src/apps/gang/gang.h \
+	src/apps/gang/gang_command.c \
+	src/apps/gang/gang_command.h \
+	src/apps/gang/gang_control.c \
+	src/apps/gang/gang_tee.c \
+	src/apps/gang/gang_tee.h \
+	src/apps/gang/gang_worker.c \
+	src/apps/gang/main.c

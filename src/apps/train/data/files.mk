@@ -1,0 +1,16 @@
+# src/apps/train/data: reads data files.
+libimport_la_SOURCES += \
+	src/apps/train/data/reader.c \
+	src/apps/train/data/reader.h \
+	src/apps/train/data/reader_ahead.c \
+	src/apps/train/data/reader_ahead.h \
+	src/apps/train/data/reader_check.c \
+	src/apps/train/data/reader_chunks.c \
+	src/apps/train/data/reader_chunks.h \
+	src/apps/train/data/reader_direct.c \
+	src/apps/train/data/reader_direct.h \
+	src/apps/train/data/reader_internal.h \
+	src/apps/train/data/reader_open.c \
+	src/apps/train/data/reader_scale.c \
+	src/apps/train/data/reader_streams.c \
+	src/apps/train/data/reader_streams.h

@@ -1,0 +1,8 @@
+# src/base/process: starts, finds and ends processes.
+libbase_la_SOURCES += \
+	src/base/process/captured_command.c \
+	src/base/process/captured_command.h \
+	src/base/process/child.c \
+	src/base/process/child.h \
+	src/base/process/descendants.c \
+	src/base/process/descendants.h

@@ -1,0 +1,150 @@
+/* options.c - parses options with argp. Each error prints one line and exits with status 2. The
+ * message for a bad number names the option, the text and what was expected. */
+#include "cli/base/options.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/say.h"
+#include "cli/base/help.h"
+#include "cli/base/option_list.h"
+
+void options_refuse(const char *format, ...)
+{
+    char text[512];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    say("%s", text);
+    exit(EXIT_USAGE);
+}
+
+int64_t options_number(const char *option, const char *text, int64_t low, int64_t high)
+{
+    char *end;
+    errno = 0;
+    long long value = strtoll(text, &end, 10);
+    if (end == text || *end || errno || value < low || value > high)
+        options_refuse("%s %s: expected a whole number from %lld to %lld", option, text,
+                       (long long)low, (long long)high);
+    return value;
+}
+
+double options_seconds(const char *option, const char *text, double high)
+{
+    char *end;
+    double value = strtod(text, &end);
+    if (end == text || *end || !isfinite(value) || value <= 0 || value > high)
+        options_refuse("%s %s: expected a number of seconds above 0, at most %g", option, text,
+                       high);
+    return value;
+}
+
+static int (*shower)(const struct argp *argp, const char *name) = help_show;
+
+void options_show_by(int (*show)(const struct argp *argp, const char *name))
+{
+    shower = show;
+}
+
+int options_show(const struct argp *argp, const char *name)
+{
+    return shower(argp, name);
+}
+
+bool options_ask_help(int argc, char **argv)
+{
+    return argc > 1 &&
+           (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-?") || !strcmp(argv[1], "-h"));
+}
+
+struct outer {
+    const struct argp *argp; /* the verb's own parser */
+    const char *name;
+    void *input;
+    int stopped_at; /* the next word when argp found an error */
+};
+
+/* Wraps every verb's parser. */
+static error_t parse_outer(int key, char *text, struct argp_state *state)
+{
+    (void)text;
+    struct outer *outer = state->input;
+    switch (key) {
+    case 'h':
+    case '?':
+        exit(options_show(outer->argp, outer->name));
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = outer->input;
+        return 0;
+    case ARGP_KEY_ERROR:
+        outer->stopped_at = state->next;
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_option help_option[] = {{"help", '?', NULL, 0, "show this help", -1},
+                                                 {NULL, 'h', NULL, OPTION_ALIAS, NULL, 0},
+                                                 {NULL, 0, NULL, 0, NULL, 0}};
+
+/* After an error getopt still points at a cluster of short options, but has moved past any other
+ * word. So both words are checked. */
+static void refuse_word(const struct outer *outer, int argc, char **argv)
+{
+    struct option_list list;
+    char text[512];
+    const char *space = strrchr(outer->name, ' '), *verb = space ? space + 1 : outer->name;
+    int at = outer->stopped_at;
+    option_list_make(&list, outer->argp);
+    if ((at > 1 && option_list_explain(&list, argv[at - 1], text, sizeof text)) ||
+        (at < argc && option_list_explain(&list, argv[at], text, sizeof text)))
+        options_refuse("%s: %s", verb, text);
+    options_refuse("%s: %s: expected nothing more", verb, at < argc ? argv[at] : argv[argc - 1]);
+}
+
+void options_parse(const struct argp *argp, const char *name, int argc, char **argv, void *input)
+{
+    struct outer outer = {argp, name, input, 0};
+    const struct argp_child children[] = {{.argp = argp}, {.argp = NULL}};
+    const struct argp whole = {.options = help_option, .parser = parse_outer, .children = children};
+    unsigned flags = ARGP_IN_ORDER | ARGP_NO_HELP | ARGP_NO_ERRS;
+    error_t failed = argp_parse(&whole, argc, argv, flags, NULL, &outer);
+    if (failed && outer.stopped_at)
+        refuse_word(&outer, argc, argv);
+    if (failed)
+        options_refuse("%s", strerror(failed));
+}
+
+bool options_word_first(int argc, char **argv, const char *const *valued)
+{
+    int at = 1;
+    for (; at < argc && argv[at][0] == '-'; at++)
+        for (int i = 0; valued[i]; i++)
+            if (strcmp(argv[at], valued[i]) == 0) {
+                at++;
+                break;
+            }
+    if (at >= argc)
+        return false;
+    char *word = argv[at];
+    memmove(argv + 2, argv + 1, (size_t)(at - 1) * sizeof *argv);
+    argv[1] = word;
+    return true;
+}
+
+void options_pass(struct passed_options *passed, const char *name, char *value)
+{
+    for (uint32_t i = 0; i < passed->count; i++)
+        if (!strcmp(passed->words[i], name))
+            options_refuse("%s: %s is given twice", passed->verb, name);
+    passed->words[passed->count++] = (char *)name;
+    if (value)
+        passed->words[passed->count++] = value;
+}

@@ -1,0 +1,46 @@
+/* doctor.c - collects the results of the checks, and prints them. */
+#include "cli/doctor/doctor.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/say.h"
+
+void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
+                  const char *format, ...)
+{
+    if (doctor->count == DOCTOR_MAX_CHECKS)
+        return;
+    struct check *check = &doctor->checks[doctor->count++];
+    *check = (struct check){.name = name, .ok = ok, .needed = needed, .advice = advice};
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(check->found, sizeof check->found, format, arguments);
+    va_end(arguments);
+}
+
+int doctor_report(const struct doctor *doctor)
+{
+    bool all = true;
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < doctor->count; i++) {
+        const struct check *check = &doctor->checks[i];
+        const char *advice = check->ok ? "" : check->advice;
+        all = all && (check->ok || !check->needed);
+        if (doctor->json)
+            json_array_append_new(list, json_pack("{s:s, s:b, s:b, s:s, s:s}", "name", check->name,
+                                                  "ok", check->ok, "needed", check->needed, "found",
+                                                  check->found, "advice", advice));
+        else
+            printf("%-3s %-10s %s%s%s\n", check->ok ? "ok" : "no", check->name, check->found,
+                   *advice ? ": " : "", advice);
+    }
+    if (doctor->json) {
+        int printed = print_json(json_pack("{s:b, s:o}", "ok", all, "checks", list));
+        return all ? printed : 1;
+    }
+    json_decref(list);
+    printf("training with recovery %s here%s\n", all ? "works" : "does not work",
+           all && !doctor->recovers ? ": a lost process costs a start of mpirun, and no step" : "");
+    return finish_output(all ? 0 : 1);
+}

@@ -1,0 +1,104 @@
+/* doctor_mpi.c - checks mpirun and MPI on this machine. Features are not inferred from version
+ * numbers: onward-probe tries each one, with a time limit. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/doctor/doctor.h"
+#include "launch/hosts/command.h"
+#include "launch/hosts/mpi_probe.h"
+#include "launch/programs/find.h"
+
+enum { RECOVERY_RANKS = 3, SPAWN_RANKS = 1 };
+
+static const double version_limit_s = 4;
+
+/* The first line that a program prints about its version. */
+static bool version_of(const char *program, char *line, size_t line_bytes)
+{
+    static struct quick_result result;
+    char *const command[] = {(char *)program, (char *)"--version", NULL};
+    if (quick_run(command, version_limit_s, &result, NULL) != ONWARD_OK ||
+        result.exit_status != 0 || !result.output[0])
+        return false;
+    const char *first = result.output + strspn(result.output, "\n");
+    snprintf(line, line_bytes, "%.*s", (int)strcspn(first, "\n"), first);
+    return true;
+}
+
+bool doctor_check_mpirun(struct doctor *doctor)
+{
+    struct error error;
+    char version[128];
+    const char *advice = "install Open MPI 5 (openmpi-bin), or name its mpirun in $ONWARD_MPIRUN";
+    if (find_mpirun(NULL, doctor->mpirun, sizeof doctor->mpirun, &error) != ONWARD_OK) {
+        doctor->mpirun[0] = '\0';
+        doctor_check(doctor, "mpirun", true, false, advice, "%.200s", error.text);
+        return false;
+    }
+    bool works = version_of(doctor->mpirun, version, sizeof version);
+    doctor->dialect = dialect_ask(doctor->mpirun);
+    doctor_check(doctor, "mpirun", true, works && !doctor->dialect->is_hydra, advice, "%.120s, %s",
+                 doctor->mpirun, works ? version : "which does not say its version");
+    if (!doctor->dialect->has_fault_tolerance)
+        return !doctor->dialect->is_hydra;
+    works = version_of("prterun", version, sizeof version);
+    doctor_check(doctor, "prrte", false, works, "put prterun in PATH to see its version", "%s",
+                 works ? version : "prterun does not say its version");
+    return true;
+}
+
+/* Runs onward-probe on this machine. A NULL mode selects the trial of recovery. */
+static void run_here(const struct doctor *doctor, const char *mode, uint32_t ranks,
+                     struct quick_result *result, struct error *error)
+{
+    struct command_settings settings = {
+        .mpirun = doctor->mpirun, .dialect = doctor->dialect, .is_root = geteuid() == 0};
+    mpi_probe_here(&settings, mode, ranks, result, error);
+}
+
+bool doctor_check_recovery(struct doctor *doctor)
+{
+    static struct quick_result result;
+    struct error error = {.text = ""};
+    char detail[160];
+    result.output[0] = '\0';
+    if (find_own("onward-probe", "ONWARD_PROBE", doctor->probe, sizeof doctor->probe, &error) ==
+        ONWARD_OK)
+        run_here(doctor, NULL, RECOVERY_RANKS, &result, &error);
+    else
+        doctor->probe[0] = '\0';
+    if (!result.output[0]) {
+        doctor_check(doctor, "start", true, false, "see that `mpirun -n 3 true' works", "%.220s",
+                     error.text);
+        return false;
+    }
+    bool has_ulfm = mpi_probe_says(result.output, "ulfm", detail, sizeof detail);
+    doctor_check(doctor, "ulfm", false, has_ulfm,
+                 "a lost process costs a start of mpirun; for milliseconds build onward with Open "
+                 "MPI 5 (scripts/setup --private DIR)",
+                 "%s", detail);
+    if (!has_ulfm)
+        return false;
+    bool recovers = mpi_probe_says(result.output, "recovery", detail, sizeof detail);
+    doctor_check(doctor, "recovery", false, recovers, "use --recovery restart",
+                 recovers ? "a killed process was survived in %s ms" : "%s", detail);
+    return recovers;
+}
+
+bool doctor_check_spawn(struct doctor *doctor)
+{
+    static struct quick_result result;
+    struct error error = {.text = ""};
+    char detail[160];
+    run_here(doctor, "spawn", SPAWN_RANKS, &result, &error);
+    bool spawns = mpi_probe_says(result.output, "spawn", detail, sizeof detail);
+    const char *advice = "lost workers are replaced by spares (--spares), or at the next relaunch";
+    if (!result.output[0])
+        snprintf(detail, sizeof detail, "%.150s", error.text);
+    doctor_check(doctor, "spawn", false, spawns, advice,
+                 spawns ? "under fault tolerance a new process joined in %s ms"
+                        : "this MPI cannot start new processes (%s)",
+                 detail);
+    return spawns;
+}

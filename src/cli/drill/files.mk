@@ -1,0 +1,15 @@
+# src/cli/drill: rehearsed faults.
+libcli_la_SOURCES += \
+	src/cli/drill/draw.c \
+	src/cli/drill/draw.h \
+	src/cli/drill/drill.c \
+	src/cli/drill/drill.h \
+	src/cli/drill/drill_costs.c \
+	src/cli/drill/drill_costs.h \
+	src/cli/drill/drill_options.c \
+	src/cli/drill/drill_options.h \
+	src/cli/drill/drill_story.c \
+	src/cli/drill/drill_story.h \
+	src/cli/drill/strike.c \
+	src/cli/drill/strike.h \
+	src/cli/drill/verb_drill.c

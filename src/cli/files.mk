@@ -1,0 +1,22 @@
+# src/cli: the command onward.
+noinst_LTLIBRARIES += libcli.la
+libcli_la_CPPFLAGS = $(liblaunch_la_CPPFLAGS)
+libcli_la_LIBADD = libimport.la libfarmfiles.la liblaunch.la
+libcli_la_SOURCES =
+include src/cli/base/files.mk
+include src/cli/view/files.mk
+include src/cli/options/files.mk
+include src/cli/start/files.mk
+include src/cli/farm/files.mk
+include src/cli/verbs/files.mk
+include src/cli/doctor/files.mk
+include src/cli/drill/files.mk
+include src/cli/report/files.mk
+include src/cli/top/files.mk
+onward_CPPFLAGS = $(libcli_la_CPPFLAGS)
+onward_LDADD = libcli.la libstore.la libcore.la libbase.la
+onward_SOURCES = src/cli/verbs/main.c
+# onward-host: what the launcher wants done on a host, run there through the agent.
+onward_host_CPPFLAGS = $(libcli_la_CPPFLAGS)
+onward_host_LDADD = $(onward_LDADD)
+onward_host_SOURCES = src/cli/verbs/host_main.c

@@ -1,0 +1,5 @@
+# src/cli/options: what a verb that launches a task was asked for.
+libcli_la_SOURCES += \
+	src/cli/options/launch_arguments.c \
+	src/cli/options/launch_arguments.h \
+	src/cli/options/launch_options.h

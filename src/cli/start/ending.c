@@ -1,0 +1,189 @@
+/* ending.c - see ending.h. */
+#include "cli/start/ending.h"
+
+#include <jansson.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "apps/farm/journal/journal.h"
+#include "base/say.h"
+#include "launch/follow/progress.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/rehearsal.h"
+#include "store/rundir/rundir_completion.h"
+
+static const char *result_place(const struct rundir *rundir, char *path, size_t path_bytes)
+{
+    snprintf(path, path_bytes, "%s/result.h5", rundir_path(rundir));
+    if (access(path, R_OK) != 0)
+        snprintf(path, path_bytes, "%s", rundir_path(rundir));
+    return path;
+}
+
+static json_t *metrics_json(const struct run_status *status)
+{
+    json_t *metrics = json_object();
+    for (uint32_t i = 0; i < status->metric_count && i < RUNDIR_METRICS; i++)
+        json_object_set_new(metrics, status->metrics[i].name, json_real(status->metrics[i].value));
+    return metrics;
+}
+
+static int print_result_json(const struct supervise_result *result, const char *task,
+                             const char *place)
+{
+    const struct run_status *status = &result->status;
+    int printed = print_json(
+        json_pack("{s:s, s:s, s:i, s:s, s:I, s:I, s:I, s:I, s:i, s:f, s:o, s:s}", "task", task,
+                  "state", result->state, "exit_code", result->exit_code, "text", result->text,
+                  "step", (json_int_t)status->step, "step_count", (json_int_t)status->step_count,
+                  "checkpoint_step", (json_int_t)status->checkpoint_step, "losses",
+                  (json_int_t)status->losses, "restarts", result->restarts, "seconds",
+                  result->seconds, "metrics", metrics_json(status), "place", place));
+    return result->exit_code ? result->exit_code : printed;
+}
+
+static int conclude(const struct launch_options *options, int exit_code)
+{
+    return options->hooks.conclude
+               ? options->hooks.conclude(options->hooks.conclude_context, exit_code)
+               : exit_code;
+}
+
+static void count_settled(void *context, const struct journal_record *record)
+{
+    int64_t *settled = context;
+    *settled += record->kind == JOURNAL_DONE || record->kind == JOURNAL_FAILED ||
+                record->kind == JOURNAL_POISON;
+}
+
+/* The status of a farm that ended on a full disk is older than its journal. */
+static void correct_step(const struct rundir *rundir, const struct task_record *record,
+                         struct run_status *status)
+{
+    char path[PATH_MAX + 16];
+    int64_t settled = 0;
+    snprintf(path, sizeof path, "%s/journal", rundir_path(rundir));
+    if (journal_read(path, record->subtask_count, count_settled, &settled, NULL, NULL) == ONWARD_OK)
+        status->step = settled;
+    status->step_count = record->subtask_count;
+}
+
+/* Only the trainer's last line goes to standard output. With other programs the line would mix with
+ * their own output. */
+static int print_line(const struct task_record *record, const char *text, int exit_code)
+{
+    bool is_trainer = !strcmp(record->program, "train");
+    fprintf(is_trainer ? stdout : stderr, "%s\n", text);
+    return is_trainer ? finish_output(exit_code) : exit_code;
+}
+
+int ending_report(const struct launch_options *options, struct supervise_result *result,
+                  const struct rundir *rundir, const struct task_record *record)
+{
+    const char *task = record->task;
+    char path[PATH_MAX + 16], text[2 * PROGRESS_LINE_BYTES + PATH_MAX];
+    const char *place = result_place(rundir, path, sizeof path);
+    bool is_farm = !strcmp(record->program, "farm");
+    result->exit_code = conclude(options, result->exit_code);
+    if (is_farm && strcmp(result->state, "complete") != 0)
+        correct_step(rundir, record, &result->status);
+    if (options->json)
+        return print_result_json(result, task, place);
+    struct progress_end end = {.task = task,
+                               .state = result->state,
+                               .text = result->text,
+                               .step = result->status.step,
+                               .step_count = result->status.step_count,
+                               .unit = is_farm ? "command" : "step",
+                               .seconds = result->seconds,
+                               .losses = result->status.losses,
+                               .restarts = result->restarts,
+                               .place = place};
+    progress_end_line(&end, text, sizeof text);
+    if (result->exit_code != 0) {
+        say("%s", text);
+        if (result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW)
+            say("`onward resume %s' goes on with it", task);
+        return result->exit_code;
+    }
+    return options->quiet ? finish_output(0) : print_line(record, text, 0);
+}
+
+void ending_notify(struct notify *notify, const struct supervise_result *result, int exit_code)
+{
+    notify_tell(notify, &(struct notification){.event = result->state,
+                                               .text = *result->text ? result->text : result->state,
+                                               .step = result->status.step,
+                                               .exit_code = exit_code});
+}
+
+int ending_refuse(const struct error *error, struct notify *notify)
+{
+    int exit_code = say_error(error);
+    notify_tell(notify, &(struct notification){
+                            .event = "failed", .text = error->text, .exit_code = exit_code});
+    return exit_code;
+}
+
+void ending_tell_faults(const struct launch_options *options, const struct rundir *rundir,
+                        int64_t incarnation, const struct supervise_result *result)
+{
+    const char *next = options->inject ? options->inject : "";
+    for (uint32_t fault = 0; *next; fault++) {
+        int length = (int)strcspn(next, ",");
+        if (!rehearsal_has_happened(rundir, incarnation, result->incarnation, fault))
+            say("--inject %.*s: it did not come to that", length, next);
+        next += length;
+        next += *next == ',';
+    }
+}
+
+/* Prints an error and returns true if --steps is below the step of the newest checkpoint. A task
+ * cannot go backward. */
+static bool is_beyond(const struct launch_options *options, const struct rundir *rundir,
+                      const struct task_record *record)
+{
+    struct run_status status;
+    if (options->step_count < 0 || rundir_read_status(rundir, &status, NULL) != ONWARD_OK ||
+        status.checkpoint_step <= record->step_count)
+        return false;
+    say("--steps %lld: task %s has a checkpoint of step %lld: expected at least as many",
+        (long long)record->step_count, record->task, (long long)status.checkpoint_step);
+    return true;
+}
+
+bool ending_is_there(const struct launch_options *options, const struct rundir *rundir,
+                     const struct task_record *record, int *exit_code)
+{
+    struct run_completion completion;
+    struct error error;
+    bool complete;
+    if (rundir_read_completion(rundir, &completion, &complete, &error) != ONWARD_OK) {
+        *exit_code = say_error(&error);
+        return true;
+    }
+    if (!complete || completion.step < record->step_count) {
+        *exit_code = EXIT_USAGE;
+        return is_beyond(options, rundir, record);
+    }
+    struct supervise_result result = {.exit_code = conclude(options, 0),
+                                      .state = "complete",
+                                      .text = "was complete already",
+                                      .status = {.step = completion.step,
+                                                 .step_count = completion.step,
+                                                 .checkpoint_step = completion.step}};
+    char path[PATH_MAX + 16];
+    const char *place = result_place(rundir, path, sizeof path);
+    if (options->json) {
+        *exit_code = print_result_json(&result, record->task, place);
+        return true;
+    }
+    char text[PROGRESS_LINE_BYTES + PATH_MAX];
+    snprintf(text, sizeof text, "task %s is complete already: %lld %ss, %s", record->task,
+             (long long)completion.step, strcmp(record->program, "farm") ? "step" : "command",
+             place);
+    *exit_code = print_line(record, text, result.exit_code);
+    return true;
+}

@@ -1,0 +1,10 @@
+# src/cli/start: turns a verb's options into a supervised task, and reports its end.
+libcli_la_SOURCES += \
+	src/cli/start/ending.c \
+	src/cli/start/ending.h \
+	src/cli/start/farm_environment.c \
+	src/cli/start/farm_environment.h \
+	src/cli/start/settings.c \
+	src/cli/start/settings.h \
+	src/cli/start/start.c \
+	src/cli/start/start.h

@@ -1,0 +1,94 @@
+/* settings.c - see settings.h. Unused variables are unset, because an inherited value would belong
+ * to another task. */
+#include "cli/start/settings.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/start/farm_environment.h"
+
+static void export_number(const char *name, int64_t number, bool is_set)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%" PRId64, number);
+    if (is_set)
+        setenv(name, text, 1);
+    else
+        unsetenv(name);
+}
+
+static void export_text(const char *name, const char *text)
+{
+    if (text && *text)
+        setenv(name, text, 1);
+    else
+        unsetenv(name);
+}
+
+static void export_real(const char *name, double number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%.6g", number);
+    setenv(name, text, 1);
+}
+
+void settings_export(const struct launch_options *options, const char *base,
+                     const struct task_record *record)
+{
+    export_text("ONWARD_TASK", record->task);
+    export_text("ONWARD_DIR", base);
+    export_number("ONWARD_MIN_WORKERS", record->min_workers, true);
+    export_number("ONWARD_MAX_WORKERS", record->max_workers, record->max_workers > 0);
+    export_text("ONWARD_CHECKPOINT", record->checkpoint);
+    export_number("ONWARD_CHECKPOINT_KEEP", record->keep.newest, true);
+    export_number("ONWARD_CHECKPOINT_KEEP_EVERY", record->keep.every, record->keep.every > 0);
+    export_text("ONWARD_CHECKPOINT_KEEP_BEST", record->keep.best);
+    export_number("ONWARD_END_TIME", (int64_t)options->job.end_time_s, options->job.end_time_s > 0);
+    export_number("ONWARD_STEPS", record->step_count, record->step_count >= 0);
+    export_text("ONWARD_INJECT", options->inject);
+    export_text("ONWARD_INJECTED", NULL);
+    export_text("ONWARD_REPLACE", record->replace);
+    export_text("ONWARD_VERIFY", record->verify);
+    export_text("ONWARD_LOCAL_DIR", record->local_dir);
+    export_real("ONWARD_DETECT_S", options->detect_s);
+    export_text("ONWARD_HOSTS", NULL);
+    export_text("ONWARD_HOST_NAMES", NULL);
+    export_text("ONWARD_DRAINED_HOSTS", NULL);
+    export_text("ONWARD_JOINED", NULL);
+    farm_environment_export(!strcmp(record->program, "farm") || !strcmp(record->program, "gang"));
+}
+
+void settings_export_spawns(bool can_spawn)
+{
+    export_number("ONWARD_NO_SPAWN", 1, !can_spawn);
+}
+
+/* The members need the grace period because they wait for one another at the end. */
+static void export_grace(double grace_s)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%g", grace_s);
+    if (grace_s > 0)
+        setenv("ONWARD_GRACE_S", text, 1);
+    else
+        unsetenv("ONWARD_GRACE_S");
+}
+
+static double grace_s(const struct task_record *record)
+{
+    const char *grace = task_record_option(record, "--grace");
+    bool is_farm = !strcmp(record->program, "farm"), is_gang = !strcmp(record->program, "gang");
+    if (!is_farm && !is_gang)
+        return 0;
+    /* These defaults must match those of onward-gang and onward-farm. */
+    return grace ? strtod(grace, NULL) : is_gang ? 10 : 5;
+}
+
+double settings_export_grace(const struct task_record *record)
+{
+    double seconds = grace_s(record);
+    export_grace(seconds);
+    return seconds;
+}

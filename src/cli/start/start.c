@@ -1,0 +1,489 @@
+/* start.c - finds the programs, claims the run directory and exports the settings. It then
+ * supervises the task and reports the result. */
+#include "cli/start/start.h"
+
+#include <ctype.h>
+#include <limits.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/portable.h"
+#include "base/say.h"
+#include "cli/start/ending.h"
+#include "cli/start/settings.h"
+#include "host/session.h"
+#include "launch/batch/batch.h"
+#include "launch/follow/display.h"
+#include "launch/hosts/allot.h"
+#include "launch/hosts/mpi_probe.h"
+#include "launch/hosts/network.h"
+#include "launch/programs/find.h"
+#include "launch/programs/python_use.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/plain.h"
+#include "launch/supervise/supervise.h"
+#include "store/copies/local_strays.h"
+#include "store/rundir/rundir_request.h"
+
+enum { MAX_STALE_REQUESTS = 1000, NAME_BYTES = 32 };
+
+static const double answer_limit_s = 5;
+
+/* The programs that a start needs, and the values taken from the batch job. */
+struct start_paths {
+    char mpirun[PATH_MAX], helper[PATH_MAX]; /* helper is onward-host */
+    char parent[PATH_MAX];                   /* onward-rank */
+    char *hosts, *agent;                     /* from the batch job, or NULL */
+    uint32_t recorded_workers;               /* 0: as many as fit */
+};
+
+uint32_t start_core_count(void)
+{
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof cores, &cores) == 0 && CPU_COUNT(&cores) > 0)
+        return (uint32_t)CPU_COUNT(&cores);
+    long count = sysconf(_SC_NPROCESSORS_ONLN);
+    return count > 0 ? (uint32_t)count : 1;
+}
+
+void start_make_task(const char *program, char *task, size_t task_bytes)
+{
+    const char *slash = strrchr(program, '/');
+    char name[NAME_BYTES], moment[32];
+    struct tm parts;
+    time_t now = time(NULL);
+    snprintf(name, sizeof name, "%.31s", slash ? slash + 1 : program);
+    name[strcspn(name, ".")] = '\0';
+    for (char *c = name; *c; c++)
+        if (!isalnum((unsigned char)*c) && *c != '_')
+            *c = '-';
+    if (!isalnum((unsigned char)name[0]))
+        snprintf(name, sizeof name, "task");
+    localtime_r(&now, &parts);
+    strftime(moment, sizeof moment, "%Y%m%d-%H%M%S", &parts);
+    const char *job = batch_job();
+    if (job) /* A requeued job gets the same name, so it continues its task. */
+        snprintf(task, task_bytes, "%s-%s", name, job);
+    else
+        snprintf(task, task_bytes, "%s-%s-%ld", name, moment, (long)getpid());
+}
+
+/* A given option overrides the recorded value, which overrides the default. */
+static void override_text(char **recorded, const char *given, const char *otherwise)
+{
+    if (given)
+        *recorded = (char *)given;
+    else if (!*recorded || !**recorded)
+        *recorded = (char *)otherwise;
+}
+
+void start_override(const struct launch_options *options, struct task_record *record)
+{
+    if (options->workers)
+        record->workers = options->workers;
+    if (options->min_workers)
+        record->min_workers = options->min_workers;
+    if (options->max_workers)
+        record->max_workers = options->max_workers;
+    if (options->spares >= 0)
+        record->spares = (uint32_t)options->spares;
+    if (options->step_count >= 0)
+        record->step_count = options->step_count;
+    if (options->checkpoints.interval)
+        record->checkpoint = (char *)options->checkpoints.interval;
+    if (options->checkpoints.keep)
+        record->keep.newest = options->checkpoints.keep;
+    if (options->checkpoints.keep_every >= 0)
+        record->keep.every = options->checkpoints.keep_every;
+    override_text(&record->keep.best, options->checkpoints.keep_best, "");
+    override_text(&record->hosts, options->hosts.list, "");
+    override_text(&record->agent, options->hosts.agent, "ssh");
+    override_text(&record->local_dir, options->local_directory, "/dev/shm");
+    override_text(&record->replace, options->replace, "spawn");
+    override_text(&record->recovery, options->recovery, "in-place");
+    override_text(&record->verify, options->verify, "auto");
+    override_text(&record->plain.restart_command, NULL, "");
+    override_text(&record->plain.restart_file, NULL, "");
+    override_text(&record->plain.done_file, NULL, "");
+    if (options->hosts.wait_s >= 0)
+        record->wait_s = options->hosts.wait_s;
+}
+
+/* A second start may continue a task only with the same program, config and arguments. */
+static int check_same_start(const struct rundir *rundir, const struct task_record *record,
+                            int64_t *step_count, struct error *error)
+{
+    struct task_record there;
+    int code = rundir_read_task(rundir, &there, error);
+    if (code != ONWARD_OK)
+        return code;
+    bool same = !strcmp(there.program, record->program) && !strcmp(there.config, record->config) &&
+                there.argument_count == record->argument_count;
+    for (uint32_t i = 0; same && i < there.argument_count; i++)
+        same = !strcmp(there.arguments[i], record->arguments[i]);
+    *step_count = there.step_count;
+    task_record_clear(&there);
+    if (!same)
+        return error_set(error, ONWARD_ERR_OTHER_TASK,
+                         "%s: task %s was started with another program, config or arguments: "
+                         "expected another --task, or `onward resume %s'",
+                         rundir_path(rundir), record->task, record->task);
+    return ONWARD_OK;
+}
+
+/* Requests that nobody answered were meant for an earlier start. */
+static void drop_stale_requests(struct rundir *rundir)
+{
+    struct run_request request;
+    struct error error;
+    for (int i = 0; i < MAX_STALE_REQUESTS; i++) {
+        bool found = false;
+        int code = rundir_take_request(rundir, &request, &found, &error);
+        if (code == ONWARD_OK && !found)
+            return;
+    }
+}
+
+int start_open_places(struct places *places, const struct task_record *record, const char *base,
+                      const char *helper, struct error *error)
+{
+    struct hosts hosts = {.list = NULL};
+    int code = ONWARD_OK;
+    if (*record->hosts)
+        code = hosts_parse_list(record->hosts, "hosts", &hosts, error);
+    if (code != ONWARD_OK)
+        return code;
+    hosts_fill_slots(&hosts, record->workers + record->spares);
+    *places = (struct places){.agent = record->agent,
+                              .program = helper,
+                              .task = record->task,
+                              .base = base,
+                              .local_directory = record->local_dir,
+                              .limit_s = answer_limit_s};
+    code = places_open(places, &hosts, error);
+    hosts_clear(&hosts);
+    /* The agent may come from the record or the default, so check that it exists. */
+    if (code == ONWARD_OK)
+        code = places_find_agent(places, error);
+    return code;
+}
+
+static int open_allotment(const struct launch_options *options, const struct task_record *record,
+                          const char *base, const struct start_paths *paths,
+                          struct allotment *allotment, struct error *error)
+{
+    *allotment = (struct allotment){
+        .command = {.mpirun = paths->mpirun,
+                    .dialect = dialect_ask(paths->mpirun),
+                    .is_root = geteuid() == 0,
+                    .is_plain = !strcmp(record->program, "plain"),
+                    .restarts = record->recovery && !strcmp(record->recovery, "restart"),
+                    .in_allocation = batch_now() != NULL,
+                    .mpirun_arguments = options->mpirun.arguments,
+                    .mpirun_argument_count = options->mpirun.argument_count},
+        .member_count = record->workers + record->spares,
+        .spare_count = record->spares,
+        .most_members =
+            (record->max_workers ? record->max_workers : LAUNCH_MAX_WORKERS) + record->spares,
+        .min_workers = record->min_workers,
+        .core_count = start_core_count(),
+        .detect_s = options->detect_s,
+    };
+    if (allotment->command.dialect->is_hydra && !allotment->command.is_plain)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s is of MPICH, and onward's own programs need Open MPI: name its mpirun "
+                         "with --mpirun",
+                         paths->mpirun);
+    if (*record->hosts)
+        command_keepalive_prefix(paths->mpirun, allotment->keepalive, sizeof allotment->keepalive);
+    return start_open_places(&allotment->places, record, base, paths->helper, error);
+}
+
+/* Returns true if a signal, the job's time limit or a loss of hosts cut the task short. A task
+ * ended by `onward stop' is not requeued. */
+static bool has_more_to_do(const struct supervise_result *result, int exit_code)
+{
+    if (result->signal)
+        return exit_code != 0;
+    return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
+}
+
+/* Builds the first line that the launcher prints about a task. */
+static void describe(const struct task_record *record, const struct rundir *rundir,
+                     const struct command_settings *command, char *line, size_t line_bytes)
+{
+    char devices[256];
+    int used = snprintf(line, line_bytes, "task %s in %s, %u worker%s", record->task,
+                        rundir_path(rundir), record->workers, record->workers == 1 ? "" : "s");
+    if (!*record->hosts || command->is_plain || used < 0 || (size_t)used >= line_bytes)
+        return;
+    network_find("/sys/class", devices, sizeof devices);
+    snprintf(line + used, line_bytes - (size_t)used, ", messages over %s",
+             network_text(devices, command->mpirun, !command_recovers_in_place(command)));
+}
+
+static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
+                             int64_t incarnation, const struct task_record *record,
+                             struct allotment *allotment, struct notify *notify,
+                             struct error *error)
+{
+    struct display display;
+    struct supervise_result result;
+    char line[2 * PATH_MAX];
+    const char *begins = options->quiet ? NULL : line;
+    if (begins)
+        describe(record, rundir, &allotment->command, line, sizeof line);
+    struct supervise_settings settings = {.allotment = allotment,
+                                          .rundir = rundir,
+                                          .incarnation = incarnation,
+                                          .max_restarts = options->max_restarts,
+                                          .display = &display,
+                                          .notify = notify};
+    display_init(&display, options->quiet);
+    supervise_defaults(&settings);
+    settings.detect_s = options->detect_s;
+    settings.wait_s = record->wait_s;
+    settings.hang_s = options->hang_s;
+    settings.end_time_s = options->job.end_time_s;
+    settings.hostfile = options->hosts.file;
+    settings.hosts_where = options->hosts.file     ? options->hosts.file
+                           : options->hosts.option ? options->hosts.option
+                                                   : "hosts";
+    settings.begins = begins;
+    settings.respawns = !strcmp(record->replace, "spawn");
+    settings.has_commands = !strcmp(record->program, "farm");
+    settings.grace_s = settings_export_grace(record);
+    settings.give_back = options->job.give_back;
+    settings.look = options->hooks.look;
+    settings.look_context = options->hooks.look_context;
+    struct plain_settings plain = {.restart_command = record->plain.restart_command,
+                                   .restart_file = record->plain.restart_file,
+                                   .done_file = record->plain.done_file,
+                                   .end_time_s = options->job.end_time_s};
+    if (allotment->command.is_plain)
+        settings.plain = &plain;
+    int code = supervise(&settings, &result, error);
+    if (code != ONWARD_OK)
+        return ending_refuse(error, notify);
+    int exit_code = ending_report(options, &result, rundir, record);
+    ending_notify(notify, &result, exit_code);
+    ending_tell_faults(options, rundir, incarnation, &result);
+    const struct batch_system *batch = batch_now();
+    bool requeues = options->job.requeue && has_more_to_do(&result, exit_code);
+    if (requeues && batch && batch->deletes_by_signal && result.signal)
+        say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
+            portable_signal_name(result.signal), batch_job());
+    else if (requeues && batch)
+        batch->requeue();
+    else if (requeues)
+        say("--requeue: this is no job of Slurm, PBS or LSF");
+    return exit_code;
+}
+
+static int run_opened(const struct launch_options *options, struct rundir *rundir, const char *base,
+                      struct task_record *record, struct allotment *allotment)
+{
+    struct error error;
+    int64_t incarnation;
+    int exit_code;
+    session_remove_strays(); /* Even this task may have left strays, if it outlived its launcher. */
+    local_remove_strays(record->local_dir);
+    if (ending_is_there(options, rundir, record, &exit_code))
+        return exit_code;
+    if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK)
+        return say_error(&error);
+    drop_stale_requests(rundir);
+    batch_record_task(rundir);
+    if (options->step_count >= 0 &&
+        rundir_update_task(rundir, record->subtask_count, record->step_count, &error) != ONWARD_OK)
+        return say_error(&error);
+    settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
+    settings_export(options, base, record);
+    struct notify *notify = NULL;
+    if (options->notify &&
+        notify_open(options->notify, base, record->task, &notify, &error) != ONWARD_OK)
+        return say_error(&error);
+    exit_code = supervise_claimed(options, rundir, incarnation, record, allotment, notify, &error);
+    notify_close(notify);
+    return exit_code;
+}
+
+/* Opens the run directory, and checks that an existing task matches the record. The batch job's
+ * hosts and agent are not recorded, because the next job will have others. */
+static int open_task(const struct launch_options *options, struct task_record *record,
+                     const struct start_paths *paths, const char *base, bool again,
+                     struct rundir **rundir, struct error *error)
+{
+    int64_t step_count = -1;
+    struct task_record kept = *record;
+    kept.hosts = paths->hosts ? (char *)"" : kept.hosts;
+    kept.workers = paths->hosts ? paths->recorded_workers : kept.workers;
+    kept.agent = paths->agent ? (char *)"ssh" : kept.agent;
+    int code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
+    if (code == ONWARD_OK && !again)
+        code = check_same_start(*rundir, record, &step_count, error);
+    if (code == ONWARD_OK && options->hooks.prepare)
+        code = options->hooks.prepare(options->hooks.prepare_context, rundir_path(*rundir), error);
+    if (code == ONWARD_OK && record->step_count < 0)
+        record->step_count = step_count;
+    return code;
+}
+
+/* A complete task is reported without claiming it. The task's launcher may still be printing the
+ * result, or this user may have only read access to the run directory. */
+static bool is_complete(const struct launch_options *options, const struct task_record *record,
+                        const char *base, bool again, int *exit_code)
+{
+    struct rundir *rundir = NULL;
+    struct error error;
+    int64_t step_count;
+    bool complete = rundir_open(base, record->task, NULL, &rundir, NULL) == ONWARD_OK &&
+                    (again || check_same_start(rundir, record, &step_count, &error) == ONWARD_OK) &&
+                    ending_is_there(options, rundir, record, exit_code);
+    rundir_close(rundir);
+    return complete;
+}
+
+static int start_program(const struct launch_options *options, struct task_record *record,
+                         bool again, struct start_paths *paths, const char *const *program,
+                         uint32_t program_count)
+{
+    char path[PATH_MAX], base[PATH_MAX];
+    struct rundir *rundir = NULL;
+    struct allotment allotment = {.argv = NULL};
+    struct error error;
+    int code = find_mpirun(options->mpirun.path, paths->mpirun, sizeof paths->mpirun, &error);
+    if (code == ONWARD_OK)
+        code = find_program(program[0], path, sizeof path, &error);
+    if (code == ONWARD_OK)
+        code = rundir_base(options->directory, base, sizeof base, &error);
+    if (code == ONWARD_OK)
+        code = open_allotment(options, record, base, paths, &allotment, &error);
+    if (code == ONWARD_OK && !allotment.command.is_plain) {
+        code = find_own("onward-rank", "ONWARD_RANK_PROGRAM", paths->parent, sizeof paths->parent,
+                        &error);
+        allotment.command.parent = paths->parent;
+    }
+    allotment.command.program = program;
+    allotment.command.program_count = program_count;
+    bool may_open = code == ONWARD_OK;
+    if (may_open)
+        code = open_task(options, record, paths, base, again, &rundir, &error);
+    int exit_code = EXIT_USAGE;
+    if (code == ONWARD_OK)
+        exit_code = run_opened(options, rundir, base, record, &allotment);
+    else if (!may_open || rundir || !is_complete(options, record, base, again, &exit_code))
+        exit_code = say_error(&error);
+    if (exit_code == EXIT_USAGE)
+        rundir_discard(rundir);
+    rundir_close(rundir);
+    allot_clear(&allotment);
+    return exit_code;
+}
+
+/* Defaults to one worker per slot, less the spares. Without hosts, uses one worker per core. */
+static int default_workers(struct task_record *record, struct error *error)
+{
+    uint32_t slots = start_core_count();
+    if (record->workers)
+        return ONWARD_OK;
+    if (*record->hosts) {
+        int code = hosts_text_slots(record->hosts, start_core_count(), &slots, error);
+        if (code != ONWARD_OK)
+            return code;
+        slots = slots > record->spares ? slots - record->spares : 1;
+    }
+    record->workers = slots < LAUNCH_MAX_WORKERS ? slots : LAUNCH_MAX_WORKERS;
+    return ONWARD_OK;
+}
+
+/* Starts one of onward's own programs. Passes the config if there is one, else the arguments. */
+static int start_own(const struct launch_options *options, struct task_record *record, bool again,
+                     struct start_paths *paths, const char *name, const char *variable)
+{
+    char path[PATH_MAX];
+    struct error error;
+    bool has_config = *record->config != '\0';
+    uint32_t count = 1 + (has_config ? 1 : record->argument_count);
+    if (find_own(name, variable, path, sizeof path, &error) != ONWARD_OK)
+        return say_error(&error);
+    const char **program = calloc(count + 1, sizeof *program);
+    if (!program) {
+        error_set(&error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
+        return say_error(&error);
+    }
+    program[0] = path;
+    for (uint32_t i = 1; i < count; i++)
+        program[i] = has_config ? record->config : record->arguments[i - 1];
+    int exit_code = start_program(options, record, again, paths, program, count);
+    free(program);
+    return exit_code;
+}
+
+/* In a batch job, the task's hosts and end time default to those of the job. */
+static int take_allocation(struct launch_options *options, struct task_record *record,
+                           struct start_paths *paths, struct error *error)
+{
+    const struct batch_system *batch = batch_now();
+    if (batch && options->job.end_time_s <= 0)
+        options->job.end_time_s = batch->end_time_s();
+    if (*record->hosts || !batch)
+        return ONWARD_OK;
+    bool needs_agent = !options->hosts.agent && !strcmp(record->agent, "ssh");
+    int code = batch_place(paths->helper, options->job.by_cpus, &paths->hosts,
+                           needs_agent ? &paths->agent : NULL, error);
+    record->hosts = paths->hosts ? paths->hosts : record->hosts;
+    record->agent = paths->agent ? paths->agent : record->agent;
+    return code;
+}
+
+/* Determines the task's hosts and its number of workers. */
+static int find_place(struct launch_options *options, struct task_record *record,
+                      struct start_paths *paths, struct error *error)
+{
+    paths->recorded_workers = record->workers;
+    int code = ONWARD_OK;
+    if (*record->hosts || batch_now())
+        code = find_own("onward-host", "ONWARD_HOST", paths->helper, sizeof paths->helper, error);
+    if (code == ONWARD_OK)
+        code = take_allocation(options, record, paths, error);
+    return code == ONWARD_OK ? default_workers(record, error) : code;
+}
+
+static int start_placed(const struct launch_options *options, struct task_record *record,
+                        bool again, struct start_paths *paths)
+{
+    if (record->min_workers > record->workers) {
+        say("--min %u: expected at most %u, the workers that are to be started (-n)",
+            record->min_workers, record->workers);
+        return EXIT_USAGE;
+    }
+    if (!strcmp(record->program, "train"))
+        return start_own(options, record, again, paths, "onward-train", "ONWARD_TRAIN");
+    if (!strcmp(record->program, "farm"))
+        return start_own(options, record, again, paths, "onward-farm", "ONWARD_FARM");
+    if (!strcmp(record->program, "gang"))
+        return start_own(options, record, again, paths, "onward-gang", "ONWARD_GANG");
+    if (!strcmp(record->program, "plain"))
+        return start_own(options, record, again, paths, "onward-rank", "ONWARD_RANK_PROGRAM");
+    return start_program(options, record, again, paths, (const char *const *)record->arguments,
+                         record->argument_count);
+}
+
+int start_task(const struct launch_options *options, struct task_record *record, bool again)
+{
+    struct start_paths paths = {.hosts = NULL};
+    struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
+    struct task_record placed = *record;
+    struct error error;
+    python_prepare(record->arguments, record->argument_count);
+    bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
+    int exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
+    free(paths.hosts);
+    free(paths.agent);
+    return exit_code;
+}

@@ -1,0 +1,28 @@
+/* start.h - turns the launch options into a supervised task. */
+#ifndef LAUNCH_START_H
+#define LAUNCH_START_H
+
+#include "cli/options/launch_options.h"
+#include "launch/hosts/places.h"
+#include "store/rundir/rundir.h"
+
+/* Starts the task of record, or continues it if it exists. Returns the exit status when the task
+ * ends. The record's strings are borrowed. Set `again` for a resume, which never creates a task. */
+int start_task(const struct launch_options *options, struct task_record *record, bool again);
+
+/* Overrides the record with the given options, and fills in defaults. */
+void start_override(const struct launch_options *options, struct task_record *record);
+
+/* Builds a task ID from the program's name and the batch job's ID. Outside a batch job, uses the
+ * time and the process ID. */
+void start_make_task(const char *program, char *task, size_t task_bytes);
+
+/* Cores that this process may use. */
+uint32_t start_core_count(void);
+
+/* Opens the hosts that the record names. helper is the path of onward-host. The strings are
+ * borrowed. */
+int start_open_places(struct places *places, const struct task_record *record, const char *base,
+                      const char *helper, struct error *error);
+
+#endif

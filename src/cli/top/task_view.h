@@ -1,0 +1,34 @@
+/* task_view.h - the view of one task: its progress, metrics, members by host, and latest events. */
+#ifndef LAUNCH_TASK_VIEW_H
+#define LAUNCH_TASK_VIEW_H
+
+#include "cli/report/report_curve.h"
+#include "cli/top/screen.h"
+#include "cli/verbs/standing.h"
+#include "launch/follow/progress.h"
+#include "launch/follow/watch.h"
+
+enum { VIEW_EVENTS = 64 };
+
+struct task_view {
+    char task[RUNDIR_TASK_BYTES];
+    struct rundir *rundir;
+    bool is_trainer;
+    struct standing standing;
+    struct run_members members;
+    struct watch watch; /* Follows the event log. */
+    struct progress_events telling;
+    char events[VIEW_EVENTS][PROGRESS_LINE_BYTES]; /* a ring of the newest events */
+    int event_count;                               /* how many events were ever put into the ring */
+    struct report_curves curves;
+    double curves_due_s; /* when the curves are read again */
+};
+
+/* Opens the task that the options name, and reads its facts. */
+int task_view_open(struct task_view *view, const struct task_options *options, struct error *error);
+int task_view_read(struct task_view *view, struct error *error);
+void task_view_close(struct task_view *view);
+/* Draws the view in the rows from row to end - 1. */
+void task_view_draw(const struct task_view *view, struct screen *screen, int row, int end);
+
+#endif

@@ -1,0 +1,40 @@
+/* main.c - the command onward: finds the verb and runs it. */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/say.h"
+#include "cli/verbs/verb.h"
+
+extern const struct verb verb_run, verb_train, verb_farm, verb_gang, verb_resume, verb_submit,
+    verb_join, verb_status, verb_top, verb_report, verb_stop, verb_checkpoint, verb_scale,
+    verb_drain, verb_undrain, verb_drill, verb_ckpt, verb_remove, verb_gc, verb_import,
+    verb_predict, verb_doctor;
+
+/* `onward --help' lists the verbs in this order. */
+static const struct verb *const verbs[] = {
+    &verb_run,   &verb_train,  &verb_farm,    &verb_gang,   &verb_resume, &verb_submit,
+    &verb_join,  &verb_status, &verb_top,     &verb_report, &verb_stop,   &verb_checkpoint,
+    &verb_scale, &verb_drain,  &verb_undrain, &verb_drill,  &verb_ckpt,   &verb_remove,
+    &verb_gc,    &verb_import, &verb_predict, &verb_doctor, NULL};
+
+int main(int argc, char **argv)
+{
+    if (argc < 2) {
+        say("expected a verb, such as run, train or status; `onward --help' lists them");
+        return EXIT_USAGE;
+    }
+    if (!strcmp(argv[1], "help"))
+        return verb_help(verbs, argc - 1, argv + 1);
+    if (!strcmp(argv[1], "complete"))
+        return complete(verbs, argc - 1, argv + 1);
+    if (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h") || !strcmp(argv[1], "-?"))
+        return verb_help(verbs, 1, argv);
+    if (!strcmp(argv[1], "--version") || !strcmp(argv[1], "-V")) {
+        printf("onward %s\n", PACKAGE_VERSION);
+        return finish_output(0);
+    }
+    const struct verb *verb = verb_find(verbs, argv[1]);
+    return verb ? verb->run(argc - 1, argv + 1) : EXIT_USAGE;
+}

@@ -1,0 +1,14 @@
+/* new_task.h - the record of a task that a verb is about to start for the first time. */
+#ifndef LAUNCH_NEW_TASK_H
+#define LAUNCH_NEW_TASK_H
+
+#include "cli/options/launch_options.h"
+#include "store/rundir/rundir.h"
+
+/* Returns a record with the options and the defaults. `program` is the record's field of that name.
+ * Without --task, the task is named after the file `name`. The record borrows all its strings, and
+ * is valid until the next call. */
+struct task_record new_task(const struct launch_options *options, const char *program,
+                            const char *name);
+
+#endif

@@ -1,0 +1,67 @@
+/* verb_help.c - onward help: the list of verbs, or the man page of one. */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/say.h"
+#include "cli/base/nearest.h"
+#include "cli/verbs/verb.h"
+#include "launch/programs/find.h"
+
+static int list_verbs(const struct verb *const *verbs)
+{
+    puts("Usage: onward VERB [OPTION...] [ARGUMENT...]\n"
+         "Keeps MPI training going when processes fail.\n");
+    for (; *verbs; verbs++)
+        printf("  %-11s %s\n", (*verbs)->name, (*verbs)->summary);
+    puts("\n  --help      this text; `onward VERB --help' shows the options of a verb, and\n"
+         "              `onward help VERB' its manual\n"
+         "  --version   the version\n\n"
+         "Exit status: 0 complete, 1 failed, 2 usage or bad input, 69 too few workers,\n"
+         "75 stopped and can be resumed, 128+n the launcher got signal n.");
+    return finish_output(0);
+}
+
+const struct verb *verb_find(const struct verb *const *verbs, const char *name)
+{
+    struct nearest nearest = nearest_start(name);
+    for (; *verbs; verbs++) {
+        const struct verb *verb = *verbs;
+        if (!strcmp(verb->name, name))
+            return verb;
+        nearest_look(&nearest, verb->name);
+    }
+    if (nearest.found)
+        say("%s: no such verb; the nearest is `onward %s'", name, nearest.found);
+    else
+        say("%s: no such verb; `onward --help' lists them", name);
+    return NULL;
+}
+
+/* man shows a page by its pager on a terminal, and as plain text elsewhere. If man or the page is
+ * missing, the verb's options are shown instead. */
+static int show_manual(const struct verb *verb)
+{
+    char name[64], page[PATH_MAX], man[PATH_MAX], help[] = "--help";
+    char *words[] = {(char *)verb->name, help, NULL};
+    snprintf(name, sizeof name, "onward-%s.1", verb->name);
+    bool has_page = find_page(name, page, sizeof page);
+    if (has_page && find_program("man", man, sizeof man, NULL) == ONWARD_OK) {
+        execl(man, "man", "-l", page, (char *)NULL);
+        say("%s: %m", man);
+    } else {
+        say("%s; these are the options of `onward %s'",
+            has_page ? "the program man is not installed" : "the man page is not installed",
+            verb->name);
+    }
+    return verb->run(2, words);
+}
+
+int verb_help(const struct verb *const *verbs, int argc, char **argv)
+{
+    if (argc < 2)
+        return list_verbs(verbs);
+    const struct verb *verb = verb_find(verbs, argv[1]);
+    return verb ? show_manual(verb) : EXIT_USAGE;
+}

@@ -1,0 +1,94 @@
+/* verb_remove.c - onward rm: removes tasks, with their run directories and local copies. */
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/say.h"
+#include "cli/base/options.h"
+#include "cli/start/start.h"
+#include "cli/verbs/task_options.h"
+#include "cli/verbs/verb.h"
+#include "launch/programs/find.h"
+#include "store/copies/local_strays.h"
+#include "store/io/file.h"
+#include "store/rundir/rundir.h"
+
+static error_t parse_remove(int key, char *text, struct argp_state *state)
+{
+    return task_parse_many("rm", key, text, state, state->input);
+}
+
+static const struct argp_option table[] = {
+    {"dir", 'd', "DIR", 0, "where run directories are (default $ONWARD_DIR or ./onward-runs)", 0},
+    {NULL, 0, NULL, 0, NULL, 0}};
+static const struct argp remove_argp = {
+    .options = table,
+    .parser = parse_remove,
+    .args_doc = "TASK...",
+    .doc = "Removes each TASK that nobody runs: its run directory, with results, outputs and "
+           "checkpoints, and its copies in the memory of its hosts. On a host that does not answer "
+           "they go with the next start of any task there.",
+};
+
+/* Other hosts hold copies of the task's state, and perhaps leftover processes. If a host does not
+ * answer, the next start of any task there removes them. */
+static void sweep_hosts(const struct task_record *record, const char *base)
+{
+    char helper[PATH_MAX], names[256];
+    struct places places = {.list = NULL};
+    struct error error = {.text = ""};
+    if (!record->hosts || !*record->hosts)
+        return;
+    int code = find_own("onward-host", "ONWARD_HOST", helper, sizeof helper, &error);
+    if (code == ONWARD_OK)
+        code = start_open_places(&places, record, base, helper, &error);
+    if (code != ONWARD_OK)
+        say("rm %s: its copies on other hosts stay until the next start there: %s", record->task,
+            error.text);
+    else if (places_sweep(&places, 0, true, names, sizeof names) > 0)
+        say("rm %s: no answer from %s: its copies there stay until the next start of a task",
+            record->task, names);
+    places_close(&places);
+}
+
+/* rm owns the task during the removal, so that nobody can start it meanwhile. */
+static int remove_task(const char *base, const char *task)
+{
+    struct rundir *rundir = NULL;
+    struct task_record record = {.task = NULL};
+    struct error error;
+    int code = rundir_open_owned(base, task, NULL, &rundir, &error);
+    if (code == ONWARD_ERR_NOT_FOUND)
+        error_set(&error, code, "no task %s in %s", task, base);
+    if (code == ONWARD_OK)
+        code = rundir_read_task(rundir, &record, &error);
+    if (code == ONWARD_OK) {
+        sweep_hosts(&record, base);
+        file_remove_tree(rundir_path(rundir));
+        local_remove_strays(record.local_dir);
+        if (access(rundir_path(rundir), F_OK) == 0)
+            code = error_set(&error, ONWARD_ERR_IO, "%s: not all of it could be removed",
+                             rundir_path(rundir));
+    }
+    task_record_clear(&record);
+    rundir_close(rundir);
+    return code == ONWARD_OK ? 0 : say_error(&error);
+}
+
+static int remove_main(int argc, char **argv)
+{
+    char base[PATH_MAX];
+    struct error error;
+    struct task_names input = {.list = NULL};
+    int exit_code = 0;
+    options_parse(&remove_argp, "onward rm", argc, argv, &input);
+    if (rundir_base(input.directory, base, sizeof base, &error) != ONWARD_OK)
+        exit_code = say_error(&error);
+    for (int i = 0; i < input.count && exit_code == 0; i++)
+        exit_code = remove_task(base, input.list[i]);
+    free(input.list);
+    return exit_code;
+}
+
+const struct verb verb_remove = {"rm", "remove tasks, with their results, outputs and checkpoints",
+                                 remove_main};

@@ -1,0 +1,139 @@
+/* verb_resume.c - onward resume: starts a task again from its newest checkpoint, with the settings
+ * in task.yaml. Options override those settings. An earlier --inject is not repeated. */
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/say.h"
+#include "cli/base/option_list.h"
+#include "cli/base/options.h"
+#include "cli/farm/farm_conclude.h"
+#include "cli/farm/gang_conclude.h"
+#include "cli/options/launch_arguments.h"
+#include "cli/start/start.h"
+#include "cli/verbs/standing.h"
+#include "cli/verbs/task_options.h"
+#include "cli/verbs/verb.h"
+#include "cli/verbs/verb_train.h"
+#include "store/io/file.h"
+
+enum { KEY_FAILED = 1024 };
+
+static error_t parse_resume(int key, char *text, struct argp_state *state)
+{
+    struct launch_options *options = state->input;
+    switch (key) {
+    case KEY_FAILED:
+        options->only_failed = true;
+        return 0;
+    case ARGP_KEY_INIT:
+        state->child_inputs[0] = options;
+        return 0;
+    case ARGP_KEY_ARG:
+        if (options->task)
+            options_refuse("resume: %s: expected one TASK, which is %s", text, options->task);
+        options->task = text;
+        return 0;
+    case ARGP_KEY_END:
+        if (!options->task)
+            options_refuse("resume: expected a TASK; `onward status' lists them");
+        return 0;
+    default:
+        return ARGP_ERR_UNKNOWN;
+    }
+}
+
+static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
+static const struct argp_option option_table[] = {
+    OPTIONS_FIRST("workers hosts dir min checkpoint failed"),
+    OPTIONS_WITHOUT("task"),
+    {"failed", KEY_FAILED, NULL, 0, "run the commands of a farm again that failed", 0},
+    {NULL, 0, NULL, 0, NULL, 0}};
+static const struct argp resume_argp = {
+    .options = option_table,
+    .parser = parse_resume,
+    .args_doc = "TASK",
+    .doc = "Goes on with TASK from its newest checkpoint, as it was started, except for what the "
+           "options say.",
+    .children = children,
+};
+
+static int read_record(const struct launch_options *options, char *base, size_t base_bytes,
+                       struct task_record *record, struct error *error)
+{
+    const struct task_options task = {.directory = options->directory, .task = options->task};
+    struct rundir *rundir = NULL;
+    int code = rundir_base(options->directory, base, base_bytes, error);
+    if (code == ONWARD_OK)
+        code = standing_open(&task, &rundir, error);
+    if (code == ONWARD_OK)
+        code = rundir_read_task(rundir, record, error);
+    rundir_close(rundir);
+    return code;
+}
+
+/* Checks the training data before anything starts. A complete task needs no data. */
+static int check_training(const char *base, const struct task_record *record)
+{
+    char run[PATH_MAX], complete[PATH_MAX];
+    struct error error;
+    if (strcmp(record->program, "train") != 0)
+        return 0;
+    if (file_join(run, sizeof run, base, record->task, &error) != ONWARD_OK ||
+        file_join(complete, sizeof complete, run, "complete.json", &error) != ONWARD_OK)
+        return say_error(&error);
+    return access(complete, F_OK) == 0 ? 0 : train_check(record->config, run);
+}
+
+static int resume_recorded(struct launch_options *options, const char *base,
+                           const struct task_record *record)
+{
+    struct task_record again = *record;
+    bool is_ours = !strcmp(record->program, "train") || !strcmp(record->program, "farm") ||
+                   !strcmp(record->program, "gang") ||
+                   ((!strcmp(record->program, "run") || !strcmp(record->program, "plain")) &&
+                    record->argument_count > 0);
+    if (!is_ours) {
+        say("task %s was not started by onward: start it again in the way it was started",
+            record->task);
+        return EXIT_USAGE;
+    }
+    if (options->only_failed && strcmp(record->program, "farm") != 0) {
+        say("--failed: task %s is no farm, whose commands fail one by one", record->task);
+        return EXIT_USAGE;
+    }
+    options->directory = base; /* absolute: the working directory changes */
+    if (chdir(record->directory) != 0) {
+        say("%s: %s: expected the directory in which task %s was started", record->directory,
+            strerror(errno), record->task);
+        return EXIT_USAGE;
+    }
+    int failed = check_training(base, record);
+    if (failed)
+        return failed;
+    start_override(options, &again);
+    if (!strcmp(record->program, "farm"))
+        return farm_start(options, &again, true);
+    int exit_code = start_task(options, &again, true);
+    return !strcmp(record->program, "gang") ? gang_conclude(options, &again, exit_code) : exit_code;
+}
+
+static int resume_main(int argc, char **argv)
+{
+    struct launch_options options;
+    struct task_record record;
+    struct error error;
+    char base[PATH_MAX];
+    launch_options_init(&options);
+    options_parse(&resume_argp, "onward resume", argc, argv, &options);
+    if (read_record(&options, base, sizeof base, &record, &error) != ONWARD_OK)
+        return say_error(&error);
+    int exit_code = resume_recorded(&options, base, &record);
+    task_record_clear(&record);
+    launch_options_clear(&options);
+    return exit_code;
+}
+
+const struct verb verb_resume = {"resume", "go on with a task that was stopped or died",
+                                 resume_main};

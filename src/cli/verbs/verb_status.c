@@ -1,0 +1,292 @@
+/* verb_status.c - onward status: shows the state of one task, or lists all tasks. */
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/say.h"
+#include "cli/base/options.h"
+#include "cli/verbs/standing.h"
+#include "cli/verbs/task_options.h"
+#include "cli/verbs/verb.h"
+#include "launch/follow/progress.h"
+
+enum { MAX_TASKS = 100000 };
+
+struct status_input {
+    struct task_options task;
+    bool members;
+};
+
+static error_t parse_status(int key, char *text, struct argp_state *state)
+{
+    struct status_input *input = state->input;
+    switch (key) {
+    case 'm':
+        input->members = true;
+        return 0;
+    case ARGP_KEY_SUCCESS:
+        if (input->members && !input->task.task)
+            options_refuse("status: --members: expected a TASK");
+        return 0;
+    default:
+        return task_parse_one("status", key, text, state, &input->task);
+    }
+}
+
+static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
+static const struct argp_option table[] = {
+    {"members", 'm', NULL, 0, "show who the members of TASK are", 0}, {NULL, 0, NULL, 0, NULL, 0}};
+static const struct argp status_argp = {
+    .options = table,
+    .parser = parse_status,
+    .args_doc = "[TASK]",
+    .doc = "Shows how TASK stands, or lists the tasks.",
+    .children = children,
+};
+
+static void row(const char *name, const char *text)
+{
+    printf("%-12s %s\n", name, text);
+}
+
+static void number_row(const char *name, int64_t number)
+{
+    printf("%-12s %lld\n", name, (long long)number);
+}
+
+static void print_metrics(const struct run_status *status)
+{
+    for (uint32_t i = 0; i < status->metric_count; i++)
+        printf("%-12s %.6g\n", status->metrics[i].name, status->metrics[i].value);
+}
+
+/* Farms and gangs take no checkpoints, which shows as an empty reason for the interval. */
+static void print_checkpoints(const struct run_status *status, bool owned)
+{
+    char text[64];
+    if (status->interval.seconds > 0)
+        progress_duration(status->interval.seconds, text, sizeof text);
+    else
+        snprintf(text, sizeof text, "not by time");
+    if (status->interval.reason[0] && status->checkpoint_step >= 0)
+        number_row("checkpoint", status->checkpoint_step);
+    else if (status->interval.reason[0])
+        row("checkpoint", "none");
+    if (status->interval.reason[0])
+        printf("%-12s %s (%s)\n", "interval", text, status->interval.reason);
+    if (!owned || !(status->stop_in_s >= 0))
+        return;
+    progress_duration(status->stop_in_s, text, sizeof text);
+    printf("%-12s in %s, before the job's time is over\n", "stops", text);
+}
+
+static void print_flight(const char *level, const struct run_flight *flight, const char *end)
+{
+    if (flight->bytes > 0)
+        printf("%s: step %lld, %llu bytes%s", level, (long long)flight->step,
+               (unsigned long long)flight->bytes, end);
+    else
+        printf("%s: none%s", level, end);
+}
+
+static void print_running(const struct run_status *status)
+{
+    char text[64];
+    printf("%-12s %u, %u spare, ", "workers", status->workers, status->spares);
+    if (status->draining)
+        printf("%u drained, ", status->draining);
+    printf("%u lost\n", status->losses);
+    printf("%-12s ", "in flight");
+    print_flight("partner", &status->in_flight.partner, "; ");
+    print_flight("shared", &status->in_flight.shared, "\n");
+    printf("%-12s process %lld on %s\n", "controller", (long long)status->pid, status->host);
+    if (status->pace.eta_s >= 0) {
+        progress_duration(status->pace.eta_s, text, sizeof text);
+        row("time left", text);
+    }
+}
+
+static int print_table(const struct rundir *rundir, const char *task,
+                       const struct standing *standing)
+{
+    const struct run_status *status = &standing->status;
+    char disk[PROGRESS_SIZE_BYTES], memory[PROGRESS_SIZE_BYTES];
+    row("task", task);
+    row("state", standing->state);
+    row("directory", rundir_path(rundir));
+    printf("%-12s %s, and %s of copies in the memory of this host\n", "takes",
+           progress_bytes(standing->disk_bytes, disk),
+           progress_bytes(standing->memory_bytes, memory));
+    if (standing->has_status) {
+        if (status->step_count < RUNDIR_ENDLESS_STEPS)
+            printf("%-12s %lld of %lld\n", "step", (long long)status->step,
+                   (long long)status->step_count);
+        else if (status->step < RUNDIR_ENDLESS_STEPS)
+            printf("%-12s %lld s\n", "running for", (long long)status->step);
+        number_row("incarnation", status->incarnation);
+        number_row("epoch", status->epoch);
+        print_checkpoints(status, standing->owned);
+        print_metrics(status);
+        if (standing->owned)
+            print_running(status);
+        row("updated", status->time);
+        if (status->text[0])
+            row("text", status->text);
+    }
+    return finish_output(0);
+}
+
+/* Copies the fields of status.json that --json shows. */
+static void add_status(json_t *root, const struct run_status *status)
+{
+    char keys[] = "time incarnation epoch step step_count checkpoint_step workers spares draining "
+                  "losses progress eta_s steps_per_s exit_code text metrics host pid "
+                  "checkpoint_interval_s checkpoint_reason checkpoint_cost_s failures observed_s "
+                  "stop_in_s in_flight";
+    json_t *all = rundir_encode_status(status);
+    for (char *rest = keys, *key; (key = strsep(&rest, " ")) != NULL;)
+        json_object_set(root, key, json_object_get(all, key));
+    json_decref(all);
+}
+
+static json_t *standing_json(const struct rundir *rundir, const char *task,
+                             const struct standing *standing)
+{
+    json_t *root =
+        json_pack("{s:s, s:s, s:b, s:b, s:s, s:I, s:I}", "task", task, "state", standing->state,
+                  "owned", standing->owned, "complete", standing->complete, "directory",
+                  rundir_path(rundir), "disk_bytes", (json_int_t)standing->disk_bytes,
+                  "memory_bytes", (json_int_t)standing->memory_bytes);
+    if (root && standing->has_status)
+        add_status(root, &standing->status);
+    return root;
+}
+
+static int print_members(const struct run_members *members)
+{
+    bool leads = false;
+    printf("%8s %6s %-12s %8s %6s %s\n", "MEMBER", "RANK", "ROLE", "PROCESS", "EPOCH", "HOST");
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct run_member *one = &members->list[i];
+        char rank[16] = "-", role[32];
+        if (one->rank >= 0)
+            snprintf(rank, sizeof rank, "%d", (int)one->rank);
+        bool took_over = one->is_controller && strcmp(one->role, "controller") != 0;
+        snprintf(role, sizeof role, "%s%s", one->role, took_over ? "*" : "");
+        leads |= took_over;
+        printf("%8u %6s %-12s %8lld %6lld %s\n", one->member, rank, role, (long long)one->pid,
+               (long long)one->epoch, one->host);
+    }
+    if (leads)
+        puts("* took over as the controller");
+    return finish_output(0);
+}
+
+static int show_standing(const struct status_input *input, const struct rundir *rundir,
+                         const struct standing *standing, const struct run_members *members)
+{
+    if (!input->task.json)
+        return input->members ? print_members(members)
+                              : print_table(rundir, input->task.task, standing);
+    json_t *root = standing_json(rundir, input->task.task, standing);
+    if (input->members)
+        json_object_set_new(root, "members", run_members_encode(members));
+    return print_json(root);
+}
+
+static int show_task(const struct status_input *input)
+{
+    struct rundir *rundir;
+    struct standing standing;
+    struct run_members members = {.list = NULL};
+    struct error error;
+    int code = standing_look(&input->task, &rundir, &standing, &error);
+    if (code == ONWARD_OK && input->members)
+        code = rundir_read_members(rundir, &members, &error);
+    if (code == ONWARD_OK)
+        standing_measure(rundir, &standing);
+    int exit_code =
+        code == ONWARD_OK ? show_standing(input, rundir, &standing, &members) : say_error(&error);
+    run_members_clear(&members);
+    rundir_close(rundir);
+    return exit_code;
+}
+
+static void print_line(const char *name, const struct standing *standing)
+{
+    const struct run_status *status = &standing->status;
+    char step[24] = "-", step_count[24] = "-", disk[PROGRESS_SIZE_BYTES],
+         memory[PROGRESS_SIZE_BYTES];
+    if (status->step_count < RUNDIR_ENDLESS_STEPS) {
+        snprintf(step, sizeof step, "%lld", (long long)status->step);
+        snprintf(step_count, sizeof step_count, "%lld", (long long)status->step_count);
+    }
+    printf("%-36s %-12s %10s %10s %8u %7s %7s\n", name, standing->state, step, step_count,
+           standing->owned ? status->workers : 0, progress_bytes(standing->disk_bytes, disk),
+           progress_bytes(standing->memory_bytes, memory));
+}
+
+/* Prints the task's line, or with --json appends the task to `list`. Other directories are
+ * skipped. */
+static void list_task(const struct task_options *options, const char *name, json_t *list)
+{
+    struct task_options one = {.directory = options->directory, .task = name};
+    struct rundir *rundir;
+    struct standing standing;
+    struct error error;
+    if (rundir_check_task(name, NULL) != ONWARD_OK)
+        return;
+    int code = standing_look(&one, &rundir, &standing, &error);
+    if (code == ONWARD_ERR_NOT_FOUND)
+        return;
+    if (code == ONWARD_OK)
+        standing_measure(rundir, &standing);
+    if (code != ONWARD_OK)
+        say("%s", error.text);
+    else if (options->json)
+        json_array_append_new(list, standing_json(rundir, name, &standing));
+    else
+        print_line(name, &standing);
+    rundir_close(rundir);
+}
+
+static int list_tasks(const struct task_options *options)
+{
+    char base[PATH_MAX];
+    struct error error;
+    struct dirent **names = NULL;
+    if (rundir_base(options->directory, base, sizeof base, &error) != ONWARD_OK)
+        return say_error(&error);
+    int count = scandir(base, &names, NULL, alphasort);
+    if (count < 0 && (errno != ENOENT || options->directory)) {
+        int exit_code = errno == ENOENT || errno == ENOTDIR ? 2 : 1;
+        say("%s: %s", base, strerror(errno));
+        return exit_code;
+    }
+    json_t *list = json_array();
+    if (!options->json)
+        printf("%-36s %-12s %10s %10s %8s %7s %7s\n", "TASK", "STATE", "STEP", "OF", "WORKERS",
+               "DISK", "MEMORY");
+    for (int i = 0; i < count; i++) {
+        if (i < MAX_TASKS)
+            list_task(options, names[i]->d_name, list);
+        free(names[i]);
+    }
+    free(names);
+    if (options->json)
+        return print_json(list);
+    json_decref(list);
+    return finish_output(0);
+}
+
+static int status_main(int argc, char **argv)
+{
+    struct status_input input = {.members = false};
+    options_parse(&status_argp, "onward status", argc, argv, &input);
+    return input.task.task ? show_task(&input) : list_tasks(&input.task);
+}
+
+const struct verb verb_status = {"status", "show how a task stands, or list tasks", status_main};

@@ -1,0 +1,14 @@
+# src/host: what runs on each host of a task.
+noinst_LTLIBRARIES += libhost.la
+libhost_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(store_cflags)
+libhost_la_SOURCES = \
+	src/host/clean.c \
+	src/host/clean.h \
+	src/host/leftovers.c \
+	src/host/leftovers.h \
+	src/host/segments.c \
+	src/host/segments.h \
+	src/host/session.c \
+	src/host/session.h
+include src/host/rank/files.mk
+include src/host/runner/files.mk

@@ -1,0 +1,293 @@
+/* rank_main.c - onward-rank: runs the program of one rank under mpirun. Only the parent of a
+ * process learns how it ended, and mpirun does not pass that on.
+ *
+ *     onward-rank [--elastic] PROGRAM [ARGUMENT...]
+ *     onward-rank --spawned FILE ARGV...              as MPI_Comm_spawn starts it; see spawned.h
+ *
+ * onward-rank is two processes. mpirun sees the outer one, which forwards signals and exits with
+ * the program's status. The inner one is the program's parent and has its own session. So it
+ * survives a kill of the outer process group, cleans up, and reports how the program ended
+ * (rank_report.h).
+ *
+ * A program that does not use libonward has its orphans adopted by the inner process
+ * (PR_SET_CHILD_SUBREAPER). All its descendants are killed when the program, the outer process or
+ * mpirun's daemon ends. A non-empty ONWARD_RESTART_CMD is run by the shell instead of the program.
+ * The launcher requests a stop with SIGUSR2, which mpirun forwards to all ranks. The program
+ * receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
+ *
+ * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
+ * the program leaves behind are not killed. The launcher can freeze such a program once its mpirun
+ * is gone (supervise/freeze.h). */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/portable.h"
+#include "base/process.h"
+#include "base/process/child.h"
+#include "base/say.h"
+#include "base/spawned.h"
+#include "host/rank/rank_report.h"
+
+enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
+
+static const double kill_limit_s = 10;
+
+struct program {
+    const char *file; /* If this is NULL, the first argument names the file. */
+    char **arguments;
+    const char *restart_command; /* NULL: none */
+    bool is_elastic;             /* The program uses libonward. */
+    bool is_frozen;              /* The launcher has stopped the program for good. */
+    double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
+    struct rank_report report;
+};
+
+static int open_signals(void)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    return signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Exits with the program's status or signal, but without a second core file. */
+static void end_as(int status)
+{
+    const struct rlimit none = {0, 0};
+    sigset_t own;
+    if (!WIFSIGNALED(status))
+        _exit(WEXITSTATUS(status));
+    int number = WTERMSIG(status);
+    setrlimit(RLIMIT_CORE, &none);
+    signal(number, SIG_DFL);
+    sigemptyset(&own);
+    sigaddset(&own, number);
+    raise(number);
+    sigprocmask(SIG_UNBLOCK, &own, NULL);
+    _exit(128 + number);
+}
+
+/* ---- the inner process ------------------------------------------------------------------------
+ */
+
+static void become(const struct program *program, pid_t parent)
+{
+    char *const shell[] = {(char *)"/bin/sh", (char *)"-c", (char *)program->restart_command, NULL};
+    char *const *arguments = program->restart_command ? shell : program->arguments;
+    sigset_t none;
+    sigemptyset(&none);
+    setpgid(0, 0);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    if (getppid() == parent && program->file)
+        execv(program->file, arguments);
+    else if (getppid() == parent)
+        execvp(arguments[0], arguments);
+    fprintf(stderr, "onward-rank: %s: %s\n", arguments[0], strerror(errno));
+    _exit(NOT_EXECUTED);
+}
+
+/* Forwards signals to the program. Returns false if the outer process is gone. A daemon that has
+ * lost mpirun sends SIGCONT, which must not wake a frozen program. */
+static bool hand_on(const struct program *program, int orders, pid_t pid)
+{
+    unsigned char numbers[64];
+    ssize_t got;
+    while ((got = read(orders, numbers, sizeof numbers)) > 0)
+        for (ssize_t i = 0; i < got; i++)
+            if (numbers[i] != SIGCONT || !program->is_frozen)
+                kill(-pid, numbers[i]);
+    return got < 0 && (errno == EAGAIN || errno == EINTR);
+}
+
+/* The program must not outlive the outer process. */
+static void kill_program(const struct program *program, struct child *child)
+{
+    if (program->is_elastic)
+        kill(-child->pid, SIGKILL);
+    else
+        child_kill_all(child, kill_limit_s);
+}
+
+/* Counts the checks that found the program in the same stop. A clock would mislead, because a batch
+ * system may suspend this process together with the program. */
+struct stop {
+    uint64_t mark;
+    int looks;
+};
+
+/* Kills a program that stays stopped. Before the task is open there are no heartbeats to miss, and
+ * the launcher may be on another host. Once the task is open, the limit is long enough for the
+ * launcher to act first. */
+static void end_stopped(const struct program *program, const struct child *child, struct stop *stop)
+{
+    uint64_t mark = process_stop_mark(child->pid);
+    stop->looks = mark == 0 ? 0 : mark == stop->mark ? stop->looks + 1 : 1;
+    stop->mark = mark;
+    if (program->stopped_limit_s <= 0 || stop->looks * LOOK_MS / 1e3 <= program->stopped_limit_s)
+        return;
+    say("rank %d (process %d on host %s) was stopped for %g s, and was killed",
+        program->report.notice->rank, child->pid, program->report.notice->host,
+        program->stopped_limit_s);
+    kill(child->pid, SIGKILL);
+}
+
+static void look_for_freeze(struct program *program, const struct pollfd *socket, pid_t pid)
+{
+    if (!socket->revents || !rank_report_take_order(&program->report, socket->fd))
+        return;
+    program->is_frozen = true;
+    kill(-pid, SIGSTOP);
+}
+
+static void await_end(struct program *program, struct child *child, int signals, int orders)
+{
+    struct signalfd_siginfo info;
+    struct stop stop = {0};
+    struct pollfd fds[] = {{signals, POLLIN, 0},
+                           {orders, POLLIN, 0},
+                           {program->report.sender.fd, POLLIN, 0},
+                           {program->report.sender.fd6, POLLIN, 0}};
+    while (!child->ended) {
+        int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
+        if (events < 0 && errno != EINTR)
+            sleep_s(LOOK_MS / 1e3);
+        if (events == 0 && program->is_elastic)
+            end_stopped(program, child, &stop);
+        while (read(signals, &info, sizeof info) > 0)
+            ;
+        look_for_freeze(program, &fds[2], child->pid);
+        look_for_freeze(program, &fds[3], child->pid);
+        if (fds[1].revents && !hand_on(program, orders, child->pid))
+            kill_program(program, child);
+        child_reap(child);
+    }
+}
+
+/* Never returns. */
+static void keep(struct program *program, int orders)
+{
+    struct error error;
+    struct child child = {.output = -1, .error_output = -1};
+    setsid();
+    int signals = open_signals();
+    if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
+        _exit(NOT_STARTED);
+    pid_t parent = getpid();
+    child.pid = fork();
+    if (child.pid == 0)
+        become(program, parent);
+    if (child.pid < 0)
+        _exit(NOT_STARTED);
+    setpgid(child.pid, child.pid);
+    if (!rank_report_begun(&program->report, child.pid)) {
+        kill_program(program, &child);
+        _exit(NOT_STARTED);
+    }
+    await_end(program, &child, signals, orders);
+    if (!program->is_elastic)
+        child_kill_all(&child, kill_limit_s);
+    if (!rank_report_ended(&program->report, child.status))
+        _exit(NOT_STARTED);
+    end_as(child.status);
+}
+
+/* ---- the outer process ------------------------------------------------------------------------
+ */
+
+/* Forwards pending signals to the program. Returns true, and sets *status, once the inner process
+ * has ended. */
+static bool take_signals(const struct program *program, int signals, int orders, pid_t inner,
+                         int *status)
+{
+    struct signalfd_siginfo info;
+    while (read(signals, &info, sizeof info) == (ssize_t)sizeof info) {
+        bool asks_to_stop = info.ssi_signo == SIGUSR2 && !program->is_elastic;
+        unsigned char number = asks_to_stop ? SIGTERM : (unsigned char)info.ssi_signo;
+        if (info.ssi_signo != SIGCHLD && write(orders, &number, 1) < 0 && errno != EAGAIN)
+            break; /* The inner process is about to end. */
+    }
+    return waitpid(inner, status, WNOHANG) == inner;
+}
+
+/* Exits when the program ends. Also exits when mpirun's daemon is gone, which kills the program. */
+static void watch(struct program *program, pid_t inner, int orders, pid_t daemon)
+{
+    int status, signals = open_signals(), parent = portable_pidfd_open(daemon);
+    struct pollfd fds[] = {{signals, POLLIN, 0}, {parent, POLLIN, 0}};
+    if (signals < 0)
+        _exit(NOT_STARTED);
+    while (!take_signals(program, signals, orders, inner, &status)) {
+        if (getppid() != daemon)
+            _exit(NOT_STARTED); /* The pipe closes, so the inner process kills the program. */
+        poll(fds, parent >= 0 ? 2 : 1, LOOK_MS);
+    }
+    if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
+        rank_report_ended(&program->report, status);
+    end_as(status);
+}
+
+/* Returns false if the arguments name no program. */
+static bool read_arguments(int argc, char **argv, struct program *program)
+{
+    const char *restart_command = getenv("ONWARD_RESTART_CMD");
+    bool is_spawned = argc > 2 && !strcmp(argv[1], RANK_SPAWNED);
+    const char *detect = getenv("ONWARD_DETECT_S");
+    *program = (struct program){.arguments = argv + 1,
+                                .is_elastic = is_spawned,
+                                .stopped_limit_s = detect ? 2 * strtod(detect, NULL) : 0};
+    if (is_spawned) {
+        program->file = argv[2];
+        program->arguments = argv + 3;
+    } else if (argc > 1 && !strcmp(argv[1], RANK_ELASTIC)) {
+        program->is_elastic = true;
+        program->arguments++;
+    } else if (restart_command && *restart_command) {
+        program->restart_command = restart_command;
+    }
+    return argc > 1 && program->arguments[0];
+}
+
+int main(int argc, char **argv)
+{
+    int orders[2];
+    struct error error;
+    struct program program;
+    pid_t daemon = getppid();
+    if (spawned_take_environment(""))
+        spawned_tell_process();
+    if (!read_arguments(argc, argv, &program)) {
+        say("onward-rank: expected a program");
+        return EXIT_USAGE;
+    }
+    if (rank_report_open(&program.report, !program.is_elastic, &error) != ONWARD_OK)
+        return say_error(&error);
+    if (pipe2(orders, O_CLOEXEC | O_NONBLOCK) != 0) {
+        say("onward-rank: pipe: %s", strerror(errno));
+        return NOT_STARTED;
+    }
+    pid_t inner = fork();
+    if (inner == 0) {
+        close(orders[1]);
+        keep(&program, orders[0]);
+    }
+    close(orders[0]);
+    if (inner < 0) {
+        say("onward-rank: fork: %s", strerror(errno));
+        return NOT_STARTED;
+    }
+    watch(&program, inner, orders[1], daemon);
+    return NOT_STARTED; /* watch() never returns. */
+}

@@ -1,0 +1,149 @@
+/* session.c - creates and removes mpirun's session directory. The launcher holds a lock on the
+ * directory until it exits or dies. An unlocked directory was therefore left by a killed
+ * launcher. */
+#include "host/session.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/process.h"
+#include "store/io/file.h"
+
+#define PREFIX "onward-prte."
+#define PRRTE_PREFIX "prted."
+
+enum { MAX_ATTEMPTS = 20 };
+
+static int lock_fd = -1; /* A process has only one session, so one lock is enough. */
+
+static int try_lock(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+        int problem = errno;
+        close(fd);
+        errno = problem;
+        return -1;
+    }
+    return fd;
+}
+
+static void drop_lock(void)
+{
+    if (lock_fd >= 0)
+        close(lock_fd);
+    lock_fd = -1;
+}
+
+/* Any user can create any name in /tmp, so only the owner shows whose directory it is. */
+static bool is_of_user(const char *path)
+{
+    struct stat status;
+    return lstat(path, &status) == 0 && status.st_uid == geteuid();
+}
+
+static void remove_stale(const char *path)
+{
+    int fd = try_lock(path);
+    if (fd < 0)
+        return;
+    file_remove_tree(path);
+    close(fd);
+}
+
+static const char *base_directory(void)
+{
+    const char *base = getenv("TMPDIR");
+    return base && *base ? base : "/tmp";
+}
+
+/* A killed mpirun daemon leaves the directory "prted.HOST.PID.USER" on its host. If another process
+ * has reused the PID, the directory stays until that process ends. */
+static bool is_left_by_daemon(const char *name)
+{
+    char own[HOST_NAME_MAX + 1] = "";
+    struct process process;
+    const char *host = name + strlen(PRRTE_PREFIX), *user = strrchr(name, '.'), *pid = user;
+    gethostname(own, sizeof own - 1);
+    size_t length = strcspn(own, ".");
+    if (strncmp(name, PRRTE_PREFIX, strlen(PRRTE_PREFIX)) || strncmp(host, own, length) ||
+        host[length] != '.')
+        return false;
+    while (pid > host && *--pid != '.')
+        ;
+    return pid > host && strtoul(user + 1, NULL, 10) == geteuid() &&
+           !process_read((pid_t)strtol(pid + 1, NULL, 10), &process);
+}
+
+static void remove_if_left(const char *base, const char *name)
+{
+    char path[SESSION_PATH_BYTES];
+    bool is_own = !strncmp(name, PREFIX, strlen(PREFIX)), is_daemon = is_left_by_daemon(name);
+    if ((!is_own && !is_daemon) || file_join(path, sizeof path, base, name, NULL) != ONWARD_OK)
+        return;
+    if (!is_of_user(path))
+        return;
+    if (is_daemon)
+        file_remove_tree(path);
+    else
+        remove_stale(path);
+}
+
+void session_remove_strays(void)
+{
+    const char *base = base_directory();
+    const struct dirent *entry;
+    DIR *entries = opendir(base);
+    while (entries && (entry = readdir(entries)) != NULL)
+        remove_if_left(base, entry->d_name);
+    if (entries)
+        closedir(entries);
+}
+
+void session_remove(char path[SESSION_PATH_BYTES])
+{
+    if (path[0] != '\0') {
+        file_remove_tree(path); /* A failure is harmless, because nobody else uses this name. */
+        drop_lock();
+    }
+    path[0] = '\0';
+}
+
+/* Returns false if the directory is gone or about to go: until it is locked, another launcher may
+ * remove it as a stray. On a file system without locks, no launcher removes it. */
+static bool lock(const char *path)
+{
+    struct stat ours, there;
+    lock_fd = try_lock(path);
+    if (lock_fd < 0)
+        return errno != EWOULDBLOCK && errno != ENOENT;
+    if (fstat(lock_fd, &ours) == 0 && stat(path, &there) == 0 && ours.st_ino == there.st_ino)
+        return true;
+    drop_lock();
+    return false;
+}
+
+int session_renew(char path[SESSION_PATH_BYTES], struct error *error)
+{
+    const char *base = base_directory();
+    session_remove(path);
+    int problem = EAGAIN;
+    for (int i = 0; i < MAX_ATTEMPTS && problem == EAGAIN; i++) {
+        int length = snprintf(path, SESSION_PATH_BYTES, "%s/" PREFIX "XXXXXX", base);
+        if (length >= SESSION_PATH_BYTES || !mkdtemp(path))
+            problem = length >= SESSION_PATH_BYTES ? ENAMETOOLONG : errno;
+        else if (lock(path))
+            return ONWARD_OK;
+    }
+    path[0] = '\0';
+    return error_set_errno(error, ONWARD_ERR_IO, problem, "no directory for mpirun below %s", base);
+}

@@ -1,0 +1,30 @@
+/* output.h - copies all of mpirun's output to the log, and the program's lines to the terminal. */
+#ifndef LAUNCH_OUTPUT_H
+#define LAUNCH_OUTPUT_H
+
+#include "launch/follow/display.h"
+#include "launch/follow/noise.h"
+
+enum { OUTPUT_LINE_BYTES = 4096 };
+
+struct output {
+    int target; /* STDOUT_FILENO or STDERR_FILENO */
+    int log;    /* -1: none */
+    struct display *display;
+    struct noise noise;
+    char line[OUTPUT_LINE_BYTES];
+    size_t line_bytes;
+    char last[256];      /* the newest line that is not empty, for messages */
+    char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
+};
+
+void output_init(struct output *output, struct display *display, int target, int log);
+
+/* Reads pending output from *fd. At the end of the stream, closes *fd, sets it to -1 and calls
+ * output_end. */
+void output_pump(struct output *output, int *fd);
+
+/* Shows an unfinished line or block that was held back. */
+void output_end(struct output *output);
+
+#endif

@@ -1,0 +1,112 @@
+/* python_imports.c - follows the imports of a Python program, breadth first. */
+#include "launch/programs/python_imports.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+enum { MAX_LINE_BYTES = 4096, MAX_FILES = 512 };
+
+struct search {
+    char root[PATH_MAX];    /* where absolute imports begin */
+    char *files[MAX_FILES]; /* real paths, each once */
+    int count, current;
+    bool is_found;
+};
+
+static void add_file(struct search *search, const char *stem, const char *ending)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    if (search->count == MAX_FILES || snprintf(path, PATH_MAX, "%s%s", stem, ending) >= PATH_MAX ||
+        stat(path, &status) != 0 || !S_ISREG(status.st_mode))
+        return;
+    char *real = realpath(path, NULL);
+    bool is_new = real != NULL;
+    for (int i = 0; is_new && i < search->count; i++)
+        is_new = strcmp(search->files[i], real) != 0;
+    if (is_new)
+        search->files[search->count++] = real;
+    else
+        free(real);
+}
+
+static void go_up(char *path)
+{
+    char *slash = strrchr(path, '/');
+    if (slash)
+        *slash = '\0';
+}
+
+/* Adds the files that Python runs for "a.b" below the folder `stem`, which becomes "STEM/a/b". */
+static void descend(struct search *search, char *stem, const char *module)
+{
+    while (*module) {
+        size_t length = strcspn(module, "."), used = strlen(stem);
+        if (used + length + 2 > PATH_MAX)
+            return;
+        snprintf(stem + used, PATH_MAX - used, "/%.*s", (int)length, module);
+        add_file(search, stem, ".py");
+        add_file(search, stem, "/__init__.py");
+        module += length + (module[length] == '.');
+    }
+}
+
+/* member is the name after `from MODULE import`, or "". That name may itself be a module. */
+static void add_module(struct search *search, const char *module, const char *member)
+{
+    static const char name[] = "onward";
+    char stem[PATH_MAX];
+    size_t length = strcspn(module, ".");
+    search->is_found |= length == sizeof name - 1 && strncmp(module, name, length) == 0;
+    snprintf(stem, PATH_MAX, "%s", *module == '.' ? search->files[search->current] : search->root);
+    for (; *module == '.'; module++)
+        go_up(stem);
+    descend(search, stem, module);
+    descend(search, stem, member);
+}
+
+/* Parses statements such as "import onward", "from .tools import train" and "import torch, onward
+ * as o". */
+static void read_statement(struct search *search, char *statement)
+{
+    static const char separators[] = " \t\r\n,()";
+    char *rest = NULL;
+    const char *word = strtok_r(statement, separators, &rest);
+    if (!word || (strcmp(word, "import") != 0 && strcmp(word, "from") != 0))
+        return;
+    const char *from = strcmp(word, "from") == 0 ? strtok_r(NULL, separators, &rest) : NULL;
+    while ((word = strtok_r(NULL, separators, &rest)))
+        add_module(search, from ? from : word, from ? word : "");
+}
+
+static void read_current(struct search *search)
+{
+    char line[MAX_LINE_BYTES], *rest = NULL;
+    FILE *file = fopen(search->files[search->current], "re");
+    if (!file)
+        return;
+    while (!search->is_found && fgets(line, sizeof line, file)) {
+        line[strcspn(line, "#")] = '\0';
+        for (char *each = strtok_r(line, ";", &rest); each; each = strtok_r(NULL, ";", &rest))
+            read_statement(search, each);
+    }
+    fclose(file);
+}
+
+bool python_imports_onward(const char *path, bool is_module)
+{
+    struct search search = {.root = "."};
+    add_file(&search, path, "");
+    if (search.count > 0 && !is_module) {
+        snprintf(search.root, sizeof search.root, "%s", search.files[0]);
+        go_up(search.root);
+    }
+    for (; search.current < search.count && !search.is_found; search.current++)
+        read_current(&search);
+    for (int i = 0; i < search.count; i++)
+        free(search.files[i]);
+    return search.is_found;
+}

@@ -1,0 +1,103 @@
+/* python_use.c - finds the file that Python will run, and prepares its environment. */
+#include "launch/programs/python_use.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/match.h"
+#include "launch/programs/find.h"
+#include "launch/programs/python_imports.h"
+
+enum { MAX_LINE_BYTES = 4096 };
+
+static bool names_python(const char *first_line)
+{
+    return begins_with(first_line, "#!") && strstr(first_line, "python");
+}
+
+enum finding { NO_PYTHON, PYTHON, PYTHON_WITH_ONWARD };
+
+static enum finding look_at(const char *path, bool is_module)
+{
+    char line[MAX_LINE_BYTES];
+    struct stat status;
+    enum finding found = NO_PYTHON;
+    FILE *file = stat(path, &status) == 0 && S_ISREG(status.st_mode) ? fopen(path, "re") : NULL;
+    if (!file)
+        return NO_PYTHON;
+    if (ends_with(path, ".py") || (fgets(line, sizeof line, file) && names_python(line)))
+        found = python_imports_onward(path, is_module) ? PYTHON_WITH_ONWARD : PYTHON;
+    fclose(file);
+    return found;
+}
+
+/* `-m tools.train` runs tools/train.py or tools/train/__main__.py. */
+static enum finding look_at_module(const char *module)
+{
+    static const char *const endings[] = {".py", "/__main__.py"};
+    char path[PATH_MAX];
+    enum finding found = NO_PYTHON;
+    for (int i = 0; i < 2 && found == NO_PYTHON; i++) {
+        int length = snprintf(path, sizeof path, "%s%s", module, endings[i]);
+        if (length >= (int)sizeof path)
+            return NO_PYTHON;
+        for (char *dot = path; (dot = strchr(dot, '.')) && dot < path + strlen(module);)
+            *dot = '/';
+        found = look_at(path, true);
+    }
+    return found;
+}
+
+const char *python_program(char *const *words, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_module = i > 0 && strcmp(words[i - 1], "-m") == 0;
+        enum finding found = is_module ? look_at_module(words[i]) : look_at(words[i], false);
+        if (found != NO_PYTHON)
+            return found == PYTHON_WITH_ONWARD ? words[i] : NULL;
+    }
+    return NULL;
+}
+
+/* Adds this installation's onward module to PYTHONPATH, after the user's entries. Python would not
+ * find the module from a virtual environment, or after the installation was moved. */
+static void add_module(void)
+{
+    char folder[PATH_MAX], module[PATH_MAX + 16], list[2 * PATH_MAX];
+    const char *given = getenv("PYTHONPATH");
+    if (!find_installed(ONWARD_DATADIR "/python", folder, sizeof folder))
+        return;
+    snprintf(module, sizeof module, "%s/onward", folder);
+    int length = snprintf(list, sizeof list, "%s%s%s", given ? given : "",
+                          given && *given ? ":" : "", folder);
+    if (access(module, X_OK) == 0 && length < (int)sizeof list)
+        setenv("PYTHONPATH", list, 1);
+}
+
+/* mpirun reads this list, and gives the variables to the processes on all hosts. mpirun refuses a
+ * variable that is not set. */
+static void hand_on_environment(void)
+{
+    static const char *const names[] = {
+        "PATH",         "PYTHONPATH",      "PYTHONHOME",         "VIRTUAL_ENV",
+        "CONDA_PREFIX", "LD_LIBRARY_PATH", "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME"};
+    char list[256] = "";
+    for (int i = 0; i < (int)(sizeof names / sizeof *names); i++)
+        if (getenv(names[i]))
+            snprintf(list + strlen(list), sizeof list - strlen(list), "%s%s", *list ? ";" : "",
+                     names[i]);
+    setenv("OMPI_MCA_mca_base_env_list", list, 0);
+}
+
+void python_prepare(char *const *words, uint32_t count)
+{
+    if (!python_program(words, count))
+        return;
+    setenv("OMP_NUM_THREADS", "1", 0);
+    add_module();
+    hand_on_environment();
+}
