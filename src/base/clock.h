@@ -17,4 +17,8 @@ static inline int64_t duration_ns(double duration_s)
     return (int64_t)((duration_s < 1e9 ? duration_s : 1e9) * 1e9);
 }
 
+/* Seconds on a clock that never jumps. */
+double clock_now_s(void);
+void sleep_s(double seconds);
+
 #endif

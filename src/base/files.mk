@@ -1,5 +1,5 @@
 # src/base: errors, messages, clocks and processes.
-libbase_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes) $(JANSSON_CFLAGS)
+libbase_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes)
 libbase_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -Wno-pass-failed
 libbase_la_SOURCES = \
 	src/base/background.c \

@@ -2,6 +2,8 @@
 libcli_la_SOURCES += \
 	src/cli/base/help.c \
 	src/cli/base/help.h \
+	src/cli/base/json_output.c \
+	src/cli/base/json_output.h \
 	src/cli/base/nearest.c \
 	src/cli/base/nearest.h \
 	src/cli/base/option_list.c \

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/say.h"
+#include "cli/base/json_output.h"
 
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...)

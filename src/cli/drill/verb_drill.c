@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/say.h"
+#include "cli/base/json_output.h"
 #include "cli/drill/draw.h"
 #include "cli/drill/drill_costs.h"
 #include "cli/drill/drill_options.h"

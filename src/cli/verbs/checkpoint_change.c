@@ -9,6 +9,7 @@
 
 #include "base/process/captured_command.h"
 #include "base/say.h"
+#include "cli/base/json_output.h"
 #include "cli/verbs/checkpoint_verb.h"
 #include "launch/programs/find.h"
 #include "store/checkpoint/checkpoint.h"

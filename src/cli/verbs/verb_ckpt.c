@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/say.h"
+#include "cli/base/json_output.h"
 #include "cli/base/options.h"
 #include "cli/verbs/checkpoint_verb.h"
 #include "cli/verbs/standing.h"

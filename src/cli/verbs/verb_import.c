@@ -7,6 +7,7 @@
 
 #include "apps/train/import/import.h"
 #include "base/say.h"
+#include "cli/base/json_output.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/verbs/verb.h"

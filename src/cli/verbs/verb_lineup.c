@@ -6,6 +6,7 @@
 
 #include "base/say.h"
 #include "base/words.h"
+#include "cli/base/json_output.h"
 #include "cli/base/options.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"

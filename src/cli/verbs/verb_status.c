@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/say.h"
+#include "cli/base/json_output.h"
 #include "cli/base/options.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"

@@ -6,5 +6,5 @@ libhost_la_SOURCES += \
 	src/host/rank/ranks.h
 # onward-rank is started once a rank, so it links no more than it needs.
 onward_rank_CPPFLAGS = $(libhost_la_CPPFLAGS)
-onward_rank_LDADD = libhost.la libbase.la $(JANSSON_LIBS)
+onward_rank_LDADD = libhost.la libbase.la
 onward_rank_SOURCES = src/host/rank/rank_main.c src/store/io/file.c
