@@ -1,4 +1,5 @@
 unit_tests += \
+	tests/unit/base/process/test_child \
 	tests/unit/base/test_beat \
 	tests/unit/base/test_inject \
 	tests/unit/base/test_memory \

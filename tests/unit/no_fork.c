@@ -17,6 +17,7 @@
 #define SEEN __attribute__((visibility("default")))
 
 SEEN pid_t fork(void);
+SEEN pid_t vfork(void);
 
 static bool is_to_fail(void)
 {
@@ -40,4 +41,10 @@ pid_t fork(void)
         return real();
     errno = EAGAIN;
     return -1;
+}
+
+/* A wrapper cannot return from the real vfork. The parent thus learns of no failed exec. */
+pid_t vfork(void)
+{
+    return fork();
 }

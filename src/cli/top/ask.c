@@ -77,7 +77,6 @@ static void run_verb(struct ask *ask, const char *base)
         snprintf(ask->line, sizeof ask->line, "%s: asked task %s, which has not answered yet",
                  ask->kind->verb, ask->task);
     } else {
-        ask->child.pid = 0; /* A failed start leaves a stale pid or -1. */
         snprintf(ask->line, sizeof ask->line, "%.500s", error.text);
     }
 }

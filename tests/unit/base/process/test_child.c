@@ -1,0 +1,193 @@
+/* test_child.c - what a child gets from its plan, and which processes a kill spares. */
+#include <check.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/process/child.h"
+#include "run_suite.h"
+
+static struct child shell(struct child_plan plan, const char *script)
+{
+    struct child child;
+    struct error error;
+    char *const arguments[] = {(char *)"sh", (char *)"-c", (char *)script, NULL};
+    plan.arguments = arguments;
+    ck_assert_msg(child_launch(&child, &plan, &error) == ONWARD_OK, "%s", script);
+    return child;
+}
+
+static const struct child_plan piped = {
+    .input = CHILD_PIPE, .output = CHILD_PIPE, .error_output = CHILD_TO_OUTPUT};
+
+/* Returns the next line, without its end. */
+static const char *line_of(int fd)
+{
+    static char text[256];
+    size_t size = 0;
+    struct pollfd source = {fd, POLLIN, 0};
+    while (size < sizeof text - 1 && poll(&source, 1, 10000) == 1 &&
+           read(fd, text + size, 1) == 1 && text[size] != '\n')
+        size++;
+    text[size] = '\0';
+    return text;
+}
+
+static int status_of(pid_t pid)
+{
+    int status;
+    ck_assert_int_eq(waitpid(pid, &status, 0), pid);
+    return status;
+}
+
+START_TEST(streams_directory_and_environment)
+{
+    char *const environment[] = {(char *)"WORD=given", NULL};
+    struct child_plan plan = piped;
+    plan.directory = "/proc";
+    plan.environment = environment;
+    struct child child = shell(plan, "read x; echo $x $WORD $PWD >&2; read x || exit 3");
+    ck_assert_int_eq(child.error_output, -1);
+    ck_assert(fcntl(child.input, F_GETFL) & fcntl(child.output, F_GETFL) & O_NONBLOCK);
+    ck_assert(fcntl(child.input, F_GETFD) & fcntl(child.output, F_GETFD) & FD_CLOEXEC);
+    ck_assert_int_eq(write(child.input, "sent\n", 5), 5);
+    ck_assert_str_eq(line_of(child.output), "sent given /proc");
+    child_close(&child);
+    ck_assert_int_eq(WEXITSTATUS(status_of(child.pid)), 3);
+}
+END_TEST
+
+START_TEST(swapped_standard_descriptors)
+{
+    int ends[2], saved = dup(STDOUT_FILENO);
+    ck_assert_int_eq(pipe(ends), 0);
+    dup2(ends[1], STDOUT_FILENO);
+    const struct child_plan plan = {
+        .input = CHILD_NULL, .output = CHILD_NULL, .error_output = STDOUT_FILENO};
+    shell(plan, "echo dropped; echo kept >&2");
+    dup2(saved, STDOUT_FILENO);
+    ck_assert_str_eq(line_of(ends[0]), "kept");
+}
+END_TEST
+
+START_TEST(groups_and_sessions)
+{
+    struct child_plan session = piped, same = piped;
+    session.own_session = same.same_group = true;
+    pid_t pid = shell(piped, "read x").pid;
+    ck_assert(getpgid(pid) == pid && getsid(pid) == getsid(0));
+    pid = shell(session, "read x").pid;
+    ck_assert_int_eq(getsid(pid), pid);
+    ck_assert_int_eq(getpgid(shell(same, "read x").pid), getpgid(0));
+}
+END_TEST
+
+START_TEST(ignored_and_blocked_signals)
+{
+    struct child_plan plan = piped;
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, SIGUSR1);
+    sigprocmask(SIG_BLOCK, &set, NULL);
+    signal(SIGUSR1, SIG_IGN);
+    signal(SIGPIPE, SIG_IGN);
+    const char *script = "kill -USR1 $$; kill -PIPE $$";
+    ck_assert_int_eq(WTERMSIG(status_of(shell(plan, script).pid)), SIGUSR1);
+    plan.keeps_ignored_signals = true;
+    ck_assert_int_eq(WTERMSIG(status_of(shell(plan, script).pid)), SIGPIPE);
+}
+END_TEST
+
+START_TEST(failed_starts)
+{
+    char *const missing[] = {(char *)"no-such-program", NULL}, *const there[] = {(char *)"sh",
+                                                                                 NULL};
+    struct child child;
+    struct error error;
+    struct child_plan plan = piped;
+    plan.arguments = missing;
+    ck_assert_int_eq(child_launch(&child, &plan, &error), ONWARD_ERR_NOT_FOUND);
+    ck_assert_int_eq(error.errno_value, ENOENT);
+    ck_assert(child.pid == 0 && child.input == -1 && child.output == -1);
+    plan.arguments = there;
+    plan.directory = "/no/such/place";
+    ck_assert_int_eq(child_launch(&child, &plan, &error), ONWARD_ERR_NOT_FOUND);
+    ck_assert_ptr_nonnull(strstr(error.text, "sh cannot be started in /no/such/place"));
+    ck_assert_int_eq(waitpid(-1, NULL, WNOHANG), -1);
+}
+END_TEST
+
+START_TEST(ends_with_its_parent)
+{
+    int ends[2], status;
+    struct error error;
+    pid_t pids[2];
+    ck_assert_int_eq(child_adopt_orphans(&error), ONWARD_OK);
+    ck_assert_int_eq(pipe(ends), 0);
+    pid_t parent = fork();
+    for (int i = 0; parent == 0 && i < 2; i++) {
+        struct child_plan plan = piped;
+        plan.outlives_parent = i == 1;
+        pids[i] = shell(plan, "exec sleep 60").pid;
+    }
+    if (parent == 0)
+        _exit(write(ends[1], pids, sizeof pids) != sizeof pids);
+    ck_assert_int_eq(status_of(parent), 0);
+    ck_assert_int_eq(read(ends[0], pids, sizeof pids), sizeof pids);
+    ck_assert_int_eq(WTERMSIG(status_of(pids[0])), SIGKILL);
+    ck_assert_int_eq(child_reap_any(&status), 0);
+    kill(pids[1], SIGTERM);
+    ck_assert_int_eq(WTERMSIG(status_of(pids[1])), SIGTERM);
+}
+END_TEST
+
+static bool is_listed(void *context, pid_t child)
+{
+    const pid_t *pids = context;
+    return child == pids[0] || child == pids[1] || child == pids[2];
+}
+
+START_TEST(kill_spares_trees_and_statuses)
+{
+    const char *tree = "setsid sleep 60 & echo $!; wait";
+    struct error error;
+    siginfo_t info;
+    int status;
+    ck_assert_int_eq(child_adopt_orphans(&error), ONWARD_OK);
+    struct child spared = shell(piped, tree), doomed = shell(piped, tree);
+    pid_t ended = shell(piped, "exit 7").pid;
+    pid_t below_spared = (pid_t)strtol(line_of(spared.output), NULL, 10);
+    pid_t below_doomed = (pid_t)strtol(line_of(doomed.output), NULL, 10);
+    pid_t listed[] = {spared.pid, ended, below_doomed}; /* The last is no direct child. */
+    ck_assert_int_eq(waitid(P_PID, (id_t)ended, &info, WEXITED | WNOWAIT), 0);
+    ck_assert(child_kill_below(is_listed, listed, 10));
+    ck_assert_int_eq(kill(doomed.pid, 0), -1);
+    ck_assert(kill(spared.pid, 0) == 0 && kill(below_spared, 0) == 0);
+    ck_assert_int_eq(child_reap_any(&status), ended);
+    ck_assert_int_eq(WEXITSTATUS(status), 7);
+    ck_assert(child_kill_all(&spared, 10));
+    ck_assert(spared.ended);
+    ck_assert(kill(below_spared, 0) == -1 && kill(below_doomed, 0) == -1);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("child");
+    TCase *tests = tcase_create("plans");
+    tcase_set_timeout(tests, 30);
+    tcase_add_test(tests, streams_directory_and_environment);
+    tcase_add_test(tests, swapped_standard_descriptors);
+    tcase_add_test(tests, groups_and_sessions);
+    tcase_add_test(tests, ignored_and_blocked_signals);
+    tcase_add_test(tests, failed_starts);
+    tcase_add_test(tests, ends_with_its_parent);
+    tcase_add_test(tests, kill_spares_trees_and_statuses);
+    suite_add_tcase(suite, tests);
+    return run_suite(suite);
+}
