@@ -44,14 +44,14 @@ static void keep_last_line(char *text, char *line, size_t line_bytes)
     line[size] = '\0';
 }
 
-int quick_run(char *const *command, double limit_s, struct quick_result *result,
-              struct error *error)
+int captured_run(char *const *command, double limit_s, struct captured_result *result,
+                 struct error *error)
 {
     char errors[8192] = "";
     struct capture output = {result->output, 0, sizeof result->output};
     struct capture error_output = {errors, 0, sizeof errors};
     struct child child;
-    *result = (struct quick_result){.exit_status = -1};
+    *result = (struct captured_result){.exit_status = -1};
     int code = child_adopt_orphans(error);
     if (code == ONWARD_OK)
         code = child_start(&child, command, error);
@@ -76,10 +76,11 @@ int quick_run(char *const *command, double limit_s, struct quick_result *result,
     return ONWARD_OK;
 }
 
-int quick_run_own(char *const *command, double limit_s, const char *fallback, struct error *error)
+int captured_run_own(char *const *command, double limit_s, const char *fallback,
+                     struct error *error)
 {
-    static struct quick_result result;
-    int code = quick_run(command, limit_s, &result, error);
+    static struct captured_result result;
+    int code = captured_run(command, limit_s, &result, error);
     if (code != ONWARD_OK || result.exit_status == 0)
         return code;
     const char *colon = strstr(result.error_line, ": ");

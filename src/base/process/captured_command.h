@@ -1,13 +1,13 @@
 /* captured_command.h - runs a program and captures its output, with limits on time and size. */
-#ifndef LAUNCH_QUICK_H
-#define LAUNCH_QUICK_H
+#ifndef BASE_PROCESS_CAPTURED_COMMAND_H
+#define BASE_PROCESS_CAPTURED_COMMAND_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "base/error.h"
 
-struct quick_result {
+struct captured_result {
     bool timed_out;
     int exit_status;      /* -1 if the program was killed or timed out */
     char output[8192];    /* the beginning of standard output, NUL-terminated */
@@ -16,11 +16,12 @@ struct quick_result {
 
 /* Runs command for at most limit_s, and then calls child_kill_all. Returns an error only if the
  * command cannot be started. */
-int quick_run(char *const *command, double limit_s, struct quick_result *result,
-              struct error *error);
+int captured_run(char *const *command, double limit_s, struct captured_result *result,
+                 struct error *error);
 
 /* Runs one of onward's own programs, and turns its failure into an error. The error's text is the
  * program's last message, or `fallback` if there is none. */
-int quick_run_own(char *const *command, double limit_s, const char *fallback, struct error *error);
+int captured_run_own(char *const *command, double limit_s, const char *fallback,
+                     struct error *error);
 
 #endif

@@ -141,7 +141,7 @@ static void check_locks(const struct trip *trip, uint32_t usable)
 }
 
 /* Runs onward-probe on the usable hosts, and returns the seconds it took. */
-static double start_probe(struct trip *trip, struct quick_result *result, struct error *error)
+static double start_probe(struct trip *trip, struct captured_result *result, struct error *error)
 {
     double begin_s = clock_now_s();
     trip->program[0] = trip->doctor->probe;
@@ -155,7 +155,7 @@ static double start_probe(struct trip *trip, struct quick_result *result, struct
 
 static bool check_start(struct trip *trip, uint32_t usable)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     struct error error = {.text = ""};
     char detail[160];
     double seconds = start_probe(trip, &result, &error);

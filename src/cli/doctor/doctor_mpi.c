@@ -16,9 +16,9 @@ static const double version_limit_s = 4;
 /* The first line that a program prints about its version. */
 static bool version_of(const char *program, char *line, size_t line_bytes)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {(char *)program, (char *)"--version", NULL};
-    if (quick_run(command, version_limit_s, &result, NULL) != ONWARD_OK ||
+    if (captured_run(command, version_limit_s, &result, NULL) != ONWARD_OK ||
         result.exit_status != 0 || !result.output[0])
         return false;
     const char *first = result.output + strspn(result.output, "\n");
@@ -50,7 +50,7 @@ bool doctor_check_mpirun(struct doctor *doctor)
 
 /* Runs onward-probe on this machine. A NULL mode selects the trial of recovery. */
 static void run_here(const struct doctor *doctor, const char *mode, uint32_t ranks,
-                     struct quick_result *result, struct error *error)
+                     struct captured_result *result, struct error *error)
 {
     struct command_settings settings = {
         .mpirun = doctor->mpirun, .dialect = doctor->dialect, .is_root = geteuid() == 0};
@@ -59,7 +59,7 @@ static void run_here(const struct doctor *doctor, const char *mode, uint32_t ran
 
 bool doctor_check_recovery(struct doctor *doctor)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     struct error error = {.text = ""};
     char detail[160];
     result.output[0] = '\0';
@@ -88,7 +88,7 @@ bool doctor_check_recovery(struct doctor *doctor)
 
 bool doctor_check_spawn(struct doctor *doctor)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     struct error error = {.text = ""};
     char detail[160];
     run_here(doctor, "spawn", SPAWN_RANKS, &result, &error);

@@ -171,7 +171,7 @@ static int export_model(const struct ckpt_input *input, const char *run, const c
         code = find_own("onward-predict", "ONWARD_PREDICT", program, sizeof program, error);
     char *command[] = {program, (char *)"--onnx", (char *)place, model, NULL};
     if (code == ONWARD_OK)
-        code = quick_run_own(command, export_limit_s, "the model could not be exported", error);
+        code = captured_run_own(command, export_limit_s, "the model could not be exported", error);
     return code;
 }
 

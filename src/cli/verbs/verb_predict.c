@@ -145,7 +145,7 @@ static int prepare_rows(void *context, const char *run, struct error *error)
     if (code != ONWARD_OK)
         return code;
     char **command = make_command(context, "--prepare", rows, NULL, &count);
-    code = quick_run_own(command, prepare_limit_s, "the rows could not be prepared", error);
+    code = captured_run_own(command, prepare_limit_s, "the rows could not be prepared", error);
     free(command);
     return code;
 }

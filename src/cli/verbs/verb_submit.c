@@ -242,7 +242,7 @@ static const char *find_id(const struct batch_script *form, char *answer)
 
 static int hand_over(const struct batch_script *form, const char *path, const char *task)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     struct error error;
     char *command[MAX_SUBMIT_WORDS + 2];
     int count = 0;
@@ -250,7 +250,7 @@ static int hand_over(const struct batch_script *form, const char *path, const ch
         command[count] = (char *)form->submit[count];
     command[count++] = (char *)path;
     command[count] = NULL;
-    if (quick_run(command, submit_limit_s, &result, &error) != ONWARD_OK)
+    if (captured_run(command, submit_limit_s, &result, &error) != ONWARD_OK)
         return say_error(&error);
     if (result.exit_status != 0) {
         say("%s: %s", form->program,

@@ -68,7 +68,7 @@ static void set_thread_defaults(void)
 int train_check(const char *config, const char *run_directory)
 {
     char train[PATH_MAX];
-    static struct quick_result result;
+    static struct captured_result result;
     struct error error;
     set_thread_defaults();
     if (find_own("onward-train", "ONWARD_TRAIN", train, sizeof train, &error) != ONWARD_OK)
@@ -79,7 +79,7 @@ int train_check(const char *config, const char *run_directory)
                              run_directory ? (char *)"--goes-on" : NULL,
                              (char *)run_directory,
                              NULL};
-    if (quick_run(command, check_limit_s, &result, &error) != ONWARD_OK)
+    if (captured_run(command, check_limit_s, &result, &error) != ONWARD_OK)
         return say_error(&error);
     if (result.timed_out) {
         say("%s: the check of the config did not end in %.0f s", config, check_limit_s);

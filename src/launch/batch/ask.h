@@ -10,7 +10,7 @@ enum { ASK_NOT_EXECUTED = 127 };
 
 /* Runs command for at most limit_s. Returns false if it gives no answer, with the reason in
  * result->error_line. */
-bool batch_ask(char *const *command, double limit_s, struct quick_result *result);
+bool batch_ask(char *const *command, double limit_s, struct captured_result *result);
 
 /* Returns an environment variable, or NULL if it is unset or empty. */
 const char *batch_variable(const char *name);

@@ -326,10 +326,10 @@ void command_keepalive_prefix(const char *mpirun, char *prefix, size_t prefix_by
     static const char script[] =
         "info=${0%/*}/prte_info; [ -x \"$info\" ] || info=prte_info\n"
         "\"$info\" -a 2>/dev/null | grep -o '\"[a-z_]*_keepalive_time\"' | head -n 1";
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script, (char *)mpirun, NULL};
     prefix[0] = '\0';
-    if (quick_run(command, info_limit_s, &result, NULL) != ONWARD_OK || result.output[0] != '"')
+    if (captured_run(command, info_limit_s, &result, NULL) != ONWARD_OK || result.output[0] != '"')
         return;
     char *end = strstr(result.output, "_keepalive_time");
     if (!end)

@@ -52,9 +52,9 @@ static long major_version(const char *output, const char *label)
 
 const struct dialect *dialect_ask(const char *path)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {(char *)path, (char *)"--version", NULL};
-    if (quick_run(command, version_limit_s, &result, NULL) != ONWARD_OK)
+    if (captured_run(command, version_limit_s, &result, NULL) != ONWARD_OK)
         return &dialect_prrte;
     long major = major_version(result.output, "(Open MPI) ");
     if (major >= 6)

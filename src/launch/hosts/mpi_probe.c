@@ -27,11 +27,11 @@ bool mpi_probe_says(const char *output, const char *name, char *detail, size_t d
     return false;
 }
 
-void mpi_probe_run(char *const *command, double limit_s, struct quick_result *result,
+void mpi_probe_run(char *const *command, double limit_s, struct captured_result *result,
                    struct error *error)
 {
     result->output[0] = '\0';
-    if (quick_run(command, limit_s, result, error) != ONWARD_OK || result->output[0])
+    if (captured_run(command, limit_s, result, error) != ONWARD_OK || result->output[0])
         return;
     if (result->timed_out)
         error_set(error, ONWARD_ERR_TIMEOUT, "the probe did not end in %g s", limit_s);
@@ -40,7 +40,7 @@ void mpi_probe_run(char *const *command, double limit_s, struct quick_result *re
 }
 
 void mpi_probe_here(const struct command_settings *settings, const char *mode, uint32_t ranks,
-                    struct quick_result *result, struct error *error)
+                    struct captured_result *result, struct error *error)
 {
     char path[PATH_MAX], **command = NULL;
     const char *program[] = {path, mode};
@@ -60,7 +60,7 @@ void mpi_probe_here(const struct command_settings *settings, const char *mode, u
 
 bool mpi_probe_allows_spawns(const struct command_settings *settings)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     struct error error;
     char detail[160];
     if (!command_recovers_in_place(settings) || !settings->dialect->may_fail_to_spawn)

@@ -7,12 +7,12 @@
 
 /* Runs a command that ends in the probe, for at most limit_s. The output is "" when the probe could
  * not be started or said nothing; the error then says why. */
-void mpi_probe_run(char *const *command, double limit_s, struct quick_result *result,
+void mpi_probe_run(char *const *command, double limit_s, struct captured_result *result,
                    struct error *error);
 /* Runs the probe on this machine only, with the mpirun of settings. A NULL mode tests the loss of a
  * process. */
 void mpi_probe_here(const struct command_settings *settings, const char *mode, uint32_t ranks,
-                    struct quick_result *result, struct error *error);
+                    struct captured_result *result, struct error *error);
 /* Whether the probe's output has "NAME yes DETAIL". Otherwise the detail says why not. */
 bool mpi_probe_says(const char *output, const char *name, char *detail, size_t detail_bytes);
 

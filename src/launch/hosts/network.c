@@ -36,9 +36,10 @@ static bool has_uct(const char *mpirun)
 {
     static const char script[] = "info=${0%/*}/ompi_info; [ -x \"$info\" ] || info=ompi_info\n"
                                  "\"$info\" --parsable | grep -q '^mca:btl:uct:'";
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script, (char *)mpirun, NULL};
-    return quick_run(command, INFO_LIMIT_S, &result, NULL) == ONWARD_OK && result.exit_status == 0;
+    return captured_run(command, INFO_LIMIT_S, &result, NULL) == ONWARD_OK &&
+           result.exit_status == 0;
 }
 
 /* Whether recovery in place uses one of these devices. The Open MPI of this mpirun needs the

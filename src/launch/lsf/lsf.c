@@ -62,7 +62,7 @@ static double read_left_s(const char *text)
 
 static double end_time_s(void)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {(char *)"bjobs",     (char *)"-noheader", (char *)"-o",
                              (char *)"time_left", (char *)name_job(),  NULL};
     double left_s = batch_ask(command, query_limit_s, &result) ? read_left_s(result.output) : 0;
@@ -92,7 +92,7 @@ static int list_hosts(bool by_cpus, struct hosts *hosts, struct error *error)
 
 static void requeue(void)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     const char *job = name_job();
     char *const command[] = {(char *)"brequeue", (char *)job, NULL};
     signal(SIGTERM, SIG_IGN); /* brequeue ends the job, and this process with it */

@@ -50,7 +50,7 @@ static uint32_t count_cpus(const char *parts, const char *host)
  * wraps. */
 static void take_cpus(struct hosts *hosts)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     static const char script[] = "qstat -f \"$0\" | sed -n ':a; /^    exec_host = /{N; s/\\n\\t//; "
                                  "ta; s/\\n.*//; s/.* = //; p}'";
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script,
@@ -98,7 +98,7 @@ static double read_start_s(const char *text)
 /* The output of qstat is filtered, because it includes all the job's variables and may be long. */
 static double end_time_s(void)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     static const char script[] =
         "qstat -f \"$0\" | grep -E '^ *(stime|Resource_List\\.walltime) = '";
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script,
@@ -115,7 +115,7 @@ static double end_time_s(void)
 
 static void requeue(void)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     const char *job = batch_variable("PBS_JOBID"), *script = batch_variable("ONWARD_JOB_SCRIPT");
     char *const command[] = {(char *)"qsub", (char *)script, NULL};
     if (!script || strchr(job, '[')) {

@@ -37,9 +37,9 @@ static const char *linker_of(const unsigned char *bytes, size_t size)
 
 static bool is_among_libraries(const char *linker, const char *path)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {(char *)linker, (char *)"--list", (char *)path, NULL};
-    return quick_run(command, list_limit_s, &result, NULL) == ONWARD_OK &&
+    return captured_run(command, list_limit_s, &result, NULL) == ONWARD_OK &&
            strstr(result.output, library) != NULL;
 }
 

@@ -42,12 +42,12 @@ static char **plain_environment(void)
     return plain;
 }
 
-bool slurm_ask(char *const *command, double limit_s, struct quick_result *result)
+bool slurm_ask(char *const *command, double limit_s, struct captured_result *result)
 {
     char **own = environ, **plain = plain_environment();
     if (!plain) {
-        *result =
-            (struct quick_result){.exit_status = ASK_NOT_EXECUTED, .error_line = "out of memory"};
+        *result = (struct captured_result){.exit_status = ASK_NOT_EXECUTED,
+                                           .error_line = "out of memory"};
         return false;
     }
     environ = plain;
@@ -59,7 +59,7 @@ bool slurm_ask(char *const *command, double limit_s, struct quick_result *result
 
 /* ask_field returns one squeue field of this job, or "" if squeue prints nothing. It returns NULL
  * if the query fails, with the reason in result.error_line. */
-static struct quick_result result;
+static struct captured_result result;
 static const char *ask_field(const char *format)
 {
     char *const command[] = {(char *)"squeue",

@@ -10,7 +10,7 @@
 /* Runs squeue, sinfo or scontrol for at most limit_s. The user's SQUEUE_* and SINFO_* variables are
  * ignored, because some hide jobs and nodes. Times are printed in seconds since 1970. Returns false
  * if there is no answer, with the reason in result->error_line. */
-bool slurm_ask(char *const *command, double limit_s, struct quick_result *result);
+bool slurm_ask(char *const *command, double limit_s, struct captured_result *result);
 
 /* Returns the job's Slurm state, such as RUNNING, or "over" if Slurm has forgotten the job. Returns
  * NULL if the state is unknown. The text is valid until the next call. */

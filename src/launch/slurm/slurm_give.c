@@ -1,5 +1,5 @@
 /* slurm_give.c - shrinks the job by one host. A separate onward-host process asks Slurm, because
- * quick_run in the launcher would kill the running mpirun. */
+ * captured_run in the launcher would kill the running mpirun. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -27,7 +27,7 @@ static int shrink(const char *left, struct error *error)
     static const char script[] = "d=$(mktemp -d) && cd \"$d\" || exit 1\n"
                                  "scontrol update JobId=\"$1\" NodeList=\"$2\"; code=$?\n"
                                  "cd / && rm -rf \"$d\"; exit $code";
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {
         (char *)"sh", (char *)"-c", (char *)script, (char *)"sh", (char *)slurm_job_name(),
         (char *)left, NULL};

@@ -205,7 +205,7 @@ static void compare(const char *output, const struct hosts *hosts, bool *drains)
 }
 
 /* Runs a query, and sets the pause before the next one. A slow answer makes the pause longer. */
-static bool ask(char *const *command, struct quick_result *result, double *pause_s)
+static bool ask(char *const *command, struct captured_result *result, double *pause_s)
 {
     double begin_s = clock_now_s();
     bool answered = slurm_ask(command, query_limit_s, result);
@@ -232,7 +232,7 @@ static char *list_nodes(struct hosts *hosts)
 
 int slurm_watch(void)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     struct hosts hosts = {.list = NULL};
     char *list = slurm_is_inside() ? list_nodes(&hosts) : NULL;
     if (!list)
@@ -276,7 +276,7 @@ static bool has_lost_script(char *line)
 
 int slurm_deputize(void)
 {
-    static struct quick_result result;
+    static struct captured_result result;
     char *const command[] = {
         (char *)"squeue", (char *)"-h",       (char *)"-j", (char *)slurm_job_name(),
         (char *)"-o",     (char *)"%T %B %N", NULL};
