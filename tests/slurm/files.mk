@@ -11,6 +11,7 @@ slurm_tests = \
 	tests/slurm/join.slurm \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/stops.slurm \
+	tests/slurm/streams.slurm \
 	tests/slurm/submit.slurm \
 	tests/slurm/templates.slurm \
 	tests/slurm/time_limit.slurm

@@ -2,30 +2,37 @@
  *
  * pbs_tmrsh starts the task there, so that PBS knows it and ends it with the job, and no ssh is
  * needed. But PBS puts the task's output into that of the job, and starts it with the variables
- * that the job was submitted with. So the PBS task runs onward-host, which connects back, receives
- * the job script's variables, and sends the command's output. */
+ * that the job was submitted with. So the PBS task runs onward-host, which connects back once for
+ * each standard stream. It receives the job script's variables, and then becomes the command. */
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process/child.h"
 #include "base/say.h"
 #include "launch/pbs/pbs.h"
 
 extern char **environ;
 
-enum { TOKEN_BYTES = 33, MAX_WORDS = 1024, NOT_EXECUTED = 127, TURN_MS = 100 };
+enum { TOKEN_BYTES = 33, MAX_WORDS = 1024, NOT_EXECUTED = 127, TURN_MS = 100, STREAMS = 3 };
+
+/* One standard stream on its way between this process and the PBS task. */
+struct flow {
+    int socket; /* -1 until the PBS task has connected */
+    bool is_over;
+    char bytes[PIPE_BUF]; /* A writable pipe takes this much without blocking. */
+    size_t begin, end;
+};
 
 static const int call_limit_s = 15; /* Limits the waits for a connection and for the token. */
 
@@ -57,21 +64,24 @@ static int listen_somewhere(char *port, size_t port_bytes)
     return fd;
 }
 
-/* The child process executes: pbs_tmrsh HOST onward-host answer SELF PORT TOKEN COMMAND... */
-static void become_caller(int argc, char **argv, const char *port, const char *token, pid_t parent)
+/* Starts: pbs_tmrsh HOST onward-host answer SELF PORT TOKEN COMMAND...
+ * Standard input and output are for the command alone. */
+static int start_caller(struct child *caller, int argc, char **argv, char *port, char *token,
+                        struct error *error)
 {
-    char program[PATH_MAX], self[256];
-    const char *words[MAX_WORDS + 8] = {"pbs_tmrsh", argv[0], program, "answer", self, port, token};
-    ssize_t length = readlink("/proc/self/exe", program, sizeof program - 1);
-    for (int i = 1; i < argc; i++)
-        words[6 + i] = argv[i];
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (length <= 0 || gethostname(self, sizeof self) != 0 || getppid() != parent)
-        _exit(NOT_EXECUTED);
-    program[length] = '\0';
-    execvp(words[0], (char *const *)words);
-    dprintf(STDERR_FILENO, "pbs_tmrsh: %m\n");
-    _exit(NOT_EXECUTED);
+    char program[PATH_MAX] = "", self[256];
+    char *words[MAX_WORDS + 8] = {"pbs_tmrsh", argv[0], program, "answer", self, port, token};
+    const struct child_plan plan = {.arguments = words,
+                                    .input = CHILD_NULL,
+                                    .output = STDERR_FILENO,
+                                    .error_output = CHILD_INHERIT,
+                                    .same_group = true,
+                                    .keeps_ignored_signals = true};
+    memcpy(words + 7, argv + 1, (size_t)(argc - 1) * sizeof *argv);
+    if (readlink("/proc/self/exe", program, sizeof program - 1) <= 0 ||
+        gethostname(self, sizeof self) != 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "the name of this program or host");
+    return child_launch(caller, &plan, error);
 }
 
 /* Each variable is sent with its NUL. PBS_* variables are skipped, because they differ between PBS
@@ -87,57 +97,94 @@ static bool send_variables(int fd)
     return sent && shutdown(fd, SHUT_WR) == 0;
 }
 
-/* Returns the connection to the PBS task, or -1 if there is none. A client without the token is
- * disconnected. */
-static int accept_task(int listener, const char *token)
+static void send_at_once(int fd)
 {
-    char line[TOKEN_BYTES];
+    int yes = 1;
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+}
+
+/* Takes a connection that begins with the token and the number of a stream, and disconnects any
+ * other client. The variables go out on the connection for standard error. */
+static void accept_stream(int listener, const char *token, struct flow *flows)
+{
+    unsigned char hello[TOKEN_BYTES + 1];
     struct timeval limit = {.tv_sec = call_limit_s};
     int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0)
-        return -1;
+        return;
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-    if (recv(fd, line, sizeof line, MSG_WAITALL) == sizeof line &&
-        !memcmp(line, token, sizeof line) && send_variables(fd))
-        return fd;
-    close(fd);
-    return -1;
+    send_at_once(fd);
+    bool has_token = recv(fd, hello, sizeof hello, MSG_WAITALL) == sizeof hello &&
+                     !memcmp(hello, token, TOKEN_BYTES);
+    int stream = has_token ? hello[TOKEN_BYTES] : STREAMS;
+    if (stream < STREAMS && flows[stream].socket < 0 &&
+        (stream != STDERR_FILENO || send_variables(fd)))
+        flows[stream].socket = fd;
+    else
+        close(fd);
 }
 
-/* Copies pending output. Returns false once no more will come. */
-static bool copy_output(int fd)
+/* Returns what the flow waits for: room for its bytes if it has any, and otherwise new bytes. */
+static struct pollfd awaited(const struct flow *flow, int stream)
 {
-    char bytes[4096];
-    ssize_t got = recv(fd, bytes, sizeof bytes, MSG_DONTWAIT);
-    for (ssize_t done = 0, put; done < got; done += put)
-        if ((put = write(STDOUT_FILENO, bytes + done, (size_t)(got - done))) <= 0)
-            return false;
-    return got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR));
+    bool has_bytes = flow->begin < flow->end;
+    int fd = has_bytes == (stream == STDIN_FILENO) ? flow->socket : stream;
+    return (struct pollfd){flow->socket < 0 || flow->is_over ? -1 : fd,
+                           has_bytes ? POLLOUT : POLLIN, 0};
 }
 
-/* Relays output until the PBS task has ended and all output has arrived. The task's connection may
- * show up one turn after its exit. */
-static int relay(int listener, const char *token, pid_t caller)
+static void move(struct flow *flow, int fd)
 {
-    int status = 0, fd = -1;
-    for (bool ended = false, is_open = true;;) {
-        struct pollfd source = {fd < 0 ? listener : is_open ? fd : -1, POLLIN, 0};
-        int ready = poll(&source, 1, TURN_MS);
-        if (ready > 0 && fd < 0)
-            fd = accept_task(listener, token);
-        else if (ready > 0)
-            is_open = copy_output(fd);
-        else if (ended && (fd < 0 || !is_open))
-            break;
-        ended = ended || waitpid(caller, &status, WNOHANG) == caller;
+    bool has_bytes = flow->begin < flow->end;
+    const char *rest = flow->bytes + flow->begin;
+    size_t size = flow->end - flow->begin;
+    ssize_t moved = !has_bytes           ? read(fd, flow->bytes, sizeof flow->bytes)
+                    : fd == flow->socket ? send(fd, rest, size, MSG_DONTWAIT | MSG_NOSIGNAL)
+                                         : write(fd, rest, size);
+    if (moved > 0 && has_bytes) {
+        flow->begin += (size_t)moved;
+    } else if (moved > 0) {
+        flow->begin = 0;
+        flow->end = (size_t)moved;
+    } else if (moved == 0 || (errno != EAGAIN && errno != EINTR)) {
+        flow->is_over = true;
+        shutdown(flow->socket, SHUT_RDWR); /* For standard input, the command now reads its end. */
     }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+/* Relays the streams until the PBS task has ended and all output has arrived. The task's
+ * connections may show up one turn after its exit. */
+static int relay(int listener, const char *token, struct child *caller)
+{
+    struct flow flows[STREAMS] = {{.socket = -1}, {.socket = -1}, {.socket = -1}};
+    for (;;) {
+        struct pollfd fds[STREAMS + 1] = {[STREAMS] = {-1, POLLIN, 0}};
+        for (int i = 0; i < STREAMS; i++) {
+            fds[i] = awaited(&flows[i], i);
+            if (flows[i].socket < 0)
+                fds[STREAMS].fd = listener;
+        }
+        bool is_all_out = caller->ended && fds[STDOUT_FILENO].fd < 0 && fds[STDERR_FILENO].fd < 0;
+        if (is_all_out)
+            fds[STDIN_FILENO].fd = -1;
+        if (poll(fds, STREAMS + 1, TURN_MS) <= 0 && is_all_out)
+            break;
+        for (int i = 0; i < STREAMS; i++)
+            if (fds[i].revents)
+                move(&flows[i], fds[i].fd);
+        if (fds[STREAMS].revents)
+            accept_stream(listener, token, flows);
+        child_reap(caller);
+    }
+    return WIFEXITED(caller->status) ? WEXITSTATUS(caller->status) : 128 + WTERMSIG(caller->status);
 }
 
 int pbs_reach(int argc, char **argv)
 {
     char token[TOKEN_BYTES], port[8];
+    struct child caller;
+    struct error error;
     if (argc < 2 || argc > MAX_WORDS || !getenv("PBS_NODEFILE")) {
         say("onward-host reach: expected HOST COMMAND, in a job of PBS (PBS_NODEFILE)");
         return EXIT_USAGE;
@@ -147,13 +194,10 @@ int pbs_reach(int argc, char **argv)
         say("onward-host reach: no socket for the output: %m");
         return 1;
     }
-    pid_t parent = getpid(), caller = fork();
-    if (caller == 0)
-        become_caller(argc, argv, port, token, parent);
-    if (caller > 0)
-        return relay(listener, token, caller);
-    say("onward-host reach: no process: %m");
-    return 1;
+    if (start_caller(&caller, argc, argv, port, token, &error) == ONWARD_OK)
+        return relay(listener, token, &caller);
+    say("onward-host reach: %s", error.text);
+    return error.code == ONWARD_ERR_NOT_FOUND ? NOT_EXECUTED : 1;
 }
 
 static int call(const char *host, const char *port)
@@ -212,16 +256,19 @@ int pbs_answer(int argc, char **argv)
         return EXIT_USAGE;
     }
     alarm((unsigned)call_limit_s);
-    int fd = call(argv[0], argv[1]), nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    char *command = join_words(argc - 3, argv + 3);
-    if (fd < 0 || nothing < 0 || !command || send(fd, argv[2], TOKEN_BYTES, 0) != TOKEN_BYTES)
-        return 1;
-    take_variables(fd);
+    char *command = join_words(argc - 3, argv + 3), hello[TOKEN_BYTES + 1];
+    memcpy(hello, argv[2], TOKEN_BYTES);
+    for (int stream = 0; stream < STREAMS; stream++) {
+        int fd = command ? call(argv[0], argv[1]) : -1;
+        hello[TOKEN_BYTES] = (char)stream;
+        if (fd < 0 || send(fd, hello, sizeof hello, 0) != sizeof hello || dup2(fd, stream) < 0)
+            return 1;
+        send_at_once(stream);
+        if (fd != stream)
+            close(fd);
+    }
+    take_variables(STDERR_FILENO);
     alarm(0);
-    dup2(nothing, STDIN_FILENO);
-    dup2(fd, STDOUT_FILENO);
-    dup2(fd, STDERR_FILENO);
-    close(fd);
     execl("/bin/sh", "sh", "-c", command, (char *)NULL);
     say("sh: %m");
     return NOT_EXECUTED;

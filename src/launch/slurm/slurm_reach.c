@@ -1,6 +1,8 @@
 /* slurm_reach.c - onward-host reach: a job step on one host, as ssh would run a command there.
  *
- * The task's programs run below mpirun's daemon. The daemon's step therefore gets all the job's
+ * srun carries all three standard streams, and the end of the input.
+ *
+ * The task's programs run below the command. Its step therefore gets all the job's
  * GPUs on that host, and the job script's variables. By default the step would get one Slurm task's
  * share of GPUs, or none. The launcher's helpers (ONWARD_HELPER) need neither GPUs nor variables,
  * and a step without GPUs never waits for another step. */
@@ -113,7 +115,6 @@ int slurm_reach(int argc, char **argv)
                            (char *)"--mem=0",
                            (char *)"--cpu-bind=none",
                            (char *)"--export=ALL",
-                           (char *)"--input=none",
                            (char *)"--unbuffered",
                            (char *)"--kill-on-bad-exit=0",
                            (char *)"--nodelist",

@@ -15,12 +15,12 @@ script_has '^#PBS -N mnist$'
 script_has '^#PBS -l select=2:mpiprocs=1$'
 script_has 'train --requeue --task mnist-[0-9-]* mnist.yaml$'
 
-# The output of a task of PBS goes into that of the job.
+# A task of PBS has no input, and its output goes into that of the job.
 stand_in pbs_tmrsh <<END
 host=\$1
 shift
 "$agent" -x "\$host" true >/dev/null 2>&1 || exit 255
-exec "\$@" >/dev/null 2>&1
+exec "\$@" </dev/null >/dev/null 2>&1
 END
 stand_in qstat <<END
 echo '    Resource_List.walltime = 01:00:00'
@@ -28,6 +28,25 @@ END
 PATH=$work/bin:$PATH
 printf 'n0\nn1\n' >"$work/nodes"
 export PBS_JOBID=17.pbs01 PBS_NODEFILE="$work/nodes"
+
+# The agent carries the three streams. The command answers each line before it gets the next.
+story=streams
+reach() { timeout 60 "${onward%/*}/onward-host" reach n1 "$@"; }
+mkfifo "$work/asked" "$work/answered"
+WORD=job reach 'while read -r x; do echo "$x $WORD"; done; echo end >&2; exit 3' \
+    <"$work/asked" >"$work/answered" 2>"$work/err" &
+{
+    for line in one two; do
+        echo $line
+        read -r answer
+        [ "$answer" = "$line job" ] || fail "$story: the answer to $line is '$answer'" >&2
+    done
+} >"$work/asked" <"$work/answered"
+wait $!; status=$?
+[ "$status $(cat "$work/err")" = '3 end' ] || fail "$story: exit status $status, expected 3 and a last word"
+[ "$(seq 500000 | reach cat | cksum)" = "$(seq 500000 | cksum)" ] || fail "$story: a long input came back changed"
+[ "$(yes | reach seq 100000 | cksum)" = "$(seq 100000 | cksum)" ] || fail "$story: unread input cost output"
+
 run host-dies 0; relaunches 1; used 1 n0:1,n1:1; used 2 n0:1
 called 'pbs_tmrsh n1 .*/onward-host answer'
 "$onward" status 17 >"$work/out" 2>"$work/err" || fail "$story: the ID of the job does not lead to the task"

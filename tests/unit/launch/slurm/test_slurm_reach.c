@@ -70,6 +70,7 @@ START_TEST(has_all_gpus_of_the_host)
     ck_assert_str_eq(output, "ok\n");
     ck_assert_int_eq(count_calls("srun --overlap"), 1);
     ck_assert_int_eq(count_calls("--gpus-per-node=4 "), 1);
+    ck_assert_int_eq(count_calls("--input"), 0); /* The keeper's orders come by standard input. */
     end_job();
 }
 END_TEST
