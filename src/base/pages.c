@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 enum { LINE_BYTES = 64, HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
@@ -27,4 +28,36 @@ void *pages_allocate_zeroed(size_t bytes)
 {
     void *memory = pages_allocate_rounded(bytes);
     return memory ? memset(memory, 0, bytes) : NULL;
+}
+
+bool pages_file_create(struct pages_file *file, uint64_t bytes)
+{
+    int fd = memfd_create("onward", MFD_CLOEXEC);
+    if (fd < 0)
+        return false;
+    void *base = ftruncate(fd, (off_t)bytes) == 0
+                     ? mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0)
+                     : MAP_FAILED;
+    if (base == MAP_FAILED) {
+        close(fd);
+        return false;
+    }
+    if (bytes >= HUGE_PAGE_BYTES)
+        madvise(base, bytes, MADV_HUGEPAGE);
+    *file = (struct pages_file){base, bytes, fd};
+    return true;
+}
+
+void pages_file_close(struct pages_file *file)
+{
+    if (!file->base)
+        return;
+    munmap(file->base, file->bytes);
+    close(file->fd);
+    *file = (struct pages_file){0};
+}
+
+bool pages_file_holds(const struct pages_file *file, const void *address)
+{
+    return file->base && (uintptr_t)address - (uintptr_t)file->base < file->bytes;
 }

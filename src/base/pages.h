@@ -2,7 +2,9 @@
 #ifndef BASE_PAGES_H
 #define BASE_PAGES_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Allocates memory aligned to 64 bytes, or returns NULL. Release it with free(). From 2 MiB on it
  * is aligned to huge pages and asks for them: the first use of 100 MB then takes 12 ms instead
@@ -15,5 +17,18 @@ void *pages_allocate_rounded(size_t bytes);
 
 /* As pages_allocate_rounded, but the memory is zeroed. */
 void *pages_allocate_zeroed(size_t bytes);
+
+/* Memory that another process can map through `fd`. A zeroed struct holds no memory. */
+struct pages_file {
+    void *base;
+    uint64_t bytes;
+    int fd;
+};
+
+/* Maps zeroed memory from a file without a name, which needs no room in any directory. Returns
+ * false if memory or descriptors are short. */
+bool pages_file_create(struct pages_file *file, uint64_t bytes);
+void pages_file_close(struct pages_file *file);
+bool pages_file_holds(const struct pages_file *file, const void *address);
 
 #endif

@@ -27,7 +27,9 @@ struct sum {
     uint32_t open_folds; /* additions that the stack counts as done, but that are still to do */
     void *vectors[SUMTREE_MAX_NODES];
     size_t vector_bytes; /* capacity of each allocated vector */
-    void *received;      /* slices of the others' subtrees */
+    bool is_mappable;
+    struct pages_file files[SUMTREE_MAX_NODES]; /* hold the vectors if is_mappable */
+    void *received;                             /* slices of the others' subtrees */
     size_t received_bytes;
 };
 
@@ -48,7 +50,10 @@ void sum_expect_crowd(struct sum *sum, bool is_crowded)
 static void free_vectors(struct sum *sum)
 {
     for (int i = 0; i < SUMTREE_MAX_NODES; i++) {
-        free(sum->vectors[i]);
+        if (sum->is_mappable)
+            pages_file_close(&sum->files[i]);
+        else
+            free(sum->vectors[i]);
         sum->vectors[i] = NULL;
     }
 }
@@ -63,6 +68,19 @@ void sum_destroy(struct sum *sum)
     free(sum);
 }
 
+void sum_make_mappable(struct sum *sum)
+{
+    sum->is_mappable = true;
+}
+
+struct pages_file sum_find_file(const struct sum *sum, const void *address)
+{
+    for (int i = 0; i < SUMTREE_MAX_NODES; i++)
+        if (pages_file_holds(&sum->files[i], address))
+            return sum->files[i];
+    return (struct pages_file){0};
+}
+
 static size_t padded(size_t bytes)
 {
     return (bytes + ALIGNMENT_BYTES - 1) / ALIGNMENT_BYTES * ALIGNMENT_BYTES;
@@ -75,7 +93,8 @@ int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_co
     if (length > SIZE_MAX / 2 / element_bytes)
         return ONWARD_ERR_ARGUMENT;
     size_t bytes = padded(length * element_bytes);
-    if (bytes != sum->vector_bytes) {
+    /* Mappable vectors only grow, because the other process has to map each new file. */
+    if (sum->is_mappable ? bytes > sum->vector_bytes : bytes != sum->vector_bytes) {
         free_vectors(sum);
         sum->vector_bytes = bytes;
     }
@@ -107,8 +126,13 @@ uint32_t sum_next(const struct sum *sum)
 
 static void *vector_at(struct sum *sum, uint32_t position)
 {
-    if (!sum->vectors[position])
-        sum->vectors[position] = pages_allocate_rounded(sum->vector_bytes + ALIGNMENT_BYTES);
+    size_t bytes = sum->vector_bytes + ALIGNMENT_BYTES;
+    if (sum->vectors[position])
+        return sum->vectors[position];
+    if (!sum->is_mappable)
+        sum->vectors[position] = pages_allocate_rounded(bytes);
+    else if (pages_file_create(&sum->files[position], bytes))
+        sum->vectors[position] = sum->files[position].base;
     return sum->vectors[position];
 }
 

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/pages.h"
 #include "mpi/sum_messages.h"
 
 struct sum;
@@ -18,6 +19,10 @@ struct sum;
 void sum_expect_crowd(struct sum *sum, bool is_crowded);
 struct sum *sum_create(struct sum_watcher watcher);
 void sum_destroy(struct sum *sum);
+/* Keeps the buffers in files that another process can map. Call this before the first sum. */
+void sum_make_mappable(struct sum *sum);
+/* Returns the file of the buffer that contains `address`, or a zeroed struct. */
+struct pages_file sum_find_file(const struct sum *sum, const void *address);
 
 /* Begins a sum of doubles or floats over subtasks [first, first+count). Not collective. Returns
  * ONWARD_ERR_ARGUMENT if length is too large. Sums of the same size reuse the vectors. */

@@ -8,7 +8,9 @@ libruntime_la_SOURCES = \
 	src/runtime/change_state.c \
 	src/runtime/next.c \
 	src/runtime/open.c \
-	src/runtime/released.c
+	src/runtime/released.c \
+	src/runtime/vacancy.c \
+	src/runtime/vacancy.h
 include src/runtime/partner/files.mk
 include src/runtime/member/files.mk
 include src/runtime/controller/files.mk

@@ -9,6 +9,7 @@ libruntime_la_SOURCES += \
 	src/runtime/member/marks.c \
 	src/runtime/member/marks.h \
 	src/runtime/member/messages.h \
+	src/runtime/member/occupant.h \
 	src/runtime/member/options.c \
 	src/runtime/member/options.h \
 	src/runtime/member/seats.c \

@@ -19,6 +19,7 @@
 #include "runtime/member/bell.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/messages.h"
+#include "runtime/member/occupant.h"
 #include "runtime/member/seats.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/rundir/rundir.h"
@@ -76,6 +77,7 @@ struct onward {
     bool spawned;   /* the controller spawned this member, which has not joined yet */
 
     uint32_t member; /* 0 until registered */
+    struct occupant occupant;
     struct seats seats;
     struct heritage heritage;
     struct onward_role role; /* epoch 0: none has opened yet; rank -1: none in this epoch */

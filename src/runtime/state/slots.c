@@ -37,7 +37,8 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes)
                              .signature = state_signature(ow),
                              .incarnation = ow->run.incarnation,
                              .array_count = ow->array_count,
-                             .bytes = bytes};
+                             .bytes = bytes,
+                             .is_mappable = ow->occupant.is_relay};
 }
 
 /* Copies the initial values into the current slots. An array of onward_alloc lives in its slot from
@@ -48,14 +49,13 @@ static void take_initial_values(struct onward *ow)
         struct protected_array *array = &ow->state->protected[i];
         if (has_no_slots(ow, i))
             continue;
-        memcpy(local_current(ow->state->slots.local, i), ow->arrays[i].data, array->bytes);
+        if (!ow->occupant.is_relay || array->is_written || !array->is_ours) /* else both are 0 */
+            memcpy(local_current(ow->state->slots.local, i), ow->arrays[i].data, array->bytes);
         if (!array->is_ours)
             continue;
         ow->arrays[i].data = local_current(ow->state->slots.local, i);
-        if (shards_any(ow))
-            continue;
-        free(array->initial);
-        array->initial = NULL;
+        if (!shards_any(ow))
+            state_free_initial(array);
     }
 }
 
@@ -95,7 +95,7 @@ void slots_release(struct onward *ow)
 {
     drop_arriving(ow);
     for (uint32_t i = 0; i < ow->array_count; i++)
-        free(ow->state->protected[i].initial);
+        state_free_initial(&ow->state->protected[i]);
     local_close(ow->state->slots.local);
     local_close(ow->state->slots.left);
     held_forget(ow);
@@ -245,6 +245,11 @@ void slots_remove_all(const struct onward *ow)
 bool slots_are_there(const struct onward *ow)
 {
     return ow->state->slots.local != NULL;
+}
+
+struct pages_file slots_file(const struct onward *ow)
+{
+    return slots_are_there(ow) ? local_file(ow->state->slots.local) : (struct pages_file){0};
 }
 
 bool slots_have_step(const struct onward *ow)

@@ -21,6 +21,8 @@ struct slots {
 
 /* Returns whether slots_create has made the slots. */
 bool slots_are_there(const struct onward *ow);
+/* Returns the file that holds the slots, or a zeroed struct if there is none. */
+struct pages_file slots_file(const struct onward *ow);
 /* Whether the program's memory is the state after complete_step. */
 bool slots_have_step(const struct onward *ow);
 /* Returns whether the program's initial values are gone and no valid state has replaced them. */

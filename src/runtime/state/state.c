@@ -106,26 +106,56 @@ int onward_protect(struct onward *ow, const char *name, void *data, enum onward_
     return is_there ? code : refusals_note(ow, REFUSED_ARRAY, name, code);
 }
 
+/* Gives the array zeroed initial values. Returns false if memory is short. */
+static bool make_initial(const struct onward *ow, struct protected_array *array)
+{
+    if (ow->occupant.is_relay) {
+        if (pages_file_create(&array->initial_file, array->bytes))
+            array->initial = array->initial_file.base;
+    } else if (posix_memalign(&array->initial, ALIGNMENT_BYTES, array->bytes) == 0) {
+        memset(array->initial, 0, array->bytes);
+    }
+    return array->initial != NULL;
+}
+
+void state_free_initial(struct protected_array *array)
+{
+    if (array->initial_file.base)
+        pages_file_close(&array->initial_file);
+    else
+        free(array->initial);
+    array->initial = NULL;
+}
+
+struct pages_file state_find_file(const struct onward *ow, const void *address)
+{
+    struct pages_file slots = slots_file(ow);
+    if (pages_file_holds(&slots, address))
+        return slots;
+    for (uint32_t i = 0; i < ow->array_count; i++)
+        if (pages_file_holds(&ow->state->protected[i].initial_file, address))
+            return ow->state->protected[i].initial_file;
+    return (struct pages_file){0};
+}
+
 static int allocate(struct onward *ow, const char *name, enum onward_type type, int ndims,
                     const uint64_t *dims, unsigned flags, int *array)
 {
     uint64_t bytes = array_bytes(type, ndims, dims);
-    void *initial = NULL;
+    struct protected_array made = {.bytes = bytes, .flags = flags, .is_ours = true};
     int code = check_array(ow, "onward_alloc", name, array ? bytes : 0);
     if (code != ONWARD_OK)
         return code;
     if (flags != ONWARD_REPLICATED)
         return error_set(&ow->error, ONWARD_ERR_ARGUMENT,
                          "onward_alloc: '%s': flags 0x%x, expected ONWARD_REPLICATED", name, flags);
-    if (posix_memalign(&initial, ALIGNMENT_BYTES, bytes) != 0)
+    if (!make_initial(ow, &made))
         return error_set(&ow->error, ONWARD_ERR_MEMORY,
                          "onward_alloc: no memory for the %llu bytes of '%s'",
                          (unsigned long long)bytes, name);
-    memset(initial, 0, bytes);
     *array = (int)ow->array_count;
-    ow->state->protected[ow->array_count] = (struct protected_array){
-        .bytes = bytes, .flags = flags, .is_ours = true, .initial = initial};
-    add_array(ow, name, initial, type, ndims, dims);
+    ow->state->protected[ow->array_count] = made;
+    add_array(ow, name, made.initial, type, ndims, dims);
     return ONWARD_OK;
 }
 
@@ -218,8 +248,11 @@ void *onward_write(struct onward *ow, int array)
                   array);
         return NULL;
     }
-    if (!slots_are_there(ow))
+    /* A relay may get its program, and so its initial values, while it waits in onward_next. */
+    if (!slots_are_there(ow) || (ow->occupant.is_relay && ow->complete_step < 0)) {
+        ow->state->protected[array].is_written = true;
         return ow->arrays[array].data;
+    }
     if (!ow->in_step) {
         error_set(&ow->error, ONWARD_ERR_ORDER, "onward_write: '%s' is written outside of a step",
                   ow->arrays[array].name);

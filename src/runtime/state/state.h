@@ -16,6 +16,8 @@ struct protected_array {
     /* The array's values before slots exist, or NULL. A task with sharded state keeps them for
      * good, for every replicated array. */
     void *initial;
+    struct pages_file initial_file;     /* holds `initial` for a relay */
+    bool is_written;                    /* onward_write has handed out the initial values */
     void *arriving;                     /* receive buffer of slots_keep_state; NULL: none */
     onward_layout *layout;              /* of a sharded array; see shards.h */
     void *context;                      /* passed to layout */
@@ -34,6 +36,10 @@ struct state {
 };
 /* Returns the size of a replicated array, or 0 for a sharded one. */
 uint64_t state_array_bytes(const struct onward *ow, uint32_t index);
+/* Frees the values that an array had before its slots existed. */
+void state_free_initial(struct protected_array *array);
+/* Returns the mappable file that contains `address` of an array, or a zeroed struct. */
+struct pages_file state_find_file(const struct onward *ow, const void *address);
 uint64_t state_signature(const struct onward *ow);
 /* Adds up the sizes of the replicated arrays, and of the sharded arrays across all workers. */
 void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *sharded_bytes);

@@ -88,6 +88,16 @@ void sums_release(struct onward *ow)
     sum_destroy(ow->worker->sums.sum);
 }
 
+void sums_make_mappable(struct onward *ow)
+{
+    sum_make_mappable(ow->worker->sums.sum);
+}
+
+struct pages_file sums_find_file(const struct onward *ow, const void *address)
+{
+    return sum_find_file(ow->worker->sums.sum, address);
+}
+
 void sums_cancel(struct onward *ow)
 {
     sum_cancel(ow->worker->sums.sum);

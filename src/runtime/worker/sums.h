@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "base/pages.h"
 #include "runtime/member/messages.h"
 
 enum { REFUSED_BYTES = 192 };
@@ -22,6 +23,9 @@ struct sums {
 
 bool sums_create(struct onward *ow); /* false: memory is short */
 void sums_release(struct onward *ow);
+/* Makes the buffers of onward_sum_buffer mappable, and finds the file of one. See vacancy.h. */
+void sums_make_mappable(struct onward *ow);
+struct pages_file sums_find_file(const struct onward *ow, const void *address);
 /* Abandons the open sum because the lineup changes. */
 void sums_cancel(struct onward *ow);
 

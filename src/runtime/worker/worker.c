@@ -212,6 +212,8 @@ void worker_poll(struct onward *ow)
  * ignores further rings for a while, so false ones cannot keep the member spinning. */
 void worker_sleep(struct onward *ow, int64_t pause_ns)
 {
+    if (ow->occupant.idle)
+        ow->occupant.idle(ow->occupant.context);
     if (!bell_sleep(&ow->bell, pause_ns))
         return;
     for (int64_t until_ns = clock_ns() + POLL_NS; !ow->end.is_known && clock_ns() < until_ns;

@@ -27,6 +27,7 @@ struct local {
     bool is_begun;                          /* control->begun was updated since the last commit */
     bool is_given_up;                       /* the file was removed and could not be replaced */
     int fd;                                 /* holds the lock; -1: no file */
+    struct pages_file memory;               /* holds mappable slots that have no file */
     char path[PATH_MAX];
 };
 
@@ -165,10 +166,18 @@ static int take_room(const struct local *local, int fd, const char *directory, s
                            (unsigned long long)local->header.file_bytes);
 }
 
-static int map(struct local *local, struct error *error)
+static void *map_slots(struct local *local, bool is_mappable)
 {
+    uint64_t bytes = local->header.file_bytes;
     int flags = local->fd < 0 ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED | MAP_POPULATE;
-    void *base = mmap(NULL, local->header.file_bytes, PROT_READ | PROT_WRITE, flags, local->fd, 0);
+    if (local->fd < 0 && is_mappable)
+        return pages_file_create(&local->memory, bytes) ? local->memory.base : MAP_FAILED;
+    return mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, local->fd, 0);
+}
+
+static int map(struct local *local, bool is_mappable, struct error *error)
+{
+    void *base = map_slots(local, is_mappable);
     if (base == MAP_FAILED)
         return error_set_errno(error, ONWARD_ERR_MEMORY, errno, "no memory for %llu bytes of state",
                                (unsigned long long)local->header.file_bytes);
@@ -212,7 +221,7 @@ int local_create(const struct local_id *id, struct local **local, struct error *
     if (code == ONWARD_OK && id->directory)
         code = take_room(*local, (*local)->fd, id->directory, error);
     if (code == ONWARD_OK)
-        code = map(*local, error);
+        code = map(*local, id->is_mappable, error);
     return end(local, code);
 }
 
@@ -291,11 +300,19 @@ int local_leave(const struct local_id *id, const void *const *data, int64_t epoc
     return end(local, code);
 }
 
+struct pages_file local_file(const struct local *local)
+{
+    return local->fd < 0 ? local->memory
+                         : (struct pages_file){local->base, local->header.file_bytes, local->fd};
+}
+
 void local_close(struct local *local)
 {
     if (!local)
         return;
-    if (local->base)
+    if (local->memory.base)
+        pages_file_close(&local->memory);
+    else if (local->base)
         munmap(local->base, local->header.file_bytes);
     if (local->fd >= 0)
         close(local->fd);

@@ -28,6 +28,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/pages.h"
 
 enum { LOCAL_TASK_BYTES = 64 };
 
@@ -42,6 +43,7 @@ struct local_id {
     int64_t incarnation; /* the current incarnation, from 1 */
     uint32_t array_count;
     const uint64_t *bytes; /* the size of each array */
+    bool is_mappable;      /* another process maps the slots, even if there is no directory */
 };
 
 /* Creates zeroed slots. All space is reserved now, so a full disk gives ONWARD_ERR_NO_SPACE here
@@ -55,6 +57,9 @@ bool local_is_removed(const struct local *local);
  * steps. On failure the slots stay usable but end with the process, and local_is_removed returns
  * false. */
 int local_renew(struct local *local, const struct local_id *id, struct error *error);
+/* Returns the file that holds the slots, or a zeroed struct if they are private memory. The
+ * descriptor is valid until local_renew or local_close. */
+struct pages_file local_file(const struct local *local);
 /* Frees the handle; the file stays. NULL is allowed. */
 void local_close(struct local *local);
 
