@@ -454,7 +454,7 @@ static void wake_idle_members(const struct onward *ow)
     for (uint32_t i = 0; i < ow->seats.count; i++) {
         const struct seat *seat = &ow->seats.list[i];
         if (seat->rank < 0 && seat->member != ow->member && strcmp(seat->host, ow->host) == 0)
-            bell_ring(&ow->bell, seat->pid);
+            bell_ring(&ow->worker->bell, seat->pid);
     }
 }
 

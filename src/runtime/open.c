@@ -112,7 +112,7 @@ static int open_on_rank(struct onward *ow)
     if (code != ONWARD_OK)
         return code;
     learn_addresses(ow);
-    bell_open(&ow->bell, ow->run.number, (uint32_t)getpid());
+    bell_open(&ow->worker->bell, ow->run.number, (uint32_t)getpid());
     ow->watchdog = watchdog_create();
     if (!sums_create(ow) || !ow->watchdog)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory or thread to open");
@@ -140,7 +140,7 @@ static void release(struct onward *ow)
     marks_end(ow); /* heartbeats must continue while MPI shuts down, which can be slow */
     partner_stop(flight_partner(ow));
     watchdog_destroy(ow->watchdog);
-    bell_close(&ow->bell);
+    bell_close(&ow->worker->bell);
     verify_release(ow);
     sums_release(ow);
     marks_close_trace(ow);

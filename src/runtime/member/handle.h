@@ -16,7 +16,6 @@
 #include "core/lineup.h"
 #include "mpi/transport.h"
 #include "onward.h"
-#include "runtime/member/bell.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/messages.h"
 #include "runtime/member/occupant.h"
@@ -88,7 +87,6 @@ struct onward {
     uint32_t array_count;
 
     /* Each of these structs is private to the folder that defines it. */
-    struct bell bell;
     struct marks marks;
     struct watchdog *watchdog;
     struct faults *faults; /* NULL: there are none */

@@ -214,7 +214,7 @@ void worker_sleep(struct onward *ow, int64_t pause_ns)
 {
     if (ow->occupant.idle)
         ow->occupant.idle(ow->occupant.context);
-    if (!bell_sleep(&ow->bell, pause_ns))
+    if (!bell_sleep(&ow->worker->bell, pause_ns))
         return;
     for (int64_t until_ns = clock_ns() + POLL_NS; !ow->end.is_known && clock_ns() < until_ns;
          sched_yield()) {

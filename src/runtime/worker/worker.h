@@ -2,6 +2,7 @@
 #ifndef RUNTIME_WORKER_H
 #define RUNTIME_WORKER_H
 
+#include "runtime/member/bell.h"
 #include "runtime/member/messages.h"
 #include "runtime/worker/ending.h"
 #include "runtime/worker/sums.h"
@@ -20,6 +21,7 @@ struct telling {
  * functions. */
 struct worker {
     struct telling telling;
+    struct bell bell;
     struct sums sums;
     struct ending ending;
     struct worker_checkpoint checkpoint;
