@@ -28,6 +28,7 @@ libbase_la_SOURCES = \
 	src/base/process.h \
 	src/base/quote.c \
 	src/base/quote.h \
+	src/base/resident.h \
 	src/base/say.c \
 	src/base/say.h \
 	src/base/spawned.c \

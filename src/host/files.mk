@@ -12,3 +12,4 @@ libhost_la_SOURCES = \
 	src/host/session.h
 include src/host/rank/files.mk
 include src/host/runner/files.mk
+include src/host/programs/files.mk

@@ -1,11 +1,14 @@
 /* python_imports.c - follows the imports of a Python program, breadth first. */
 #include "launch/programs/python_imports.h"
 
+#include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+
+#include "base/match.h"
 
 enum { MAX_LINE_BYTES = 4096, MAX_FILES = 512 };
 
@@ -13,7 +16,7 @@ struct search {
     char root[PATH_MAX];    /* where absolute imports begin */
     char *files[MAX_FILES]; /* real paths, each once */
     int count, current;
-    bool is_found;
+    struct python_signs signs;
 };
 
 static void add_file(struct search *search, const char *stem, const char *ending)
@@ -60,7 +63,7 @@ static void add_module(struct search *search, const char *module, const char *me
     static const char name[] = "onward";
     char stem[PATH_MAX];
     size_t length = strcspn(module, ".");
-    search->is_found |= length == sizeof name - 1 && strncmp(module, name, length) == 0;
+    search->signs.imports_onward |= length == sizeof name - 1 && strncmp(module, name, length) == 0;
     snprintf(stem, PATH_MAX, "%s", *module == '.' ? search->files[search->current] : search->root);
     for (; *module == '.'; module++)
         go_up(stem);
@@ -82,21 +85,37 @@ static void read_statement(struct search *search, char *statement)
         add_module(search, from ? from : word, from ? word : "");
 }
 
+/* A wrong "yes" only costs the program its restarts. A wrong "no" is found when the program runs.
+ */
+static bool shows_mpi(const char *line)
+{
+    static const char *const words[] = {"mpi4py",  "horovod", "OMPI_",  "PMIX_",     "PMI_RANK",
+                                        "\"mpi\"", "'mpi'",   "libmpi", "libonward", NULL};
+    static const char member[] = ".comm";
+    for (const char *at = line; (at = strstr(at, member)); at++) {
+        char next = at[sizeof member - 1];
+        if (!isalnum((unsigned char)next) && next != '_')
+            return true;
+    }
+    return contains_any(line, words);
+}
+
 static void read_current(struct search *search)
 {
     char line[MAX_LINE_BYTES], *rest = NULL;
     FILE *file = fopen(search->files[search->current], "re");
     if (!file)
         return;
-    while (!search->is_found && fgets(line, sizeof line, file)) {
+    while (fgets(line, sizeof line, file)) {
         line[strcspn(line, "#")] = '\0';
+        search->signs.uses_mpi |= shows_mpi(line);
         for (char *each = strtok_r(line, ";", &rest); each; each = strtok_r(NULL, ";", &rest))
             read_statement(search, each);
     }
     fclose(file);
 }
 
-bool python_imports_onward(const char *path, bool is_module)
+struct python_signs python_read_imports(const char *path, bool is_module)
 {
     struct search search = {.root = "."};
     add_file(&search, path, "");
@@ -104,9 +123,9 @@ bool python_imports_onward(const char *path, bool is_module)
         snprintf(search.root, sizeof search.root, "%s", search.files[0]);
         go_up(search.root);
     }
-    for (; search.current < search.count && !search.is_found; search.current++)
+    for (; search.current < search.count; search.current++)
         read_current(&search);
     for (int i = 0; i < search.count; i++)
         free(search.files[i]);
-    return search.is_found;
+    return search.signs;
 }

@@ -1,12 +1,17 @@
-/* python_imports.h - whether a Python program imports onward, itself or by modules beside it. */
+/* python_imports.h - whether a Python program, or a module beside it, uses onward or MPI. */
 #ifndef LAUNCH_PYTHON_IMPORTS_H
 #define LAUNCH_PYTHON_IMPORTS_H
 
 #include <stdbool.h>
 
+struct python_signs {
+    bool imports_onward;
+    bool uses_mpi; /* It names mpi4py, task.comm, a variable of mpirun, or the like. */
+};
+
 /* Scans the imports of the file, and of the project's modules that they name. Set is_module if
  * Python runs the file with -m; modules are then found in the current directory instead of the
  * file's. No code is run, and installed packages are not read. */
-bool python_imports_onward(const char *path, bool is_module);
+struct python_signs python_read_imports(const char *path, bool is_module);
 
 #endif

@@ -19,48 +19,64 @@ static bool names_python(const char *first_line)
     return begins_with(first_line, "#!") && strstr(first_line, "python");
 }
 
-enum finding { NO_PYTHON, PYTHON, PYTHON_WITH_ONWARD };
-
-static enum finding look_at(const char *path, bool is_module)
+/* Returns whether the file is a Python program, and then sets *signs. */
+static bool look_at(const char *path, bool is_module, struct python_signs *signs)
 {
     char line[MAX_LINE_BYTES];
     struct stat status;
-    enum finding found = NO_PYTHON;
     FILE *file = stat(path, &status) == 0 && S_ISREG(status.st_mode) ? fopen(path, "re") : NULL;
     if (!file)
-        return NO_PYTHON;
-    if (ends_with(path, ".py") || (fgets(line, sizeof line, file) && names_python(line)))
-        found = python_imports_onward(path, is_module) ? PYTHON_WITH_ONWARD : PYTHON;
+        return false;
+    bool is_python =
+        ends_with(path, ".py") || (fgets(line, sizeof line, file) && names_python(line));
     fclose(file);
-    return found;
+    if (is_python)
+        *signs = python_read_imports(path, is_module);
+    return is_python;
 }
 
 /* `-m tools.train` runs tools/train.py or tools/train/__main__.py. */
-static enum finding look_at_module(const char *module)
+static bool look_at_module(const char *module, struct python_signs *signs)
 {
     static const char *const endings[] = {".py", "/__main__.py"};
     char path[PATH_MAX];
-    enum finding found = NO_PYTHON;
-    for (int i = 0; i < 2 && found == NO_PYTHON; i++) {
+    for (int i = 0; i < 2; i++) {
         int length = snprintf(path, sizeof path, "%s%s", module, endings[i]);
         if (length >= (int)sizeof path)
-            return NO_PYTHON;
+            return false;
         for (char *dot = path; (dot = strchr(dot, '.')) && dot < path + strlen(module);)
             *dot = '/';
-        found = look_at(path, true);
+        if (look_at(path, true, signs))
+            return true;
     }
-    return found;
+    return false;
+}
+
+static const char *find_script(char *const *words, uint32_t count, struct python_signs *signs)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_module = i > 0 && strcmp(words[i - 1], "-m") == 0;
+        if (is_module ? look_at_module(words[i], signs) : look_at(words[i], false, signs))
+            return signs->imports_onward ? words[i] : NULL;
+    }
+    return NULL;
 }
 
 const char *python_program(char *const *words, uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        bool is_module = i > 0 && strcmp(words[i - 1], "-m") == 0;
-        enum finding found = is_module ? look_at_module(words[i]) : look_at(words[i], false);
-        if (found != NO_PYTHON)
-            return found == PYTHON_WITH_ONWARD ? words[i] : NULL;
-    }
-    return NULL;
+    struct python_signs signs;
+    return find_script(words, count, &signs);
+}
+
+bool python_is_resident(char *const *words, uint32_t count)
+{
+    struct python_signs signs;
+    const char *relay = getenv("ONWARD_RELAY");
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(words[i], "mpi4py") == 0) /* python3 -m mpi4py train.py */
+            return false;
+    return !(relay && strcmp(relay, "no") == 0) && find_script(words, count, &signs) &&
+           !signs.uses_mpi;
 }
 
 /* Adds this installation's onward module to PYTHONPATH, after the user's entries. Python would not

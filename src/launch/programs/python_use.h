@@ -10,6 +10,10 @@
  * project's own modules. Otherwise returns NULL. */
 const char *python_program(char *const *words, uint32_t count);
 
+/* Returns whether the program can run behind relays: it imports onward, shows no use of MPI, and
+ * ONWARD_RELAY is not "no". */
+bool python_is_resident(char *const *words, uint32_t count);
+
 /* Prepares the environment if the command is a Python program that imports onward. Every host then
  * uses the user's virtual or conda environment.
  *

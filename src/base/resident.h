@@ -1,0 +1,12 @@
+/* resident.h - marks a resident program: one that a keeper has started, and not mpirun. */
+#ifndef BASE_RESIDENT_H
+#define BASE_RESIDENT_H
+
+/* Holds the number by which the keeper knows the program. */
+#define PROGRAM_VARIABLE "PROGRAM_OF_ONWARD"
+
+/* A resident program that opens its task by libonward, as the Python module of an earlier release
+ * does, exits with this status. The launcher then starts it as an MPI process. */
+enum { EXIT_NEEDS_MPI = 86 };
+
+#endif

@@ -1,0 +1,10 @@
+# src/host/programs: the keeper's part that runs resident programs, and pairs them with relays.
+libhost_la_SOURCES += \
+	src/host/programs/pairing.c \
+	src/host/programs/programs.c \
+	src/host/programs/programs.h \
+	src/host/programs/programs_internal.h \
+	src/host/programs/stream.c \
+	src/host/programs/stream.h \
+	src/host/programs/wire.c \
+	src/host/programs/wire.h

@@ -1,0 +1,73 @@
+/* wire.h - the messages between a keeper, its resident programs and their relays.
+ *
+ * All three run on one host, and use Unix sockets that keep the bounds of messages. A message is a
+ * head, optional bytes, and optional descriptors. python/onward/wire.py has the same numbers.
+ *
+ * A module that pip installed may be older or newer than the keeper. WIRE_READY and WIRE_NEEDS_MPI
+ * therefore keep their numbers and their head for ever. Any other change needs a new WIRE_VERSION.
+ * A program of another version runs as an MPI process. */
+#ifndef HOST_WIRE_H
+#define HOST_WIRE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+enum { WIRE_VERSION = 1, WIRE_MAX_BYTES = 65536, WIRE_MAX_FDS = 8, WIRE_ADDRESS_BYTES = 64 };
+
+enum wire_kind {
+    /* From a program to the keeper; code is WIRE_VERSION, and `a` the number of the program. */
+    WIRE_READY = 1,     /* b: it has given up; its declaration; its exchange and initial values */
+    WIRE_NEEDS_MPI = 2, /* the reason */
+    /* From the keeper to a program. */
+    WIRE_RELAY,   /* a: the relay's ONWARD_INCARNATION; the socket to the relay */
+    WIRE_REFUSED, /* The program gave up before its first step, and the task goes on without it. */
+    /* From a relay to the keeper. */
+    WIRE_HELLO,  /* code: WIRE_VERSION; a: ONWARD_START; b: its rank; c: ONWARD_INCARNATION */
+    WIRE_WANT,   /* It takes a program now, and a successor after each WIRE_ENDED. */
+    WIRE_PROVEN, /* Its program has completed a step. */
+    WIRE_DROP,   /* Its program is of no use any more; the reason, if the relay knows one. */
+    WIRE_OVER,   /* Its program learns that its work is over, and needs no successor. */
+    /* From the keeper to a relay. */
+    WIRE_DECLARATION, /* of the first program of this host; the initial values */
+    WIRE_WELCOME,     /* answers WIRE_HELLO, after WIRE_DECLARATION if there is one */
+    WIRE_PROGRAM,     /* a: process ID; b: it has given up; its declaration; socket and exchange */
+    WIRE_NONE,        /* answers WIRE_WANT: no program is ready, or about to leave an old relay */
+    WIRE_ENDED,       /* a: wait status; b: 1 for its own program, 0 for one that had no relay */
+    WIRE_FORSAKEN     /* a: wait status; the last successor has failed */
+};
+
+struct wire_head {
+    int32_t kind, code;
+    int64_t a, b, c;
+};
+
+struct wire_message {
+    struct wire_head head;
+    char bytes[WIRE_MAX_BYTES + 1]; /* followed by a NUL */
+    size_t size;
+    int fds[WIRE_MAX_FDS]; /* -1 beyond the last */
+};
+
+/* Listens at a new abstract address. Returns a non-blocking socket, or -1 with errno set. */
+int wire_listen(char address[WIRE_ADDRESS_BYTES]);
+/* Return a socket whose peer belongs to this user, or -1. pid receives the peer's process ID. */
+int wire_accept(int listener, pid_t *pid);
+int wire_connect(const char *address);
+
+/* Never blocks. Returns false if the peer is gone, or has long stopped reading. */
+bool wire_send(int socket, struct wire_head head, const void *bytes, size_t size, const int *fds,
+               int fd_count);
+
+enum wire_result { WIRE_CLOSED = -1, WIRE_EMPTY, WIRE_RECEIVED };
+/* Never blocks. After WIRE_RECEIVED the caller owns the descriptors; see wire_take_fd. */
+enum wire_result wire_receive(int socket, struct wire_message *message);
+/* Returns a descriptor of the message, or -1. wire_close_fds closes those that were not taken. */
+int wire_take_fd(struct wire_message *message, int index);
+void wire_close_fds(struct wire_message *message);
+
+/* Closes *fd unless it is -1, and sets it to -1. */
+void wire_close(int *fd);
+
+#endif
