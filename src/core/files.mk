@@ -34,3 +34,4 @@ libcore_la_SOURCES = \
 	src/core/sumtree.h \
 	src/core/verdict.c \
 	src/core/verdict.h
+include src/core/supervisor/files.mk

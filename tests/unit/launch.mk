@@ -2,7 +2,6 @@ unit_tests += \
 	tests/unit/launch/hosts/test_agent \
 	tests/unit/cli/view/test_answer \
 	tests/unit/launch/detect/test_beats \
-	tests/unit/launch/supervise/test_budget \
 	tests/unit/cli/drill/test_drill \
 	tests/unit/cli/drill/test_drill_parts \
 	tests/unit/launch/detect/test_exits \
@@ -18,7 +17,6 @@ unit_tests += \
 	tests/unit/launch/pbs/test_pbs \
 	tests/unit/launch/supervise/test_notify \
 	tests/unit/launch/supervise/test_plain \
-	tests/unit/launch/supervise/test_refill \
 	tests/unit/launch/slurm/test_slurm \
 	tests/unit/launch/slurm/test_slurm_ask \
 	tests/unit/launch/slurm/test_slurm_news \
@@ -35,8 +33,6 @@ tests_unit_launch_hosts_test_agent_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cf
 tests_unit_launch_hosts_test_agent_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_view_test_answer_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_view_test_answer_LDADD = libcli.la $(store_test_ldadd)
-tests_unit_launch_supervise_test_budget_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_supervise_test_budget_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_drill_test_drill_SOURCES = tests/unit/cli/drill/test_drill.c tests/unit/store/rundir_fixture.h
 tests_unit_cli_drill_test_drill_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_drill_test_drill_LDADD = libcli.la $(store_test_ldadd)
@@ -72,8 +68,6 @@ tests_unit_launch_pbs_test_pbs_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags
 tests_unit_launch_pbs_test_pbs_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_supervise_test_plain_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_supervise_test_plain_LDADD = libcli.la $(store_test_ldadd)
-tests_unit_launch_supervise_test_refill_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_supervise_test_refill_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_slurm_test_slurm_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_slurm_test_slurm_ask_SOURCES = tests/unit/launch/slurm/test_slurm_ask.c tests/unit/launch/slurm/slurm_fixture.h

@@ -1,7 +1,5 @@
 # src/launch/supervise: the parent of mpirun, and what comes after it.
 liblaunch_la_SOURCES += \
-	src/launch/supervise/budget.c \
-	src/launch/supervise/budget.h \
 	src/launch/supervise/cause.c \
 	src/launch/supervise/cause.h \
 	src/launch/supervise/early.c \
@@ -24,8 +22,6 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/opening.h \
 	src/launch/supervise/plain.c \
 	src/launch/supervise/plain.h \
-	src/launch/supervise/refill.c \
-	src/launch/supervise/refill.h \
 	src/launch/supervise/rehearsal.c \
 	src/launch/supervise/rehearsal.h \
 	src/launch/supervise/requests.c \

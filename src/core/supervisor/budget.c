@@ -1,5 +1,5 @@
 /* budget.c - counts restarts against progress. */
-#include "launch/supervise/budget.h"
+#include "core/supervisor/budget.h"
 
 enum { STEPS_FOR_ONE = 100, SECONDS_FOR_ONE = 60, MAX_PAUSE_S = 30, MAX_DOUBLINGS = 5 };
 

@@ -1,5 +1,5 @@
 /* refill.c - see refill.h. */
-#include "launch/supervise/refill.h"
+#include "core/supervisor/refill.h"
 
 static const double first_s = 10;
 enum { MAX_DOUBLINGS = 6, CALM_WAITS = 10, WORTH_IT = 4 };

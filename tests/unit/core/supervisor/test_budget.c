@@ -2,7 +2,7 @@
  */
 #include <check.h>
 
-#include "launch/supervise/budget.h"
+#include "core/supervisor/budget.h"
 #include "run_suite.h"
 
 /* One incarnation: how far it came and how long it ran; then what is used, how many were stuck, and

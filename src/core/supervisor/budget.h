@@ -4,8 +4,8 @@
  * one unit back per 100 new steps, and one per 60 s that it ran. So a task survives occasional
  * losses over days, but a crash loop ends. The pause grows with the units used: 0, 1, 2, 4 ... 30
  * s. */
-#ifndef LAUNCH_BUDGET_H
-#define LAUNCH_BUDGET_H
+#ifndef CORE_BUDGET_H
+#define CORE_BUDGET_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* test_refill.c - how long a lineup that lacks members waits for a planned start. */
 #include <check.h>
 
-#include "launch/supervise/refill.h"
+#include "core/supervisor/refill.h"
 #include "run_suite.h"
 
 /* Each start that fills the lineup up, after an incarnation that ran so long; then the next wait.

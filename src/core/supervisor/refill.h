@@ -3,8 +3,8 @@
  * The first delay is 10 s if at least a quarter of the members are missing. Fewer missing members
  * mean a longer delay, because a restart interrupts all workers. Each such restart doubles the base
  * delay, up to 640 s. The delay is reset once an incarnation has run ten times as long. */
-#ifndef LAUNCH_REFILL_H
-#define LAUNCH_REFILL_H
+#ifndef CORE_REFILL_H
+#define CORE_REFILL_H
 
 #include <stdbool.h>
 #include <stdint.h>

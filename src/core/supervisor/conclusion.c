@@ -1,0 +1,137 @@
+/* conclusion.c - decides whether the task ends after an incarnation, or restarts. */
+#include "core/supervisor/internal.h"
+
+/* A program that is just opening its task gets early_s to take a request to stop. */
+static const double early_s = 1;
+/* Slurm allows 30 s after the job's time limit (KillWait). The second half is reserved for killing
+ * leftovers and requeueing the job. A job that still runs after more_time_s must have had its limit
+ * extended. */
+static const double job_grace_s = 15, more_time_s = 60;
+/* Losses this soon after a restart count as part of the outage that caused the restart. */
+static const double same_outage_s = 1;
+
+/* After a restart, completed steps may exist only in the hosts' memory. */
+bool supervisor_has_nothing_to_save(const struct supervisor *s)
+{
+    return s->starts == 1 && !s->policy.is_plain && !s->run.progress.has_lineup;
+}
+
+static bool is_stopped_early(const struct supervisor *s)
+{
+    return s->stop.is_asked && s->now_s - s->stop.asked_s > early_s &&
+           supervisor_has_nothing_to_save(s);
+}
+
+bool conclusion_must_kill(const struct supervisor *s)
+{
+    const struct stop_request *stop = &s->stop;
+    double past_end_s = s->now_s - s->policy.job_end_s;
+    bool job_ends =
+        s->policy.job_end_s != 0 && past_end_s > job_grace_s && past_end_s < more_time_s;
+    bool is_overdue = s->now_s - stop->asked_s > (stop->is_taken ? TAKEN_STOP_S : s->policy.stop_s);
+    return stop->is_interrupted || is_stopped_early(s) ||
+           (stop->is_asked && (stop->has_failed || job_ends || is_overdue));
+}
+
+enum task_ending conclusion_of_kill(const struct supervisor *s)
+{
+    return is_stopped_early(s) ? ENDING_STOPPED_EARLY : ENDING_KILLED;
+}
+
+bool conclusion_has_yielded(const struct supervisor *s)
+{
+    return s->run.outcome == OUTCOME_ENDED && s->changeover.is_asked && !s->stop.is_asked &&
+           s->run.progress.is_resumable;
+}
+
+static bool is_planned(const struct supervisor *s)
+{
+    return conclusion_has_yielded(s) || s->run.outcome == OUTCOME_OVERDUE ||
+           s->run.outcome == OUTCOME_NEEDS_MPI;
+}
+
+enum task_ending conclusion_of_outcome(const struct supervisor *s)
+{
+    const struct aftermath *after = &s->run.aftermath;
+    enum outcome outcome = s->run.outcome;
+    if (outcome == OUTCOME_COMPLETE || after->is_complete)
+        return ENDING_COMPLETE;
+    if (is_planned(s))
+        return ENDING_NONE;
+    if (after->is_poisoned)
+        return ENDING_POISON;
+    /* A task with too few workers may find room for replacements in a restart. */
+    if (outcome == OUTCOME_ENDED && (s->stop.by_signal || !s->run.progress.is_too_few))
+        return ENDING_AS_REPORTED;
+    if (outcome == OUTCOME_KILLED || conclusion_must_kill(s))
+        return conclusion_of_kill(s);
+    if (outcome == OUTCOME_GONE && after->is_unrecorded)
+        return ENDING_UNRECORDED;
+    /* Workers that were stuck would get stuck again before they saved anything. */
+    if (s->stop.is_asked && (after->were_stuck || s->stop.restarts > 0))
+        return ENDING_STOPPED_UNSAVED;
+    return ENDING_NONE;
+}
+
+/* A rack that fails host by host can cut several restarts short. The number of hosts must fall each
+ * time, so hosts that come and go get no free restarts. */
+static bool is_same_outage(const struct supervisor *s)
+{
+    const struct task_progress *progress = &s->run.progress;
+    uint32_t used = 0, answering = 0;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        used += host->share > 0;
+        answering += host->share > 0 && supervisor_host_answers(host);
+    }
+    bool was_brief =
+        progress->has_status ? s->run.aftermath.ran_s < same_outage_s : !progress->has_opened;
+    return s->run.was_recovery && was_brief && used >= 2 && answering < used;
+}
+
+/* Deaths by signal do not count, because a signal may come from outside the program. */
+static bool is_repeated(struct supervisor *s)
+{
+    struct culprit before = s->blamed, now = s->run.aftermath.culprit;
+    bool is_same_step = s->blamed_step == s->run.aftermath.step;
+    s->blamed = now;
+    s->blamed_step = s->run.aftermath.step;
+    return before.is_known && now.is_known && before.signal == 0 && now.signal == 0 &&
+           before.rank == now.rank && before.exit_status == now.exit_status && is_same_step;
+}
+
+static enum task_ending find_refusal(struct supervisor *s)
+{
+    const struct aftermath *after = &s->run.aftermath;
+    bool is_again = is_repeated(s);
+    bool has_begun =
+        s->run.outcome == OUTCOME_UNSTARTED || s->run.progress.has_opened || s->starts > 1;
+    if (after->is_bad_input || (!has_begun && !after->may_be_accident))
+        return ENDING_HOPELESS;
+    if (is_again)
+        return ENDING_REPEATED;
+    if (s->budget.stuck >= BUDGET_STUCK_LIMIT)
+        return ENDING_STUCK;
+    return budget_allows(&s->budget) ? ENDING_NONE : ENDING_NO_BUDGET;
+}
+
+enum task_ending conclusion_of_restart(struct supervisor *s)
+{
+    const struct aftermath *after = &s->run.aftermath;
+    s->next = (struct next_start){.is_planned = is_planned(s), .not_before_s = s->now_s};
+    s->next.is_free = s->next.is_planned || is_same_outage(s);
+    s->policy.is_resident &= s->run.outcome != OUTCOME_NEEDS_MPI;
+    if (s->next.is_free)
+        return ENDING_NONE;
+    /* A failure to start mpirun does not show that the task is stuck. */
+    if (s->run.outcome != OUTCOME_UNSTARTED)
+        budget_account(&s->budget, after->step, after->checkpoint_step, after->ran_s);
+    s->next.not_before_s += budget_pause_s(&s->budget);
+    enum task_ending refusal = find_refusal(s);
+    if (refusal == ENDING_NONE)
+        return ENDING_NONE;
+    /* The status "too few workers" stays unless the program is at fault: other hosts may help. */
+    bool is_program = s->budget.stuck >= BUDGET_STUCK_LIMIT && after->has_crashes;
+    if (s->run.outcome == OUTCOME_ENDED && !is_program)
+        return ENDING_AS_REPORTED;
+    return s->stop.by_signal ? conclusion_of_kill(s) : refusal;
+}

@@ -1,0 +1,172 @@
+/* events.c - records the facts that events bring. task_states.c acts on them at the next tick. */
+#include <stddef.h>
+
+#include "core/supervisor/internal.h"
+
+void supervisor_init(struct supervisor *s, const struct supervisor_policy *policy, double now_s)
+{
+    *s = (struct supervisor){.policy = *policy,
+                             .state = TASK_REACHING,
+                             .now_s = now_s,
+                             .ticked_s = now_s,
+                             .since_s = now_s,
+                             .run.outcome = OUTCOME_NONE,
+                             .budget.max = policy->max_restarts};
+}
+
+void supervisor_emit(struct supervisor *s, enum supervisor_action_type type, uint32_t host,
+                     uint32_t count, bool flag)
+{
+    s->actions->list[s->actions->count++] = (struct supervisor_action){type, host, count, flag};
+}
+
+void supervisor_note_outcome(struct supervisor *s, enum outcome outcome)
+{
+    if (outcome < s->run.outcome)
+        s->run.outcome = outcome;
+}
+
+static void record_of_host(struct supervisor *s, const struct supervisor_event *event)
+{
+    struct supervised_host *host = &s->hosts[event->host];
+    switch (event->type) {
+    case SUPERVISOR_HOST_LISTED:
+        s->host_count += event->host == s->host_count;
+        host->slots = event->count;
+        host->is_local = event->flag;
+        break;
+    case SUPERVISOR_HOST_STANDING:
+        host->standing = event->standing;
+        break;
+    case SUPERVISOR_HOST_WANTED:
+        host->standing = STANDING_LISTED;
+        host->is_wanted = !supervisor_host_answers(host);
+        host->retry_at_s = host->retry_s = 0;
+        break;
+    case SUPERVISOR_HOST_ANSWERED:
+        host->has_answer = true;
+        host->heard_s = s->now_s;
+        break;
+    case SUPERVISOR_HOST_FAILED:
+        host->has_failed = true;
+        host->is_unknown = event->flag;
+        break;
+    case SUPERVISOR_HOST_PROGRAMS:
+        host->ready = event->count;
+        host->relays = event->relays;
+        break;
+    default:
+        host->heard_s = s->now_s;
+    }
+}
+
+/* The request of an operator is in the run directory already. A signal needs one written. */
+static void record_stop(struct supervisor *s, bool by_signal)
+{
+    struct stop_request *stop = &s->stop;
+    stop->came_while_waiting |= s->state == TASK_WAITING_FOR_HOSTS;
+    if (by_signal ? stop->by_signal : stop->is_asked)
+        return;
+    stop->is_asked = true;
+    stop->by_signal = stop->is_unsent = by_signal;
+    stop->asked_s = s->now_s;
+}
+
+static void record_of_run(struct supervisor *s, const struct supervisor_event *event)
+{
+    switch (event->type) {
+    case SUPERVISOR_PROGRESS:
+        s->run.progress = event->progress;
+        break;
+    case SUPERVISOR_OUTCOME: /* The first news of an end starts the kills, whose news is moot. */
+        if (s->state == TASK_SETTLING && event->outcome > OUTCOME_ENDED)
+            break;
+        supervisor_note_outcome(s, event->outcome);
+        s->run.linger_s = event->linger_s > s->run.linger_s ? event->linger_s : s->run.linger_s;
+        break;
+    case SUPERVISOR_MPIRUN_EXITED:
+        s->run.has_exited = true;
+        break;
+    case SUPERVISOR_AFTERMATH:
+        s->run.aftermath = event->aftermath;
+        s->run.has_aftermath = true;
+        break;
+    case SUPERVISOR_STANDBY_FAILED:
+        s->changeover.has_failed = true;
+        break;
+    case SUPERVISOR_YIELD_TAKEN:
+        s->changeover.is_taken = true;
+        break;
+    default:
+        s->changeover.is_dropped = true;
+    }
+}
+
+static void record(struct supervisor *s, const struct supervisor_event *event)
+{
+    switch (event->type) {
+    case SUPERVISOR_TICK:
+        break;
+    case SUPERVISOR_WANT:
+        s->wanted = event->count;
+        break;
+    case SUPERVISOR_HURRY:
+        s->refill.is_asked = true;
+        break;
+    case SUPERVISOR_HOST_LISTED:
+    case SUPERVISOR_HOST_STANDING:
+    case SUPERVISOR_HOST_WANTED:
+    case SUPERVISOR_HOST_HEARD:
+    case SUPERVISOR_HOST_ANSWERED:
+    case SUPERVISOR_HOST_FAILED:
+    case SUPERVISOR_HOST_PROGRAMS:
+        if (event->host < SUPERVISOR_MAX_HOSTS && event->host <= s->host_count)
+            record_of_host(s, event);
+        break;
+    case SUPERVISOR_PROGRESS:
+    case SUPERVISOR_OUTCOME:
+    case SUPERVISOR_MPIRUN_EXITED:
+    case SUPERVISOR_AFTERMATH:
+    case SUPERVISOR_STANDBY_FAILED:
+    case SUPERVISOR_YIELD_TAKEN:
+    case SUPERVISOR_YIELD_DROPPED:
+        record_of_run(s, event);
+        break;
+    case SUPERVISOR_CLAIMED:
+        s->next.claim = CLAIM_MADE;
+        break;
+    case SUPERVISOR_DISK_FULL:
+        s->next.claim = CLAIM_DISK_FULL;
+        break;
+    case SUPERVISOR_STOP:
+        record_stop(s, event->flag);
+        break;
+    case SUPERVISOR_STOP_TAKEN:
+        s->stop.is_taken = true;
+        break;
+    case SUPERVISOR_STOP_FAILED:
+        s->stop.has_failed = true;
+        break;
+    case SUPERVISOR_INTERRUPT:
+        s->stop.is_interrupted = true;
+        break;
+    case SUPERVISOR_ERROR:
+        s->has_error = true;
+        break;
+    }
+}
+
+void supervisor_step(struct supervisor *s, const struct supervisor_event *event,
+                     struct supervisor_actions *actions)
+{
+    s->now_s = event->now_s;
+    record(s, event);
+    if (event->type != SUPERVISOR_TICK)
+        return;
+    actions->count = 0;
+    s->actions = actions;
+    host_states_review(s);
+    task_review(s);
+    s->actions = NULL;
+    s->ticked_s = s->now_s;
+}

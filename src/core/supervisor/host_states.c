@@ -1,0 +1,316 @@
+/* host_states.c - the state of each host, which follows the life of its keeper. */
+#include <stddef.h>
+
+#include "core/supervisor/internal.h"
+
+enum host_trigger { REACH, ANSWER, FAIL, USE, SWEEP, PART, RELEASE, RECALL };
+
+static const char *const names[HOST_STATE_COUNT] = {
+    [HOST_LOST] = "lost",         [HOST_REACHING] = "reaching", [HOST_IDLE] = "idle",
+    [HOST_WORKING] = "working",   [HOST_SWEEPING] = "sweeping", [HOST_PARTING] = "parting",
+    [HOST_RELEASED] = "released",
+};
+
+/* clang-format off */
+static const struct {
+    enum host_state from;
+    enum host_trigger trigger;
+    enum host_state to;
+} transitions[] = {
+    {HOST_LOST,     REACH,   HOST_REACHING},
+    {HOST_LOST,     PART,    HOST_PARTING},
+    {HOST_LOST,     RELEASE, HOST_RELEASED},
+    {HOST_REACHING, ANSWER,  HOST_IDLE},
+    {HOST_REACHING, FAIL,    HOST_LOST},
+    {HOST_REACHING, SWEEP,   HOST_REACHING},
+    {HOST_REACHING, PART,    HOST_PARTING},
+    {HOST_IDLE,     USE,     HOST_WORKING},
+    {HOST_IDLE,     FAIL,    HOST_LOST},
+    {HOST_IDLE,     SWEEP,   HOST_SWEEPING},
+    {HOST_IDLE,     PART,    HOST_PARTING},
+    {HOST_WORKING,  FAIL,    HOST_LOST},
+    {HOST_WORKING,  SWEEP,   HOST_SWEEPING},
+    {HOST_WORKING,  PART,    HOST_PARTING},
+    {HOST_SWEEPING, ANSWER,  HOST_IDLE},
+    {HOST_SWEEPING, FAIL,    HOST_LOST},
+    {HOST_SWEEPING, SWEEP,   HOST_SWEEPING},
+    {HOST_SWEEPING, PART,    HOST_PARTING},
+    {HOST_PARTING,  ANSWER,  HOST_RELEASED},
+    {HOST_PARTING,  FAIL,    HOST_RELEASED},
+    {HOST_RELEASED, RECALL,  HOST_LOST},
+};
+/* clang-format on */
+
+/* A keeper must answer within urgent_s if the task waits for it after a failure, and otherwise
+ * within patient_s. Answers of other hosts extend the limit up to MOST_LIMITS times, because many
+ * agents share the launcher's cores. */
+static const double urgent_s = 5, patient_s = 15;
+enum { MOST_LIMITS = 4, REACHED_AT_ONCE = 256 };
+/* The pause between attempts to reach a lost host doubles from first_retry_s. A host that fails
+ * within steady_s of its return doubles the pause further, so that it cannot hold the task up. */
+static const double first_retry_s = 1, usual_retry_s = 10, batch_retry_s = 60;
+static const double steady_s = 30, longest_retry_s = 640;
+
+const char *supervisor_host_state_name(enum host_state state)
+{
+    return names[state];
+}
+
+/* Returns false, and changes nothing, if the trigger means nothing in the host's state. */
+static bool fire(const struct supervisor *s, struct supervised_host *host,
+                 enum host_trigger trigger)
+{
+    for (size_t i = 0; i < sizeof transitions / sizeof *transitions; i++) {
+        if (transitions[i].from != host->state || transitions[i].trigger != trigger)
+            continue;
+        if (transitions[i].to != host->state)
+            host->since_s = s->now_s;
+        host->state = transitions[i].to;
+        host->has_answer = false;
+        return true;
+    }
+    return false;
+}
+
+static void order(struct supervisor *s, enum supervisor_action_type type,
+                  const struct supervised_host *host, uint32_t count, bool flag)
+{
+    supervisor_emit(s, type, (uint32_t)(host - s->hosts), count, flag);
+}
+
+static double later(double a_s, double b_s)
+{
+    return a_s > b_s ? a_s : b_s;
+}
+
+bool supervisor_host_answers(const struct supervised_host *host)
+{
+    return host->state == HOST_IDLE || host->state == HOST_WORKING || host->state == HOST_SWEEPING;
+}
+
+bool host_states_is_eligible(const struct supervised_host *host)
+{
+    return host->standing == STANDING_LISTED || host->standing == STANDING_UNLISTED;
+}
+
+uint32_t host_states_count(const struct supervisor *s, enum host_state state)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->host_count; i++)
+        count += s->hosts[i].state == state;
+    return count;
+}
+
+void host_states_reach(struct supervisor *s, struct supervised_host *host)
+{
+    if (fire(s, host, REACH))
+        order(s, DO_REACH, host, 0, s->policy.by_batch && s->state != TASK_REACHING);
+}
+
+void host_states_sweep(struct supervisor *s)
+{
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (fire(s, host, SWEEP))
+            order(s, DO_SWEEP, host, 0, s->changeover.has_standby);
+}
+
+void host_states_run_programs(struct supervisor *s, bool next)
+{
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        uint32_t count = next && host->next_share > host->share ? host->next_share : host->share;
+        count = s->policy.is_resident ? count : 0;
+        /* An order for the same count still replaces programs whose members were drained. */
+        if (supervisor_host_answers(host) &&
+            (count != host->programs || (count > 0 && host->next_share > 0))) {
+            host->programs = count;
+            order(s, DO_PROGRAMS, host, count, false);
+        }
+    }
+}
+
+void host_states_use(struct supervisor *s)
+{
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        host->share = host->next_share;
+        host->has_copies |= host->share > 0;
+        /* A host may have failed since the plan was made. Its mpirun then starts in vain. */
+        if (host->share > 0 && !fire(s, host, USE))
+            supervisor_note_outcome(s, OUTCOME_HOST_LOST);
+        if (host->share == 0 && host->standing == STANDING_UNLISTED)
+            host->standing = STANDING_RETIRED;
+    }
+    host_states_run_programs(s, false);
+}
+
+static void part(struct supervisor *s, struct supervised_host *host)
+{
+    if (fire(s, host, PART))
+        order(s, DO_PART, host, 0, false);
+}
+
+static void release(struct supervisor *s, struct supervised_host *host, bool is_confirmed)
+{
+    order(s, DO_RELEASE, host, 0, is_confirmed);
+    host->has_copies = false;
+    host->programs = host->ready = host->relays = 0;
+}
+
+/* If mpirun never ran, a host without a keeper holds nothing of this launcher. */
+void host_states_part(struct supervisor *s)
+{
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (s->starts == 0 && fire(s, host, RELEASE))
+            release(s, host, true);
+        else
+            part(s, host);
+}
+
+static bool is_overdue(const struct supervisor *s, const struct supervised_host *host)
+{
+    bool is_patient = s->state == TASK_REACHING || supervisor_is_running(s);
+    double limit_s = is_patient ? patient_s : urgent_s, spent_s = s->now_s - host->since_s;
+    /* The pipe to a local keeper closes when it dies, so its silence mostly means a busy host. */
+    double silent_s = s->policy.detect_s * (host->is_local ? MOST_LIMITS : 1);
+    switch (host->state) {
+    case HOST_REACHING:
+    case HOST_PARTING:
+        return spent_s > MOST_LIMITS * limit_s ||
+               s->now_s - later(host->since_s, later(host->heard_s, s->answered_s)) > limit_s;
+    case HOST_SWEEPING:
+        return spent_s > MOST_LIMITS * limit_s || s->now_s - host->heard_s > silent_s;
+    case HOST_IDLE:
+    case HOST_WORKING:
+        return s->now_s - host->heard_s > silent_s;
+    default:
+        return false;
+    }
+}
+
+static void plan_retry(const struct supervisor *s, struct supervised_host *host, bool had_keeper)
+{
+    bool is_flapping = host->state == HOST_WORKING && s->now_s - host->since_s < steady_s;
+    bool costs_steps = s->policy.by_batch && supervisor_is_running(s) && !had_keeper;
+    double usual_s = costs_steps ? batch_retry_s : usual_retry_s;
+    if (had_keeper && !is_flapping)
+        host->retry_s = 0;
+    host->retry_at_s = s->now_s + host->retry_s;
+    if (costs_steps)
+        host->retry_at_s = later(host->retry_at_s, s->now_s + batch_retry_s);
+    double most_s = is_flapping ? longest_retry_s : later(usual_s, host->retry_s);
+    double next_s = later(first_retry_s, 2 * host->retry_s);
+    host->retry_s = next_s < most_s ? next_s : most_s;
+}
+
+/* mpirun's own children do not depend on the local keeper, unless they are relays. */
+static bool is_local_mishap(const struct supervisor *s, const struct supervised_host *host)
+{
+    return host->is_local && !s->policy.is_resident && host->share > 0 && supervisor_is_running(s);
+}
+
+static void lose(struct supervisor *s, struct supervised_host *host)
+{
+    bool was_working = host->state == HOST_WORKING, had_keeper = supervisor_host_answers(host);
+    bool was_parting = host->state == HOST_PARTING;
+    if (host->state == HOST_LOST || host->state == HOST_RELEASED)
+        return;
+    plan_retry(s, host, had_keeper);
+    fire(s, host, FAIL);
+    if (was_parting) {
+        release(s, host, false);
+        return;
+    }
+    order(s, DO_DROP, host, 0, host->is_wanted);
+    s->refill.is_asked &= !host->is_wanted;
+    host->is_wanted = false;
+    host->programs = host->ready = host->relays = 0;
+    if (!was_working || is_local_mishap(s, host) || s->state == TASK_SETTLING)
+        return;
+    if (s->policy.outlives_hosts && !host->is_local && s->run.progress.has_lineup) {
+        host->share = 0;
+        order(s, DO_GO_ON_WITHOUT, host, 0, false);
+    } else {
+        supervisor_note_outcome(s, OUTCOME_HOST_LOST);
+    }
+}
+
+static void take_answer(struct supervisor *s, struct supervised_host *host)
+{
+    bool is_first = host->state == HOST_REACHING;
+    if (!fire(s, host, ANSWER))
+        return;
+    if (host->state == HOST_RELEASED)
+        release(s, host, true);
+    if (!is_first)
+        return;
+    s->answered_s = s->now_s;
+    s->refill.is_asked |= host->is_wanted;
+    host->is_wanted = host->is_unknown = false;
+    if (is_local_mishap(s, host))
+        fire(s, host, USE);
+}
+
+/* While mpirun starts, an attempt to reach a host would only take cores from it. */
+static bool seeks_hosts(const struct supervisor *s)
+{
+    if (s->state == TASK_REACHING || s->state == TASK_WAITING_FOR_HOSTS)
+        return true;
+    return supervisor_is_running(s) && s->state != TASK_SETTLING && !s->policy.is_plain &&
+           s->run.progress.has_opened && plan_lacks_hosts(s);
+}
+
+static bool is_due(const struct supervisor *s, const struct supervised_host *host, bool seeks)
+{
+    if (s->state == TASK_REACHING) /* Each host gets one attempt. */
+        return host->retry_s == 0;
+    if (s->state == TASK_WAITING_FOR_HOSTS && s->now_s - host->since_s > usual_retry_s)
+        return true;
+    bool is_needed =
+        seeks || is_local_mishap(s, host) || (host->is_wanted && supervisor_is_running(s));
+    return is_needed && s->now_s >= host->retry_at_s;
+}
+
+/* An unused host keeps its copies until the first lineup, which may still restore from them. */
+static void let_go(struct supervisor *s, struct supervised_host *host)
+{
+    if (s->state != TASK_RUNNING || !s->run.progress.has_lineup || host->share > 0)
+        return;
+    if (host->state == HOST_IDLE)
+        part(s, host);
+    else if (host->standing == STANDING_LEAVING && fire(s, host, RELEASE))
+        release(s, host, !host->has_copies);
+}
+
+/* If the launcher was paused, as in a suspended job, the keepers were paused too. */
+static void excuse_pause(struct supervisor *s)
+{
+    double excused_s = s->now_s - s->ticked_s - s->policy.detect_s / 4;
+    for (uint32_t i = 0; excused_s > 0 && i < s->host_count; i++) {
+        struct supervised_host *host = &s->hosts[i];
+        host->heard_s = host->heard_s + excused_s < s->now_s ? host->heard_s + excused_s : s->now_s;
+        host->since_s = host->since_s + excused_s < s->now_s ? host->since_s + excused_s : s->now_s;
+    }
+}
+
+void host_states_review(struct supervisor *s)
+{
+    bool seeks = seeks_hosts(s);
+    uint32_t reached = 0;
+    excuse_pause(s);
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        /* A keeper that has cleaned up closes its link right behind its answer. */
+        if (host->has_answer)
+            take_answer(s, host);
+        if (host->has_failed || is_overdue(s, host))
+            lose(s, host);
+        host->has_answer = host->has_failed = false;
+        if (s->state >= TASK_ENDING)
+            continue;
+        if (!host_states_is_eligible(host)) {
+            let_go(s, host);
+            continue;
+        }
+        fire(s, host, RECALL);
+        if (host->state == HOST_LOST && is_due(s, host, seeks) && reached++ < REACHED_AT_ONCE)
+            host_states_reach(s, host);
+    }
+}

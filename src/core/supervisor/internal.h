@@ -1,0 +1,57 @@
+/* internal.h - what the files of the supervisor share. */
+#ifndef CORE_SUPERVISOR_INTERNAL_H
+#define CORE_SUPERVISOR_INTERNAL_H
+
+#include "core/supervisor/supervisor.h"
+
+void supervisor_emit(struct supervisor *s, enum supervisor_action_type type, uint32_t host,
+                     uint32_t count, bool flag);
+/* Keeps the outcome that comes first in enum outcome. */
+void supervisor_note_outcome(struct supervisor *s, enum outcome outcome);
+
+/* ---- task_states.c ---- */
+
+/* Moves the task to its next state, if the facts call for one. */
+void task_review(struct supervisor *s);
+
+/* ---- host_states.c ---- */
+
+/* Applies the keepers' news and silence, reaches lost hosts, and releases unused ones. */
+void host_states_review(struct supervisor *s);
+void host_states_reach(struct supervisor *s, struct supervised_host *host);
+void host_states_sweep(struct supervisor *s);
+/* Moves the planned hosts into the mpirun that starts now. */
+void host_states_use(struct supervisor *s);
+/* Tells each keeper to run the programs of the running mpirun, and with `next` those of the plan.
+ */
+void host_states_run_programs(struct supervisor *s, bool next);
+void host_states_part(struct supervisor *s);
+uint32_t host_states_count(const struct supervisor *s, enum host_state state);
+/* Whether the task would use the host if it answered. */
+bool host_states_is_eligible(const struct supervised_host *host);
+
+/* ---- plan.c ---- */
+
+/* Sets each host's next_share. Returns whether any of them has changed. */
+bool plan_make(struct supervisor *s);
+/* Whether members are missing that a lost host could hold. */
+bool plan_lacks_hosts(const struct supervisor *s);
+/* Returns the reason to replace the running mpirun now, if there is one. */
+enum change plan_find_change(struct supervisor *s);
+
+/* ---- conclusion.c ---- */
+
+/* Whether a requested stop must be enforced by a kill. */
+bool conclusion_must_kill(const struct supervisor *s);
+enum task_ending conclusion_of_kill(const struct supervisor *s);
+bool conclusion_has_yielded(const struct supervisor *s);
+/* Returns the ending that the outcome implies by itself, or ENDING_NONE. */
+enum task_ending conclusion_of_outcome(const struct supervisor *s);
+/* Settles the budget once all hosts are swept. Returns ENDING_NONE if the task may restart. */
+enum task_ending conclusion_of_restart(struct supervisor *s);
+
+/* A task that has begun to stop finishes its step and writes its state, which may take long. The
+ * controller abandons work that makes no progress, and is itself watched. */
+enum { TAKEN_STOP_S = 3600 };
+
+#endif

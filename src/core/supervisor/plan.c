@@ -1,0 +1,126 @@
+/* plan.c - chooses the hosts of the next mpirun, and decides when it should replace the running
+ * one.
+ *
+ * A running mpirun cannot release a host, and a spawn onto another host is unreliable. So hosts
+ * come and go by a new mpirun. That costs resident programs one short pause, and they get it at
+ * once. Other programs start again, so their missing members are replaced only after a delay
+ * (refill.h). */
+#include "core/supervisor/internal.h"
+
+static uint32_t smaller(uint32_t a, uint32_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Totals the slots of the hosts of one standing. Hosts without a keeper count only if `all`. */
+static uint32_t count_slots(const struct supervisor *s, enum host_standing standing, bool all)
+{
+    uint32_t slots = 0;
+    for (uint32_t i = 0; i < s->host_count; i++)
+        if (s->hosts[i].standing == standing && (all || supervisor_host_answers(&s->hosts[i])))
+            slots += s->hosts[i].slots;
+    return slots;
+}
+
+static bool needs_unlisted(const struct supervisor *s)
+{
+    return count_slots(s, STANDING_LISTED, false) < s->policy.min_workers;
+}
+
+uint32_t supervisor_fitting_members(const struct supervisor *s)
+{
+    uint32_t slots = count_slots(s, STANDING_LISTED, false);
+    slots += needs_unlisted(s) ? count_slots(s, STANDING_UNLISTED, false) : 0;
+    return smaller(slots, s->wanted);
+}
+
+static uint32_t room_of(const struct supervised_host *host, bool with_unlisted)
+{
+    bool is_meant =
+        with_unlisted ? host_states_is_eligible(host) : host->standing == STANDING_LISTED;
+    return is_meant && supervisor_host_answers(host) ? host->slots : 0;
+}
+
+/* A resident program that runs already keeps its place, so that no program starts twice. Other
+ * tasks get all slots, into which their controller may spawn. */
+bool plan_make(struct supervisor *s)
+{
+    bool with_unlisted = needs_unlisted(s), has_changed = false;
+    uint32_t members = supervisor_fitting_members(s), running = 0;
+    for (uint32_t i = 0; i < s->host_count; i++)
+        running += smaller(s->hosts[i].programs, room_of(&s->hosts[i], with_unlisted));
+    uint32_t to_keep = smaller(running, members), to_add = members - to_keep;
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        uint32_t room = room_of(host, with_unlisted);
+        uint32_t kept = smaller(smaller(host->programs, room), to_keep);
+        uint32_t added = smaller(room - kept, to_add);
+        uint32_t share = s->policy.is_resident ? kept + added : room;
+        to_keep -= kept;
+        to_add -= added;
+        has_changed |= share != host->next_share;
+        host->next_share = share;
+    }
+    return has_changed;
+}
+
+/* Members on unlisted hosts count as missing unless they fit on the working listed hosts, so that
+ * replacements are sought. */
+static uint32_t count_missing(const struct supervisor *s, uint32_t slots)
+{
+    uint32_t staying = 0, unlisted = 0, present = s->run.progress.members;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        staying += host->standing == STANDING_UNLISTED ? 0 : host->share;
+        unlisted += host->standing == STANDING_UNLISTED ? host->share : 0;
+    }
+    present -= smaller(unlisted, present > staying ? present - staying : 0);
+    uint32_t asked = smaller(slots, s->wanted);
+    return asked > present ? asked - present : 0;
+}
+
+uint32_t supervisor_missing_members(const struct supervisor *s)
+{
+    return count_missing(s, count_slots(s, STANDING_LISTED, false));
+}
+
+bool plan_lacks_hosts(const struct supervisor *s)
+{
+    return count_missing(s, count_slots(s, STANDING_LISTED, true)) > 0;
+}
+
+static bool has_host(const struct supervisor *s, enum host_standing standing, enum host_state state)
+{
+    for (uint32_t i = 0; i < s->host_count; i++)
+        if (s->hosts[i].standing == standing && s->hosts[i].state == state)
+            return true;
+    return false;
+}
+
+/* A restart for another reason may replace the missing members first, hence the delay. */
+static bool is_refill_due(struct supervisor *s, uint32_t missing, double wait_s)
+{
+    struct refill *refill = &s->refill;
+    if (!s->run.progress.cannot_spawn || missing == 0 || !(refill->is_asked || s->policy.refills)) {
+        refill->since_s = 0;
+        return false;
+    }
+    if (refill->since_s == 0)
+        refill->since_s = s->now_s;
+    uint32_t asked = supervisor_fitting_members(s);
+    return refill->is_asked || s->policy.is_resident ||
+           s->now_s - refill->since_s > refill_wait_for_s(wait_s, missing, asked);
+}
+
+enum change plan_find_change(struct supervisor *s)
+{
+    uint32_t missing = supervisor_missing_members(s);
+    double ran_s = s->now_s - s->run.begun_s, wait_s = refill_wait_s(&s->refill, ran_s);
+    s->refill.is_asked &= plan_lacks_hosts(s);
+    bool refills = is_refill_due(s, missing, wait_s);
+    bool takes_hosts =
+        s->refill.is_asked || (s->policy.takes_back && (s->policy.is_resident || ran_s > wait_s));
+    if (has_host(s, STANDING_LEAVING, HOST_WORKING))
+        return CHANGE_HOSTS_LEAVE;
+    if (missing > 0 && takes_hosts && has_host(s, STANDING_LISTED, HOST_IDLE))
+        return CHANGE_HOSTS_COME;
+    return refills ? CHANGE_REFILL : CHANGE_NONE;
+}

@@ -1,0 +1,323 @@
+/* supervisor.h - decides when mpirun starts, on which hosts, and when the task is over.
+ *
+ * The supervisor is a state machine without I/O. The launcher passes in what it has seen as events,
+ * and carries out the actions that come back. All events but SUPERVISOR_TICK only record a fact. A
+ * tick weighs the facts, so the order of the events between two ticks does not matter.
+ *
+ * Some actions have an answer, which the launcher must pass in before the next tick. The launcher
+ * may read the structs, but changes them only by events. doc/supervisor.md explains the states. */
+#ifndef CORE_SUPERVISOR_H
+#define CORE_SUPERVISOR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/supervisor/budget.h"
+#include "core/supervisor/refill.h"
+
+enum { SUPERVISOR_MAX_HOSTS = 4096 };
+
+enum task_state {
+    TASK_REACHING,          /* The keepers of all hosts are starting. */
+    TASK_WAITING_FOR_HOSTS, /* The hosts that answer have too few slots. */
+    TASK_CLAIMING,          /* The next incarnation is being claimed in the run directory. */
+    TASK_WAITING_FOR_DISK,  /* The claim could not be written. */
+    TASK_RUNNING,           /* mpirun runs. */
+    TASK_WARMING,           /* mpirun runs, and resident programs start for a changeover. */
+    TASK_STANDBY,           /* The next mpirun starts beside the running one. */
+    TASK_YIELDING,          /* The running mpirun was asked to stop for the next one. */
+    TASK_SETTLING,          /* The incarnation is over, and mpirun may exit by itself. */
+    TASK_SWEEPING,          /* The keepers kill what is left of the incarnation. */
+    TASK_GATHERING,         /* A restart waits for its pause, and for lost hosts. */
+    TASK_ENDING,            /* The keepers clean up and exit. */
+    TASK_ENDED,
+    TASK_STATE_COUNT
+};
+
+enum host_state {
+    HOST_LOST,     /* The host has no keeper. */
+    HOST_REACHING, /* The agent runs, and the keeper has not answered yet. */
+    HOST_IDLE,     /* The keeper answers, and mpirun does not use the host. */
+    HOST_WORKING,  /* The running mpirun uses the host. */
+    HOST_SWEEPING, /* The keeper kills what is left of an incarnation. */
+    HOST_PARTING,  /* The keeper cleans up and exits. */
+    HOST_RELEASED, /* The task needs nothing more of the host. */
+    HOST_STATE_COUNT
+};
+
+/* What the operator or the batch system wants of a host. */
+enum host_standing {
+    STANDING_LISTED,   /* The task may use the host. */
+    STANDING_UNLISTED, /* The host left the list, but is used while the others are too few. */
+    STANDING_DRAINED,  /* The host is unused until the operator asks for it again. */
+    STANDING_RETIRED,  /* The host left the list, and is unused. */
+    STANDING_LEAVING   /* The host goes back to the batch system, so mpirun must let go of it. */
+};
+
+/* How an incarnation ended. If several apply, the first in this list counts. */
+enum outcome {
+    OUTCOME_COMPLETE,  /* The completion record exists. */
+    OUTCOME_ENDED,     /* The controller reports that the task ended without completing. */
+    OUTCOME_POISON,    /* One subtask of one step killed one worker after another. */
+    OUTCOME_NEEDS_MPI, /* A resident program found that it must be an MPI process. */
+    OUTCOME_GONE,      /* mpirun exited or gave up, and the task recorded no end. */
+    OUTCOME_KILLED,    /* The task did not stop in time after a request to stop. */
+    OUTCOME_OVERDUE,   /* The task did not yield in time to the next mpirun. */
+    OUTCOME_HOST_LOST, /* The keeper of a working host is gone or silent. */
+    OUTCOME_CUT_OFF,   /* Only a restart can remove a silent host or member. */
+    OUTCOME_SILENT,    /* The controller fell silent, or never reported. */
+    OUTCOME_UNSTARTED, /* The system had no process, memory or descriptor for mpirun. */
+    OUTCOME_NONE
+};
+
+/* Why the task is over. */
+enum task_ending {
+    ENDING_NONE,
+    ENDING_COMPLETE,
+    ENDING_AS_REPORTED,     /* The controller's status has the reason. */
+    ENDING_UNRECORDED,      /* The members ended in order, but the disk had no room to say so. */
+    ENDING_STOPPED_EARLY,   /* A stop came before the first step. */
+    ENDING_STOPPED_WAITING, /* A stop came while the task waited for hosts. */
+    ENDING_STOPPED_UNSAVED, /* The task failed while it was to stop. */
+    ENDING_KILLED,          /* The task did not stop as asked. */
+    ENDING_TOO_FEW,         /* The hosts that answer have too few slots. */
+    ENDING_REFUSED,         /* A new task has too few slots from the beginning. */
+    ENDING_NO_ROOM,         /* The claim could not be written in time. */
+    ENDING_POISON,
+    ENDING_HOPELESS,  /* The program failed by itself before it opened the task. */
+    ENDING_REPEATED,  /* The same rank exited with the same status at the same step again. */
+    ENDING_STUCK,     /* Several incarnations made no progress. */
+    ENDING_NO_BUDGET, /* No restart is left. */
+    ENDING_ERROR      /* The launcher met an error, or another launcher took the task. */
+};
+
+/* Why mpirun is replaced although nothing has failed. */
+enum change { CHANGE_NONE, CHANGE_HOSTS_LEAVE, CHANGE_HOSTS_COME, CHANGE_REFILL };
+
+struct supervisor_policy {
+    uint32_t min_workers;
+    int max_restarts;
+    double detect_s;     /* A keeper that is silent for longer is lost. */
+    double wait_s;       /* how long to wait for hosts if there are too few */
+    double start_s;      /* the limit for starting programs, and for starting a standby mpirun */
+    double stop_s;       /* the limit for the task to accept a request to stop or yield */
+    double settle_s;     /* the limit for mpirun to exit after the task has ended */
+    double grace_s;      /* Extends settle_s so that the members' children can exit. */
+    double disk_s;       /* how long a claim waits for a run directory that cannot be written */
+    double job_end_s;    /* when the batch job ends, on the clock of the events; 0: unknown */
+    bool is_new;         /* The task has never run. */
+    bool is_plain;       /* The program does not use libonward. */
+    bool is_resident;    /* The keepers run the programs, and mpirun runs relays. */
+    bool refills;        /* A restart may replace missing members without a request. */
+    bool takes_back;     /* A restart may take a returning host back without a request. */
+    bool has_host_file;  /* More hosts may be named while the task waits. */
+    bool by_batch;       /* Each attempt to reach a host costs the batch system a job step. */
+    bool outlives_hosts; /* mpirun may go on without a lost host. */
+};
+
+/* What the status and the heartbeats say about the running incarnation. */
+struct task_progress {
+    bool has_status;
+    bool has_opened;       /* The program has opened its task. */
+    bool has_lineup;       /* The first lineup exists. */
+    bool cannot_spawn;     /* The controller cannot replace missing members. */
+    bool is_too_few;       /* The status says that the task ended for lack of workers. */
+    bool is_resumable;     /* The status says that the task stopped in order. */
+    bool have_all_left;    /* Every rank has reported its exit. */
+    uint32_t members;      /* workers and spares, including relays that wait for a program */
+    double leaves_until_s; /* Until then the members may be writing their state to their hosts. */
+};
+
+/* The exit of the process that took an incarnation down. */
+struct culprit {
+    bool is_known;
+    int32_t rank, exit_status, signal;
+};
+
+/* What is known about an incarnation once its mpirun is dead. */
+struct aftermath {
+    bool is_complete, is_poisoned;
+    bool is_unrecorded;   /* see ENDING_UNRECORDED */
+    bool is_bad_input;    /* The program refused its input before it opened the task. */
+    bool were_stuck;      /* No worker came back from its step. */
+    bool has_crashes;     /* The program itself caused losses at the newest step. */
+    bool may_be_accident; /* A signal or a host may have caused the end. */
+    int64_t step;         /* the newest complete step; negative if the task never opened */
+    int64_t checkpoint_step;
+    double ran_s;
+    struct culprit culprit;
+};
+
+enum supervisor_event_type {
+    SUPERVISOR_TICK,
+    SUPERVISOR_WANT,          /* count: the workers and spares that are wanted from now on */
+    SUPERVISOR_HURRY,         /* An operator waits for the missing members. */
+    SUPERVISOR_HOST_LISTED,   /* host, count: its slots, flag: local. A new index adds it. */
+    SUPERVISOR_HOST_STANDING, /* host, standing */
+    SUPERVISOR_HOST_WANTED,   /* host: the operator asks for it, and is told if it fails */
+    SUPERVISOR_HOST_HEARD,    /* host: its keeper is alive */
+    SUPERVISOR_HOST_ANSWERED, /* host: its keeper has carried out the newest order */
+    SUPERVISOR_HOST_FAILED,   /* host: its link is closed, or it is unfit. flag: unknown name */
+    SUPERVISOR_HOST_PROGRAMS, /* host, count: its ready programs, relays: the standby's relays */
+    SUPERVISOR_PROGRESS,      /* progress */
+    SUPERVISOR_OUTCOME,       /* outcome; linger_s: how long news of a signal may still take */
+    SUPERVISOR_MPIRUN_EXITED,
+    SUPERVISOR_STANDBY_FAILED,
+    SUPERVISOR_AFTERMATH, /* aftermath */
+    SUPERVISOR_CLAIMED,
+    SUPERVISOR_DISK_FULL,
+    SUPERVISOR_STOP,          /* flag: by a signal, else by an operator's request */
+    SUPERVISOR_STOP_TAKEN,    /* The task has begun to stop. */
+    SUPERVISOR_STOP_FAILED,   /* The request to stop could not be written. */
+    SUPERVISOR_INTERRUPT,     /* The user wants the task killed at once. */
+    SUPERVISOR_YIELD_TAKEN,   /* The task has begun to yield. */
+    SUPERVISOR_YIELD_DROPPED, /* The request could not be written, or was withdrawn. */
+    SUPERVISOR_ERROR
+};
+
+struct supervisor_event {
+    enum supervisor_event_type type;
+    double now_s;
+    uint32_t host, count, relays;
+    bool flag;
+    enum host_standing standing;
+    enum outcome outcome;
+    double linger_s;
+    struct task_progress progress;
+    struct aftermath aftermath;
+};
+
+enum supervisor_action_type {
+    DO_REACH,         /* host: start a keeper. flag: check first that the job still has the host */
+    DO_DROP,          /* host: close its link. flag: the operator is waiting for the host */
+    DO_SWEEP,         /* host: kill the earlier incarnations. flag: spare the standby mpirun */
+    DO_PROGRAMS,      /* host, count: run so many resident programs */
+    DO_PART,          /* host: clean up there, and end the keeper; reach it first if need be */
+    DO_RELEASE,       /* host: close its link. flag: the keeper confirmed that it cleaned up */
+    DO_GO_ON_WITHOUT, /* host: report that the running mpirun goes on without it */
+    DO_ANNOUNCE,      /* Report the hosts of the first start. flag: the task goes on or waits */
+    DO_TELL_WAITING,  /* count: so many members fit */
+    DO_CLAIM,         /* Answer CLAIMED, DISK_FULL or ERROR. flag: an earlier attempt failed */
+    DO_START,         /* Start mpirun on the planned hosts. flag: the standby mpirun takes over */
+    DO_START_STANDBY,
+    DO_KILL_STANDBY,
+    DO_ASK_STOP,
+    DO_ASK_YIELD,      /* flag: a host with copies of the state stays, so no checkpoint is needed */
+    DO_WITHDRAW_YIELD, /* Answer YIELD_DROPPED or YIELD_TAKEN. */
+    DO_TELL_YIELDED,   /* Show the status as "restarting". */
+    DO_TAKE_STOCK,     /* Read the last reports, since kills follow. flag: mpirun is overdue */
+    DO_KILL_MPIRUN,    /* Answer AFTERMATH. */
+    DO_END             /* Record and report supervisor.ending. */
+};
+
+struct supervisor_action {
+    enum supervisor_action_type type;
+    uint32_t host, count;
+    bool flag;
+};
+
+struct supervisor_actions {
+    uint32_t count;
+    struct supervisor_action list[4 * SUPERVISOR_MAX_HOSTS + 16];
+};
+
+/* A host's share is the number of workers and spares that an mpirun may place there. */
+struct supervised_host {
+    enum host_state state;
+    enum host_standing standing;
+    uint32_t slots;
+    uint32_t share;      /* in the running or last mpirun */
+    uint32_t next_share; /* in the standby or next mpirun */
+    uint32_t programs;   /* the resident programs that the keeper was told to run */
+    uint32_t ready, relays;
+    bool is_local;               /* The launcher's own host needs no agent. */
+    bool has_copies;             /* The host was used, so it may hold copies of the state. */
+    bool is_wanted;              /* The operator waits for this host. */
+    bool is_unknown;             /* The agent could not resolve the host's name. */
+    bool has_answer, has_failed; /* news for the next tick */
+    double since_s, heard_s;     /* when the state began, and when the keeper last spoke */
+    double retry_at_s, retry_s;  /* when to reach a lost host again, and the pause after that */
+};
+
+/* A request to stop the whole task. */
+struct stop_request {
+    bool is_asked, by_signal, is_taken, has_failed, is_interrupted;
+    bool is_unsent;          /* The next tick writes the request. */
+    bool came_while_waiting; /* No controller ran, so there was nothing new to save. */
+    int restarts; /* A stopping task restarts once, to save state that only hosts hold. */
+    double asked_s;
+};
+
+/* A planned replacement of mpirun. */
+struct changeover {
+    enum change change;
+    double due_s; /* when to begin; 0: no change is wanted */
+    bool has_standby, has_failed;
+    bool is_asked, is_taken, is_dropped; /* the request to yield */
+};
+
+/* The running or last incarnation. */
+struct incarnation {
+    double begun_s;
+    struct task_progress progress;
+    enum outcome outcome;
+    double linger_s, settled_s;
+    bool has_exited; /* mpirun is gone */
+    bool has_aftermath;
+    struct aftermath aftermath;
+    bool was_recovery; /* A failure ended the incarnation before this one. */
+};
+
+/* The start that comes next. */
+struct next_start {
+    bool is_planned;      /* No failure caused it. */
+    bool is_free;         /* It has no pause, and costs nothing of the budget. */
+    bool has_reached_all; /* The lost hosts were tried. */
+    enum { CLAIM_OPEN, CLAIM_MADE, CLAIM_DISK_FULL } claim;
+    double not_before_s;
+    double disk_until_s; /* when to give the claim up; 0: it has not failed */
+};
+
+struct supervisor {
+    struct supervisor_policy policy;
+    enum task_state state;
+    double now_s, ticked_s, since_s; /* of the newest event, the newest tick, and the state */
+    double answered_s;               /* when a keeper last answered for the first time */
+    uint32_t wanted;                 /* workers and spares */
+    int starts;                      /* of mpirun, without standbys that were given up */
+    struct incarnation run;
+    struct next_start next;
+    struct changeover changeover;
+    struct stop_request stop;
+    struct budget budget;
+    struct refill refill;
+    struct culprit blamed; /* the culprit of the incarnation before, and its step */
+    int64_t blamed_step;
+    bool has_error;
+    enum task_ending ending;
+    struct supervisor_actions *actions; /* only during a tick */
+    uint32_t host_count;
+    struct supervised_host hosts[SUPERVISOR_MAX_HOSTS];
+};
+
+void supervisor_init(struct supervisor *s, const struct supervisor_policy *policy, double now_s);
+
+/* Takes one event. A tick replaces the content of `actions`, and changes the task's state at most
+ * once: tick again until nothing happens. Other events accept NULL for `actions`. */
+void supervisor_step(struct supervisor *s, const struct supervisor_event *event,
+                     struct supervisor_actions *actions);
+
+const char *supervisor_state_name(enum task_state state);
+const char *supervisor_host_state_name(enum host_state state);
+
+/* Whether an mpirun runs the task, or is about to exit. */
+bool supervisor_is_running(const struct supervisor *s);
+/* Whether killing the task would lose nothing, because no incarnation has begun a step. */
+bool supervisor_has_nothing_to_save(const struct supervisor *s);
+/* Whether the host's keeper answers. */
+bool supervisor_host_answers(const struct supervised_host *host);
+/* The workers and spares that the listed hosts that answer have room for, at most s->wanted. */
+uint32_t supervisor_fitting_members(const struct supervisor *s);
+uint32_t supervisor_missing_members(const struct supervisor *s);
+
+#endif

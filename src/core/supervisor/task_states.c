@@ -1,0 +1,481 @@
+/* task_states.c - the state of the task.
+ *
+ * Each state has a function that runs on entering it, and a review that runs at each tick. The
+ * review names a trigger, and the table `transitions` leads from there to the next state. */
+#include <assert.h>
+#include <stddef.h>
+
+#include "core/supervisor/internal.h"
+
+enum trigger {
+    STAY,
+    TOO_FEW, /* The hosts that answer have too few slots. */
+    ENOUGH,  /* The hosts that answer have enough slots for a restart. */
+    START,   /* The incarnation is claimed, and its hosts are chosen. */
+    DISK_FULL,
+    WARM,    /* A changeover of resident programs is due. */
+    READY,   /* The new programs, or the relays of the standby mpirun, are ready. */
+    YIELD,   /* A planned restart of other programs is due. */
+    ABANDON, /* The changeover is given up for now. */
+    OVER,    /* The incarnation has ended, or must end. */
+    SETTLED, /* No process needs more time to exit by itself. */
+    SWEPT,
+    RETRY,
+    END, /* supervisor.ending is set. */
+    PARTED
+};
+
+/* clang-format off */
+static const struct {
+    enum task_state from;
+    enum trigger trigger;
+    enum task_state to;
+} transitions[] = {
+    {TASK_REACHING,          START,     TASK_RUNNING},
+    {TASK_REACHING,          TOO_FEW,   TASK_WAITING_FOR_HOSTS},
+    {TASK_REACHING,          END,       TASK_ENDING},
+    {TASK_WAITING_FOR_HOSTS, START,     TASK_RUNNING},
+    {TASK_WAITING_FOR_HOSTS, ENOUGH,    TASK_CLAIMING},
+    {TASK_WAITING_FOR_HOSTS, END,       TASK_ENDING},
+    {TASK_CLAIMING,          START,     TASK_RUNNING},
+    {TASK_CLAIMING,          DISK_FULL, TASK_WAITING_FOR_DISK},
+    {TASK_CLAIMING,          END,       TASK_ENDING},
+    {TASK_WAITING_FOR_DISK,  RETRY,     TASK_GATHERING},
+    {TASK_WAITING_FOR_DISK,  END,       TASK_ENDING},
+    {TASK_RUNNING,           WARM,      TASK_WARMING},
+    {TASK_RUNNING,           YIELD,     TASK_YIELDING},
+    {TASK_RUNNING,           OVER,      TASK_SETTLING},
+    {TASK_WARMING,           READY,     TASK_STANDBY},
+    {TASK_WARMING,           ABANDON,   TASK_RUNNING},
+    {TASK_WARMING,           OVER,      TASK_SETTLING},
+    {TASK_STANDBY,           READY,     TASK_YIELDING},
+    {TASK_STANDBY,           ABANDON,   TASK_RUNNING},
+    {TASK_STANDBY,           OVER,      TASK_SETTLING},
+    {TASK_YIELDING,          ABANDON,   TASK_RUNNING},
+    {TASK_YIELDING,          OVER,      TASK_SETTLING},
+    {TASK_SETTLING,          SETTLED,   TASK_SWEEPING},
+    {TASK_SWEEPING,          SWEPT,     TASK_GATHERING},
+    {TASK_SWEEPING,          END,       TASK_ENDING},
+    {TASK_GATHERING,         ENOUGH,    TASK_CLAIMING},
+    {TASK_GATHERING,         TOO_FEW,   TASK_WAITING_FOR_HOSTS},
+    {TASK_GATHERING,         ABANDON,   TASK_GATHERING},
+    {TASK_GATHERING,         END,       TASK_ENDING},
+    {TASK_ENDING,            PARTED,    TASK_ENDED},
+};
+/* clang-format on */
+
+/* Changes within gather_s share one changeover. A failed one is tried again after again_s. */
+static const double gather_s = 1, again_s = 10;
+/* A restart waits so long for hosts that an earlier incarnation had lost. */
+static const double lost_hosts_s = 0.5;
+/* Members that yield in order leave mpirun nothing to do, but for their last output. */
+static const double yield_settle_s = 0.5, last_output_s = 0.1;
+static const double disk_retry_s = 0.5;
+
+static void act(struct supervisor *s, enum supervisor_action_type type, bool flag)
+{
+    supervisor_emit(s, type, 0, 0, flag);
+}
+
+static enum trigger end(struct supervisor *s, enum task_ending ending)
+{
+    s->ending = ending;
+    return END;
+}
+
+static double spent_s(const struct supervisor *s)
+{
+    return s->now_s - s->since_s;
+}
+
+static bool has_enough(const struct supervisor *s)
+{
+    return supervisor_fitting_members(s) >= s->policy.min_workers &&
+           supervisor_fitting_members(s) > 0;
+}
+
+bool supervisor_is_running(const struct supervisor *s)
+{
+    return s->state >= TASK_RUNNING && s->state <= TASK_SETTLING;
+}
+
+static void drop_standby(struct supervisor *s)
+{
+    if (s->changeover.has_standby)
+        act(s, DO_KILL_STANDBY, false);
+    s->changeover.has_standby = s->changeover.has_failed = false;
+}
+
+/* ---- before a start ---- */
+
+/* The first start needs no claim, because the launcher made it when it opened the task. */
+static enum trigger go_on(struct supervisor *s)
+{
+    if (s->starts == 0 && s->stop.is_asked)
+        return end(s, ENDING_STOPPED_WAITING);
+    plan_make(s);
+    return s->starts == 0 ? START : ENOUGH;
+}
+
+static enum trigger lack_hosts(struct supervisor *s)
+{
+    if (s->stop.by_signal)
+        return end(s, ENDING_STOPPED_WAITING);
+    return s->policy.wait_s > 0 ? TOO_FEW : end(s, ENDING_TOO_FEW);
+}
+
+/* A new task waits for hosts only with --wait, and never for a name that cannot be resolved. */
+static bool may_wait(const struct supervisor *s)
+{
+    uint32_t slots = 0;
+    bool has_unknown = false;
+    for (uint32_t i = 0; i < s->host_count; i++) {
+        slots += s->hosts[i].slots;
+        has_unknown |= s->hosts[i].is_unknown;
+    }
+    if (s->policy.is_new && (s->policy.wait_s <= 0 || has_unknown))
+        return false;
+    return s->policy.has_host_file || slots >= s->policy.min_workers;
+}
+
+static enum trigger review_reaching(struct supervisor *s)
+{
+    if (host_states_count(s, HOST_REACHING) > 0)
+        return s->stop.is_asked ? end(s, ENDING_STOPPED_WAITING) : STAY;
+    if (!has_enough(s) && !may_wait(s))
+        return end(s, ENDING_REFUSED);
+    act(s, DO_ANNOUNCE, has_enough(s) || s->policy.wait_s > 0);
+    return has_enough(s) ? go_on(s) : lack_hosts(s);
+}
+
+static void enter_waiting_for_hosts(struct supervisor *s)
+{
+    supervisor_emit(s, DO_TELL_WAITING, 0, supervisor_fitting_members(s), false);
+}
+
+/* An operator's stop from before the wait does not end it, because the next incarnation must still
+ * save the state. */
+static enum trigger review_waiting_for_hosts(struct supervisor *s)
+{
+    if (has_enough(s))
+        return go_on(s);
+    if (s->stop.came_while_waiting)
+        return end(s, ENDING_STOPPED_WAITING);
+    return spent_s(s) > s->policy.wait_s ? end(s, ENDING_TOO_FEW) : STAY;
+}
+
+static void enter_claiming(struct supervisor *s)
+{
+    s->next.claim = CLAIM_OPEN;
+    act(s, DO_CLAIM, s->next.disk_until_s != 0);
+}
+
+static enum trigger review_claiming(struct supervisor *s)
+{
+    return s->next.claim == CLAIM_MADE ? START : s->next.claim == CLAIM_OPEN ? STAY : DISK_FULL;
+}
+
+static void enter_waiting_for_disk(struct supervisor *s)
+{
+    if (s->next.disk_until_s == 0)
+        s->next.disk_until_s = s->now_s + s->policy.disk_s;
+}
+
+static enum trigger review_waiting_for_disk(struct supervisor *s)
+{
+    if (s->stop.by_signal)
+        return end(s, conclusion_of_kill(s));
+    if (s->now_s > s->next.disk_until_s)
+        return end(s, ENDING_NO_ROOM);
+    return spent_s(s) > disk_retry_s ? RETRY : STAY;
+}
+
+/* ---- while mpirun runs ---- */
+
+static void start(struct supervisor *s)
+{
+    bool is_restart = s->starts++ > 0;
+    bool fills = s->changeover.change == CHANGE_REFILL || s->changeover.change == CHANGE_HOSTS_COME;
+    if (is_restart && !s->next.is_free)
+        budget_take(&s->budget);
+    refill_begin(&s->refill, s->next.is_planned && fills);
+    s->run = (struct incarnation){.begun_s = s->now_s,
+                                  .outcome = OUTCOME_NONE,
+                                  .was_recovery = is_restart && !s->next.is_planned};
+    act(s, DO_START, s->changeover.has_standby);
+    host_states_use(s);
+    s->changeover = (struct changeover){.change = CHANGE_NONE};
+    s->stop.restarts += s->stop.is_asked;
+    s->stop.is_unsent = s->stop.is_asked;
+    s->stop.is_taken = false;
+    s->stop.asked_s = s->now_s;
+}
+
+static void abandon(struct supervisor *s)
+{
+    bool has_failed = s->changeover.has_failed;
+    double pause_s = s->changeover.is_dropped ? s->policy.stop_s : has_failed ? again_s : 0;
+    drop_standby(s);
+    s->changeover = (struct changeover){.due_s = s->now_s + pause_s};
+}
+
+static enum trigger review_running(struct supervisor *s)
+{
+    struct changeover *changeover = &s->changeover;
+    if (s->stop.is_asked || !s->run.progress.has_status || !s->run.progress.has_lineup)
+        return STAY;
+    changeover->change = plan_find_change(s);
+    if (changeover->change == CHANGE_NONE) {
+        changeover->due_s = 0;
+        return STAY;
+    }
+    if (changeover->due_s == 0)
+        changeover->due_s = s->now_s + gather_s;
+    if (s->now_s <= changeover->due_s)
+        return STAY;
+    return s->policy.is_resident && has_enough(s) ? WARM : YIELD;
+}
+
+static void enter_warming(struct supervisor *s)
+{
+    plan_make(s);
+    host_states_run_programs(s, true);
+}
+
+/* A host that must leave does not wait for new programs: their relays start vacant. */
+static enum trigger review_warming(struct supervisor *s)
+{
+    s->changeover.change = plan_find_change(s);
+    s->changeover.has_failed = spent_s(s) > s->policy.start_s;
+    if (s->stop.is_asked || s->changeover.change == CHANGE_NONE || s->changeover.has_failed ||
+        !has_enough(s)) {
+        host_states_run_programs(s, false);
+        return ABANDON;
+    }
+    if (plan_make(s))
+        host_states_run_programs(s, true);
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (host->next_share > host->share && host->ready < host->next_share &&
+            s->changeover.change != CHANGE_HOSTS_LEAVE)
+            return STAY;
+    return READY;
+}
+
+static void enter_standby(struct supervisor *s)
+{
+    for (uint32_t i = 0; i < s->host_count; i++)
+        s->hosts[i].relays = 0;
+    s->changeover.has_standby = true;
+    act(s, DO_START_STANDBY, false);
+}
+
+static enum trigger review_standby(struct supervisor *s)
+{
+    uint32_t relays = 0;
+    s->changeover.has_failed |= spent_s(s) > s->policy.start_s;
+    if (s->stop.is_asked || s->changeover.has_failed || plan_make(s))
+        return ABANDON;
+    for (uint32_t i = 0; i < s->host_count; i++)
+        relays += s->hosts[i].relays;
+    return relays > supervisor_fitting_members(s) ? READY : STAY; /* with the controller */
+}
+
+static void enter_yielding(struct supervisor *s)
+{
+    bool has_stayer = false;
+    for (uint32_t i = 0; i < s->host_count; i++)
+        has_stayer |= s->hosts[i].share > 0 && s->hosts[i].next_share > 0;
+    s->changeover.is_asked = true;
+    act(s, DO_ASK_YIELD, s->changeover.has_standby && has_stayer);
+}
+
+/* A controller that does not take the request is busy with a change of the lineup, which has its
+ * own time limits. The request is then repeated later. */
+static enum trigger review_yielding(struct supervisor *s)
+{
+    if (s->changeover.is_dropped)
+        return ABANDON;
+    if (!s->changeover.is_taken && spent_s(s) > s->policy.stop_s)
+        act(s, DO_WITHDRAW_YIELD, false);
+    if (spent_s(s) <= TAKEN_STOP_S)
+        return STAY;
+    supervisor_note_outcome(s, OUTCOME_OVERDUE);
+    return OVER;
+}
+
+/* ---- after an incarnation ---- */
+
+static bool has_reported_end(const struct supervisor *s)
+{
+    return s->run.outcome == OUTCOME_COMPLETE || s->run.outcome == OUTCOME_ENDED;
+}
+
+static void enter_settling(struct supervisor *s)
+{
+    double limit_s = s->policy.grace_s + s->policy.settle_s;
+    if (conclusion_has_yielded(s)) {
+        act(s, DO_TELL_YIELDED, false);
+        limit_s = s->changeover.has_standby ? 0 : s->policy.grace_s + yield_settle_s;
+    }
+    s->run.settled_s = s->now_s + (has_reported_end(s) ? limit_s : s->run.linger_s);
+}
+
+/* After an unreported end, the wait is for the news that the batch system signalled the job. */
+static enum trigger review_settling(struct supervisor *s)
+{
+    struct incarnation *run = &s->run;
+    if (!has_reported_end(s))
+        return s->stop.by_signal || s->now_s >= run->settled_s ? SETTLED : STAY;
+    if (conclusion_has_yielded(s) && run->progress.have_all_left && s->policy.grace_s == 0 &&
+        run->settled_s > s->now_s + last_output_s)
+        run->settled_s = s->now_s + last_output_s;
+    bool is_cut_short =
+        s->stop.is_interrupted || (s->stop.by_signal && s->stop.asked_s > s->since_s);
+    bool is_over = s->now_s >= run->settled_s && s->now_s >= run->progress.leaves_until_s;
+    return run->has_exited || is_cut_short || is_over ? SETTLED : STAY;
+}
+
+static void enter_sweeping(struct supervisor *s)
+{
+    bool is_overdue = has_reported_end(s) && !conclusion_has_yielded(s) && !s->run.has_exited &&
+                      s->now_s >= s->run.settled_s;
+    act(s, DO_TAKE_STOCK, is_overdue);
+    if (s->changeover.has_standby && (s->changeover.has_failed || plan_make(s)))
+        drop_standby(s);
+    host_states_sweep(s);
+    act(s, DO_KILL_MPIRUN, false);
+}
+
+static enum trigger review_sweeping(struct supervisor *s)
+{
+    if (!s->run.has_aftermath)
+        return STAY;
+    enum task_ending ending = conclusion_of_outcome(s);
+    if (ending == ENDING_NONE && host_states_count(s, HOST_SWEEPING) > 0)
+        return STAY;
+    if (ending == ENDING_NONE)
+        ending = conclusion_of_restart(s);
+    return ending == ENDING_NONE ? SWEPT : end(s, ending);
+}
+
+/* Taking a host back later costs other programs one more start, so hosts that an earlier
+ * incarnation lost get a short chance now. Resident programs wait for nobody. */
+static void enter_gathering(struct supervisor *s)
+{
+    bool has_chance = !s->policy.is_resident && !s->policy.by_batch &&
+                      supervisor_fitting_members(s) < s->wanted && s->next.disk_until_s == 0;
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (host_states_is_eligible(host) && (host->is_local || (has_chance && host->share == 0)))
+            host_states_reach(s, host);
+}
+
+static bool awaits_host(struct supervisor *s)
+{
+    bool is_short = !has_enough(s), awaits = false;
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        if (is_short && !s->next.has_reached_all && host_states_is_eligible(host))
+            host_states_reach(s, host);
+        bool has_chance = !s->policy.is_resident && s->now_s - host->since_s < lost_hosts_s;
+        awaits |= host->state == HOST_SWEEPING ||
+                  (host->state == HOST_REACHING && (is_short || host->is_local || has_chance));
+    }
+    s->next.has_reached_all |= is_short;
+    return awaits;
+}
+
+static enum trigger review_gathering(struct supervisor *s)
+{
+    if (s->changeover.has_standby && (s->changeover.has_failed || plan_make(s))) {
+        drop_standby(s);
+        host_states_sweep(s);
+        return ABANDON;
+    }
+    if (s->now_s < s->next.not_before_s || awaits_host(s))
+        return STAY;
+    return has_enough(s) ? go_on(s) : lack_hosts(s);
+}
+
+static void enter_ending(struct supervisor *s)
+{
+    drop_standby(s);
+    act(s, DO_END, false);
+    host_states_part(s);
+}
+
+static enum trigger review_ending(struct supervisor *s)
+{
+    return host_states_count(s, HOST_PARTING) == 0 ? PARTED : STAY;
+}
+
+static const struct {
+    const char *name;
+    void (*enter)(struct supervisor *s);
+    enum trigger (*review)(struct supervisor *s);
+} states[TASK_STATE_COUNT] = {
+    [TASK_REACHING] = {"reaching", NULL, review_reaching},
+    [TASK_WAITING_FOR_HOSTS] = {"waiting for hosts", enter_waiting_for_hosts,
+                                review_waiting_for_hosts},
+    [TASK_CLAIMING] = {"claiming", enter_claiming, review_claiming},
+    [TASK_WAITING_FOR_DISK] = {"waiting for disk", enter_waiting_for_disk, review_waiting_for_disk},
+    [TASK_RUNNING] = {"running", NULL, review_running},
+    [TASK_WARMING] = {"warming", enter_warming, review_warming},
+    [TASK_STANDBY] = {"standby", enter_standby, review_standby},
+    [TASK_YIELDING] = {"yielding", enter_yielding, review_yielding},
+    [TASK_SETTLING] = {"settling", enter_settling, review_settling},
+    [TASK_SWEEPING] = {"sweeping", enter_sweeping, review_sweeping},
+    [TASK_GATHERING] = {"gathering", enter_gathering, review_gathering},
+    [TASK_ENDING] = {"ending", enter_ending, review_ending},
+    [TASK_ENDED] = {"ended", NULL, NULL},
+};
+
+const char *supervisor_state_name(enum task_state state)
+{
+    return states[state].name;
+}
+
+/* An error, an outcome and an enforced stop take precedence over what the state waits for. */
+static enum trigger find_trigger(struct supervisor *s)
+{
+    bool is_between = s->state != TASK_SWEEPING && s->state != TASK_CLAIMING;
+    if (s->state == TASK_ENDED)
+        return STAY;
+    if (s->state == TASK_SETTLING || s->state == TASK_ENDING)
+        return states[s->state].review(s);
+    if (supervisor_is_running(s)) {
+        if (conclusion_must_kill(s) || s->has_error)
+            supervisor_note_outcome(s, OUTCOME_KILLED);
+        if (s->run.outcome != OUTCOME_NONE)
+            return OVER;
+    } else if (s->has_error) {
+        return end(s, ENDING_ERROR);
+    } else if (is_between && conclusion_must_kill(s)) {
+        return end(s, conclusion_of_kill(s));
+    }
+    return states[s->state].review(s);
+}
+
+static enum task_state find_next_state(enum task_state state, enum trigger trigger)
+{
+    for (size_t i = 0; i < sizeof transitions / sizeof *transitions; i++)
+        if (transitions[i].from == state && transitions[i].trigger == trigger)
+            return transitions[i].to;
+    assert(!"a review named a trigger that its state does not have");
+    return state;
+}
+
+void task_review(struct supervisor *s)
+{
+    if (s->stop.is_unsent && supervisor_is_running(s) && s->state != TASK_SETTLING) {
+        s->stop.is_unsent = false;
+        act(s, DO_ASK_STOP, false);
+    }
+    enum trigger trigger = find_trigger(s);
+    if (trigger == STAY)
+        return;
+    s->state = find_next_state(s->state, trigger);
+    s->since_s = s->now_s;
+    if (s->state == TASK_RUNNING)
+        (trigger == START ? start : abandon)(s);
+    else if (states[s->state].enter)
+        states[s->state].enter(s);
+}
