@@ -1,7 +1,7 @@
 /* farm.h - a farm runs independent commands on all workers, and records how each one ended.
  *
  * The controller owns the queue and the journal (farm_control.c). A worker runs its subtasks
- * through its keeper (farm_worker.c). The worker reports results and asks for more subtasks. The
+ * through its runner (farm_worker.c). The worker reports results and asks for more subtasks. The
  * controller answers only after the results are in the journal.
  *
  * After a change of the lineup, a worker resends its unanswered report, with a list of the subtasks
@@ -32,17 +32,17 @@ struct farm_settings {
     uint32_t max_fails; /* no subtask starts after so many have failed; 0: no limit */
     struct halt halt;   /* the --halt condition, which also stops new subtasks */
     double delay_s;     /* the pause between the starts of two subtasks */
-    struct keeper_limits limits;
+    struct runner_limits limits;
     uint32_t max_losses; /* a subtask that takes down so many workers is set aside */
     bool keep_order;
     /* This shell runs every command. If NULL, /bin/sh runs the commands that need a shell. */
     char *shell;
 };
 
-/* A subtask as it is given out; also the keeper's order. Subtasks are counted from 0 here, and from
+/* A subtask as it is given out; also the runner's order. Subtasks are counted from 0 here, and from
  * 1 wherever the user sees them. */
 struct farm_item {
-    struct keeper_name name; /* id: the subtask */
+    struct runner_name name; /* id: the subtask */
     uint64_t offset;         /* the position in the file `commands' */
     uint32_t length;
     uint32_t slot; /* the worker's slot, from 1; unique among running commands */

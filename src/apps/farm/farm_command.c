@@ -1,5 +1,5 @@
 /* farm_command.c - turns a farm_item into arguments and an environment. This code runs in the
- * keeper.
+ * runner.
  *
  * As in make, a command without shell syntax runs without a shell. That halves the time of a short
  * command. */
@@ -19,8 +19,8 @@ struct farm_commands {
     struct commands *commands;
     struct error error; /* why farm_commands_setup failed */
     char run[RUN_BYTES];
-    char output[KEEPER_PATH_BYTES], error_output[KEEPER_PATH_BYTES];
-    char scratch[KEEPER_PATH_BYTES + 32];
+    char output[RUNNER_PATH_BYTES], error_output[RUNNER_PATH_BYTES];
+    char scratch[RUNNER_PATH_BYTES + 32];
     char subtask[NUMBER_BYTES], attempt[NUMBER_BYTES], slot[NUMBER_BYTES];
     char sequence[NUMBER_BYTES], job_slot[NUMBER_BYTES]; /* PARALLEL_SEQ and PARALLEL_JOBSLOT */
     char **environment;
@@ -42,7 +42,7 @@ struct farm_commands *farm_commands_create(char *shell)
     /* Setting the names now filters out the variables of an enclosing GNU parallel. */
     strcpy(commands->sequence, "PARALLEL_SEQ=");
     strcpy(commands->job_slot, "PARALLEL_JOBSLOT=");
-    commands->environment = keeper_environment(own, sizeof own / sizeof *own);
+    commands->environment = runner_environment(own, sizeof own / sizeof *own);
     commands->shell[0] = shell ? shell : standard;
     commands->has_own_shell = shell != NULL;
     commands->shell[1] = option;
@@ -65,7 +65,7 @@ void farm_commands_destroy(struct farm_commands *commands)
 void farm_commands_setup(void *context, const void *run, size_t size)
 {
     struct farm_commands *commands = context;
-    char path[KEEPER_PATH_BYTES];
+    char path[RUNNER_PATH_BYTES];
     snprintf(commands->run, sizeof commands->run, "%.*s", (int)size, (const char *)run);
     int code = file_join(path, sizeof path, commands->run, "commands", &commands->error);
     if (code == ONWARD_OK)
@@ -103,7 +103,7 @@ bool farm_split(char *command, char **words, int max)
     return count > 0 && !strchr(words[0], '=') && !is_builtin(words[0]);
 }
 
-int farm_commands_prepare(void *context, const void *order, struct keeper_launch *launch,
+int farm_commands_prepare(void *context, const void *order, struct runner_launch *launch,
                           struct error *error)
 {
     struct farm_commands *commands = context;

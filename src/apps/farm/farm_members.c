@@ -101,7 +101,7 @@ void farm_members(void *context, const struct onward_member *members, uint32_t c
 }
 
 static void record_result(struct farm_control *control, uint32_t slot,
-                          const struct keeper_result *result, enum journal_kind kind)
+                          const struct runner_result *result, enum journal_kind kind)
 {
     struct journal_record record = {.subtask = result->name.id,
                                     .kind = (uint8_t)kind,
@@ -120,7 +120,7 @@ static void record_result(struct farm_control *control, uint32_t slot,
 
 /* A result is ignored if it was already reported, or if another worker now holds its attempt. */
 static void take_result(struct farm_control *control, uint32_t slot,
-                        const struct keeper_result *result)
+                        const struct runner_result *result)
 {
     struct queue *queue = control->queue;
     if (result->name.id >= control->subtask_count ||
@@ -190,16 +190,16 @@ void farm_request(void *context, uint32_t member, const void *bytes, size_t size
     if (size < sizeof report || slot == FARM_MAX_MEMBERS)
         return;
     memcpy(&report, bytes, sizeof report);
-    if (report.held_count > FARM_GIVE_LIMIT || report.result_count > KEEPER_MAX_ORDERS ||
+    if (report.held_count > FARM_GIVE_LIMIT || report.result_count > RUNNER_MAX_ORDERS ||
         size != sizeof report + report.held_count * sizeof(uint32_t) +
-                    report.result_count * sizeof(struct keeper_result))
+                    report.result_count * sizeof(struct runner_result))
         return;
     const unsigned char *rest = (const unsigned char *)bytes + sizeof report;
     uint32_t held[FARM_GIVE_LIMIT];
     memcpy(held, rest, report.held_count * sizeof *held);
     rest += report.held_count * sizeof *held;
     for (uint32_t i = 0; i < report.result_count; i++) {
-        struct keeper_result result;
+        struct runner_result result;
         memcpy(&result, rest + i * sizeof result, sizeof result);
         take_result(control, slot, &result);
     }

@@ -1,6 +1,6 @@
-/* farm_worker.c - the worker's side of the farm, between the controller and the keeper.
+/* farm_worker.c - the worker's side of the farm, between the controller and the runner.
  *
- * The worker holds about ahead_s of work, so the keeper never waits for a message between short
+ * The worker holds about ahead_s of work, so the runner never waits for a message between short
  * commands. With long commands, the worker holds only the running one. Results stay here until the
  * controller confirms that the journal has them. */
 #include <poll.h>
@@ -30,11 +30,11 @@ static const double ahead_s = 0.15;
 
 struct farm_worker {
     struct onward *ow;
-    struct keeper *keeper;
+    struct runner *runner;
     struct farm_item items[FARM_GIVE_LIMIT]; /* a ring of unfinished subtasks, oldest first */
     uint32_t first, count;
-    uint32_t passed;                                 /* how many items the keeper has */
-    struct keeper_result results[KEEPER_MAX_ORDERS]; /* not yet confirmed by the controller */
+    uint32_t passed;                                 /* how many items the runner has */
+    struct runner_result results[RUNNER_MAX_ORDERS]; /* not yet confirmed by the controller */
     uint32_t result_count, told_count;
     bool hello;     /* the next report is the first after a change */
     bool awaits;    /* the last report is unanswered */
@@ -47,11 +47,11 @@ struct farm_worker {
     int64_t report_ns, result_ns; /* the times of the next report and the last result */
 };
 
-struct farm_worker *farm_worker_create(struct keeper *keeper)
+struct farm_worker *farm_worker_create(struct runner *runner)
 {
     struct farm_worker *worker = calloc(1, sizeof *worker);
     if (worker)
-        worker->keeper = keeper;
+        worker->runner = runner;
     return worker;
 }
 
@@ -84,7 +84,7 @@ void farm_take_answer(void *context, const void *bytes, size_t size)
     }
     worker->failed = answer.failed;
     if (answer.ends)
-        keeper_end_all(worker->keeper);
+        runner_end_all(worker->runner);
     const unsigned char *rest = (const unsigned char *)bytes + sizeof answer;
     for (uint32_t i = 0; i < answer.count && worker->count < FARM_GIVE_LIMIT; i++) {
         struct farm_item *item =
@@ -101,9 +101,9 @@ static void pass_on(struct farm_worker *worker)
         uint32_t place = (worker->first + worker->passed) % FARM_GIVE_LIMIT;
         uint32_t count = worker->count - worker->passed;
         count = count < FARM_GIVE_LIMIT - place ? count : FARM_GIVE_LIMIT - place;
-        count = count < KEEPER_ORDERS_AT_ONCE ? count : KEEPER_ORDERS_AT_ONCE;
-        if (!keeper_give(worker->keeper, worker->items + place, count))
-            return; /* the keeper's socket is full */
+        count = count < RUNNER_ORDERS_AT_ONCE ? count : RUNNER_ORDERS_AT_ONCE;
+        if (!runner_give(worker->runner, worker->items + place, count))
+            return; /* the runner's socket is full */
         worker->passed += count;
     }
 }
@@ -133,17 +133,17 @@ static void average(struct farm_worker *worker, double run_s)
 
 static void take_results(struct farm_worker *worker)
 {
-    int room = KEEPER_MAX_ORDERS - (int)worker->result_count;
-    struct keeper_result *results = worker->results + worker->result_count;
-    int taken = keeper_take(worker->keeper, results, room);
+    int room = RUNNER_MAX_ORDERS - (int)worker->result_count;
+    struct runner_result *results = worker->results + worker->result_count;
+    int taken = runner_take(worker->runner, results, room);
     if (taken < 0)
-        _exit(GONE_EXIT); /* the keeper died; other workers take over */
+        _exit(GONE_EXIT); /* the runner died; other workers take over */
     for (int i = 0; i < taken; i++) {
-        if (results[i].news == KEEPER_ROOM)
+        if (results[i].news == RUNNER_ROOM)
             worker->problem = results[i].problem;
-        if (results[i].news == KEEPER_BACKGROUND)
+        if (results[i].news == RUNNER_BACKGROUND)
             worker->behind = results[i].name.id + 1;
-        if (results[i].news != KEEPER_RESULT)
+        if (results[i].news != RUNNER_RESULT)
             continue;
         take_away(worker, results[i].name.id);
         if (!results[i].ended)
@@ -159,7 +159,7 @@ static void take_results(struct farm_worker *worker)
 static void give_back(struct farm_worker *worker)
 {
     double since_s = (double)(clock_ns() - worker->result_ns) / 1e9;
-    if (worker->passed > 1 && since_s > 2 * ahead_s && keeper_drop(worker->keeper)) {
+    if (worker->passed > 1 && since_s > 2 * ahead_s && runner_drop(worker->runner)) {
         worker->run_s = worker->run_s > since_s ? worker->run_s : since_s;
         worker->result_ns = clock_ns();
     }
@@ -178,7 +178,7 @@ static uint32_t target(const struct farm_worker *worker)
 static void send_report(struct farm_worker *worker, uint32_t want)
 {
     static unsigned char message[sizeof(struct farm_report) + FARM_GIVE_LIMIT * sizeof(uint32_t) +
-                                 KEEPER_MAX_ORDERS * sizeof(struct keeper_result)];
+                                 RUNNER_MAX_ORDERS * sizeof(struct runner_result)];
     struct farm_report report = {.hello = worker->hello,
                                  .sequence = worker->sequence + 1,
                                  .want = want,
@@ -245,7 +245,7 @@ void farm_idle(void *context)
 
 static void pause_turn(const struct farm_worker *worker)
 {
-    struct pollfd fd = {keeper_fd(worker->keeper), POLLIN, 0};
+    struct pollfd fd = {runner_fd(worker->runner), POLLIN, 0};
     if (worker->count >= MANY)
         sleep_ns(SHORT_WAIT_NS);
     else
@@ -302,7 +302,7 @@ int farm_work(struct farm_worker *worker, struct onward *ow, const struct farm_s
     const char *run = onward_run_directory(ow);
     struct onward_role role;
     int verdict;
-    if (!keeper_setup(worker->keeper, run, strlen(run)))
+    if (!runner_setup(worker->runner, run, strlen(run)))
         return ONWARD_ERR_IO;
     while ((verdict = onward_next(ow, &role)) > ONWARD_DONE) {
         if (verdict == ONWARD_STEP)

@@ -5,7 +5,7 @@
 #include "apps/farm/farm.h"
 
 struct farm_worker;
-struct farm_worker *farm_worker_create(struct keeper *keeper);
+struct farm_worker *farm_worker_create(struct runner *runner);
 void farm_take_answer(void *context, const void *bytes, size_t size);
 void farm_changed(void *context); /* an epoch opened */
 /* onward_next calls this while it waits. */

@@ -133,11 +133,11 @@ static int work(struct member *member, struct onward *ow)
 }
 
 static int start(const struct farm_settings *settings, const struct onward_options *options,
-                 struct keeper *keeper)
+                 struct runner *runner)
 {
     static const struct member_program program = {"onward-farm", &service, open_parts, work};
     struct member member = {farm_control_create(settings, options->subtask_count),
-                            farm_worker_create(keeper), settings};
+                            farm_worker_create(runner), settings};
     int code = member_take_part(&program, &member, options);
     farm_control_destroy(member.control);
     free(member.worker);
@@ -158,7 +158,7 @@ int main(int argc, char **argv)
                                               "member of it."};
     struct farm_settings settings = {.grace_s = 5, .max_losses = 3};
     struct onward_options options;
-    struct keeper *keeper = NULL;
+    struct runner *runner = NULL;
     struct error error = {0};
     uint32_t count = 0;
     argp_err_exit_status = 2;
@@ -169,7 +169,7 @@ int main(int argc, char **argv)
     struct farm_commands *commands = farm_commands_create(settings.shell);
     if (code == ONWARD_OK && !commands)
         code = error_set(&error, ONWARD_ERR_MEMORY, "no memory to start");
-    const struct keeper_settings keeper_settings = {.limits = settings.limits,
+    const struct runner_settings runner_settings = {.limits = settings.limits,
                                                     .order_bytes = sizeof(struct farm_item),
                                                     .timeout_s = settings.timeout_s,
                                                     .grace_s = settings.grace_s,
@@ -177,7 +177,7 @@ int main(int argc, char **argv)
                                                     .setup = farm_commands_setup,
                                                     .prepare = farm_commands_prepare};
     if (code == ONWARD_OK)
-        code = keeper_start(&keeper_settings, &keeper, &error);
+        code = runner_start(&runner_settings, &runner, &error);
     farm_commands_destroy(commands);
     if (code != ONWARD_OK) {
         fprintf(stderr, "onward-farm: %s\n", error.text);
@@ -187,7 +187,7 @@ int main(int argc, char **argv)
     options.step_count = count;
     options.wants_finish = true;
     options.program = "farm";
-    code = start(&settings, &options, keeper);
-    keeper_stop(keeper, true);
+    code = start(&settings, &options, runner);
+    runner_stop(runner, true);
     return onward_exit_code(code);
 }

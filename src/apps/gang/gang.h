@@ -2,7 +2,7 @@
  * lineup changes. Each start is a new generation.
  *
  * The controller (gang_control.c) waits until no command runs, and then assigns ranks, an address
- * and a port. A worker (gang_worker.c) has one keeper per rank. Both sides repeat their whole state
+ * and a port. A worker (gang_worker.c) has one runner per rank. Both sides repeat their whole state
  * at intervals, so any message may be lost. */
 #ifndef GANG_GANG_H
 #define GANG_GANG_H
@@ -28,9 +28,9 @@ struct gang_settings {
     char *const *command;
 };
 
-/* The keeper's order for one rank. */
+/* The runner's order for one rank. */
 struct gang_order {
-    struct keeper_name name; /* id: the rank; attempt: the generation, from 1 */
+    struct runner_name name; /* id: the rank; attempt: the generation, from 1 */
     uint32_t world_size, local_rank, local_world_size, group_rank, group_world_size;
     uint32_t restarts, max_restarts;
     uint32_t port;
@@ -68,7 +68,7 @@ int64_t gang_serve(void *context);
 /* gang_worker.c */
 struct gang_worker;
 struct gang_worker *gang_worker_create(const struct gang_settings *settings,
-                                       struct keeper **keepers);
+                                       struct runner **runners);
 void gang_worker_destroy(struct gang_worker *worker);
 void gang_worker_open(struct gang_worker *worker, struct onward *ow);
 void gang_take_answer(void *context, const void *bytes, size_t size);

@@ -1,5 +1,5 @@
 /* gang_command.c - turns a gang_order into a command with torchrun's environment variables. This
- * code runs in the keeper. */
+ * code runs in the runner. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ struct gang_command {
     const char *task;
     char run[RUN_BYTES];
     char variables[VARIABLES][VARIABLE_BYTES];
-    char output[KEEPER_PATH_BYTES], error_output[KEEPER_PATH_BYTES];
+    char output[RUNNER_PATH_BYTES], error_output[RUNNER_PATH_BYTES];
 };
 
 void gang_command_destroy(struct gang_command *command)
@@ -96,7 +96,7 @@ struct gang_command *gang_command_create(const struct gang_settings *settings, c
     bool has_threads = getenv("OMP_NUM_THREADS") != NULL;
     if (!has_threads)
         own[count++] = one_thread;
-    command->environment = keeper_environment(own, count);
+    command->environment = runner_environment(own, count);
     if (!command->environment) {
         free(command);
         return NULL;
@@ -106,7 +106,7 @@ struct gang_command *gang_command_create(const struct gang_settings *settings, c
     return command;
 }
 
-int gang_command_prepare(void *context, const void *bytes, struct keeper_launch *launch,
+int gang_command_prepare(void *context, const void *bytes, struct runner_launch *launch,
                          struct error *error)
 {
     struct gang_command *command = context;

@@ -15,12 +15,12 @@
 
 /* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
-enum { SAY_NS = 50000000, GONE_EXIT = 70, KILL_S = 3, RESULTS = KEEPER_RESULTS_AT_ONCE };
+enum { SAY_NS = 50000000, GONE_EXIT = 70, KILL_S = 3, RESULTS = RUNNER_RESULTS_AT_ONCE };
 
 struct gang_worker {
     const struct gang_settings *settings;
     struct onward *ow;
-    struct keeper **keepers; /* one per rank */
+    struct runner **runners; /* one per rank */
     struct gang_tee *tees;   /* two per rank: stdout and stderr */
     struct gang_standing standing;
     bool ending;
@@ -29,13 +29,13 @@ struct gang_worker {
 };
 
 struct gang_worker *gang_worker_create(const struct gang_settings *settings,
-                                       struct keeper **keepers)
+                                       struct runner **runners)
 {
     struct gang_worker *worker = calloc(1, sizeof *worker);
     if (!worker)
         return NULL;
     worker->settings = settings;
-    worker->keepers = keepers;
+    worker->runners = runners;
     worker->tees = calloc(2 * settings->per_worker, sizeof *worker->tees);
     for (uint32_t i = 0; worker->tees && i < 2 * settings->per_worker; i++)
         worker->tees[i].fd = -1;
@@ -76,7 +76,7 @@ static uint32_t free_port(void)
 static void follow(struct gang_worker *worker, uint32_t i, uint32_t rank)
 {
     const char *run = onward_run_directory(worker->ow);
-    char path[KEEPER_PATH_BYTES];
+    char path[RUNNER_PATH_BYTES];
     if (!worker->settings->tee)
         return;
     gang_log_path(run, rank, "out", path, sizeof path);
@@ -95,7 +95,7 @@ static void begin(struct gang_worker *worker, const struct gang_order *first)
         order.name.id += i;
         order.local_rank += i;
         follow(worker, i, order.name.id);
-        if (!keeper_give(worker->keepers[i], &order, 1))
+        if (!runner_give(worker->runners[i], &order, 1))
             _exit(GONE_EXIT);
         worker->standing.running++;
     }
@@ -107,7 +107,7 @@ static void end(struct gang_worker *worker)
         return;
     worker->ending = true;
     for (uint32_t i = 0; i < worker->settings->per_worker; i++)
-        keeper_end_all(worker->keepers[i]);
+        runner_end_all(worker->runners[i]);
 }
 
 void gang_take_answer(void *context, const void *bytes, size_t size)
@@ -129,7 +129,7 @@ void gang_take_answer(void *context, const void *bytes, size_t size)
         begin(worker, &wish.first);
 }
 
-static void take_result(struct gang_worker *worker, const struct keeper_result *result)
+static void take_result(struct gang_worker *worker, const struct runner_result *result)
 {
     struct gang_standing *standing = &worker->standing;
     bool good = result->exit_status == 0 && result->signal == 0 && !result->ended;
@@ -145,14 +145,14 @@ static void take_result(struct gang_worker *worker, const struct keeper_result *
 
 static void look(struct gang_worker *worker)
 {
-    struct keeper_result results[RESULTS];
+    struct runner_result results[RESULTS];
     bool news = false;
     for (uint32_t i = 0; i < worker->settings->per_worker; i++) {
-        int count = keeper_take(worker->keepers[i], results, RESULTS);
+        int count = runner_take(worker->runners[i], results, RESULTS);
         if (count < 0)
             _exit(GONE_EXIT);
         for (int k = 0; k < count; k++)
-            if (results[k].news == KEEPER_RESULT)
+            if (results[k].news == RUNNER_RESULT)
                 take_result(worker, &results[k]);
         news |= count > 0;
         gang_tee_look(&worker->tees[2 * i], count > 0);
@@ -192,7 +192,7 @@ static void finish(struct gang_worker *worker)
     if (worker->standing.running > 0)
         end(worker);
     while (worker->standing.running > 0 && clock_ns() < deadline_ns) {
-        struct pollfd fd = {keeper_fd(worker->keepers[0]), POLLIN, 0};
+        struct pollfd fd = {runner_fd(worker->runners[0]), POLLIN, 0};
         look(worker);
         poll(&fd, 1, WAIT_MS);
     }
@@ -205,11 +205,11 @@ int gang_work(struct gang_worker *worker, struct onward *ow)
     struct onward_role role;
     int verdict;
     for (uint32_t i = 0; i < worker->settings->per_worker; i++)
-        if (!keeper_setup(worker->keepers[i], run, strlen(run)))
+        if (!runner_setup(worker->runners[i], run, strlen(run)))
             return ONWARD_ERR_IO;
     while ((verdict = onward_next(ow, &role)) > ONWARD_DONE)
         while (onward_poll(ow)) {
-            struct pollfd fd = {keeper_fd(worker->keepers[0]), POLLIN, 0};
+            struct pollfd fd = {runner_fd(worker->runners[0]), POLLIN, 0};
             look(worker);
             say(worker);
             poll(&fd, 1, clock_ns() < worker->quick_ns ? QUICK_MS : WAIT_MS);

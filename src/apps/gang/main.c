@@ -66,11 +66,11 @@ static int work(struct member *member, struct onward *ow)
 }
 
 static int start(const struct gang_settings *settings, const struct onward_options *defaults,
-                 struct keeper **keepers)
+                 struct runner **runners)
 {
     static const struct member_program program = {"onward-gang", &service, open_parts, work};
     struct onward_options options = *defaults;
-    struct member member = {gang_control_create(settings), gang_worker_create(settings, keepers),
+    struct member member = {gang_control_create(settings), gang_worker_create(settings, runners),
                             settings};
     options.subtask_count = SUBTASKS; /* enough for any number of workers */
     options.step_count = RUNDIR_ENDLESS_STEPS;
@@ -81,19 +81,19 @@ static int start(const struct gang_settings *settings, const struct onward_optio
     return code;
 }
 
-static int start_keepers(const struct gang_settings *settings, const char *task,
-                         struct keeper **keepers, struct error *error)
+static int start_runners(const struct gang_settings *settings, const char *task,
+                         struct runner **runners, struct error *error)
 {
     for (uint32_t i = 0; i < settings->per_worker; i++) {
-        struct keeper_settings keeper = {.order_bytes = sizeof(struct gang_order),
+        struct runner_settings runner = {.order_bytes = sizeof(struct gang_order),
                                          .grace_s = settings->grace_s,
                                          .context = gang_command_create(settings, task),
                                          .setup = gang_command_setup,
                                          .prepare = gang_command_prepare};
-        if (!keeper.context)
+        if (!runner.context)
             return error_set(error, ONWARD_ERR_MEMORY, "no memory to start");
-        int code = keeper_start(&keeper, &keepers[i], error);
-        gang_command_destroy(keeper.context);
+        int code = runner_start(&runner, &runners[i], error);
+        gang_command_destroy(runner.context);
         if (code != ONWARD_OK)
             return code;
     }
@@ -113,7 +113,7 @@ int main(int argc, char **argv)
                                        .args_doc = "COMMAND [ARGUMENT...]",
                                        .doc = "Runs COMMAND once a rank, as one member of a task "
                                               "of onward gang."};
-    static struct keeper *keepers[GANG_MAX_PER_WORKER];
+    static struct runner *runners[GANG_MAX_PER_WORKER];
     struct gang_settings settings = {.per_worker = 1, .max_restarts = 3, .grace_s = 10};
     struct onward_options options;
     struct error error = {0};
@@ -122,12 +122,12 @@ int main(int argc, char **argv)
     argp_parse(&parser, argc, argv, ARGP_IN_ORDER, NULL, &settings);
     onward_options_init(&options);
     const char *task = options.task ? options.task : "task";
-    int code = start_keepers(&settings, task, keepers, &error);
+    int code = start_runners(&settings, task, runners, &error);
     if (code == ONWARD_OK)
-        code = start(&settings, &options, keepers);
+        code = start(&settings, &options, runners);
     else
         fprintf(stderr, "onward-gang: %s\n", error.text);
     for (uint32_t i = 0; i < settings.per_worker; i++)
-        keeper_stop(keepers[i], true);
+        runner_stop(runners[i], true);
     return onward_exit_code(code);
 }

@@ -38,7 +38,7 @@ static size_t add_users(char *lines, char **environment)
     return count;
 }
 
-char **keeper_environment(char *const *own, size_t own_count)
+char **runner_environment(char *const *own, size_t own_count)
 {
     const char *users = getenv("ONWARD_MPI_VARIABLES");
     size_t count = 0, kept = 0, lines = 1;

@@ -17,7 +17,7 @@ static double running_processes(void)
     return running - 1;
 }
 
-bool keeper_may_start(const struct keeper_limits *limits)
+bool runner_may_start(const struct runner_limits *limits)
 {
     double cores = limits->load_is_share ? (double)sysconf(_SC_NPROCESSORS_ONLN) : 1;
     if (limits->free_bytes > 0 && memory_available_bytes("") < limits->free_bytes)

@@ -1,7 +1,7 @@
 /* runner_output.c - stores a command's output.
  *
- * A command writes into a pipe, and the keeper moves that into a file. So the keeper, and not the
- * command, meets a full disk. The keeper holds the bytes until there is room, and a command that
+ * A command writes into a pipe, and the runner moves that into a file. So the runner, and not the
+ * command, meets a full disk. The runner holds the bytes until there is room, and a command that
  * wants to write more waits. Most commands of a large farm write nothing: their pipe serves the
  * next one, and there is no file. Appended output, such as that of a long-running gang, goes
  * straight to its file. */
@@ -18,34 +18,34 @@
 
 enum { PIECE_BYTES = 1 << 18 };
 
-struct keeper_output {
+struct runner_output {
     int fd;      /* the output file; -1 until opened */
     int ends[2]; /* the pipe's read and write ends; -1 until created */
     bool appends;
-    const char *scratch, *place;  /* the scratch prefix and final path from struct keeper_launch */
-    char path[KEEPER_PATH_BYTES]; /* the file's temporary path */
+    const char *scratch, *place;  /* the scratch prefix and final path from struct runner_launch */
+    char path[RUNNER_PATH_BYTES]; /* the file's temporary path */
     uint64_t size;                /* the bytes written to the file */
     /* how many bytes are buffered, and how many of them are in the file */
     size_t held, written;
     unsigned char bytes[PIECE_BYTES];
 };
 
-struct keeper_output *keeper_output_create(void)
+struct runner_output *runner_output_create(void)
 {
-    struct keeper_output *output = calloc(1, sizeof *output);
+    struct runner_output *output = calloc(1, sizeof *output);
     if (output)
         output->fd = output->ends[0] = output->ends[1] = -1;
     return output;
 }
 
-static void close_file(struct keeper_output *output)
+static void close_file(struct runner_output *output)
 {
     if (output->fd >= 0)
         close(output->fd);
     output->fd = -1;
 }
 
-static void close_pipe(struct keeper_output *output)
+static void close_pipe(struct runner_output *output)
 {
     for (int i = 0; i < 2; i++) {
         if (output->ends[i] >= 0)
@@ -54,7 +54,7 @@ static void close_pipe(struct keeper_output *output)
     }
 }
 
-void keeper_output_drop(struct keeper_output *output)
+void runner_output_drop(struct runner_output *output)
 {
     bool has_file = !output->appends && (output->fd >= 0 || output->size > 0);
     close_file(output);
@@ -64,18 +64,18 @@ void keeper_output_drop(struct keeper_output *output)
     output->size = output->held = output->written = 0;
 }
 
-void keeper_output_destroy(struct keeper_output *output)
+void runner_output_destroy(struct runner_output *output)
 {
     if (!output)
         return;
-    keeper_output_drop(output);
+    runner_output_drop(output);
     free(output);
 }
 
 /* Creates the parent directory of path if it is missing. Returns 0 or an errno. */
 static int make_parent(const char *path)
 {
-    char directory[KEEPER_PATH_BYTES];
+    char directory[RUNNER_PATH_BYTES];
     snprintf(directory, sizeof directory, "%s", path);
     char *slash = strrchr(directory, '/');
     if (!slash)
@@ -84,7 +84,7 @@ static int make_parent(const char *path)
     return mkdir(directory, 0777) == 0 || errno == EEXIST ? 0 : errno;
 }
 
-static int open_file(struct keeper_output *output, const char *path, int flags)
+static int open_file(struct runner_output *output, const char *path, int flags)
 {
     flags |= O_WRONLY | O_CREAT | O_CLOEXEC;
     output->fd = open(path, flags, 0666);
@@ -97,7 +97,7 @@ static int open_file(struct keeper_output *output, const char *path, int flags)
     return output->fd >= 0 ? 0 : errno;
 }
 
-static int name_scratch(struct keeper_output *output)
+static int name_scratch(struct runner_output *output)
 {
     static int number;
     const char *scratch = output->scratch, *path = output->place;
@@ -112,7 +112,7 @@ static int name_scratch(struct keeper_output *output)
     return length >= 0 && (size_t)length < sizeof output->path ? 0 : ENAMETOOLONG;
 }
 
-int keeper_output_open(struct keeper_output *output, const struct keeper_launch *launch,
+int runner_output_open(struct runner_output *output, const struct runner_launch *launch,
                        const char *path)
 {
     output->appends = launch->appends;
@@ -128,18 +128,18 @@ int keeper_output_open(struct keeper_output *output, const struct keeper_launch 
     return fcntl(output->ends[0], F_SETFL, O_NONBLOCK) == 0 ? 0 : errno;
 }
 
-int keeper_output_for_command(const struct keeper_output *output)
+int runner_output_for_command(const struct runner_output *output)
 {
     return output->appends ? output->fd : output->ends[1];
 }
 
-int keeper_output_fd(const struct keeper_output *output)
+int runner_output_fd(const struct runner_output *output)
 {
     return output->held > output->written ? -1 : output->ends[0];
 }
 
 /* Writes the bytes buffered from the pipe to the output file. */
-static int write_held(struct keeper_output *output)
+static int write_held(struct runner_output *output)
 {
     while (output->written < output->held) {
         int problem = output->fd < 0 ? name_scratch(output) : 0;
@@ -157,7 +157,7 @@ static int write_held(struct keeper_output *output)
     return 0;
 }
 
-int keeper_output_store(struct keeper_output *output)
+int runner_output_store(struct runner_output *output)
 {
     for (;;) {
         int problem = write_held(output);
@@ -166,7 +166,7 @@ int keeper_output_store(struct keeper_output *output)
         ssize_t got = read(output->ends[0], output->bytes, sizeof output->bytes);
         if (got < 0 && errno == EINTR)
             continue;
-        if (got <= 0) /* EAGAIN: the pipe is empty; the keeper's own write end rules out EOF */
+        if (got <= 0) /* EAGAIN: the pipe is empty; the runner's own write end rules out EOF */
             return 0;
         output->held = (size_t)got;
         output->written = 0;
@@ -183,7 +183,7 @@ static int put_at(const char *from, const char *path)
     return problem ? problem : rename(from, path) == 0 ? 0 : errno;
 }
 
-int keeper_output_keep(struct keeper_output *output, const char *path, bool replaces,
+int runner_output_keep(struct runner_output *output, const char *path, bool replaces,
                        uint64_t *size)
 {
     *size = output->appends ? 0 : output->size;
@@ -199,7 +199,7 @@ int keeper_output_keep(struct keeper_output *output, const char *path, bool repl
     /* A file server may report a full disk only when the file is closed. */
     if (output->fd >= 0 && close(output->fd) != 0 && errno != EINTR) {
         output->fd = -1;
-        return KEEPER_OUTPUT_LOST;
+        return RUNNER_OUTPUT_LOST;
     }
     output->fd = -1;
     int problem = put_at(output->path, path);

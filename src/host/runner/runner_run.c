@@ -22,8 +22,8 @@ enum {
 
 /* The state of a running command. */
 struct run {
-    struct keeper_serving *serving;
-    struct keeper_result *result;
+    struct runner_serving *serving;
+    struct runner_result *result;
     pid_t pid;
     bool has_ended; /* the command itself has exited; background processes may remain */
     bool was_killed, told_background;
@@ -39,14 +39,14 @@ static int64_t earlier(int64_t a, int64_t b)
 }
 
 /* Tells the worker when outputs cannot be stored any more, and when they can be again. */
-static void tell_problem(struct keeper_serving *serving, int problem)
+static void tell_problem(struct runner_serving *serving, int problem)
 {
-    if (problem == serving->problem || serving->result_count > KEEPER_MAX_ORDERS / 2)
+    if (problem == serving->problem || serving->result_count > RUNNER_MAX_ORDERS / 2)
         return;
     serving->problem = problem;
-    keeper_add_result(serving,
-                      &(struct keeper_result){.news = KEEPER_ROOM, .problem = (uint8_t)problem});
-    keeper_tell_results(serving);
+    runner_add_result(serving,
+                      &(struct runner_result){.news = RUNNER_ROOM, .problem = (uint8_t)problem});
+    runner_tell_results(serving);
 }
 
 /* Reports lingering background processes, or the user could not see why the command is unfinished.
@@ -56,16 +56,16 @@ static void tell_background(struct run *run)
     if (!run->has_ended || run->told_background || run->now_us < run->ended_us + TOLD_US)
         return;
     run->told_background = true;
-    keeper_add_result(run->serving, &(struct keeper_result){.news = KEEPER_BACKGROUND,
+    runner_add_result(run->serving, &(struct runner_result){.news = RUNNER_BACKGROUND,
                                                             .name = run->result->name});
-    keeper_tell_results(run->serving);
+    runner_tell_results(run->serving);
 }
 
 /* Stores the command's output so far. Returns false if there is no room. */
-static bool store(struct keeper_serving *serving)
+static bool store(struct runner_serving *serving)
 {
-    int problem = keeper_output_store(serving->output);
-    int second = keeper_output_store(serving->error_output);
+    int problem = runner_output_store(serving->output);
+    int second = runner_output_store(serving->error_output);
     tell_problem(serving, problem ? problem : second);
     return !problem && !second;
 }
@@ -74,17 +74,17 @@ static bool store(struct keeper_serving *serving)
  * period. */
 static void end_in_time(struct run *run)
 {
-    const struct keeper_serving *serving = run->serving;
+    const struct runner_serving *serving = run->serving;
     bool is_late = run->end_us >= 0 && run->now_us >= run->end_us;
     if (serving->orphaned || (run->kill_us >= 0 && run->now_us >= run->kill_us)) {
-        keeper_signal_groups(run->pid, SIGKILL);
+        runner_signal_groups(run->pid, SIGKILL);
         run->was_killed = true;
         run->kill_us = run->now_us + AGAIN_US;
     } else if (run->kill_us < 0 && (is_late || serving->ends)) {
         run->result->timed_out = is_late;
         run->result->ended = !is_late;
-        keeper_signal_groups(run->pid, SIGTERM);
-        keeper_signal_groups(run->pid, SIGCONT);
+        runner_signal_groups(run->pid, SIGTERM);
+        runner_signal_groups(run->pid, SIGCONT);
         run->kill_us = run->now_us + (int64_t)(serving->settings->grace_s * 1e6);
         run->end_us = -1;
     }
@@ -97,9 +97,9 @@ static bool is_over(struct run *run)
         run->has_ended = waitpid(run->pid, &run->status, WNOHANG) != 0;
     if (!run->has_ended)
         return false;
-    run->ended_us = run->ended_us ? run->ended_us : keeper_clock_us(CLOCK_MONOTONIC);
+    run->ended_us = run->ended_us ? run->ended_us : runner_clock_us(CLOCK_MONOTONIC);
     return run->was_killed || run->serving->orphaned || (run->status != 0 && run->kill_us < 0) ||
-           !keeper_has_background();
+           !runner_has_background();
 }
 
 /* Waits until the command has exited or was killed. */
@@ -107,7 +107,7 @@ static void await_end(struct run *run)
 {
     for (bool stored = true;; stored = store(run->serving)) {
         int64_t before_us = run->now_us, look_us = -1;
-        run->now_us = keeper_clock_us(CLOCK_MONOTONIC);
+        run->now_us = runner_clock_us(CLOCK_MONOTONIC);
         /* back off: a check scans all processes, and most exits send SIGCHLD */
         if (run->has_ended) {
             look_us = run->now_us + run->pause_us;
@@ -120,19 +120,19 @@ static void await_end(struct run *run)
         }
         end_in_time(run);
         tell_background(run);
-        keeper_wait(run->serving, earlier(look_us, earlier(run->end_us, run->kill_us)));
+        runner_wait(run->serving, earlier(look_us, earlier(run->end_us, run->kill_us)));
         if (is_over(run))
             return;
     }
 }
 
-static void run_launch(struct keeper_serving *serving, const struct keeper_launch *launch,
-                       struct keeper_result *result)
+static void run_launch(struct runner_serving *serving, const struct runner_launch *launch,
+                       struct runner_result *result)
 {
-    int problem = keeper_output_open(serving->output, launch, launch->output);
+    int problem = runner_output_open(serving->output, launch, launch->output);
     if (problem == 0)
-        problem = keeper_output_open(serving->error_output, launch, launch->error_output);
-    int64_t begin_us = keeper_clock_us(CLOCK_MONOTONIC);
+        problem = runner_output_open(serving->error_output, launch, launch->error_output);
+    int64_t begin_us = runner_clock_us(CLOCK_MONOTONIC);
     double timeout_s = serving->settings->timeout_s;
     struct run run = {.serving = serving,
                       .result = result,
@@ -141,45 +141,45 @@ static void run_launch(struct keeper_serving *serving, const struct keeper_launc
                       .pause_us = PAUSE_US,
                       .end_us = timeout_s > 0 ? begin_us + (int64_t)(timeout_s * 1e6) : -1,
                       .kill_us = -1};
-    int error_fd = keeper_output_for_command(serving->error_output);
+    int error_fd = runner_output_for_command(serving->error_output);
     if (problem == 0)
-        run.pid = keeper_spawn(launch, serving->nothing, keeper_output_for_command(serving->output),
+        run.pid = runner_spawn(launch, serving->nothing, runner_output_for_command(serving->output),
                                error_fd, &problem);
     if (run.pid > 0) {
         await_end(&run);
         result->exit_status = WIFEXITED(run.status) ? (uint8_t)WEXITSTATUS(run.status) : 0;
         result->signal = WIFSIGNALED(run.status) ? (uint8_t)WTERMSIG(run.status) : 0;
-        keeper_kill_below(kill_limit_s);
+        runner_kill_below(kill_limit_s);
     } else {
         result->exit_status = problem == ENOENT ? 127 : 126;
         if (error_fd >= 0)
             dprintf(error_fd, "onward: %s: %s\n", launch->arguments[0], strerror(problem));
     }
-    result->run_us = keeper_clock_us(CLOCK_MONOTONIC) - begin_us;
+    result->run_us = runner_clock_us(CLOCK_MONOTONIC) - begin_us;
 }
 
-static void refuse(struct keeper_serving *serving, const struct keeper_launch *launch,
-                   const struct error *error, struct keeper_result *result)
+static void refuse(struct runner_serving *serving, const struct runner_launch *launch,
+                   const struct error *error, struct runner_result *result)
 {
     result->exit_status = 126;
     if (launch->error_output &&
-        keeper_output_open(serving->error_output, launch, launch->error_output) == 0)
-        dprintf(keeper_output_for_command(serving->error_output), "onward: %s\n", error->text);
+        runner_output_open(serving->error_output, launch, launch->error_output) == 0)
+        dprintf(runner_output_for_command(serving->error_output), "onward: %s\n", error->text);
 }
 
-/* Moves both outputs to their final paths. Returns the same values as keeper_output_keep. */
-static int keep(struct keeper_serving *serving, const struct keeper_launch *launch,
-                struct keeper_result *result)
+/* Moves both outputs to their final paths. Returns the same values as runner_output_keep. */
+static int keep(struct runner_serving *serving, const struct runner_launch *launch,
+                struct runner_result *result)
 {
     bool replaces = launch->replaces;
     uint64_t size;
     int problem = 0;
     if (launch->output && result->out_bytes == 0) {
-        problem = keeper_output_keep(serving->output, launch->output, replaces, &size);
+        problem = runner_output_keep(serving->output, launch->output, replaces, &size);
         result->out_bytes = problem ? 0 : size;
     }
     if (problem == 0 && launch->error_output) {
-        problem = keeper_output_keep(serving->error_output, launch->error_output, replaces, &size);
+        problem = runner_output_keep(serving->error_output, launch->error_output, replaces, &size);
         result->err_bytes = problem ? 0 : size;
     }
     return problem;
@@ -187,11 +187,11 @@ static int keep(struct keeper_serving *serving, const struct keeper_launch *laun
 
 /* Waits for disk space until the worker cancels the command. A command whose output could not be
  * stored counts as not run, and must run again. */
-static void keep_outputs(struct keeper_serving *serving, const struct keeper_launch *launch,
-                         struct keeper_result *result)
+static void keep_outputs(struct runner_serving *serving, const struct runner_launch *launch,
+                         struct runner_result *result)
 {
     int problem = 0;
-    while (!serving->orphaned && problem != KEEPER_OUTPUT_LOST) {
+    while (!serving->orphaned && problem != RUNNER_OUTPUT_LOST) {
         if (store(serving)) {
             problem = keep(serving, launch, result);
             if (problem == 0)
@@ -201,22 +201,22 @@ static void keep_outputs(struct keeper_serving *serving, const struct keeper_lau
             break;
         if (problem > 0)
             tell_problem(serving, problem);
-        keeper_wait(serving, keeper_clock_us(CLOCK_MONOTONIC) + ROOM_US);
+        runner_wait(serving, runner_clock_us(CLOCK_MONOTONIC) + ROOM_US);
     }
-    keeper_output_drop(serving->output);
-    keeper_output_drop(serving->error_output);
+    runner_output_drop(serving->output);
+    runner_output_drop(serving->error_output);
     if (result->out_bytes > 0)
         unlink(launch->output);
     result->out_bytes = result->err_bytes = 0;
     result->ended = 1;
 }
 
-void keeper_run_order(struct keeper_serving *serving, const void *order)
+void runner_run_order(struct runner_serving *serving, const void *order)
 {
-    const struct keeper_settings *settings = serving->settings;
-    struct keeper_launch launch = {0};
+    const struct runner_settings *settings = serving->settings;
+    struct runner_launch launch = {0};
     struct error error = {0};
-    struct keeper_result result = {.start_us = keeper_clock_us(CLOCK_REALTIME)};
+    struct runner_result result = {.start_us = runner_clock_us(CLOCK_REALTIME)};
     memcpy(&result.name, order, sizeof result.name);
     int code = settings->prepare(settings->context, order, &launch, &error);
     if (code == ONWARD_OK)
@@ -224,6 +224,6 @@ void keeper_run_order(struct keeper_serving *serving, const void *order)
     else
         refuse(serving, &launch, &error, &result);
     keep_outputs(serving, &launch, &result);
-    keeper_add_result(serving, &result);
-    keeper_tell_results(serving);
+    runner_add_result(serving, &result);
+    runner_tell_results(serving);
 }

@@ -1,6 +1,6 @@
-/* runner_spawn.c - starts a command, and kills the keeper's descendants.
+/* runner_spawn.c - starts a command, and kills the runner's descendants.
  *
- * Thousands of starts a second need vfork. The child shares the keeper's memory until exec, so it
+ * Thousands of starts a second need vfork. The child shares the runner's memory until exec, so it
  * may write only to its own stack and *problem. */
 #include <errno.h>
 #include <signal.h>
@@ -39,16 +39,16 @@ static const char *find_program(const char *name, char *path, size_t path_bytes)
     return name;
 }
 
-/* Executes the command in the child. getppid() detects a keeper that died before PR_SET_PDEATHSIG
+/* Executes the command in the child. getppid() detects a runner that died before PR_SET_PDEATHSIG
  * was set. */
-static void become(const char *program, const struct keeper_launch *launch, const int *fds,
-                   pid_t keeper, volatile int *problem)
+static void become(const char *program, const struct runner_launch *launch, const int *fds,
+                   pid_t runner, volatile int *problem)
 {
     sigset_t none;
     sigemptyset(&none);
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() == keeper && dup2(fds[0], STDIN_FILENO) >= 0 &&
+    if (getppid() == runner && dup2(fds[0], STDIN_FILENO) >= 0 &&
         dup2(fds[1], STDOUT_FILENO) >= 0 && dup2(fds[2], STDERR_FILENO) >= 0 &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0)
         execvpe(program, launch->arguments, launch->environment);
@@ -56,17 +56,17 @@ static void become(const char *program, const struct keeper_launch *launch, cons
     _exit(127);
 }
 
-pid_t keeper_spawn(const struct keeper_launch *launch, int input, int output, int error_output,
+pid_t runner_spawn(const struct runner_launch *launch, int input, int output, int error_output,
                    int *problem)
 {
     const int fds[] = {input, output, error_output};
-    char path[KEEPER_PATH_BYTES];
+    char path[RUNNER_PATH_BYTES];
     const char *program = find_program(launch->arguments[0], path, sizeof path);
     volatile int failed = 0;
-    const pid_t keeper = getpid();
+    const pid_t runner = getpid();
     const pid_t pid = vfork();
     if (pid == 0)
-        become(program, launch, fds, keeper, &failed);
+        become(program, launch, fds, runner, &failed);
     *problem = pid < 0 ? errno : failed;
     if (pid > 0 && failed)
         waitpid(pid, NULL, 0);
@@ -80,7 +80,7 @@ static bool has_children(void)
     return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 || errno != ECHILD;
 }
 
-bool keeper_has_background(void)
+bool runner_has_background(void)
 {
     struct process *list;
     bool found = false;
@@ -98,7 +98,7 @@ bool keeper_has_background(void)
     return found;
 }
 
-void keeper_signal_groups(pid_t command, int signal)
+void runner_signal_groups(pid_t command, int signal)
 {
     struct process *list;
     pid_t session = getsid(0), last = command;
@@ -123,7 +123,7 @@ static void kill_once(void)
     free(list);
 }
 
-bool keeper_kill_below(double limit_s)
+bool runner_kill_below(double limit_s)
 {
     int64_t deadline_ns = clock_ns() + duration_ns(limit_s);
     while (has_children()) {

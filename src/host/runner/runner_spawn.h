@@ -1,6 +1,6 @@
 /* runner_spawn.h - starts a command, and finds and ends its processes. */
-#ifndef FARM_KEEPER_SPAWN_H
-#define FARM_KEEPER_SPAWN_H
+#ifndef HOST_RUNNER_SPAWN_H
+#define HOST_RUNNER_SPAWN_H
 
 #include <sys/types.h>
 
@@ -8,14 +8,14 @@
 
 /* Starts the command in its own process group. Returns its process ID, or -1 with
  * an errno in *problem. */
-pid_t keeper_spawn(const struct keeper_launch *launch, int input, int output, int error_output,
+pid_t runner_spawn(const struct runner_launch *launch, int input, int output, int error_output,
                    int *problem);
 /* Returns whether the exited command still has background processes. Processes that started their
  * own session (setsid, daemons) do not count. */
-bool keeper_has_background(void);
+bool runner_has_background(void);
 /* Signals all process groups of the command, except groups in another session. */
-void keeper_signal_groups(pid_t command, int signal);
+void runner_signal_groups(pid_t command, int signal);
 /* Kills all children of this process and theirs, and waits until none is left, at most limit_s. */
-bool keeper_kill_below(double limit_s);
+bool runner_kill_below(double limit_s);
 
 #endif

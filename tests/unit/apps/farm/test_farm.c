@@ -1,4 +1,4 @@
-/* test_farm.c - which commands of a farm are executed without a shell, and the keeper that runs
+/* test_farm.c - which commands of a farm are executed without a shell, and the runner that runs
  * them: results, timeouts, and that nothing is left. */
 #include <check.h>
 #include <errno.h>
@@ -13,7 +13,7 @@
 #include "apps/farm/farm_command.h"
 #include "run_suite.h"
 
-static char directory[] = "/tmp/onward-test-keeper.XXXXXX";
+static char directory[] = "/tmp/onward-test-runner.XXXXXX";
 
 static void check_split(const char *command, int expected, const char *last)
 {
@@ -51,7 +51,7 @@ END_TEST
 
 /* An order is a shell command. */
 struct order {
-    struct keeper_name name;
+    struct runner_name name;
     char text[200];
 };
 
@@ -67,7 +67,7 @@ static void setup(void *context, const void *bytes, size_t size)
     (void)size;
 }
 
-static int prepare(void *taken, const void *bytes, struct keeper_launch *launch,
+static int prepare(void *taken, const void *bytes, struct runner_launch *launch,
                    struct error *error)
 {
     struct context *context = taken;
@@ -87,38 +87,38 @@ static int prepare(void *taken, const void *bytes, struct keeper_launch *launch,
     return ONWARD_OK;
 }
 
-static struct keeper *start_keeper(double timeout_s, double grace_s)
+static struct runner *start_runner(double timeout_s, double grace_s)
 {
     static struct context context;
-    struct keeper_settings settings = {.order_bytes = sizeof(struct order),
+    struct runner_settings settings = {.order_bytes = sizeof(struct order),
                                        .timeout_s = timeout_s,
                                        .grace_s = grace_s,
                                        .context = &context,
                                        .setup = setup,
                                        .prepare = prepare};
-    struct keeper *keeper;
+    struct runner *runner;
     struct error error;
-    ck_assert_int_eq(keeper_start(&settings, &keeper, &error), ONWARD_OK);
-    return keeper;
+    ck_assert_int_eq(runner_start(&settings, &runner, &error), ONWARD_OK);
+    return runner;
 }
 
-static void give(struct keeper *keeper, uint32_t id, const char *text)
+static void give(struct runner *runner, uint32_t id, const char *text)
 {
     struct order order = {.name = {id, 1}};
     snprintf(order.text, sizeof order.text, "%s", text);
-    ck_assert(keeper_give(keeper, &order, 1));
+    ck_assert(runner_give(runner, &order, 1));
 }
 
 /* Several may come at once. */
-static struct keeper_result take(struct keeper *keeper)
+static struct runner_result take(struct runner *runner)
 {
-    static struct keeper_result results[KEEPER_RESULTS_AT_ONCE];
+    static struct runner_result results[RUNNER_RESULTS_AT_ONCE];
     static int next, count;
-    struct pollfd fd = {keeper_fd(keeper), POLLIN, 0};
+    struct pollfd fd = {runner_fd(runner), POLLIN, 0};
     if (next == count) {
         ck_assert_int_eq(poll(&fd, 1, 30000), 1);
         next = 0;
-        count = keeper_take(keeper, results, KEEPER_RESULTS_AT_ONCE);
+        count = runner_take(runner, results, RUNNER_RESULTS_AT_ONCE);
         ck_assert_int_gt(count, 0);
     }
     return results[next++];
@@ -150,78 +150,78 @@ static bool is_gone(long pid)
 
 START_TEST(results_say_how_it_ended)
 {
-    struct keeper *keeper = start_keeper(0, 1);
-    give(keeper, 1, "printf 12345; exit 3");
-    struct keeper_result result = take(keeper);
+    struct runner *runner = start_runner(0, 1);
+    give(runner, 1, "printf 12345; exit 3");
+    struct runner_result result = take(runner);
     ck_assert_uint_eq(result.name.id, 1);
     ck_assert_uint_eq(result.exit_status, 3);
     ck_assert_uint_eq(result.out_bytes, 5);
     ck_assert_uint_eq(result.err_bytes, 0);
     ck_assert_int_eq(number_in(1), 12345);
-    give(keeper, 2, "kill -9 $$");
-    ck_assert_uint_eq(take(keeper).signal, 9);
+    give(runner, 2, "kill -9 $$");
+    ck_assert_uint_eq(take(runner).signal, 9);
     ck_assert_int_eq(number_in(2), 0); /* nothing was written: no file */
-    give(keeper, 3, "");
-    result = take(keeper);
+    give(runner, 3, "");
+    result = take(runner);
     ck_assert_uint_eq(result.exit_status, 126);
-    keeper_stop(keeper, true);
+    runner_stop(runner, true);
 }
 END_TEST
 
 START_TEST(a_late_one_is_ended_with_all_it_started)
 {
-    struct keeper *keeper = start_keeper(0.3, 0.2);
-    give(keeper, 1, "trap '' TERM; setsid sleep 1000 & echo $!; sleep 1000");
-    struct keeper_result result = take(keeper);
+    struct runner *runner = start_runner(0.3, 0.2);
+    give(runner, 1, "trap '' TERM; setsid sleep 1000 & echo $!; sleep 1000");
+    struct runner_result result = take(runner);
     ck_assert_uint_eq(result.timed_out, 1);
     ck_assert_uint_eq(result.signal, 9);
     ck_assert_int_ge(result.run_us, 450000);
     ck_assert(is_gone(number_in(1)));
-    keeper_stop(keeper, true);
+    runner_stop(runner, true);
 }
 END_TEST
 
 START_TEST(what_is_left_behind_is_killed)
 {
-    struct keeper *keeper = start_keeper(0, 1);
-    give(keeper, 1, "setsid sh -c 'trap \"\" TERM; sleep 1000' & echo $!");
-    ck_assert_uint_eq(take(keeper).exit_status, 0);
+    struct runner *runner = start_runner(0, 1);
+    give(runner, 1, "setsid sh -c 'trap \"\" TERM; sleep 1000' & echo $!");
+    ck_assert_uint_eq(take(runner).exit_status, 0);
     ck_assert(is_gone(number_in(1)));
-    keeper_stop(keeper, true);
+    runner_stop(runner, true);
 }
 END_TEST
 
 /* A shell that ends does not end what it left in the background; a daemon is not waited for. */
 START_TEST(the_background_is_waited_for)
 {
-    struct keeper *keeper = start_keeper(0, 1);
-    give(keeper, 1, "(sleep 0.3; echo 5) & nohup sh -c 'sleep 0.4; echo 6 >&2' >/dev/null &");
-    struct keeper_result result = take(keeper);
+    struct runner *runner = start_runner(0, 1);
+    give(runner, 1, "(sleep 0.3; echo 5) & nohup sh -c 'sleep 0.4; echo 6 >&2' >/dev/null &");
+    struct runner_result result = take(runner);
     ck_assert_uint_eq(result.exit_status, 0);
     ck_assert_uint_eq(result.out_bytes, 2);
     ck_assert_uint_eq(result.err_bytes, 2);
     ck_assert_int_ge(result.run_us, 400000);
-    give(keeper, 2, "sleep 1000 & exit 3"); /* has failed: what it left is of no use */
-    ck_assert_uint_eq(take(keeper).exit_status, 3);
-    keeper_stop(keeper, true);
-    keeper = start_keeper(0.2, 5);
+    give(runner, 2, "sleep 1000 & exit 3"); /* has failed: what it left is of no use */
+    ck_assert_uint_eq(take(runner).exit_status, 3);
+    runner_stop(runner, true);
+    runner = start_runner(0.2, 5);
     /* time of grace for every process group, as that of timeout(1) */
-    give(keeper, 3, "timeout 50 sh -c 'trap \"sleep 0.3; echo 7; exit\" TERM; sleep 50 & wait'; :");
-    result = take(keeper);
+    give(runner, 3, "timeout 50 sh -c 'trap \"sleep 0.3; echo 7; exit\" TERM; sleep 50 & wait'; :");
+    result = take(runner);
     ck_assert_uint_eq(result.timed_out, 1);
     ck_assert_int_eq(number_in(3), 7);
-    keeper_stop(keeper, true);
+    runner_stop(runner, true);
 }
 END_TEST
 
 /* Gives a command that runs when this returns. */
-static void give_running(struct keeper *keeper, uint32_t id, const char *text)
+static void give_running(struct runner *runner, uint32_t id, const char *text)
 {
     char whole[160], path[64];
     snprintf(path, sizeof path, "%s/9.out", directory);
     unlink(path);
     snprintf(whole, sizeof whole, "echo 1 >%s; %s", path, text);
-    give(keeper, id, whole);
+    give(runner, id, whole);
     for (int i = 0; i < 500 && number_in(9) == 0; i++)
         usleep(10000);
     ck_assert_int_eq(number_in(9), 1);
@@ -229,37 +229,37 @@ static void give_running(struct keeper *keeper, uint32_t id, const char *text)
 
 START_TEST(what_waits_can_be_dropped)
 {
-    struct keeper *keeper = start_keeper(0, 1);
-    give_running(keeper, 1, "sleep 0.5");
-    give(keeper, 2, "echo 2");
-    ck_assert(keeper_drop(keeper));
-    struct keeper_result first = take(keeper), second = take(keeper);
+    struct runner *runner = start_runner(0, 1);
+    give_running(runner, 1, "sleep 0.5");
+    give(runner, 2, "echo 2");
+    ck_assert(runner_drop(runner));
+    struct runner_result first = take(runner), second = take(runner);
     ck_assert_uint_eq(first.name.id == 2 ? first.ended : second.ended, 1);
     ck_assert_uint_eq(first.name.id == 1 ? first.ended : second.ended, 0);
     ck_assert_int_eq(number_in(2), 0);
-    give(keeper, 3, "echo 3");
-    ck_assert_uint_eq(take(keeper).exit_status, 0);
-    give_running(keeper, 4, "exec sleep 1000");
-    ck_assert(keeper_end_all(keeper));
-    second = take(keeper);
+    give(runner, 3, "echo 3");
+    ck_assert_uint_eq(take(runner).exit_status, 0);
+    give_running(runner, 4, "exec sleep 1000");
+    ck_assert(runner_end_all(runner));
+    second = take(runner);
     ck_assert_uint_eq(second.ended, 1);
     ck_assert_uint_eq(second.signal, 15);
-    keeper_stop(keeper, true);
+    runner_stop(runner, true);
 }
 END_TEST
 
 /* The worker dies: the socket is closed, without a word. */
 START_TEST(nothing_outlives_the_worker)
 {
-    struct keeper *keeper = start_keeper(0, 100);
+    struct runner *runner = start_runner(0, 100);
     char text[160];
     snprintf(text, sizeof text, "trap '' TERM HUP; sleep 1000 & echo $! >%s/8.out; sleep 1000",
              directory);
-    give(keeper, 1, text);
+    give(runner, 1, text);
     for (int i = 0; i < 500 && number_in(8) == 0; i++)
         usleep(10000);
     ck_assert_int_gt(number_in(8), 0);
-    keeper_stop(keeper, false);
+    runner_stop(runner, false);
     ck_assert(is_gone(number_in(8)));
 }
 END_TEST
