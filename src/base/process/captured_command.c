@@ -2,11 +2,14 @@
 #include "base/process/captured_command.h"
 
 #include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/process/child.h"
+#include "base/process/descendants.h"
 #include "base/say.h"
 
 struct capture {
@@ -44,6 +47,21 @@ static void keep_last_line(char *text, char *line, size_t line_bytes)
     line[size] = '\0';
 }
 
+/* The caller's descendants from before the command. */
+struct elders {
+    struct process *list;
+    int count;
+};
+
+static bool is_elder(void *context, pid_t child)
+{
+    const struct elders *elders = context;
+    for (int i = 0; i < elders->count; i++)
+        if (elders->list[i].pid == child)
+            return true;
+    return elders->count < 0;
+}
+
 int captured_run(char *const *command, double limit_s, struct captured_result *result,
                  struct error *error)
 {
@@ -52,21 +70,30 @@ int captured_run(char *const *command, double limit_s, struct captured_result *r
     struct capture error_output = {errors, 0, sizeof errors};
     struct child child;
     *result = (struct captured_result){.exit_status = -1};
+    struct elders elders;
+    elders.count = processes_below(&elders.list);
     int code = child_adopt_orphans(error);
     if (code == ONWARD_OK)
         code = child_start(&child, command, error);
-    if (code != ONWARD_OK)
+    if (code != ONWARD_OK) {
+        free(elders.list);
         return code;
+    }
     double deadline_s = clock_now_s() + limit_s;
     while (!child.ended && clock_now_s() < deadline_s) {
         struct pollfd fds[] = {{child.output, POLLIN, 0}, {child.error_output, POLLIN, 0}};
-        poll(fds, 2, 20);
+        bool is_open = child.output >= 0 || child.error_output >= 0;
+        poll(fds, 2, is_open ? 20 : 0);
         capture(&output, &child.output);
         capture(&error_output, &child.error_output);
-        child_reap(&child);
+        child_await(&child, is_open ? 0 : deadline_s - clock_now_s());
     }
     result->timed_out = !child.ended;
-    child_kill_all(&child, 5);
+    if (result->timed_out)
+        kill(-child.pid, SIGKILL);
+    child_kill_below(is_elder, &elders, 5);
+    child_await(&child, 0);
+    free(elders.list);
     capture(&output, &child.output);
     capture(&error_output, &child.error_output);
     child_close(&child);

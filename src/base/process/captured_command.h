@@ -14,8 +14,9 @@ struct captured_result {
     char error_line[512]; /* the last line of standard error that is not empty */
 };
 
-/* Runs command for at most limit_s, and then calls child_kill_all. Returns an error only if the
- * command cannot be started. */
+/* Runs command for at most limit_s, and then kills the processes that it left. The caller's other
+ * children are neither killed nor reaped. Returns an error only if the command cannot be started.
+ */
 int captured_run(char *const *command, double limit_s, struct captured_result *result,
                  struct error *error);
 

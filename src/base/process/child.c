@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -22,7 +23,7 @@
 extern char **environ;
 
 enum { STREAMS = 3 };
-enum { QUICK_LOOKS = 200 }; /* A process that outlasts these hangs, so later looks are rarer. */
+enum { QUICK_LOOKS = 200 }; /* After this many, looks at a process become rarer. */
 
 /* Descendants that must survive, such as the background jobs of a script that ran `exec onward'. */
 static struct {
@@ -63,17 +64,12 @@ void child_spare(pid_t pid)
     bystanders.count = (int)count + 1;
 }
 
-bool child_set_up(int output, int error_output, pid_t parent)
+/* Another process may get the ID of a reaped one. */
+static void forget_bystander(pid_t pid)
 {
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    signal(SIGPIPE, SIG_DFL);
-    setpgid(0, 0);
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* mpirun can hang for ever after SIGTERM */
-    int nothing = open("/dev/null", O_RDONLY);
-    return getppid() == parent && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
-           dup2(output, STDOUT_FILENO) >= 0 && dup2(error_output, STDERR_FILENO) >= 0;
+    for (int i = bystanders.count - 1; i >= 0; i--)
+        if (bystanders.list[i].pid == pid)
+            bystanders.list[i] = bystanders.list[--bystanders.count];
 }
 
 /* Leaves no handler of the parent in place, because it would run on the parent's memory. */
@@ -229,10 +225,35 @@ bool child_may_start_later(const struct error *error)
     return number == EAGAIN || number == ENOMEM || number == EMFILE || number == ENFILE;
 }
 
+pid_t child_fork(int *socket)
+{
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        return -1;
+    pid_t pid = fork();
+    int problem = errno;
+    close(ends[pid == 0]);
+    *socket = ends[pid != 0];
+    if (pid < 0)
+        close(*socket);
+    errno = problem;
+    return pid;
+}
+
 pid_t child_reap_any(int *status)
 {
     pid_t pid = waitpid(-1, status, WNOHANG);
+    forget_bystander(pid);
     return pid > 0 ? pid : 0;
+}
+
+/* Sleeps between two looks at processes. Returns false once the deadline has passed. */
+static bool pause_before(double deadline_s, int looks)
+{
+    if (clock_now_s() >= deadline_s)
+        return false;
+    sleep_s(looks < QUICK_LOOKS ? 0.001 : 0.01);
+    return true;
 }
 
 static void note_end(struct child *child, pid_t pid, int status)
@@ -241,6 +262,19 @@ static void note_end(struct child *child, pid_t pid, int status)
         child->ended = true;
         child->status = status;
     }
+}
+
+bool child_await(struct child *child, double limit_s)
+{
+    double deadline_s = clock_now_s() + limit_s;
+    for (int looks = 0; !child->ended; looks++) {
+        child->ended = waitpid(child->pid, &child->status, WNOHANG) != 0;
+        if (child->ended)
+            forget_bystander(child->pid);
+        else if (!pause_before(deadline_s, looks))
+            break;
+    }
+    return child->ended;
 }
 
 void child_reap(struct child *child)
@@ -326,13 +360,13 @@ static bool kill_until_none(struct killing *killing, double limit_s)
 {
     double deadline_s = clock_now_s() + limit_s;
     bool is_left;
-    for (int looks = 0;; looks++) {
-        bool found = kill_descendants(killing);
-        is_left = reap_killed(killing) || found;
-        if (!is_left || clock_now_s() >= deadline_s)
-            break;
-        sleep_s(looks < QUICK_LOOKS ? 0.001 : 0.01);
-    }
+    int looks = 0;
+    do {
+        /* Reap first: the orphans of a reaped child are ours, and so the scan cannot miss them. */
+        bool is_dying = reap_killed(killing);
+        is_left = kill_descendants(killing) || is_dying;
+    } while (is_left && pause_before(deadline_s, looks++));
+    reap_killed(killing);
     free(killing->killed);
     return !is_left;
 }

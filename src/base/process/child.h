@@ -52,6 +52,12 @@ int child_start(struct child *child, char *const *command, struct error *error);
 /* Returns whether a start lacked processes, memory or descriptors, so that a retry may work. */
 bool child_may_start_later(const struct error *error);
 
+/* Forks a process that executes no other program, and connects the two by a packet socket, which is
+ * close-on-exec. Returns as fork does. Each process gets its own end in *socket. */
+pid_t child_fork(int *socket);
+
+/* Waits for this child, and reaps no other. Returns child->ended. A limit of 0 never blocks. */
+bool child_await(struct child *child, double limit_s);
 /* Reaps all children that have exited, including adopted ones. Never blocks. */
 void child_reap(struct child *child);
 /* Reaps one child that has exited, and returns its ID; 0 if there is none. Never blocks. */
@@ -67,9 +73,5 @@ bool child_kill_below(bool (*is_spared)(void *context, pid_t child), void *conte
 void child_describe(const struct child *child, char *text, size_t text_bytes);
 
 void child_close(struct child *child);
-
-/* For callers that fork by themselves: gives the new process the signals, process group and streams
- * that child_start would. Returns false on failure, or if `parent` has died. */
-bool child_set_up(int output, int error_output, pid_t parent);
 
 #endif

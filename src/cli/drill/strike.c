@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -12,6 +11,7 @@
 
 #include "base/portable.h"
 #include "base/process.h"
+#include "base/process/child.h"
 #include "base/say.h"
 #include "base/words.h"
 #include "launch/hosts/host_names.h"
@@ -19,8 +19,6 @@
 enum { ENVIRONMENT_BYTES = 1 << 20, COMMAND_BYTES = 1 << 16, MAX_DAEMONS = 64 };
 
 static const double command_limit_s = 60;
-
-extern char **environ;
 
 static bool is_here(const char *host)
 {
@@ -56,23 +54,6 @@ static int signal_here(const struct strike *strike, int64_t pid, int signal, str
                   : ONWARD_OK;
 }
 
-/* Returns the child's exit status, or -1 after a signal or timeout. The child's background
- * processes are left alone, because they may be the host that it booted. */
-static int wait_bounded(pid_t pid)
-{
-    int status = 0;
-    double deadline_s = clock_now_s() + command_limit_s;
-    while (waitpid(pid, &status, WNOHANG) == 0) {
-        if (clock_now_s() > deadline_s) {
-            kill(pid, SIGKILL);
-            waitpid(pid, &status, 0);
-            return -1;
-        }
-        sleep_s(0.01);
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
-
 /* Replaces the first two {} with "$1" and "$2". A command without {} gets "$@" appended. */
 static void make_script(const char *command, char *script, size_t script_bytes)
 {
@@ -85,21 +66,32 @@ static void make_script(const char *command, char *script, size_t script_bytes)
     words_add(&words, "%s%s", rest, rest == command ? " \"$@\"" : "");
 }
 
-/* Runs the operator's shell command with two arguments. */
+/* Runs the operator's shell command with two arguments. Its background processes are left alone,
+ * because they may be the host that it booted. */
 static int run_command(const char *command, const char *first, const char *second,
                        struct error *error)
 {
     char script[COMMAND_BYTES];
-    pid_t pid;
+    struct child child;
     if (strlen(command) > COMMAND_BYTES / 2)
         return error_set(error, ONWARD_ERR_ARGUMENT, "%.64s...: expected a shorter command",
                          command);
     make_script(command, script, sizeof script);
     char *const arguments[] = {"sh", "-c", script, "sh", (char *)first, (char *)second, NULL};
-    int problem = posix_spawnp(&pid, "sh", NULL, NULL, arguments, environ);
-    if (problem != 0)
-        return error_set_errno(error, ONWARD_ERR_IO, problem, "sh");
-    int status = wait_bounded(pid);
+    const struct child_plan plan = {.arguments = arguments,
+                                    .input = CHILD_INHERIT,
+                                    .output = CHILD_INHERIT,
+                                    .error_output = CHILD_INHERIT,
+                                    .same_group = true,
+                                    .outlives_parent = true,
+                                    .keeps_ignored_signals = true};
+    if (child_launch(&child, &plan, error) != ONWARD_OK)
+        return ONWARD_ERR_IO;
+    if (!child_await(&child, command_limit_s)) {
+        kill(child.pid, SIGKILL);
+        child_await(&child, 1);
+    }
+    int status = child.ended && WIFEXITED(child.status) ? WEXITSTATUS(child.status) : -1;
     return status == 0 ? ONWARD_OK
                        : error_set(error, ONWARD_ERR_IO, "%s %s %.64s: exit status %d, expected 0",
                                    command, first, second, status);

@@ -87,14 +87,13 @@ static const struct argp host_argp = {
     .options = table,
     .parser = parse_input,
     .args_doc = "probe TASK DIR LOCALDIR\nlist TASK DIR\nkill TASK DIR\nreach HOST "
-                "COMMAND...\nhear\nwatch\ndeputize\ngive-back HOST",
+                "COMMAND...\nhear\nwatch\ndeputize",
     .doc =
         "Tells about this host, or about the processes of a task on it, in one line of JSON. A "
         "probe with --before kills what older incarnations left. Inside of a job of Slurm, reach "
         "runs COMMAND on a host of the job by srun, hear waits for a signal to the job's steps, "
-        "watch tells which nodes are drained, deputize puts a job back into the queue that has "
-        "lost "
-        "the node of its script, and give-back takes a host out of the job.",
+        "watch tells which nodes are drained, and deputize puts a job back into the queue that has "
+        "lost the node of its script.",
 };
 
 /* Prints a single line, so that the launcher can find it after a login shell's messages. */

@@ -26,7 +26,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
@@ -82,21 +81,24 @@ static void end_as(int status)
 /* ---- the inner process ------------------------------------------------------------------------
  */
 
-static void become(const struct program *program, pid_t parent)
+/* If the program cannot be executed, the child counts as ended, with the status of a shell. */
+static bool start(const struct program *program, struct child *child)
 {
     char *const shell[] = {(char *)"/bin/sh", (char *)"-c", (char *)program->restart_command, NULL};
-    char *const *arguments = program->restart_command ? shell : program->arguments;
-    sigset_t none;
-    sigemptyset(&none);
-    setpgid(0, 0);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    if (getppid() == parent && program->file)
-        execv(program->file, arguments);
-    else if (getppid() == parent)
-        execvp(arguments[0], arguments);
-    fprintf(stderr, "onward-rank: %s: %s\n", arguments[0], strerror(errno));
-    _exit(NOT_EXECUTED);
+    const struct child_plan plan = {.file = program->file,
+                                    .arguments =
+                                        program->restart_command ? shell : program->arguments,
+                                    .input = CHILD_INHERIT,
+                                    .output = CHILD_INHERIT,
+                                    .error_output = CHILD_INHERIT,
+                                    .keeps_ignored_signals = true};
+    struct error error;
+    if (child_launch(child, &plan, &error) == ONWARD_OK)
+        return true;
+    fprintf(stderr, "onward-rank: %s: %s\n", plan.arguments[0], strerror(error.errno_value));
+    child->ended = true;
+    child->status = W_EXITCODE(NOT_EXECUTED, 0);
+    return error.code == ONWARD_ERR_NOT_FOUND;
 }
 
 /* Forwards signals to the program. Returns false if the outer process is gone. A daemon that has
@@ -115,10 +117,10 @@ static bool hand_on(const struct program *program, int orders, pid_t pid)
 /* The program must not outlive the outer process. */
 static void kill_program(const struct program *program, struct child *child)
 {
-    if (program->is_elastic)
-        kill(-child->pid, SIGKILL);
-    else
+    if (!program->is_elastic)
         child_kill_all(child, kill_limit_s);
+    else if (!child->ended)
+        kill(-child->pid, SIGKILL);
 }
 
 /* Counts the checks that found the program in the same stop. A clock would mislead, because a batch
@@ -180,19 +182,14 @@ static void await_end(struct program *program, struct child *child, int signals,
 static void keep(struct program *program, int orders)
 {
     struct error error;
-    struct child child = {.output = -1, .error_output = -1};
+    struct child child;
     setsid();
     int signals = open_signals();
     if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
         _exit(NOT_STARTED);
-    pid_t parent = getpid();
-    child.pid = fork();
-    if (child.pid == 0)
-        become(program, parent);
-    if (child.pid < 0)
+    if (!start(program, &child))
         _exit(NOT_STARTED);
-    setpgid(child.pid, child.pid);
-    if (!rank_report_begun(&program->report, child.pid)) {
+    if (!rank_report_begun(&program->report, child.ended ? getpid() : child.pid)) {
         kill_program(program, &child);
         _exit(NOT_STARTED);
     }
@@ -231,7 +228,7 @@ static void watch(struct program *program, pid_t inner, int orders, pid_t daemon
         _exit(NOT_STARTED);
     while (!take_signals(program, signals, orders, inner, &status)) {
         if (getppid() != daemon)
-            _exit(NOT_STARTED); /* The pipe closes, so the inner process kills the program. */
+            _exit(NOT_STARTED); /* The socket closes, so the inner process kills the program. */
         poll(fds, parent >= 0 ? 2 : 1, LOOK_MS);
     }
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
@@ -262,7 +259,7 @@ static bool read_arguments(int argc, char **argv, struct program *program)
 
 int main(int argc, char **argv)
 {
-    int orders[2];
+    int orders;
     struct error error;
     struct program program;
     pid_t daemon = getppid();
@@ -274,20 +271,14 @@ int main(int argc, char **argv)
     }
     if (rank_report_open(&program.report, !program.is_elastic, &error) != ONWARD_OK)
         return say_error(&error);
-    if (pipe2(orders, O_CLOEXEC | O_NONBLOCK) != 0) {
-        say("onward-rank: pipe: %s", strerror(errno));
-        return NOT_STARTED;
-    }
-    pid_t inner = fork();
-    if (inner == 0) {
-        close(orders[1]);
-        keep(&program, orders[0]);
-    }
-    close(orders[0]);
+    pid_t inner = child_fork(&orders);
     if (inner < 0) {
         say("onward-rank: fork: %s", strerror(errno));
         return NOT_STARTED;
     }
-    watch(&program, inner, orders[1], daemon);
+    fcntl(orders, F_SETFL, O_NONBLOCK);
+    if (inner == 0)
+        keep(&program, orders);
+    watch(&program, inner, orders, daemon);
     return NOT_STARTED; /* watch() never returns. */
 }

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process/child.h"
 #include "host/runner/runner_internal.h"
 
 enum { LEAVE_MS = 3000, SOCKET_BYTES = 1 << 20 };
@@ -29,30 +30,21 @@ static void enlarge(int fd)
 int runner_start(const struct runner_settings *settings, struct runner **result,
                  struct error *error)
 {
-    int fds[2];
+    int fd;
     struct runner *runner = malloc(sizeof *runner);
     *result = NULL;
     if (!runner)
         return error_set(error, ONWARD_ERR_MEMORY, "runner: out of memory");
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) != 0) {
-        free(runner);
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "runner: socketpair");
-    }
-    enlarge(fds[0]);
-    enlarge(fds[1]);
-    pid_t pid = fork();
-    if (pid == 0) {
-        close(fds[0]);
-        runner_serve(settings, fds[1]);
-    }
-    int problem = errno;
-    close(fds[1]);
+    pid_t pid = child_fork(&fd);
     if (pid < 0) {
-        close(fds[0]);
+        int problem = errno;
         free(runner);
         return error_set_errno(error, ONWARD_ERR_IO, problem, "runner: fork");
     }
-    *runner = (struct runner){*settings, pid, fds[0]};
+    enlarge(fd);
+    if (pid == 0)
+        runner_serve(settings, fd);
+    *runner = (struct runner){*settings, pid, fd};
     *result = runner;
     return ONWARD_OK;
 }

@@ -21,7 +21,7 @@ enum {
 /* The state of the runner process. */
 struct runner_serving {
     const struct runner_settings *settings;
-    int socket, signals, nothing;
+    int socket, signals;
     struct runner_output *output, *error_output;
     unsigned char *orders; /* a ring */
     uint32_t first_order, order_count;

@@ -143,8 +143,8 @@ static void run_launch(struct runner_serving *serving, const struct runner_launc
                       .kill_us = -1};
     int error_fd = runner_output_for_command(serving->error_output);
     if (problem == 0)
-        run.pid = runner_spawn(launch, serving->nothing, runner_output_for_command(serving->output),
-                               error_fd, &problem);
+        run.pid =
+            runner_spawn(launch, runner_output_for_command(serving->output), error_fd, &problem);
     if (run.pid > 0) {
         await_end(&run);
         result->exit_status = WIFEXITED(run.status) ? (uint8_t)WEXITSTATUS(run.status) : 0;

@@ -32,12 +32,11 @@ static bool set_up(struct runner_serving *serving)
     serving->socket = fcntl(serving->socket, F_DUPFD_CLOEXEC, 1 << 8);
     portable_close_range(FIRST_FREE_FD, (1u << 8) - 1);
     serving->signals = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
-    serving->nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     serving->orders = calloc(RUNNER_MAX_ORDERS, serving->settings->order_bytes);
     serving->output = runner_output_create();
     serving->error_output = runner_output_create();
-    return serving->socket >= 0 && serving->signals >= 0 && serving->nothing >= 0 &&
-           serving->orders && serving->output && serving->error_output;
+    return serving->socket >= 0 && serving->signals >= 0 && serving->orders && serving->output &&
+           serving->error_output;
 }
 
 /* Orders that the limits block for a second are handed back, because another host may have the

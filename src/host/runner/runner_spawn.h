@@ -8,8 +8,7 @@
 
 /* Starts the command in its own process group. Returns its process ID, or -1 with
  * an errno in *problem. */
-pid_t runner_spawn(const struct runner_launch *launch, int input, int output, int error_output,
-                   int *problem);
+pid_t runner_spawn(const struct runner_launch *launch, int output, int error_output, int *problem);
 /* Returns whether the exited command still has background processes. Processes that started their
  * own session (setsid, daemons) do not count. */
 bool runner_has_background(void);

@@ -39,8 +39,6 @@ int slurm_check_job(struct error *error);
 /* Removes the host from the job, and updates this process's Slurm variables. The call has a time
  * limit. A refusal is ONWARD_ERR_IO with Slurm's message. */
 int slurm_give_host(const struct places *places, const char *host, struct error *error);
-/* `onward-host give-back HOST': removes the host from the job, and prints the remaining hosts. */
-int slurm_give_back(const char *host);
 
 /* `onward-host reach HOST COMMAND...': runs a shell command on a host of this job or of a joined
  * job. The command gets its own job step, which shares the job's resources and can fail alone.

@@ -31,8 +31,6 @@ static bool run_helper(int argc, char **argv, int *exit_code)
         *exit_code = slurm_watch();
     else if (argc == 2 && !strcmp(word, "deputize"))
         *exit_code = slurm_deputize();
-    else if (argc == 3 && !strcmp(word, "give-back"))
-        *exit_code = slurm_give_back(argv[2]);
     else
         return false;
     return true;

@@ -9,7 +9,6 @@
 #include "launch/slurm/slurm_news.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,12 +22,13 @@
 #include "launch/slurm/slurm_ask.h"
 #include "launch/slurm/slurm_joined.h"
 
-enum { NOT_EXECUTED = 127, LINE_BYTES = 512 };
+enum { LINE_BYTES = 512 };
 enum { HEAR, WATCH, DEPUTIZE, SOURCES };
 
 /* The output of each child. One set is enough, because a launcher runs in one job. */
 static struct source {
-    int fd; /* 0 if the child does not run */
+    struct child child;
+    bool runs;
     char line[LINE_BYTES];
     size_t used;
 } sources[SOURCES];
@@ -39,34 +39,31 @@ static struct source {
 static const double interval_s = SLURM_NEWS_INTERVAL_S, longest_interval_s = 600, slow_factor = 20,
                     query_limit_s = 20;
 
-/* Executes the program in the child, and never returns. `program` is split into words at blanks. */
-static void become(const char *program, const char *first, const char *second, int output,
-                   pid_t parent)
-{
-    setenv("ONWARD_HELPER", "1", 1);
-    if (child_set_up(output, open("/dev/null", O_WRONLY), parent))
-        execlp("sh", "sh", "-c", "set -f; exec $0 ${1:+\"$1\"} \"$2\"", program, first, second,
-               (char *)NULL);
-    _exit(NOT_EXECUTED);
-}
-
+/* `program` is split into words at blanks. Without ONWARD_INCARNATION, the sweep after a restart of
+ * mpirun does not take the child for a process of the task. */
 static void start(struct source *source, const char *program, const char *first, const char *second)
 {
-    int fds[2];
-    if (pipe2(fds, O_CLOEXEC) != 0)
+    static const char script[] = "export ONWARD_HELPER=1; unset ONWARD_INCARNATION\n"
+                                 "set -f; exec $0 ${1:+\"$1\"} \"$2\"";
+    const char *const arguments[] = {"sh", "-c", script, program, first, second, NULL};
+    const struct child_plan plan = {.arguments = (char *const *)arguments,
+                                    .input = CHILD_NULL,
+                                    .output = CHILD_PIPE,
+                                    .error_output = CHILD_NULL};
+    source->runs = child_launch(&source->child, &plan, NULL) == ONWARD_OK;
+    if (source->runs)
+        child_spare(source->child.pid);
+}
+
+/* After SIGTERM, srun cancels its job step. After SIGKILL the step might stay. */
+static void stop(struct source *source)
+{
+    if (!source->runs)
         return;
-    pid_t parent = getpid();
-    source->used = 0;
-    pid_t pid = fork();
-    if (pid == 0)
-        become(program, first, second, fds[1], parent);
-    close(fds[1]);
-    source->fd = fds[0];
-    fcntl(source->fd, F_SETFL, O_NONBLOCK);
-    if (pid < 0) {
-        close(source->fd);
-        source->fd = 0;
-    }
+    if (!child_await(&source->child, 0))
+        kill(-source->child.pid, SIGTERM);
+    child_close(&source->child);
+    source->runs = false;
 }
 
 /* Returns the usable host with that index, or NULL. Hosts of joined jobs are not counted. */
@@ -105,14 +102,12 @@ static void start_news(const struct places *places, bool gives_back)
 /* Moves the source's next whole line to text. Returns false if there is none yet. */
 static bool take_line(struct source *source, char *text)
 {
-    if (source->fd > 0 && source->used < sizeof source->line) {
-        ssize_t got =
-            read(source->fd, source->line + source->used, sizeof source->line - source->used);
+    if (source->runs && source->used < sizeof source->line) {
+        ssize_t got = read(source->child.output, source->line + source->used,
+                           sizeof source->line - source->used);
         source->used += got > 0 ? (size_t)got : 0;
-        if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
-            close(source->fd);
-            source->fd = 0;
-        }
+        if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR))
+            stop(source);
     }
     char *end = memchr(source->line, '\n', source->used);
     if (!end) {
@@ -152,14 +147,13 @@ static bool take_news(struct batch_news *item)
 
 static bool may_signal(void)
 {
-    return sources[HEAR].fd > 0;
+    return sources[HEAR].runs;
 }
 
 static void stop_news(void)
 {
     for (int i = 0; i < SOURCES; i++)
-        if (sources[i].fd > 0)
-            close(sources[i].fd);
+        stop(&sources[i]);
     memset(sources, 0, sizeof sources);
 }
 

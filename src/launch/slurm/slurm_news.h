@@ -5,10 +5,9 @@
 
 #include "launch/batch/batch.h"
 
-/* Listens through child processes. `stop` does not end them: the caller does (child_kill_all).
+/* Listens through child processes, which child_kill_all spares. `stop` ends them without waiting.
  * Draining nodes are reported only with gives_back, because Slurm lets running jobs finish there.
- * Set ONWARD_INCARNATION before `start`: a job step may outlive its srun, and the next start finds
- * the step by that variable. */
+ */
 extern const struct batch_listener slurm_listener;
 
 /* `onward-host hear' waits in a job step for a signal, and prints "signal N". */

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process/captured_command.h"
 #include "base/process/child.h"
 #include "run_suite.h"
 
@@ -176,6 +177,37 @@ START_TEST(kill_spares_trees_and_statuses)
 }
 END_TEST
 
+START_TEST(captured_command_ends_only_its_own)
+{
+    static struct captured_result result;
+    char *const command[] = {(char *)"sh", (char *)"-c", (char *)"setsid sleep 60 & echo $!", NULL};
+    struct error error;
+    ck_assert_int_eq(child_adopt_orphans(&error), ONWARD_OK);
+    struct child running = shell(piped, "read x"), ended = shell(piped, "exit 7");
+    ck_assert_str_eq(line_of(ended.output), "");
+    ck_assert_int_eq(captured_run(command, 10, &result, &error), ONWARD_OK);
+    ck_assert_int_eq(result.exit_status, 0);
+    ck_assert_int_eq(kill((pid_t)strtol(result.output, NULL, 10), 0), -1);
+    ck_assert(!child_await(&running, 0.01));
+    ck_assert(child_await(&ended, 10));
+    ck_assert_int_eq(WEXITSTATUS(ended.status), 7);
+}
+END_TEST
+
+START_TEST(fork_connects_both)
+{
+    int socket;
+    char letter = 0;
+    struct child child = {.pid = child_fork(&socket)};
+    if (child.pid == 0) /* The child ends once the parent has closed its end. */
+        _exit(write(socket, "x", 1) == 1 && read(socket, &letter, 1) == 0 ? 5 : 1);
+    ck_assert(read(socket, &letter, 1) == 1 && letter == 'x');
+    close(socket);
+    ck_assert(child_await(&child, 10));
+    ck_assert_int_eq(WEXITSTATUS(child.status), 5);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("child");
@@ -188,6 +220,8 @@ int main(void)
     tcase_add_test(tests, failed_starts);
     tcase_add_test(tests, ends_with_its_parent);
     tcase_add_test(tests, kill_spares_trees_and_statuses);
+    tcase_add_test(tests, captured_command_ends_only_its_own);
+    tcase_add_test(tests, fork_connects_both);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

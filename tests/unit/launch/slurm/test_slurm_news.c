@@ -2,8 +2,10 @@
  * answers. Compiled with a short interval between two questions. */
 #include <poll.h>
 #include <signal.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process/child.h"
 #include "base/say.h"
 #include "launch/slurm/slurm_news.h"
 #include "run_suite.h"
@@ -25,7 +27,6 @@ static void start_news(uint32_t host_count, bool gives_back, const char *awaited
     for (double end_s = clock_now_s() + wait_limit_s;
          count_calls(awaited) == 0 && clock_now_s() < end_s;)
         sleep_s(0.01);
-    slurm_listener.stop();
 }
 
 START_TEST(leaves_no_draining_node_unasked)
@@ -56,6 +57,22 @@ START_TEST(asks_nothing_for_a_single_node)
     start_news(1, true, "onward-host reach localhost");
     ck_assert_int_eq(count_calls("onward-host reach localhost exec"), 1); /* hear */
     ck_assert_int_eq(count_calls("onward-host"), 1);
+    end_job();
+}
+END_TEST
+
+START_TEST(outlives_a_restart_until_it_is_stopped)
+{
+    struct child mpirun = {0};
+    int status;
+    begin_job("17", "n0");
+    stand_in("onward-host", "exec /bin/sleep 60");
+    ck_assert_int_eq(child_adopt_orphans(NULL), ONWARD_OK);
+    start_news(1, false, "onward-host reach localhost");
+    ck_assert(child_kill_all(&mpirun, wait_limit_s));
+    slurm_listener.stop();
+    ck_assert_int_gt(wait(&status), 0);
+    ck_assert_int_eq(WTERMSIG(status), SIGTERM);
     end_job();
 }
 END_TEST
@@ -102,6 +119,7 @@ int main(void)
     tcase_add_test(tests, leaves_no_draining_node_unasked);
     tcase_add_test(tests, watches_nodes_that_are_given_back);
     tcase_add_test(tests, asks_nothing_for_a_single_node);
+    tcase_add_test(tests, outlives_a_restart_until_it_is_stopped);
     tcase_add_test(tests, tells_which_nodes_drain);
     tcase_add_test(tests, deputizes_until_slurm_agrees);
     suite_add_tcase(suite, tests);
