@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/resident.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
@@ -188,6 +189,8 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
                       struct onward **result)
 {
     *result = NULL;
+    if (getenv(PROGRAM_VARIABLE))
+        _exit(EXIT_NEEDS_MPI);
     struct onward *ow = create();
     if (!ow)
         return error_set(open_error(), ONWARD_ERR_MEMORY, "no memory to open");
