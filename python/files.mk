@@ -14,10 +14,12 @@ python_files = \
 	python/onward/loop.py \
 	python/onward/places.py \
 	python/onward/py.typed \
+	python/onward/relay.py \
 	python/onward/seeds.py \
 	python/onward/state.py \
 	python/onward/task.py \
-	python/onward/tree.py
+	python/onward/tree.py \
+	python/onward/wire.py
 if HAVE_PYTHON
 onwardpythondir = $(pythondir)/onward
 onwardpython_DATA = $(python_files)

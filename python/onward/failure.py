@@ -13,13 +13,12 @@ def summary(kind: Type[BaseException], error: BaseException, trace: Optional[typ
     return ": ".join([kind.__name__, *lines[:1]])[:200] + place
 
 
-def is_first(directory: str, kind: Type[BaseException], error: BaseException,
+def is_first(directory: str, start: str, kind: Type[BaseException], error: BaseException,
              trace: Optional[types.TracebackType]) -> bool:
     """Writes the traceback to the run directory. False: another worker has done so since the task started.
 
     Mostly all workers raise the same exception at once, and one traceback is enough.
     """
-    start = os.environ.get("ONWARD_INCARNATION", "0")
     try:
         os.makedirs(os.path.join(directory, "logs"), exist_ok=True)
         with open(os.path.join(directory, "logs", f"exception.{start}"), "x") as file:

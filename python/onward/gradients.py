@@ -52,7 +52,10 @@ class Gradients:
         self._kind = library.DOUBLE if double else library.FLOAT
         flags = len(parameters) + len(self._buffers)
         length = sum(each.numel() for each in parameters) + flags
-        self._total = torch.empty(length, dtype=torch.float64 if double else torch.float32).zero_()
+        dtype, width = (torch.float64, 8) if double else (torch.float32, 4)
+        shared = self._task._library.total(length * width)
+        total = torch.empty(length, dtype=dtype) if shared is None else torch.frombuffer(shared, dtype=dtype)
+        self._total = total.zero_()
 
     def begin_part(self, part: int, share: float, is_last: bool) -> None:
         """`share` is the part's fraction of the items in the batch."""

@@ -1,16 +1,21 @@
-"""Calls libonward by ctypes. Nothing is compiled, and the library is loaded by the first task."""
+"""Calls libonward by ctypes. Nothing is compiled, and the library is loaded by the first task.
+
+A resident program never loads the library. It makes the same calls through a relay; see relay.py.
+"""
 import ctypes as C
 import functools
 import os
 import pathlib
 import sys
-from typing import Any, Optional
+from typing import Any, Dict, Optional
 
 NAME = "libonward.so.0"
+PROGRAM_VARIABLE = "PROGRAM_OF_ONWARD"
 
 # enum onward_verdict, enum onward_error and enum onward_type of onward.h.
 DONE, STEP, FINISH = 0, 1, 2
-OK, ERR_NO_FAULT_TOLERANCE, ERR_LOST, ERR_GAVE_UP = 0, -4, -5, -17
+OK, ERR_ARGUMENT, ERR_NO_FAULT_TOLERANCE, ERR_LOST, ERR_ORDER = 0, -1, -4, -5, -6
+ERR_GAVE_UP, ERR_LIMIT = -17, -18
 FLOAT, DOUBLE, INT32, INT64, UINT64, BYTE = range(1, 7)
 REPLICATED = 1
 
@@ -67,7 +72,6 @@ _SIGNATURES = {
     "share": (C.c_int, Handle, C.c_void_p, C.c_size_t),
     "discard": (C.c_int, Handle),
     "metric": (C.c_int, Handle, C.c_char_p, C.c_double),
-    "warn": (None, Handle, C.c_char_p),
     "give_up": (None, Handle, C.c_int, C.c_char_p),
     "run_directory": (C.c_char_p, Handle),
     "close": (C.c_int, Handle),
@@ -99,10 +103,36 @@ def _load_mpi() -> None:
         pass  # the error of loading libonward names what is missing
 
 
-class Library:
-    """The functions of onward.h without their prefix, each with its types."""
+class Calls:
+    """The functions of onward.h without their prefix, and a few more."""
+
+    incarnation: str  # names the file of an exception
+
+    def __getattr__(self, name: str) -> Any:  # for type checkers; each function is an attribute
+        raise AttributeError(name)
+
+    def open(self, settings: Dict[str, str], handle: Handle) -> None:
+        """Opens the task, or raises an Error."""
+        raise NotImplementedError
+
+    def need_mpi(self, reason: str) -> None:
+        """Returns only in an MPI process."""
+
+    def total(self, size: int) -> Any:
+        """A buffer into which sum_end() writes without a copy. None: any memory is as good."""
+        return None
+
+    def check(self, code: int, handle: Optional[Handle] = None) -> None:
+        """Raises an Error with the library's text if a call failed."""
+        if code < 0:
+            raise Error(self.text(handle).decode(errors="replace"), code)
+
+
+class Library(Calls):
+    """The functions of libonward, each with its types."""
 
     def __init__(self) -> None:
+        self.incarnation = os.environ.get("ONWARD_INCARNATION", "0")
         path = _find()
         _load_mpi()
         try:
@@ -118,16 +148,26 @@ class Library:
             function.restype, function.argtypes = result, arguments
             setattr(self, name, function)
 
-    def __getattr__(self, name: str) -> Any:  # for type checkers; each function is an attribute
-        raise AttributeError(name)
-
-    def check(self, code: int, handle: Optional[Handle] = None) -> None:
-        """Raises an Error with the library's text if a call failed."""
-        if code < 0:
-            raise Error(self.text(handle).decode(errors="replace"), code)
+    def open(self, settings: Dict[str, str], handle: Handle) -> None:
+        options = self.options_create()
+        try:
+            for name, value in settings.items():
+                self.check(self.set(options, name.encode(), value.encode()))
+            self.check(self.start(options, C.byref(handle)))
+        except Error as error:
+            if "ONWARD_SPAWNED" in os.environ or error.code != ERR_NO_FAULT_TOLERANCE and \
+                    "OMPI_COMM_WORLD_SIZE" in os.environ:
+                raise
+            raise Error(f"{error}; expected a start by `onward run --elastic -n 4 -- python3 "
+                        f"{os.path.basename(sys.argv[0])}'", error.code) from None
+        finally:
+            self.options_destroy(options)
 
 
 @functools.lru_cache(maxsize=None)
-def load() -> Library:
-    """The library, loaded once."""
-    return Library()
+def load() -> Calls:
+    """The library, loaded once, or the relay of a program that a keeper has started."""
+    if PROGRAM_VARIABLE not in os.environ:
+        return Library()
+    from .relay import Relay
+    return Relay()

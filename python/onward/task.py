@@ -4,8 +4,8 @@
     for step in task:
         total = task.sum(contribution)      # the same bits for any number of workers
 
-The process that leads the others never returns from Task(). When a worker is lost in a step, all others
-discard that step, and the loop repeats it with the remaining workers.
+When a worker is lost in a step, all others discard that step, and the loop repeats it with the remaining
+workers. Where the programs are MPI processes, one of them leads the others and never returns from Task().
 """
 import atexit
 import contextlib
@@ -57,7 +57,8 @@ class Task:
         self._metrics: Dict[str, List[float]] = {}
         self._metrics_file = -1
         self._phase = "start"  # then "steps", "final" (behind the loop) and "ended"
-        self._open({**settings, "subtask_count": parts, "step_count": steps, "wants_finish": True})
+        settings = {**settings, "subtask_count": parts, "step_count": steps, "wants_finish": True}
+        self._library.open({name: _text(value) for name, value in settings.items()}, self._handle)
         if self._library.is_controller(self._handle):
             self._library.control(self._handle)
             self._leave()
@@ -65,21 +66,6 @@ class Task:
         self._hook = sys.excepthook
         sys.excepthook = self._fail
         atexit.register(self._finish)
-
-    def _open(self, settings: Dict[str, Setting]) -> None:
-        options = self._library.options_create()
-        try:
-            for name, value in settings.items():
-                self._library.check(self._library.set(options, name.encode(), _text(value).encode()))
-            self._library.check(self._library.start(options, C.byref(self._handle)))
-        except library.Error as error:
-            if "ONWARD_SPAWNED" in os.environ or error.code != library.ERR_NO_FAULT_TOLERANCE and \
-                    "OMPI_COMM_WORLD_SIZE" in os.environ:
-                raise
-            raise library.Error(f"{error}; expected a start by `onward run --elastic -n 4 -- python3 "
-                                f"{os.path.basename(sys.argv[0])}'", error.code) from None
-        finally:
-            self._library.options_destroy(options)
 
     # ---- what this worker is ---------------------------------------------------------------------
     @property
@@ -125,6 +111,7 @@ class Task:
     @property
     def comm(self) -> Any:
         """The workers as an mpi4py communicator. Ask for it again in each step."""
+        self._library.need_mpi("it uses task.comm")
         from mpi4py import MPI  # type: ignore[import]
         comm = MPI.Intracomm()
         C.c_void_p.from_address(MPI._addressof(comm)).value = self._role.comm
@@ -238,11 +225,12 @@ class Task:
 
     def _sum_parts(self, contribution: Callable[[int], Any]) -> "numpy.ndarray[Any, Any]":
         import numpy
-        result = None
+        result: Optional["numpy.ndarray[Any, Any]"] = None
         for part in self.own_parts or range(1):
             value = numpy.asarray(contribution(part))
             if result is None:
-                result = numpy.empty(value.shape, "float32" if value.dtype == "float32" else "float64")
+                kind = numpy.dtype("float32" if value.dtype == "float32" else "float64")
+                result = numpy.ndarray(value.shape, kind, self._library.total(value.size * kind.itemsize))
                 self._sum_begin(_TYPES[result.dtype.name], result.size)
             value = numpy.asarray(value, result.dtype, order="C")
             if value.shape != result.shape:
@@ -336,7 +324,9 @@ class Task:
             # The lineup changed after the loop. If this worker has rank 0 only now, the one before it may
             # have been lost before it saved the model, say. This process is past that code, so it ends.
             # The process that replaces it finds all steps complete, and runs that code at once.
-            if self.rank == 0 and rank != 0 and "ONWARD_INCARNATION" in os.environ:
+            # The same holds if the task has gone back to an earlier step.
+            is_behind = verdict == library.STEP or self.rank == 0 and rank != 0
+            if is_behind and "ONWARD_INCARNATION" in os.environ:
                 os.kill(os.getpid(), signal.SIGKILL)
         if verdict < 0:
             self._leave()
@@ -363,6 +353,6 @@ class Task:
             if self._library.next(self._handle, C.byref(self._role)) < 0:
                 self._leave()
             os.kill(os.getpid(), signal.SIGKILL)
-        if failure.is_first(self.directory, kind, error, trace):
+        if failure.is_first(self.directory, self._library.incarnation, kind, error, trace):
             self._hook(kind, error, trace)
         self._give_up(failure.summary(kind, error, trace))

@@ -13,3 +13,4 @@ libhost_la_SOURCES = \
 include src/host/rank/files.mk
 include src/host/runner/files.mk
 include src/host/programs/files.mk
+include src/host/relay/files.mk

@@ -2,6 +2,8 @@
 libonwardmpi_la_CPPFLAGS = $(includes) $(MPI_CFLAGS)
 libonwardmpi_la_LIBADD = $(MPI_LIBS)
 libonwardmpi_la_SOURCES = \
+	src/mpi/meeting.c \
+	src/mpi/meeting.h \
 	src/mpi/outbox.c \
 	src/mpi/outbox.h \
 	src/mpi/sum_exchange.c \

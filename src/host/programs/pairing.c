@@ -102,6 +102,18 @@ static void take_from_program(struct programs *programs, struct peer *peer)
         shutdown(peer->fd, SHUT_RDWR);
 }
 
+/* Only the relays of the first mpirun can open the task for a program that has given up. */
+static void note_start(struct programs *programs, int64_t start)
+{
+    programs->start = start;
+    if (start == 1)
+        return;
+    programs->failed_status = -1;
+    for (const struct slot *slot = programs->slots; slot; slot = slot->next)
+        if (slot->state == SLOT_READY && slot->has_given_up)
+            slot_kill(slot);
+}
+
 /* A new mpirun gets a program for each relay, even where a lost program gets no successor. */
 static void take_hello(struct programs *programs, struct peer *relay)
 {
@@ -114,10 +126,8 @@ static void take_hello(struct programs *programs, struct peer *relay)
     relay->start = head->a;
     relay->rank = head->b;
     relay->incarnation = head->c;
-    if (relay->start > programs->start && relay->start > 1)
-        programs->failed_status = -1;
     if (relay->start > programs->start)
-        programs->start = relay->start;
+        note_start(programs, relay->start);
     for (const struct peer *each = programs->peers; each; each = each->next)
         count += each->start == programs->start && each->rank > 0;
     if (relay->start == programs->start && relay->start > 1)
@@ -197,7 +207,7 @@ static void pair(struct peer *relay, struct slot *slot)
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
         return; /* The next turn tries again. */
-    struct wire_head head = {.kind = WIRE_PROGRAM, .a = slot->python, .b = slot->has_given_up};
+    struct wire_head head = {.kind = WIRE_PROGRAM, .a = slot->python};
     tell(relay, head, &slot->declared, (int[]){ends[0], slot->exchange}, 2);
     tell(slot->link, (struct wire_head){.kind = WIRE_RELAY, .a = relay->incarnation}, NULL,
          &ends[1], 1);

@@ -166,11 +166,12 @@ static void start_program(struct programs *programs, struct slot *slot)
     end_program(programs, slot, NOT_EXECUTED);
 }
 
-/* A relay sends heartbeats even while its program is stopped. The looks are counted, because a
- * batch system may suspend the keeper together with the program. */
+/* Kills a program that stays stopped. The limit lets the launcher act first, if a relay tells it.
+ * The looks are counted, because a batch system may suspend the keeper together with the program.
+ */
 static void end_if_stopped(struct programs *programs, struct slot *slot)
 {
-    double limit_s = strtod(variable(programs, "ONWARD_DETECT_S", "0"), NULL);
+    double limit_s = 2 * strtod(variable(programs, "ONWARD_DETECT_S", "0"), NULL);
     pid_t pid = slot->link ? slot->python : slot->pid;
     uint64_t mark = process_stop_mark(pid);
     slot->stopped_looks = mark == 0 ? 0 : mark == slot->stop_mark ? slot->stopped_looks + 1 : 1;

@@ -3,6 +3,8 @@
  * All three run on one host, and use Unix sockets that keep the bounds of messages. A message is a
  * head, optional bytes, and optional descriptors. python/onward/wire.py has the same numbers.
  *
+ * The exchange is memory that a program shares with its relays, for contributions and totals.
+ *
  * A module that pip installed may be older or newer than the keeper. WIRE_READY and WIRE_NEEDS_MPI
  * therefore keep their numbers and their head for ever. Any other change needs a new WIRE_VERSION.
  * A program of another version runs as an MPI process. */
@@ -32,10 +34,34 @@ enum wire_kind {
     /* From the keeper to a relay. */
     WIRE_DECLARATION, /* of the first program of this host; the initial values */
     WIRE_WELCOME,     /* answers WIRE_HELLO, after WIRE_DECLARATION if there is one */
-    WIRE_PROGRAM,     /* a: process ID; b: it has given up; its declaration; socket and exchange */
+    WIRE_PROGRAM,     /* a: process ID; its declaration; socket and exchange */
     WIRE_NONE,        /* answers WIRE_WANT: no program is ready, or about to leave an old relay */
     WIRE_ENDED,       /* a: wait status; b: 1 for its own program, 0 for one that had no relay */
-    WIRE_FORSAKEN     /* a: wait status; the last successor has failed */
+    WIRE_FORSAKEN,    /* a: wait status; the last successor has failed */
+    /* From a program to its relay: the calls of onward.h. These get no answer: */
+    WIRE_SUM_BEGIN = 32, /* a: type; b: length */
+    WIRE_SUM_ADD,        /* a: subtask; b: place in the exchange, or 0 for the library's buffer */
+    WIRE_BUSY,           /* The exchange begins with the deadline, a double of clock_now_s. */
+    WIRE_GIVE_UP,        /* a: error; the text */
+    /* The answer to these has their kind and their `c`, the result as code, and any error's text:
+     */
+    WIRE_NEXT = 48,  /* metrics, each a double and a name with its NUL; see struct wire_role */
+    WIRE_SUM_BUFFER, /* answer: the buffer's file, and its place there as `a` */
+    WIRE_SUM_END,    /* b: place of the total in the exchange */
+    WIRE_SHARE,      /* the bytes, in both directions */
+    WIRE_OK,
+    WIRE_POLL,
+    WIRE_WAITING,
+    WIRE_DISCARD,
+    /* From a relay to its program, as the answer to any call. */
+    WIRE_END = 64 /* code: the last result of onward_next; a: the exit status */
+};
+
+/* The answer to WIRE_NEXT. For each array two uint64_t follow: where to read it, and where to write
+ * it. The file of these places comes with the answer whenever it is a new one. */
+struct wire_role {
+    int64_t rank, size, first, count, step, epoch, changed;
+    int64_t reloads; /* The state may differ from what the program wrote last. */
 };
 
 struct wire_head {

@@ -1,0 +1,340 @@
+"""The functions of onward.h for a resident program: one that outlives mpirun, and loads no MPI.
+
+A relay is the MPI member in the program's place, and makes the calls. The program declares its options and
+arrays without one. At its first step it tells the keeper of its host, which then sends one relay after the
+other. A relay may die at any moment. The rest of the step is then lost, as after the loss of a worker.
+"""
+import ctypes as C
+import math
+import os
+import socket
+import struct
+import sys
+import time
+from typing import Any, Dict, List, NamedTuple, NoReturn, Optional, Set
+
+from . import library, wire
+
+_WIDTHS = {library.FLOAT: 4, library.DOUBLE: 8, library.INT32: 4, library.INT64: 8, library.UINT64: 8,
+           library.BYTE: 1}
+# Short vectors are copied through the stage. That is faster than to ask the relay for its buffer.
+_SHORT_BYTES, _STAGE_BYTES, _LINE_BYTES = 1 << 18, 1 << 22, 64
+_MOST_METRICS, _METRIC_NAME_BYTES, _MOST_BUSY_S = 8, 32, 30 * 24 * 3600  # the library's limits
+_NOTICE_S = 60  # in which the launcher ends a program that needs MPI
+_PLACES = struct.Struct("=QQ")
+
+
+class _Array(NamedTuple):
+    size: int
+    initial: wire.Window
+    own: Optional[int]  # the address of an array of protect()
+
+
+class Relay(library.Calls):
+    """Has the functions of library.Library that the module calls. Their first argument is not used."""
+
+    def __init__(self) -> None:
+        self._number = int(os.environ.pop(library.PROGRAM_VARIABLE))  # Its children are not resident.
+        self._address = os.environ["KEEPER_OF_ONWARD"]
+        self._directory = os.path.join(os.environ["ONWARD_DIR"], os.environ["ONWARD_TASK"])
+        # The exception of a program that starts beside a running task must not hide a later one of the task.
+        is_late = "ONWARD_SPAWNED" in os.environ or os.environ.get("ONWARD_START", "1") != "1"
+        self.incarnation = os.environ.get("ONWARD_INCARNATION", "0") + (".new" if is_late else "")
+        self._declaration = b""
+        self._arrays: List[_Array] = []
+        self._initial, self._exchange = wire.Memory(), wire.Memory()
+        self._busy_until = C.c_double.from_address(self._exchange.grow(wire.PAGE_BYTES).address)
+        self._stage = self._exchange.grow(_STAGE_BYTES)
+        self._keeper: Optional[wire.Link] = None  # from the first next() on
+        self._relay: Optional[wire.Link] = None
+        self._serial = 0
+        self._text = b""
+        self._end: Optional[wire.Message] = None
+        self._give_up: Optional[bytes] = None
+        self._metrics: Dict[bytes, float] = {}  # The newest of each name goes with each call of next().
+        self._state: Optional[wire.Window] = None
+        self._places = b""
+        self._unwritten: Set[int] = set()  # the arrays that this step has yet to write
+        self._own_parts = 0
+        self._vectors: Dict[int, wire.Window] = {}  # the relay's buffers for sums, by their inode
+        self._sum_bytes = self._staged = 0
+        self._is_short = True
+        self._buffer: Optional[int] = None  # for the next contribution
+        self._stand_in: Any = None  # the buffer of a sum that is lost
+
+    def _refuse(self, code: int, text: str) -> int:
+        self._text = text.encode()
+        return code
+
+    def text(self, _handle: Any) -> bytes:
+        return self._text
+
+    # ---- before the first step -------------------------------------------------------------------
+    def _declare(self, *words: bytes) -> None:
+        self._declaration += b"".join(word.partition(b"\0")[0] + b"\0" for word in words)
+
+    def open(self, settings: Dict[str, str], handle: library.Handle) -> None:
+        if self._declaration:
+            raise library.Error("onward is open in this process already", library.ERR_ORDER)
+        self._look_for_mpi()
+        for name, value in settings.items():
+            self._declare(b"set", name.encode(), value.encode())
+
+    def is_controller(self, _handle: Any) -> bool:
+        return False
+
+    def run_directory(self, _handle: Any) -> bytes:
+        return os.fsencode(self._directory)
+
+    def verify_states_only(self, _handle: Any) -> None:
+        self._declare(b"states_only", b"", b"")
+
+    def protect(self, _handle: Any, name: bytes, own: Optional[int], kind: int, _count: int, extents: Any,
+                _flags: int) -> int:
+        if self._keeper:
+            return self._refuse(library.ERR_ORDER, f"'{name.decode()}' comes after the first onward_next")
+        size = _WIDTHS[kind] * math.prod(extents)
+        window = self._initial.grow(size)
+        self._arrays.append(_Array(size, window, own))
+        self._declare(b"array", name, " ".join(map(str, (window.place, size, kind, *extents))).encode())
+        return library.OK
+
+    def alloc(self, handle: Any, name: bytes, kind: int, count: int, extents: Any, flags: int,
+              number: Any) -> int:
+        number._obj.value = len(self._arrays)
+        return self.protect(handle, name, None, kind, count, extents, flags)
+
+    def _look_for_mpi(self) -> None:
+        if "mpi4py.MPI" in sys.modules:
+            self.need_mpi("it has imported mpi4py")
+
+    def need_mpi(self, reason: str) -> NoReturn:
+        """Lets the launcher start the task again, with MPI processes, and waits to be killed."""
+        link = wire.Link.connect(self._address)
+        link.send(wire.HEAD.pack(wire.NEEDS_MPI, wire.VERSION, self._number, 0, 0) + reason.encode())
+        time.sleep(_NOTICE_S)
+        raise library.Error(f"the program has to be an MPI process: {reason}; expected ONWARD_RELAY=no",
+                            library.ERR_ORDER)
+
+    def _get_ready(self) -> wire.Link:
+        self._look_for_mpi()
+        if len(self._declaration) > wire.MOST_BYTES and self._give_up is None:
+            raise library.Error("the task has too many arrays, or too long options", library.ERR_LIMIT)
+        for each in self._arrays:
+            if each.own is not None:
+                C.memmove(each.initial.address, each.own, each.size)
+        try:
+            keeper = wire.Link.connect(self._address)
+        except OSError:
+            self._end_alone()
+        head = wire.HEAD.pack(wire.READY, wire.VERSION, self._number, self._give_up is not None, 0)
+        keeper.send(head + self._declaration[:wire.MOST_BYTES], [self._exchange.fd, self._initial.fd])
+        self._initial.close()
+        return keeper
+
+    # ---- relays ----------------------------------------------------------------------------------
+    def _end_alone(self) -> NoReturn:
+        """Without its keeper the program can get no relay."""
+        os._exit(1)
+
+    def _await_relay(self) -> None:
+        self._keeper = self._keeper or self._get_ready()
+        message = self._keeper.receive()
+        if message is None:
+            self._end_alone()
+        if message.kind == wire.REFUSED:
+            self._end = message._replace(code=library.ERR_GAVE_UP, a=1)
+            return
+        self._relay = wire.Link(socket.socket(fileno=message.fd))
+        self.incarnation = os.environ["ONWARD_INCARNATION"] = str(message.a)
+        self._close_vectors()
+
+    def _tell(self, kind: int, a: int = 0, b: int = 0, content: bytes = b"") -> None:
+        if self._relay:
+            self._relay.send(wire.HEAD.pack(kind, 0, a, b, self._serial) + content)
+
+    def _ask(self, kind: int, b: int = 0, content: bytes = b"") -> Optional[wire.Message]:
+        """None: the relay is gone. Skips the answer to a call that a signal handler's exception has left."""
+        self._serial += 1
+        self._tell(kind, 0, b, content)
+        while self._relay:
+            answer = self._relay.receive()
+            if answer is None or answer.kind == wire.END:
+                self._relay.close()
+                self._relay, self._end = None, answer
+                break
+            if answer.kind == wire.NEXT and answer.fd >= 0:
+                self._map_state(answer.fd)
+            if answer.serial == self._serial:
+                return answer
+        return None
+
+    def _ask_code(self, kind: int, b: int = 0) -> int:
+        return self._code_of(self._ask(kind, b))
+
+    def _code_of(self, answer: Optional[wire.Message]) -> int:
+        code = answer.code if answer else library.ERR_LOST
+        if code < 0:
+            self._text = answer.content if answer else b"the relay was lost; this step will be done again"
+        if code == library.ERR_LOST:
+            self._unwritten.clear()
+        return code
+
+    # ---- steps -----------------------------------------------------------------------------------
+    def _map_state(self, fd: int) -> None:
+        if self._state:
+            self._state.close()
+        self._state = wire.Window(fd, wire.identify(fd)[1]).keep_from_children()
+        os.close(fd)
+
+    def _find(self, number: int, is_next: bool) -> int:
+        if not self._state:
+            return self._arrays[number].initial.address
+        place: int = _PLACES.unpack_from(self._places, number * _PLACES.size)[is_next]
+        return self._state.address + place
+
+    def read(self, _handle: Any, number: int) -> int:
+        return self._find(number, False)
+
+    def write(self, _handle: Any, number: int) -> int:
+        self._unwritten.discard(number)
+        return self._find(number, True)
+
+    def next(self, handle: Any, role: Any) -> int:
+        for number in list(self._unwritten):  # The relay commits all arrays.
+            size, _, own = self._arrays[number]
+            C.memmove(self.write(handle, number), own or self.read(handle, number), size)
+        self._busy_until.value = 0
+        metrics = b"".join(struct.pack("=d", value) + name + b"\0" for name, value in self._metrics.items())
+        while not self._end:
+            if not self._relay:
+                self._await_relay()
+            if self._give_up is not None:  # again, since a change of the lineup forgets it
+                self._tell(wire.GIVE_UP, library.ERR_GAVE_UP, 0, self._give_up)
+            answer = self._ask(wire.NEXT, 0, metrics)
+            if answer:
+                self._take_role(answer, role._obj)
+                return answer.code
+        return self._end.code
+
+    def _take_role(self, answer: wire.Message, role: library.Role) -> None:
+        (role.rank, role.size, role.first, role.count, role.step, role.epoch, role.changed,
+         reloads) = wire.ROLE.unpack_from(answer.content)
+        self._own_parts, self._places = role.count, answer.content[wire.ROLE.size:]
+        if answer.code == library.STEP:
+            self._unwritten.update(range(len(self._arrays)))
+        for number, (size, _, own) in enumerate(self._arrays if reloads else ()):
+            if own is not None:
+                C.memmove(own, self._find(number, False), size)
+
+    def ok(self, _handle: Any) -> bool:
+        return not self._keeper or self._ask_code(wire.OK) > 0
+
+    def poll(self, _handle: Any) -> bool:
+        return not self._keeper or self._ask_code(wire.POLL) > 0
+
+    def waiting(self, _handle: Any) -> bool:
+        return not self._keeper or self._ask_code(wire.WAITING) > 0
+
+    def discard(self, _handle: Any) -> int:
+        if not self._keeper:
+            return self._refuse(library.ERR_ORDER, "onward_discard: expected a call in a step")
+        code = self._ask_code(wire.DISCARD)
+        if code == library.OK:
+            self._unwritten.clear()
+        return library.OK if code == library.ERR_LOST else code
+
+    def busy(self, _handle: Any, seconds: float) -> int:
+        """The deadline is in shared memory, where the next relay finds it, too."""
+        if not 0 <= seconds <= _MOST_BUSY_S:
+            return self._refuse(library.ERR_ARGUMENT,
+                                f"onward_busy: expected 0 to {_MOST_BUSY_S} seconds, got {seconds:g}")
+        self._busy_until.value = time.clock_gettime(time.CLOCK_MONOTONIC) + seconds
+        self._tell(wire.BUSY)
+        return library.OK
+
+    def share(self, _handle: Any, address: Any, size: int) -> int:
+        answer = self._ask(wire.SHARE, 0, C.string_at(address, size))
+        if answer and answer.code == library.OK:
+            C.memmove(address, answer.content, size)
+        return self._code_of(answer)
+
+    def metric(self, _handle: Any, name: bytes, value: float) -> int:
+        name = name.partition(b"\0")[0]
+        if not 0 < len(name) < _METRIC_NAME_BYTES:
+            return self._refuse(library.ERR_ARGUMENT,
+                                f"onward_metric: the name has to have 1 to {_METRIC_NAME_BYTES - 1} bytes")
+        if name not in self._metrics and len(self._metrics) == _MOST_METRICS:
+            return self._refuse(library.ERR_LIMIT, f"onward_metric: more than {_MOST_METRICS} names")
+        self._metrics[name] = value
+        return library.OK
+
+    # ---- sums ------------------------------------------------------------------------------------
+    def total(self, size: int) -> Any:
+        return self._exchange.lend(size) if size > _SHORT_BYTES else None
+
+    def sum_begin(self, _handle: Any, kind: int, length: int) -> int:
+        if not self._keeper:
+            return self._refuse(library.ERR_ORDER, "onward_sum_begin was called outside of a step")
+        self._sum_bytes, self._staged, self._buffer = length * _WIDTHS[kind], 0, None
+        self._is_short = (self._sum_bytes <= _SHORT_BYTES
+                          and (self._sum_bytes + _LINE_BYTES) * self._own_parts <= _STAGE_BYTES)
+        self._tell(wire.SUM_BEGIN, kind, length)
+        return library.OK
+
+    def _close_vectors(self) -> None:
+        while self._vectors:
+            self._vectors.popitem()[1].close()
+
+    def _ask_buffer(self) -> int:
+        answer = self._ask(wire.SUM_BUFFER)
+        if not answer or answer.fd < 0:  # The end of the sum tells why.
+            for each in self._vectors.values():
+                if each.size >= self._sum_bytes:
+                    return each.address
+            self._stand_in = self._exchange.lend(self._sum_bytes)
+            return C.addressof(self._stand_in)
+        inode, size = wire.identify(answer.fd)
+        if inode not in self._vectors:
+            if any(each.size != size for each in self._vectors.values()):  # Longer ones replace all.
+                self._close_vectors()
+            self._vectors[inode] = wire.Window(answer.fd, size).keep_from_children()
+        os.close(answer.fd)
+        return self._vectors[inode].address + answer.a
+
+    def sum_buffer(self, _handle: Any) -> int:
+        if self._buffer is None:
+            self._buffer = self._stage.address + self._staged if self._is_short else self._ask_buffer()
+        return self._buffer
+
+    def sum_add(self, handle: Any, part: int, address: int) -> int:
+        if self._is_short and self._staged + self._sum_bytes > _STAGE_BYTES:
+            return self._refuse(library.ERR_ORDER, f"onward_sum_add got part {part} after all of this worker")
+        buffer = self.sum_buffer(handle)
+        if address != buffer:
+            C.memmove(buffer, address, self._sum_bytes)
+        self._tell(wire.SUM_ADD, part, self._stage.place + self._staged if self._is_short else 0)
+        self._buffer = self._stand_in = None
+        self._staged += -(-self._sum_bytes // _LINE_BYTES) * _LINE_BYTES
+        return library.OK
+
+    def sum_end(self, _handle: Any, address: int) -> int:
+        place = self._exchange.find(address)
+        if place is not None:
+            return self._ask_code(wire.SUM_END, place)
+        lent = self.total(self._sum_bytes)
+        total = self._stage.address if lent is None else C.addressof(lent)
+        code = self._ask_code(wire.SUM_END, self._exchange.find(total) or self._stage.place)
+        if code == library.OK:
+            C.memmove(address, total, self._sum_bytes)
+        return code
+
+    # ---- the end ---------------------------------------------------------------------------------
+    def give_up(self, _handle: Any, _code: int, text: bytes) -> None:
+        self._give_up = text
+
+    def close(self, _handle: Any) -> int:
+        return self._end.code if self._end else library.ERR_ORDER
+
+    def exit_code(self, _code: int) -> int:
+        return self._end.a if self._end else 1
