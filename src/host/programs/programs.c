@@ -321,6 +321,7 @@ int programs_open(const struct programs_settings *settings, struct programs **re
     copy->directory = settings->directory ? strdup(settings->directory) : NULL;
     programs->initial = programs->failed_status = -1;
     programs->epoll = epoll_create1(EPOLL_CLOEXEC);
+    snprintf(programs->address, sizeof programs->address, "%s", settings->address);
     programs->listener = wire_listen(programs->address);
     if (copy->arguments && copy->environment && (copy->directory || !settings->directory) &&
         programs->epoll >= 0 && programs->listener >= 0) {
@@ -331,11 +332,6 @@ int programs_open(const struct programs_settings *settings, struct programs **re
     programs_close(programs, 0);
     *result = NULL;
     return code;
-}
-
-const char *programs_address(const struct programs *programs)
-{
-    return programs->address;
 }
 
 int programs_fd(const struct programs *programs)

@@ -16,13 +16,14 @@
 
 #include "base/error.h"
 
-/* Holds programs_address() for programs and relays. mpirun would forward a name that begins with
+/* Holds the keeper's address for programs and relays. mpirun would forward a name that begins with
  * ONWARD_ to other hosts. */
 #define KEEPER_VARIABLE "KEEPER_OF_ONWARD"
 
 struct programs_settings {
     char *const *arguments, *const *environment; /* copied; the module adds KEEPER_VARIABLE */
     const char *directory;                       /* the working directory; NULL: the keeper's */
+    const char *address; /* an abstract name of a Unix socket, of at most 60 bytes */
     void *context;
     void (*output)(void *context, int stream /* 1 or 2 */, const char *bytes, size_t size);
     void (*warn)(void *context, const char *text); /* for the event log */
@@ -40,7 +41,6 @@ struct programs;
 
 int programs_open(const struct programs_settings *settings, struct programs **programs,
                   struct error *error);
-const char *programs_address(const struct programs *programs);
 
 /* Starts programs until `count` are there, or kills the surplus, first those without a relay. */
 void programs_want(struct programs *programs, uint32_t count);

@@ -2,7 +2,6 @@
 #include "host/programs/wire.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -22,17 +21,21 @@ void wire_close(int *fd)
     errno = saved;
 }
 
-/* A bind without a name lets the kernel choose a free abstract one, of five hexadecimal digits. */
-int wire_listen(char address[WIRE_ADDRESS_BYTES])
+static socklen_t make_name(const char *address, struct sockaddr_un *name)
 {
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    socklen_t size = sizeof name;
+    size_t length = strnlen(address, WIRE_ADDRESS_BYTES);
+    *name = (struct sockaddr_un){.sun_family = AF_UNIX};
+    memcpy(name->sun_path + 1, address, length);
+    return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + length);
+}
+
+int wire_listen(const char *address)
+{
+    struct sockaddr_un name;
+    socklen_t size = make_name(address, &name);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd >= 0 &&
-        (bind(fd, (struct sockaddr *)&name, sizeof name.sun_family) != 0 ||
-         listen(fd, SOMAXCONN) != 0 || getsockname(fd, (struct sockaddr *)&name, &size) != 0))
+    if (fd >= 0 && (bind(fd, (struct sockaddr *)&name, size) != 0 || listen(fd, SOMAXCONN) != 0))
         wire_close(&fd);
-    snprintf(address, WIRE_ADDRESS_BYTES, "%.*s", WIRE_ADDRESS_BYTES - 1, name.sun_path + 1);
     return fd;
 }
 
@@ -58,11 +61,9 @@ int wire_accept(int listener, pid_t *pid)
 
 int wire_connect(const char *address)
 {
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    size_t length = strnlen(address, WIRE_ADDRESS_BYTES);
-    socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + length);
+    struct sockaddr_un name;
+    socklen_t size = make_name(address, &name);
     pid_t pid;
-    memcpy(name.sun_path + 1, address, length);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
     if (fd >= 0 && (connect(fd, (struct sockaddr *)&name, size) != 0 || !is_own_user(fd, &pid)))
         wire_close(&fd);

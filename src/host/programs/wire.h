@@ -76,8 +76,8 @@ struct wire_message {
     int fds[WIRE_MAX_FDS]; /* -1 beyond the last */
 };
 
-/* Listens at a new abstract address. Returns a non-blocking socket, or -1 with errno set. */
-int wire_listen(char address[WIRE_ADDRESS_BYTES]);
+/* Listens at an abstract address. Returns a non-blocking socket, or -1 with errno set. */
+int wire_listen(const char *address);
 /* Return a socket whose peer belongs to this user, or -1. pid receives the peer's process ID. */
 int wire_accept(int listener, pid_t *pid);
 int wire_connect(const char *address);
