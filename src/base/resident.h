@@ -5,6 +5,9 @@
 /* Holds the number by which the keeper knows the program. */
 #define PROGRAM_VARIABLE "PROGRAM_OF_ONWARD"
 
+/* A relay that was forked for onward-rank has that process's ID here, since it is not the child. */
+#define PARENT_VARIABLE "PARENT_OF_ONWARD"
+
 /* A resident program that opens its task by libonward, as the Python module of an earlier release
  * does, exits with this status. The launcher then starts it as an MPI process. */
 enum { EXIT_NEEDS_MPI = 86 };

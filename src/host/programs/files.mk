@@ -6,5 +6,7 @@ libhost_la_SOURCES += \
 	src/host/programs/programs_internal.h \
 	src/host/programs/stream.c \
 	src/host/programs/stream.h \
+	src/host/programs/waiting.c \
+	src/host/programs/waiting.h \
 	src/host/programs/wire.c \
 	src/host/programs/wire.h

@@ -19,6 +19,7 @@
 #include "base/resident.h"
 #include "base/spawned.h"
 #include "host/programs/programs_internal.h"
+#include "host/programs/waiting.h"
 
 enum { MAX_FAILURES = 5, ADDED_VARIABLES = 3, NOT_EXECUTED = 127 << 8, CLOSE_LOOK_MS = 2 };
 
@@ -182,6 +183,12 @@ static void end_if_stopped(struct programs *programs, struct slot *slot)
     slot_kill(slot);
 }
 
+static void start_waiting(struct programs *programs)
+{
+    programs->waiting = waiting_start(programs->address, programs->settings.environment);
+    programs->waiting_start = programs->start;
+}
+
 void programs_turn(struct programs *programs)
 {
     double now_s = clock_now_s();
@@ -189,6 +196,9 @@ void programs_turn(struct programs *programs)
     if (looks)
         programs->look_s = now_s + look_pause_s;
     pairing_turn(programs);
+    /* A waiting process that has died is replaced at most once for each mpirun. */
+    if (programs->waiting == 0 && programs->start > programs->waiting_start)
+        start_waiting(programs);
     for (struct slot *slot = programs->slots; slot; slot = slot->next) {
         for (int i = 0; i < 2; i++)
             if (slot->streams[i].fd >= 0 && !stream_turn(&slot->streams[i], &programs->settings))
@@ -205,6 +215,10 @@ bool programs_take_exit(struct programs *programs, pid_t pid, int wait_status)
     struct slot *slot = programs->slots;
     while (slot && slot->pid != pid)
         slot = slot->next;
+    if (pid == programs->waiting) {
+        programs->waiting = 0;
+        return true;
+    }
     if (!slot || pid <= 0)
         return false;
     pairing_turn(programs); /* The relay's last messages decide whether a successor comes. */
@@ -219,7 +233,7 @@ bool programs_owns(const struct programs *programs, pid_t pid)
     for (const struct slot *slot = programs->slots; slot; slot = slot->next)
         if (slot->pid > 0 && (slot->pid == pid || slot->pid == group))
             return true;
-    return false;
+    return pid == programs->waiting;
 }
 
 /* ---- the number of programs ----------------------------------------------------------------- */
@@ -326,6 +340,7 @@ int programs_open(const struct programs_settings *settings, struct programs **re
     if (copy->arguments && copy->environment && (copy->directory || !settings->directory) &&
         programs->epoll >= 0 && programs->listener >= 0) {
         programs_watch(programs, programs->listener);
+        start_waiting(programs);
         return ONWARD_OK;
     }
     int code = error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for programs and relays");
@@ -367,6 +382,8 @@ void programs_close(struct programs *programs, double grace_s)
         programs_turn(programs);
     }
     pairing_close(programs);
+    if (programs->waiting > 0 && kill(programs->waiting, SIGKILL) == 0)
+        child_await(&(struct child){.pid = programs->waiting}, kill_limit_s);
     while (programs->slots) {
         struct slot *slot = programs->slots;
         if (slot->pid > 0)

@@ -65,6 +65,8 @@ struct programs {
     struct declared declared; /* of the first program that got ready */
     int initial;              /* that program's initial values */
     int failed_status;        /* of a program that never had a relay; -1: none to tell */
+    pid_t waiting;            /* the process of waiting.h; 0: none */
+    int64_t waiting_start;    /* `start` when that process was started */
     bool needs_mpi;
     double look_s; /* when to look for stopped programs */
     struct wire_message message;

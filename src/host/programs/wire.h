@@ -38,6 +38,9 @@ enum wire_kind {
     WIRE_NONE,        /* answers WIRE_WANT: no program is ready, or about to leave an old relay */
     WIRE_ENDED,       /* a: wait status; b: 1 for its own program, 0 for one that had no relay */
     WIRE_FORSAKEN,    /* a: wait status; the last successor has failed */
+    /* Between onward-rank and the waiting process (waiting.h), which also sends WIRE_ENDED. */
+    WIRE_FORK,   /* code: WIRE_VERSION; the descriptors */
+    WIRE_FORKED, /* a: the relay's process ID */
     /* From a program to its relay: the calls of onward.h. These get no answer: */
     WIRE_SUM_BEGIN = 32, /* a: type; b: length */
     WIRE_SUM_ADD,        /* a: subtask; b: place in the exchange, or 0 for the library's buffer */

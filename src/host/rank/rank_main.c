@@ -37,6 +37,7 @@
 #include "base/process/child.h"
 #include "base/say.h"
 #include "base/spawned.h"
+#include "host/programs/waiting.h"
 #include "host/rank/rank_report.h"
 
 enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
@@ -50,6 +51,7 @@ struct program {
     bool is_elastic;             /* The program uses libonward. */
     bool is_frozen;              /* The launcher has stopped the program for good. */
     double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
+    int relay;              /* the connection to a relay that is no child (waiting.h); -1: none */
     struct rank_report report;
 };
 
@@ -161,7 +163,8 @@ static void await_end(struct program *program, struct child *child, int signals,
     struct pollfd fds[] = {{signals, POLLIN, 0},
                            {orders, POLLIN, 0},
                            {program->report.sender.fd, POLLIN, 0},
-                           {program->report.sender.fd6, POLLIN, 0}};
+                           {program->report.sender.fd6, POLLIN, 0},
+                           {program->relay, POLLIN, 0}};
     while (!child->ended) {
         int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
         if (events < 0 && errno != EINTR)
@@ -174,7 +177,10 @@ static void await_end(struct program *program, struct child *child, int signals,
         look_for_freeze(program, &fds[3], child->pid);
         if (fds[1].revents && !hand_on(program, orders, child->pid))
             kill_program(program, child);
-        child_reap(child);
+        if (program->relay >= 0)
+            waiting_reap(program->relay, child);
+        else
+            child_reap(child);
     }
 }
 
@@ -187,7 +193,8 @@ static void keep(struct program *program, int orders)
     int signals = open_signals();
     if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
         _exit(NOT_STARTED);
-    if (!start(program, &child))
+    program->relay = program->is_elastic ? waiting_ask(program->arguments[0], &child) : -1;
+    if (program->relay < 0 && !start(program, &child))
         _exit(NOT_STARTED);
     if (!rank_report_begun(&program->report, child.ended ? getpid() : child.pid)) {
         kill_program(program, &child);

@@ -6,6 +6,7 @@ onward_relay_SOURCES = \
 	src/host/relay/calls.c \
 	src/host/relay/declaration.c \
 	src/host/relay/declaration.h \
+	src/host/relay/forks.c \
 	src/host/relay/keeper_link.c \
 	src/host/relay/relay.c \
 	src/host/relay/relay.h

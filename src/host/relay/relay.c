@@ -8,9 +8,12 @@
 #include <string.h>
 
 #include "base/say.h"
+#include "host/programs/programs.h"
+#include "host/programs/waiting.h"
 #include "mpi/meeting.h"
 #include "runtime/member/handle.h"
 #include "runtime/vacancy.h"
+#include "store/checkpoint/checkpoint.h"
 
 enum { MEETING_PAUSE_MS = 2, MEETING_AGAIN_MS = 20 };
 
@@ -111,9 +114,8 @@ static int end_task(struct relay *relay, int verdict)
     return onward_exit_code(code);
 }
 
-int main(void)
+static int run(struct relay *relay)
 {
-    struct relay *relay = &the_relay;
     struct sigaction passing = {.sa_handler = pass_on_signal, .sa_flags = SA_RESTART};
     struct onward_role role;
     const char *start = getenv("ONWARD_START");
@@ -133,4 +135,17 @@ int main(void)
     while ((verdict = onward_next(relay->ow, &role)) > 0)
         calls_serve(relay, verdict, &role);
     return end_task(relay, verdict);
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2 && strcmp(argv[1], WAITING_OPTION) == 0) {
+        (void)checkpoint_may_thread(); /* Any call of HDF5 loads it. */
+        forks_serve(&the_relay.message);
+        memset(argv[1], 0, strlen(argv[1])); /* for ps */
+    } else if (argc != 1 || !getenv(KEEPER_VARIABLE)) {
+        say("onward-relay: expected to be started by onward");
+        return EXIT_USAGE;
+    }
+    return run(&the_relay);
 }

@@ -54,6 +54,10 @@ void program_release(struct relay *relay);
 /* Ends this process as the program has ended. */
 void relay_end_as(int wait_status) __attribute__((noreturn));
 
+/* forks.c */
+/* Serves as the waiting process. Returns only in a new process, which is to be a relay. */
+void forks_serve(struct wire_message *request);
+
 /* calls.c */
 /* Gives the program its role, and carries out its calls. Returns when onward_next is due. */
 void calls_serve(struct relay *relay, int verdict, const struct onward_role *role);

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/process.h"
+#include "base/resident.h"
 #include "runtime/member/options.h"
 #include "store/io/file.h"
 
@@ -98,7 +99,8 @@ static void signal_other_members(const struct onward *ow, int signal)
 /* Kills the PRRTE daemon that started this member. Does nothing if mpirun itself started it. */
 static void kill_daemon(void)
 {
-    pid_t starter = starter_of(getpid());
+    const char *parent = getenv(PARENT_VARIABLE);
+    pid_t starter = starter_of(parent ? (pid_t)strtol(parent, NULL, 10) : getpid());
     if (starter > 1 && process_is_called(starter, "prted"))
         kill(starter, SIGKILL);
 }
