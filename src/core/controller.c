@@ -99,6 +99,8 @@ static int take_report(struct controller *state, const struct controller_event *
     if (event->in_change) {
         change_begin(state, plain->in_change, actions);
         member->shown.reported = true;
+        member->shown.is_vacant = event->is_vacant;
+        member->is_forsaken |= event->is_forsaken;
         if (event->sharded)
             plain->policy.sharded = plain->policy.initial_kept = true;
         if (event->epoch > plain->epoch_given)
@@ -125,6 +127,8 @@ static handler *const handlers[] = {
     [EVENT_START] = change_start,
     [EVENT_REGISTERED] = change_registered,
     [EVENT_LOST] = change_lost,
+    [EVENT_VACATED] = change_vacated,
+    [EVENT_OCCUPIED] = change_occupied,
     [EVENT_GATHERED] = change_gathered,
     [EVENT_OPENED] = change_opened,
     [EVENT_SPAWN_RESULT] = change_spawn_result,
@@ -272,6 +276,8 @@ struct controller_interval controller_get_interval(const struct controller *stat
 
 uint32_t controller_worker_count(const struct controller *state)
 {
+    if (state->plain.change.waits)
+        return roster_usable_count(&state->roster) - controller_spare_count(state);
     return state->lineup_size;
 }
 
@@ -300,4 +306,14 @@ uint32_t controller_draining_count(const struct controller *state)
 bool controller_in_change(const struct controller *state)
 {
     return state->plain.in_change;
+}
+
+uint32_t controller_vacant_count(const struct controller *state)
+{
+    return roster_vacant_count(&state->roster);
+}
+
+bool controller_hands_over(const struct controller *state)
+{
+    return state->plain.end.hands_over;
 }

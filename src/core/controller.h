@@ -20,6 +20,10 @@
  * While enough workers are left, ACTION_SPAWN comes outside a change, so that they keep working. A
  * successful EVENT_SPAWN_RESULT then begins a change that registers the newcomers.
  *
+ * A vacant member has no program, so it cannot work; but it keeps its state. If too few workers
+ * are left until vacant members get their programs, stage 2 answers ACTION_WAIT. The change then
+ * stays open, and the next ACTION_REFORM begins its next pass.
+ *
  * When the controller dies, its successor loads the state that came with the last opening of an
  * epoch. The successor sends EVENT_OPENED if it agreed to that epoch, then EVENT_START with its own
  * member ID. EVENT_CHECKPOINT_COMMITTED follows for the newest whole checkpoint in the run
@@ -39,6 +43,7 @@ enum {
     CONTROLLER_MAX_ACTIONS = 32,
     CONTROLLER_MAX_HELD = 8,
     CONTROLLER_MAX_CHECKPOINTS = 64, /* the most committed checkpoints that are tracked */
+    CONTROLLER_WAIT_S = 600,         /* the longest wait for the programs of vacant members */
     CONTROLLER_NO_RANK = -1
 };
 
@@ -73,6 +78,7 @@ struct core_member {
     int32_t rank;  /* in the newest opened epoch; CONTROLLER_NO_RANK: none */
     uint8_t state; /* enum member_state */
     bool is_controller;
+    bool is_vacant;
     bool reported;         /* the member has reported in the current change */
     bool clean;            /* the member's memory holds exactly the state after complete_step */
     int64_t complete_step; /* as last reported; -1: the member has no state */
@@ -107,12 +113,16 @@ enum event_type {
     /* The first event: step, cost_us, count (of failures) and observed_us come from the previous
      * incarnation. A successor sends it with its own `member`. Both give end_us. */
     EVENT_START = 1,
-    EVENT_REGISTERED,       /* member, host, is_controller, step (of the member's state) */
-    EVENT_LOST,             /* member */
-    EVENT_GATHERED,         /* every living member has reported; decide */
+    EVENT_REGISTERED, /* member, host, is_controller, is_vacant, step (of its state) */
+    EVENT_LOST,       /* member */
+    /* member: its program died. That is a loss, and a vacant member with the next ID remains. */
+    EVENT_VACATED,
+    EVENT_OCCUPIED, /* member: it is vacant, and its program is ready now */
+    /* Every living member has reported; decide. clean: local copies hold the newest step. */
+    EVENT_GATHERED,
     EVENT_OPENED,           /* epoch: all members agreed to it */
     EVENT_SPAWN_RESULT,     /* count: processes that started; tried */
-    EVENT_REPORT,           /* member, step, clean, held, in_change */
+    EVENT_REPORT,           /* member, step, clean, held, in_change; in a change is_vacant */
     EVENT_CHECKPOINT_SHARD, /* member, step, cost_us, took_us: its shard is written and synced */
     EVENT_CHECKPOINT_COMMITTED, /* step: found in the run directory, or ACTION_COMMIT succeeded */
     EVENT_CHECKPOINT_FAILED,    /* step; member: got the order too late; member 0: an error */
@@ -129,7 +139,8 @@ enum request_type {
     REQUEST_SCALE, /* count workers from now on */
     /* Drains `member`; if that is 0, all members of `host`. count: slots left for spawns. */
     REQUEST_DRAIN,
-    REQUEST_UNDRAIN
+    REQUEST_UNDRAIN,
+    REQUEST_HANDOVER /* as REQUEST_STOP, without a checkpoint if local copies hold the step */
 };
 
 /* The judgement on a request. Only REQUEST_FITS changes anything. */
@@ -152,7 +163,8 @@ struct controller_event {
     int64_t took_us; /* SHARD: total time of the write; cost_us is how long it blocked the steps */
     int64_t end_us;  /* START: when the time of the job is over; 0: never */
     int64_t observed_us; /* START: time in which the failures were seen */
-    bool clean, is_controller, in_change;
+    bool clean, is_controller, is_vacant, in_change;
+    bool is_forsaken; /* REPORT in a change: the vacant member will get no program */
     bool sharded; /* REPORT in a change: the program has sharded state, which it can initialise */
     uint8_t request; /* enum request_type */
     uint32_t held_count;
@@ -169,6 +181,7 @@ enum action_type {
     ACTION_FINISH,   /* step_count is complete everywhere: let the workers do their final work */
     ACTION_COMPLETE, /* write the completion record, release everyone with success */
     ACTION_GIVE_UP,  /* reason, exit_code: release everyone */
+    ACTION_WAIT,     /* ends the pass without an epoch: the members wait for programs */
     ACTION_NOTE      /* for the event log: note, member, step, count */
 };
 
@@ -190,6 +203,7 @@ enum note_type {
     NOTE_SPAWN_FAILED,       /* count: processes that did not start */
     NOTE_CHECKPOINT_FAILED,  /* step; count: failures in a row; tried again later */
     NOTE_END_TIME,           /* count: seconds left in the job; the task stops now */
+    NOTE_WAITING,            /* count: the workers that are left; a wait for programs begins */
     NOTE_NO_FINAL_CHECKPOINT /* step; after count attempts the task finishes without it */
 };
 
@@ -273,10 +287,14 @@ struct controller_interval {
     int64_t stop_us;         /* when the task begins to stop for the job's time limit; 0: never */
 };
 struct controller_interval controller_get_interval(const struct controller *state);
-uint32_t controller_worker_count(const struct controller *state);  /* of the newest epoch */
+/* Counts the workers of the newest epoch. After ACTION_WAIT it counts those that are left. */
+uint32_t controller_worker_count(const struct controller *state);
 uint32_t controller_desired_count(const struct controller *state); /* target lineup size */
 uint32_t controller_spare_count(const struct controller *state);
 uint32_t controller_draining_count(const struct controller *state);
+uint32_t controller_vacant_count(const struct controller *state); /* but for the draining ones */
 bool controller_in_change(const struct controller *state);
+/* Returns whether the task stops in the next change, for a REQUEST_HANDOVER. */
+bool controller_hands_over(const struct controller *state);
 
 #endif

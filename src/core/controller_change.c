@@ -36,6 +36,10 @@ void change_begin(struct controller *state, bool planned, struct controller_acti
         checkpoint_leave(state, actions);
         forget_epoch_work(state);
         controller_act(actions, ACTION_REFORM);
+    } else if (plain->change.waits) {
+        plain->change.waits = 0;
+        forget_epoch_work(state);
+        controller_act(actions, ACTION_REFORM);
     }
     if (!planned)
         mark_unplanned(plain);
@@ -61,6 +65,8 @@ static void take_over(struct controller *state, struct controller_actions *actio
     plain->budget.not_before_us = plain->now_us;
     plain->spawn.pending = plain->spawn.came = plain->change.opening = 0;
     plain->change.reform_wanted = REFORM_NO;
+    plain->change.waits = 0;
+    plain->change.wait_until_us = 0;
     if (!plain->in_change) {
         change_begin(state, false, actions);
         return;
@@ -116,6 +122,7 @@ int change_registered(struct controller *state, const struct controller_event *e
         return -1;
     member->shown.host = event->host;
     member->shown.is_controller = event->is_controller;
+    member->shown.is_vacant = event->is_vacant;
     member->is_worker = !event->is_controller;
     change_want(state, true, actions);
     member->shown.reported = true;
@@ -134,6 +141,35 @@ int change_lost(struct controller *state, const struct controller_event *event,
         return -1;
     change_want(state, false, actions);
     roster_remove(&state->roster, event->member);
+    return 0;
+}
+
+int change_vacated(struct controller *state, const struct controller_event *event,
+                   struct controller_actions *actions)
+{
+    const struct roster_member *lost = roster_find(&state->roster, event->member);
+    if (lost == NULL || !lost->is_worker)
+        return -1;
+    struct roster_member *heir = roster_add(&state->roster, state->roster.next_id);
+    if (heir == NULL)
+        return -1;
+    heir->shown.host = lost->shown.host;
+    heir->shown.state = lost->shown.state;
+    heir->shown.is_controller = lost->shown.is_controller;
+    heir->shown.is_vacant = true;
+    heir->is_worker = 1;
+    heir->is_forsaken = state->plain.policy.replace != REPLACE_SPAWN;
+    return change_lost(state, event, actions);
+}
+
+/* The member's report in the change says whether it still has its program. */
+int change_occupied(struct controller *state, const struct controller_event *event,
+                    struct controller_actions *actions)
+{
+    const struct roster_member *member = roster_find(&state->roster, event->member);
+    if (member == NULL || !member->shown.is_vacant || end_is_near(state))
+        return -1;
+    change_want(state, true, actions);
     return 0;
 }
 
@@ -209,6 +245,7 @@ int change_opened(struct controller *state, const struct controller_event *event
         return -1;
     plain->in_change = plain->change.opening = plain->change.scaled = 0;
     plain->change.size_limit = 0;
+    plain->change.wait_until_us = 0;
     plain->change.reform_wanted = REFORM_NO;
     plain->epoch_opened = plain->epoch_given;
     plain->known_step = plain->resume_step;
@@ -245,7 +282,7 @@ void change_advance_spawn(struct controller *state, struct controller_actions *a
         plain->spawn.pending || state->lineup_size >= plain->desired || end_all_at_end(state) ||
         !change_may_spawn(plain) || plain->now_us < plain->budget.not_before_us)
         return;
-    uint32_t usable = roster_usable_count(&state->roster);
-    if (usable < plain->desired)
-        change_order_spawn(plain, plain->desired - usable, actions);
+    uint32_t there = roster_usable_count(&state->roster) + roster_vacant_count(&state->roster);
+    if (there < plain->desired)
+        change_order_spawn(plain, plain->desired - there, actions);
 }

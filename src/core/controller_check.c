@@ -21,6 +21,7 @@ static bool flags_are_valid(const struct controller_plain *plain)
         plain->ended,
         plain->in_change,
         plain->change.opening,
+        plain->change.waits,
         plain->change.planned,
         plain->change.stall_counted,
         plain->has_worked,
@@ -32,6 +33,7 @@ static bool flags_are_valid(const struct controller_plain *plain)
         plain->spawn.came,
         plain->spare_noted,
         plain->end.stop_requested,
+        plain->end.hands_over,
         plain->end.is_near,
         plain->end.finish_given,
         plain->end.final_noted,
@@ -87,7 +89,7 @@ const char *controller_check_plain(const struct controller *state)
     if (!flags_are_valid(plain))
         return "a flag is neither 0 nor 1";
     if (!in_range(plain->now_us, 0) || !in_range(plain->budget.not_before_us, 0) ||
-        !in_range(plain->end.deadline_us, 0))
+        !in_range(plain->end.deadline_us, 0) || !in_range(plain->change.wait_until_us, 0))
         return "the time is out of range";
     if (!in_range(plain->epoch_opened, 0) || !in_range(plain->epoch_given, 0) ||
         plain->epoch_opened > plain->epoch_given)
@@ -99,6 +101,8 @@ const char *controller_check_plain(const struct controller *state)
         return "a step is out of range";
     if (plain->change.opening && !plain->in_change)
         return "an epoch is opening outside of a change";
+    if (plain->change.waits && (!plain->in_change || plain->change.opening))
+        return "the members wait for programs although they have a lineup";
     if (plain->max_workers < plain->policy.min_workers)
         return "the maximum of workers is below the minimum";
     if (plain->change.size_limit > 0 &&
@@ -123,8 +127,9 @@ static const char *check_member(const struct roster_member *member)
             copy->level < LEVEL_MEMORY || copy->level > LEVEL_SHARED)
             return "a copy that a member holds is out of range";
     }
-    if (member->is_worker > 1 || member->waited > 1 || member->passed_over > 1 ||
-        member->at_end > 1 || member->shard_written > 1 || member->final_done > 1)
+    if (member->is_worker > 1 || member->is_forsaken > 1 || member->waited > 1 ||
+        member->passed_over > 1 || member->at_end > 1 || member->shard_written > 1 ||
+        member->final_done > 1)
         return "a member's flag is neither 0 nor 1";
     return NULL;
 }
@@ -173,6 +178,8 @@ static const char *check_lineup(const struct controller *state)
             return "a member that is no worker is in the lineup";
         if (member->shown.state == MEMBER_DRAINING && !plain->in_change)
             return "a draining member is in the lineup";
+        if (member->shown.is_vacant && !plain->in_change)
+            return "a vacant member is in the lineup";
     }
     if (ranked != found)
         return "a member has a role that the lineup does not give it";

@@ -1,7 +1,7 @@
 /* controller_decide.c - the decision in an epoch change, once all living members have reported.
  *
- * change_gathered gives up, orders a spawn, or opens an epoch. An opening names the workers and the
- * state that they resume from. */
+ * change_gathered gives up, waits, orders a spawn, or opens an epoch. An opening names the workers
+ * and the state that they resume from. */
 #include "core/controller_state.h"
 
 #include <assert.h>
@@ -29,6 +29,7 @@ static struct policy_supply take_stock(const struct controller *state)
         supply.max_workers = plain->change.size_limit;
     for (uint32_t i = 0; i < state->roster.count; i++) {
         const struct roster_member *member = state->roster.members[i];
+        supply.coming += roster_is_vacant(member) && !member->is_forsaken;
         if (!roster_is_usable(member))
             continue;
         bool survivor = member->shown.rank != CONTROLLER_NO_RANK;
@@ -86,6 +87,36 @@ void change_order_spawn(struct controller_plain *plain, uint32_t count,
     plain->spawn.tried = plain->spawn.pending = 1;
     plain->spawn.asked = count;
     controller_act(actions, ACTION_SPAWN)->count = count;
+}
+
+/* Returns whether too few workers are left, but enough once the vacant members have programs. */
+static bool may_wait(const struct controller_plain *plain, const struct policy_supply *supply)
+{
+    uint32_t least = plain->policy.min_workers;
+    return supply->usable < least && supply->usable + supply->coming >= least &&
+           !plain->end.stop_requested;
+}
+
+static void wait_for_programs(struct controller_plain *plain, const struct policy_supply *supply,
+                              struct controller_actions *actions)
+{
+    if (plain->change.wait_until_us == 0) {
+        plain->change.wait_until_us = plain->now_us + CONTROLLER_WAIT_S * (int64_t)1000000;
+        controller_note(actions, NOTE_WAITING, 0, plain->best_step, supply->usable);
+    }
+    plain->change.waits = 1;
+    plain->change.passes--; /* the wait has its own bound */
+    controller_act(actions, ACTION_WAIT);
+}
+
+/* Turns a requested hand-over into a stop. Returns whether that stop needs no checkpoint. */
+static bool take_handover(struct controller_plain *plain, bool is_kept)
+{
+    bool is_due = plain->end.hands_over && !plain->end.stop_requested;
+    plain->end.hands_over = 0;
+    if (is_due)
+        end_ask_stop(plain);
+    return is_due && is_kept;
 }
 
 static uint8_t reason_of_too_few(const struct controller_plain *plain)
@@ -227,21 +258,23 @@ int change_gathered(struct controller *state, const struct controller_event *eve
 {
     struct controller_plain *plain = &state->plain;
     struct restore_choice choice;
-    (void)event;
     if (!plain->in_change || restore_choose(&state->roster, &plain->checkpoint.committed,
                                             plain->policy.sharded, &choice) != 0)
         return -1;
     struct policy_supply supply = take_stock(state);
     close_open_spawn(state, supply.usable < plain->policy.min_workers, actions);
-    plain->change.opening = 0;
+    plain->change.opening = plain->change.waits = 0;
     plain->change.reform_wanted = REFORM_NO;
+    bool hands_over = take_handover(plain, event->clean);
     uint32_t spawn = spawn_count(plain, &supply);
     if (!progress_is_made(plain) || plain->change.passes++ > SPARE_PASSES + 2 * state->roster.count)
         controller_give_up(state, GIVE_UP_NO_PROGRESS, actions);
-    else if (plain->end.stop_requested && plain->epoch_given == 0)
+    else if (hands_over || (plain->end.stop_requested && plain->epoch_given == 0))
         controller_give_up(state, GIVE_UP_STOPPED, actions);
     else if (is_better_relaunched(plain, &choice))
         controller_give_up(state, GIVE_UP_STATE_ON_HOSTS, actions);
+    else if (may_wait(plain, &supply))
+        wait_for_programs(plain, &supply, actions);
     else if (spawn > 0)
         change_order_spawn(plain, spawn, actions);
     else if (supply.usable < plain->policy.min_workers)

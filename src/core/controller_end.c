@@ -15,6 +15,12 @@ bool end_all_at_end(const struct controller *state)
     return !state->plain.in_change && state->plain.end.at_end_count == state->lineup_size;
 }
 
+bool end_is_near(const struct controller *state)
+{
+    const struct controller_plain *plain = &state->plain;
+    return plain->end.stop_requested || plain->end.finish_given || end_all_at_end(state);
+}
+
 int end_final_work(struct controller *state, const struct controller_event *event,
                    struct controller_actions *actions)
 {
@@ -107,9 +113,27 @@ static bool may_stop(const struct controller_plain *plain)
            planner->failures >= FAILURE_LIMIT || planner->misses >= MISS_LIMIT;
 }
 
+static uint8_t reason_of_stop(const struct controller_plain *plain)
+{
+    return plain->end.is_near ? GIVE_UP_END_TIME : GIVE_UP_STOPPED;
+}
+
+/* A task without a lineup can write no checkpoint, so it stops at once. */
+static void wait_advance(struct controller *state, struct controller_actions *actions)
+{
+    const struct controller_plain *plain = &state->plain;
+    look_at_end_time(state, actions);
+    if (plain->end.stop_requested)
+        controller_give_up(state, reason_of_stop(plain), actions);
+    else if (plain->now_us >= plain->change.wait_until_us)
+        controller_give_up(state, GIVE_UP_TOO_FEW, actions);
+}
+
 void end_advance(struct controller *state, struct controller_actions *actions)
 {
     const struct controller_plain *plain = &state->plain;
+    if (plain->change.waits)
+        wait_advance(state, actions);
     if (plain->in_change)
         return;
     if (end_all_at_end(state)) {
@@ -118,5 +142,5 @@ void end_advance(struct controller *state, struct controller_actions *actions)
     }
     look_at_end_time(state, actions);
     if (plain->end.stop_requested && may_stop(plain))
-        controller_give_up(state, plain->end.is_near ? GIVE_UP_END_TIME : GIVE_UP_STOPPED, actions);
+        controller_give_up(state, reason_of_stop(plain), actions);
 }

@@ -1,4 +1,5 @@
-/* controller_request.c - the operator's requests: checkpoint, stop, scale, drain, undrain.
+/* controller_request.c - the operator's requests: checkpoint, stop, handover, scale, drain,
+ * undrain.
  *
  * A request is judged before it changes anything. Changes of the lineup are refused once the task
  * is finishing or stopping, since they would only delay the end. */
@@ -8,6 +9,15 @@ static void request_checkpoint(struct controller_plain *plain)
 {
     plain->checkpoint.requested = 1;
     plain->checkpoint.requested_step = plain->checkpoint.front_step;
+}
+
+/* The members' reports in a change tell whether their local copies hold the newest step. */
+static void request_handover(struct controller *state, struct controller_actions *actions)
+{
+    if (end_is_near(state))
+        return;
+    state->plain.end.hands_over = 1;
+    change_want(state, true, actions);
 }
 
 static void request_scale(struct controller *state, uint32_t count,
@@ -46,7 +56,7 @@ static uint32_t meant_count(const struct controller *state, const struct control
 static void expect_fewer(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
-    uint32_t usable = roster_usable_count(&state->roster);
+    uint32_t usable = roster_usable_count(&state->roster) + roster_vacant_count(&state->roster);
     if (usable < plain->policy.min_workers)
         usable = plain->policy.min_workers;
     if (plain->desired > usable)
@@ -84,10 +94,13 @@ static enum request_verdict judge_scale(const struct controller_policy *policy, 
 }
 
 /* Counts the workers available after a drain, including those that could be spawned. */
-static uint64_t workers_after(const struct controller *state, const struct controller_event *drain,
-                              uint32_t leaving)
+static uint64_t workers_after(const struct controller *state, const struct controller_event *drain)
 {
-    uint64_t left = roster_usable_count(&state->roster) - leaving;
+    uint64_t left = 0;
+    for (uint32_t i = 0; i < state->roster.count; i++) {
+        const struct roster_member *member = state->roster.members[i];
+        left += roster_is_usable(member) && !is_meant(member, drain);
+    }
     return left + (change_may_spawn(&state->plain) ? drain->count : 0);
 }
 
@@ -101,7 +114,7 @@ static enum request_verdict judge_members(const struct controller *state,
         return REQUEST_NOBODY;
     if ((drains ? ready : draining) == 0)
         return REQUEST_ALREADY;
-    return drains && workers_after(state, event, ready) < state->plain.policy.min_workers
+    return drains && workers_after(state, event) < state->plain.policy.min_workers
                ? REQUEST_BELOW_MINIMUM
                : REQUEST_FITS;
 }
@@ -110,7 +123,8 @@ enum request_verdict controller_judge_request(const struct controller *state,
                                               const struct controller_event *event)
 {
     const struct controller_plain *plain = &state->plain;
-    if (event->request == REQUEST_CHECKPOINT || event->request == REQUEST_STOP)
+    if (event->request == REQUEST_CHECKPOINT || event->request == REQUEST_STOP ||
+        event->request == REQUEST_HANDOVER)
         return REQUEST_FITS;
     if (event->request < REQUEST_CHECKPOINT || event->request > REQUEST_UNDRAIN)
         return REQUEST_UNKNOWN;
@@ -129,6 +143,8 @@ int request_take(struct controller *state, const struct controller_event *event,
         request_checkpoint(&state->plain);
     else if (event->request == REQUEST_STOP)
         end_ask_stop(&state->plain);
+    else if (event->request == REQUEST_HANDOVER)
+        request_handover(state, actions);
     else if (event->request == REQUEST_SCALE)
         request_scale(state, event->count, actions);
     else if (event->request == REQUEST_DRAIN)

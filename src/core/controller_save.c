@@ -94,6 +94,7 @@ static bool load_member(struct roster *roster, const unsigned char **at)
 {
     static const size_t bools[] = {
         offsetof(struct roster_member, shown.is_controller),
+        offsetof(struct roster_member, shown.is_vacant),
         offsetof(struct roster_member, shown.reported),
         offsetof(struct roster_member, shown.clean),
     };

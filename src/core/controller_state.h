@@ -54,10 +54,12 @@ struct checkpoint_planner {
 
 /* The change of the lineup that is under way. */
 struct change_progress {
-    int64_t step; /* progress_step when the change began */
+    int64_t step;          /* progress_step when the change began */
+    int64_t wait_until_us; /* when the wait for programs ends; 0: this change has not waited */
     uint32_t passes;
     uint32_t size_limit;   /* the program refused larger lineups; 0: it refused none */
     uint8_t opening;       /* an epoch was given out and is not agreed to yet */
+    uint8_t waits;         /* ACTION_WAIT was given, and no pass has begun since */
     uint8_t planned;       /* no member was lost in this change */
     uint8_t stall_counted; /* this change is counted in `stalled` already */
     uint8_t reform_wanted; /* enum reform_wanted */
@@ -80,6 +82,7 @@ struct end_progress {
     uint32_t at_end_count; /* workers that completed step_count */
     uint32_t final_done_count;
     uint8_t stop_requested;
+    uint8_t hands_over;   /* REQUEST_HANDOVER waits for the next EVENT_GATHERED */
     uint8_t is_near;      /* deadline_us is the reason for the stop */
     uint8_t finish_given; /* ACTION_FINISH was given in this epoch */
     uint8_t final_noted;  /* NOTE_NO_FINAL_CHECKPOINT was given */
@@ -140,6 +143,10 @@ int change_registered(struct controller *state, const struct controller_event *e
 void change_note_step(struct controller *state, const struct roster_member *member, int64_t step);
 int change_lost(struct controller *state, const struct controller_event *event,
                 struct controller_actions *actions);
+int change_vacated(struct controller *state, const struct controller_event *event,
+                   struct controller_actions *actions);
+int change_occupied(struct controller *state, const struct controller_event *event,
+                    struct controller_actions *actions);
 int change_spawn_result(struct controller *state, const struct controller_event *event,
                         struct controller_actions *actions);
 int change_opened(struct controller *state, const struct controller_event *event,
@@ -189,6 +196,8 @@ const char *controller_check_plain(const struct controller *state);
 int end_final_work(struct controller *state, const struct controller_event *event,
                    struct controller_actions *actions);
 bool end_all_at_end(const struct controller *state);
+/* Returns whether the task is finishing or stopping, so that a change would only delay its end. */
+bool end_is_near(const struct controller *state);
 /* Makes the task stop after a checkpoint. */
 void end_ask_stop(struct controller_plain *plain);
 /* Call this when an epoch opens. If a stopping task has lost steps, this lowers stop_step to the

@@ -54,7 +54,7 @@ uint32_t policy_size(const struct controller_policy *policy, const struct policy
 {
     uint32_t size;
     if (supply->desired == 0)
-        size = beyond_spares(policy, supply->usable);
+        size = beyond_spares(policy, supply->usable + supply->coming);
     else if (policy->replace == REPLACE_NONE && !supply->scaled)
         size = size_without_replacement(policy, supply);
     else

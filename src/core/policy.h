@@ -20,6 +20,7 @@ struct policy_supply {
     uint32_t desired;     /* target lineup size; 0: there was no lineup yet */
     uint32_t max_workers; /* the current maximum, which `scale` may have changed */
     bool scaled;          /* the operator asked for `desired` in this change */
+    uint32_t coming;      /* vacant members that will get a program */
 };
 
 /* The most workers that any lineup may have now. */

@@ -88,7 +88,7 @@ bool roster_remove(struct roster *roster, uint32_t id)
 
 bool roster_is_usable(const struct roster_member *member)
 {
-    return member->shown.state == MEMBER_READY && member->is_worker;
+    return member->shown.state == MEMBER_READY && member->is_worker && !member->shown.is_vacant;
 }
 
 uint32_t roster_usable_count(const struct roster *roster)
@@ -96,5 +96,18 @@ uint32_t roster_usable_count(const struct roster *roster)
     uint32_t count = 0;
     for (uint32_t i = 0; i < roster->count; i++)
         count += roster_is_usable(roster->members[i]);
+    return count;
+}
+
+bool roster_is_vacant(const struct roster_member *member)
+{
+    return member->shown.state == MEMBER_READY && member->is_worker && member->shown.is_vacant;
+}
+
+uint32_t roster_vacant_count(const struct roster *roster)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < roster->count; i++)
+        count += roster_is_vacant(roster->members[i]);
     return count;
 }

@@ -11,6 +11,7 @@
 struct roster_member {
     struct core_member shown;
     uint8_t is_worker;     /* registered as a worker: stays one when it takes over control */
+    uint8_t is_forsaken;   /* is vacant, and will get no program */
     uint8_t passed_over;   /* usable, but has no role in the last epoch given out */
     uint8_t waited;        /* was passed over in an epoch that opened */
     uint8_t at_end;        /* worker of this epoch that completed step_count */
@@ -40,5 +41,8 @@ struct roster_member *roster_find(const struct roster *roster, uint32_t id);
 /* Whether the member may be a worker of the next epoch. */
 bool roster_is_usable(const struct roster_member *member);
 uint32_t roster_usable_count(const struct roster *roster);
+/* Whether the member becomes usable once it has a program. */
+bool roster_is_vacant(const struct roster_member *member);
+uint32_t roster_vacant_count(const struct roster *roster);
 
 #endif

@@ -7,6 +7,8 @@ static const char *const event_names[] = {
     [EVENT_START] = "start",
     [EVENT_REGISTERED] = "registered",
     [EVENT_LOST] = "lost",
+    [EVENT_VACATED] = "vacated",
+    [EVENT_OCCUPIED] = "occupied",
     [EVENT_GATHERED] = "gathered",
     [EVENT_OPENED] = "opened",
     [EVENT_SPAWN_RESULT] = "spawned",
@@ -52,6 +54,7 @@ static const char *const note_names[] = {
     [NOTE_SPAWN_FAILED] = "spawn-failed",
     [NOTE_CHECKPOINT_FAILED] = "checkpoint-failed",
     [NOTE_END_TIME] = "end-time",
+    [NOTE_WAITING] = "waiting",
     [NOTE_NO_FINAL_CHECKPOINT] = "no-final-checkpoint",
 };
 
@@ -71,6 +74,7 @@ void show_event(FILE *out, const struct controller_event *event)
             event_names[event->type], (double)event->now_us / 1e6, event->member, event->step,
             event->epoch, event->clean ? " clean" : "", event->is_controller ? " controller" : "",
             event->in_change ? " in-change" : "");
+    fprintf(out, "%s%s", event->is_vacant ? " vacant" : "", event->is_forsaken ? " forsaken" : "");
     for (uint32_t i = 0; i < event->held_count; i++)
         fprintf(out, " held=%" PRId64 "/%u/%u/%s", event->held[i].step, event->held[i].shard,
                 event->held[i].shard_count, level_names[event->held[i].level]);
@@ -116,6 +120,9 @@ void show_action(FILE *out, const struct controller *state, const struct control
         break;
     case ACTION_OPEN_EPOCH:
         show_open(out, state, action);
+        break;
+    case ACTION_WAIT:
+        fprintf(out, "< wait\n");
         break;
     case ACTION_SPAWN:
         fprintf(out, "< spawn count=%u\n", action->count);
