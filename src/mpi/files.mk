@@ -15,6 +15,7 @@ libonwardmpi_la_SOURCES = \
 	src/mpi/transport.c \
 	src/mpi/transport.h \
 	src/mpi/transport_end.c \
+	src/mpi/transport_gates.c \
 	src/mpi/transport_internal.h \
 	src/mpi/transport_join.c \
 	src/mpi/transport_spawn.c \

@@ -218,6 +218,11 @@ int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place)
     return code;
 }
 
+void sum_await(void *sum, MPI_Request *request)
+{
+    sum_messages_await(((struct sum *)sum)->messages, request);
+}
+
 static bool reserve_received(struct sum *sum, size_t bytes)
 {
     if (sum->received && bytes <= sum->received_bytes)

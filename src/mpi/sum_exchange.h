@@ -51,6 +51,8 @@ uint32_t sum_next(const struct sum *sum);
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total);
 /* Waits until all ranks of comm have come to this place. Collective. */
 int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place);
+/* Waits for a request as a sum waits for its messages. `sum` is a struct sum. */
+void sum_await(void *sum, MPI_Request *request);
 /* Abandons the open sum. */
 void sum_cancel(struct sum *sum);
 

@@ -118,13 +118,12 @@ static void pause_in_crowd(int64_t waited_ns)
 }
 
 /* MPI_Waitall would neither sleep nor call the watcher. */
-static int test_until_done(struct sum_messages *messages)
+static int test_until_done(const struct sum_messages *messages, MPI_Request *requests, int count)
 {
     int64_t begin_ns = 0, tell_ns = 0;
-    int done = messages->count == 0;
+    int done = count == 0;
     for (uint32_t tests = 1; !done; tests++) {
-        if (MPI_Testall(messages->count, messages->requests, &done, MPI_STATUSES_IGNORE) !=
-            MPI_SUCCESS)
+        if (MPI_Testall(count, requests, &done, MPI_STATUSES_IGNORE) != MPI_SUCCESS)
             return ONWARD_ERR_LOST;
         if (done || tests % TESTS_PER_LOOK != 0)
             continue;
@@ -143,9 +142,14 @@ static int test_until_done(struct sum_messages *messages)
 int sum_messages_wait(struct sum_messages *messages)
 {
     if (messages->code == ONWARD_OK)
-        messages->code = test_until_done(messages);
+        messages->code = test_until_done(messages, messages->requests, messages->count);
     if (messages->code != ONWARD_OK)
         settle(messages);
     messages->count = 0;
     return messages->code;
+}
+
+void sum_messages_await(const struct sum_messages *messages, MPI_Request *request)
+{
+    test_until_done(messages, request, 1);
 }

@@ -30,5 +30,7 @@ void sum_messages_post(struct sum_messages *messages, enum sum_direction directi
                        size_t size, int peer);
 /* Waits for all posted transfers. Returns ONWARD_OK, ONWARD_ERR_LOST or ONWARD_ERR_MEMORY. */
 int sum_messages_wait(struct sum_messages *messages);
+/* Waits in the same way for a request of the caller, until it is complete or has failed. */
+void sum_messages_await(const struct sum_messages *messages, MPI_Request *request);
 
 #endif

@@ -129,6 +129,8 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
  * no control communicator. */
 static bool is_quiet(const struct transport *transport)
 {
+    if (transport->gates.are_used) /* without ULFM, mpirun takes a missing MPI_Finalize amiss */
+        return true;
     return !transport->ever_changed && !transport->loss_seen && transport->control != MPI_COMM_NULL;
 }
 
@@ -148,7 +150,7 @@ void transport_retire(struct transport *transport)
     if (transport->is_retired)
         return;
     if (is_quiet(transport)) {
-        outbox_flush(&transport->outbox);
+        (transport->gates.are_used ? outbox_abandon : outbox_flush)(&transport->outbox);
         free_communicators(transport);
     }
     outbox_release(&transport->outbox);
@@ -203,7 +205,7 @@ bool transport_change_due(struct transport *transport)
     if (transport->loss_seen)
         return true;
     if (!transport->fault_tolerant)
-        return false;
+        return transport->gates.are_used && gates_are_called(transport);
     return ulfm_is_revoked(transport->control) || ulfm_failed_count(transport->control) > 0;
 }
 
@@ -212,6 +214,8 @@ void transport_interrupt(struct transport *transport)
     transport->loss_seen = true;
     if (transport->fault_tolerant)
         transport_revoke_all(transport);
+    else if (transport->gates.are_used)
+        gates_call(transport);
 }
 
 /* The controller, at rank 0, sends orders to every member, and no order may be dropped. */
@@ -255,14 +259,15 @@ int transport_candidate(struct transport *transport, bool first, int *rank, int 
     if (first && transport->candidate == MPI_COMM_NULL) { /* A newcomer already has a candidate. */
         transport->candidate = transport->control;
     } else if (!first) {
-        if (!transport->fault_tolerant)
+        if (!transport_can_change(transport))
             return ONWARD_ERR_NO_FAULT_TOLERANCE;
         MPI_Comm from =
             transport->candidate != MPI_COMM_NULL ? transport->candidate : transport->control;
-        transport_revoke_all(transport);
+        transport_interrupt(transport);
         transport->ever_changed = true;
         MPI_Comm shrunk = MPI_COMM_NULL;
-        int code = ulfm_shrink(from, &shrunk);
+        int code = transport->fault_tolerant ? ulfm_shrink(from, &shrunk)
+                                             : gates_meet(transport, from, &shrunk);
         if (code != MPI_SUCCESS || shrunk == MPI_COMM_NULL)
             return ONWARD_ERR_LOST;
         transport->candidate = shrunk;
@@ -305,6 +310,8 @@ static int split_candidate(struct transport *transport, bool takes_part, int key
 int transport_share(struct transport *transport, void *bytes, size_t size)
 {
     assert(size <= INT_MAX);
+    if (transport_pass_gate(transport, NULL, NULL) != ONWARD_OK)
+        return ONWARD_ERR_LOST;
     return code_of(MPI_Bcast(bytes, (int)size, MPI_BYTE, 0, transport_team(transport)));
 }
 
@@ -351,6 +358,7 @@ void transport_adopt(struct transport *transport)
     transport->team = transport->candidate_team;
     transport->candidate = transport->candidate_team = transport->movers = MPI_COMM_NULL;
     transport->order_count = transport->order = 0;
+    transport->gates = (struct gates){.are_used = transport->gates.are_used};
     transport->loss_seen = false;
     MPI_Comm_rank(transport->control, &transport->rank);
     MPI_Comm_size(transport->control, &transport->size);

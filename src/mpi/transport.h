@@ -42,6 +42,15 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **transport, s
 void transport_finish(struct transport *transport);
 
 bool transport_has_fault_tolerance(const struct transport *transport);
+/* Lets the lineup change without ULFM, as long as no member dies. All members must call this before
+ * the first change, and must not use the team but through the transport and the sums. */
+void transport_cooperate(struct transport *transport);
+bool transport_can_change(const struct transport *transport);
+/* Call this before any exchange among the workers outside of the transport. Returns ONWARD_ERR_LOST
+ * if a change has begun; the exchange must be left out then. `wait` has to complete the request;
+ * NULL selects MPI_Wait. The call costs nothing unless transport_cooperate replaces ULFM. */
+int transport_pass_gate(struct transport *transport, void (*wait)(void *context, MPI_Request *),
+                        void *context);
 int transport_rank(const struct transport *transport); /* in control */
 int transport_size(const struct transport *transport);
 MPI_Comm transport_team(const struct transport *transport); /* MPI_COMM_NULL: not in the lineup */
@@ -73,6 +82,10 @@ int transport_hand_out(struct transport *transport, int rank, void *bytes, size_
 /* Broadcasts from rank 0 of the workers that do this step. They may be fewer than the team, or in
  * another order. */
 int transport_share(struct transport *transport, void *bytes, size_t size);
+
+/* Collective over control: the others sleep until rank 0 calls this, and wake within about a
+ * millisecond. Returns ONWARD_ERR_TIMEOUT after limit_s. */
+int transport_await_first(struct transport *transport, double limit_s);
 
 /* Collective over control: every member exchanges a message with every other. */
 void transport_connect_all(struct transport *transport);

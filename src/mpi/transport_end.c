@@ -28,14 +28,19 @@ void transport_watch_finalize(void (*call)(void *context), void *context)
         MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
 }
 
-void transport_call_off(struct transport *transport)
+void transport_tell_all(const struct transport *transport, int tag)
 {
-    for (int rank = 1; rank < transport->size; rank++) {
+    for (int rank = 0; rank < transport->size; rank++) {
         MPI_Request request;
-        if (MPI_Isend(NULL, 0, MPI_BYTE, rank, CALL_OFF_TAG, transport->control, &request) ==
-            MPI_SUCCESS)
+        if (rank != transport->rank &&
+            MPI_Isend(NULL, 0, MPI_BYTE, rank, tag, transport->control, &request) == MPI_SUCCESS)
             MPI_Request_free(&request);
     }
+}
+
+void transport_call_off(struct transport *transport)
+{
+    transport_tell_all(transport, CALL_OFF_TAG);
 }
 
 bool transport_is_called_off(const struct transport *transport)

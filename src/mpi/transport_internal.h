@@ -5,7 +5,7 @@
 #include "mpi/outbox.h"
 #include "mpi/transport.h"
 
-enum { CONTROL_TAG = 1, STATE_TAG, CALL_OFF_TAG };
+enum { CONTROL_TAG = 1, STATE_TAG, CALL_OFF_TAG, CHANGE_TAG, WAKE_TAG };
 enum bridge_tag { /* message tags on the bridge */
                   BRIDGE_NEWS = 11,
                   BRIDGE_READY,
@@ -13,6 +13,13 @@ enum bridge_tag { /* message tags on the bridge */
                   BRIDGE_WORD,
                   BRIDGE_VERDICT,
                   BRIDGE_JOIN
+};
+
+/* What takes the place of ULFM's revoke; see transport_gates.c. */
+struct gates {
+    bool are_used;
+    bool is_called;                           /* all members were told of this change */
+    bool is_closed[TRANSPORT_MAX_ORDERS + 1]; /* by order; 0: the team */
 };
 
 struct transport {
@@ -27,16 +34,25 @@ struct transport {
     MPI_Errhandler handler;
     bool owns_mpi; /* transport_start initialised MPI */
     bool fault_tolerant;
-    bool loss_seen;       /* since the last adopt */
-    bool ever_changed;    /* MPI_Finalize may hang from now on */
-    bool is_retired;      /* MPI is not to be called any more */
-    int rank, size;       /* in control */
+    bool loss_seen;    /* since the last adopt */
+    bool ever_changed; /* MPI_Finalize may hang from now on */
+    bool is_retired;   /* MPI is not to be called any more */
+    int rank, size;    /* in control */
+    struct gates gates;
     struct outbox outbox; /* pending messages on control */
 };
 
 /* Does nothing if comm is MPI_COMM_NULL or already revoked. */
 void transport_revoke(MPI_Comm comm);
 void transport_revoke_all(struct transport *transport);
+/* Sends an empty message on control to every other member, without waiting. */
+void transport_tell_all(const struct transport *transport, int tag);
+/* These three do the work of ULFM's revoke, is_revoked and shrink. */
+void gates_call(struct transport *transport);
+bool gates_are_called(struct transport *transport);
+int gates_meet(struct transport *transport, MPI_Comm from, MPI_Comm *next);
+/* transport_pass_gate for the whole team, whichever order is in use. */
+int gates_pass_team(struct transport *transport);
 int transport_fail_mpi(struct error *error, const char *call, int code);
 /* Returns whether the bridge was revoked or has lost a process. */
 bool transport_bridge_is_broken(const struct transport *transport);

@@ -16,6 +16,8 @@ static int code_of(int mpi_code)
 
 int transport_max(struct transport *transport, int64_t *values, int count)
 {
+    if (gates_pass_team(transport) != ONWARD_OK)
+        return ONWARD_ERR_LOST;
     return code_of(
         MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_INT64_T, MPI_MAX, transport->team));
 }
@@ -23,6 +25,8 @@ int transport_max(struct transport *transport, int64_t *values, int count)
 int transport_hand_out(struct transport *transport, int rank, void *bytes, size_t size)
 {
     int code = MPI_SUCCESS;
+    if (gates_pass_team(transport) != ONWARD_OK)
+        return ONWARD_ERR_LOST;
     for (size_t done = 0; done < size && code == MPI_SUCCESS; done += PUT_CHUNK_BYTES) {
         size_t chunk = size - done < PUT_CHUNK_BYTES ? size - done : PUT_CHUNK_BYTES;
         code = MPI_Bcast((char *)bytes + done, (int)chunk, MPI_BYTE, rank, transport->team);
@@ -37,6 +41,8 @@ int transport_add_order(struct transport *transport, int rank, int *order)
     MPI_Comm comm = MPI_COMM_NULL;
     if (transport->order_count == TRANSPORT_MAX_ORDERS)
         return ONWARD_ERR_LIMIT;
+    if (gates_pass_team(transport) != ONWARD_OK)
+        return ONWARD_ERR_LOST;
     if (MPI_Comm_split(transport->team, rank >= 0 ? 0 : MPI_UNDEFINED, rank, &comm) != MPI_SUCCESS)
         return ONWARD_ERR_LOST;
     if (comm != MPI_COMM_NULL)
