@@ -201,7 +201,7 @@ power_plain_CPPFLAGS = $(MPI_CFLAGS)
 power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
-check_PROGRAMS = trial astray heat journal orbits parts power power_plain stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
+check_PROGRAMS = trial astray heat journal orbits parts power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += grid_large ridge_check

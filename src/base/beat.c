@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/portable.h"
+
 enum { MAGIC = 0x4f574254, VERSION = 2, FLAG_ENDS = 1, TOKEN_DIGITS = 16 };
 enum { NOTICE_MAGIC = 0x4f574e54, NOTICE_VERSION = 1, FLAG_ENDED = 1, MAX_STATUS = 255 };
 
@@ -48,6 +50,21 @@ void beat_encode(const struct beat *beat, unsigned char bytes[BEAT_BYTES])
     memcpy(at, beat->host, strnlen(beat->host, BEAT_HOST_BYTES - 1));
 }
 
+size_t beat_encode_whole(const struct beat *beat, unsigned char bytes[BEAT_MOST_BYTES])
+{
+    beat_encode(beat, bytes);
+    put(put(bytes + BEAT_BYTES, (uint32_t)beat->program, 4), beat->is_stopped, 4);
+    return beat->program > 0 ? BEAT_MOST_BYTES : BEAT_BYTES;
+}
+
+static bool take_program(const unsigned char *at, struct beat *beat)
+{
+    beat->program = (int32_t)take(&at, 4);
+    uint64_t is_stopped = take(&at, 4);
+    beat->is_stopped = is_stopped;
+    return beat->program > 0 && is_stopped <= 1;
+}
+
 /* A valid host field is a name of graphic characters, padded with zeros. */
 static bool take_host(const unsigned char *at, char host[BEAT_HOST_BYTES])
 {
@@ -66,7 +83,8 @@ static bool take_host(const unsigned char *at, char host[BEAT_HOST_BYTES])
 bool beat_decode(const void *bytes, size_t size, struct beat *beat)
 {
     const unsigned char *at = bytes;
-    if (size != BEAT_BYTES || take(&at, 4) != MAGIC || take(&at, 2) != VERSION)
+    if ((size != BEAT_BYTES && size != BEAT_MOST_BYTES) || take(&at, 4) != MAGIC ||
+        take(&at, 2) != VERSION)
         return false;
     struct beat got = {.place = (uint8_t)take(&at, 1)};
     uint64_t flags = take(&at, 1);
@@ -85,7 +103,8 @@ bool beat_decode(const void *bytes, size_t size, struct beat *beat)
     got.disk_errno = (int32_t)take(&at, 4);
     bool good = got.place <= BEAT_FINAL && flags <= FLAG_ENDS && got.incarnation >= 0 &&
                 got.epoch >= 0 && got.complete_step >= -1 && got.pid > 0 && got.rank >= -1 &&
-                got.disk_errno >= 0 && take_host(at, got.host);
+                got.disk_errno >= 0 && take_host(at, got.host) &&
+                (size == BEAT_BYTES || take_program(at + BEAT_HOST_BYTES, &got));
     if (good)
         *beat = got;
     return good;
@@ -133,6 +152,17 @@ void notice_describe_end(int32_t exit_status, int32_t signal, char *text, size_t
         snprintf(text, text_bytes, "was ended by signal %d (%s)", signal, strsignal(signal));
     else
         snprintf(text, text_bytes, "ended with exit status %d", exit_status);
+}
+
+void notice_name_end(int32_t exit_status, int32_t signal, char *text, size_t text_bytes)
+{
+    const char *name = signal ? portable_signal_name(signal) : NULL;
+    if (name)
+        snprintf(text, text_bytes, "SIG%s", name);
+    else if (signal)
+        snprintf(text, text_bytes, "signal %d", signal);
+    else
+        snprintf(text, text_bytes, "exit status %d", exit_status);
 }
 
 void beat_target_text(const struct beat_target *target, char text[BEAT_TARGET_BYTES])

@@ -11,6 +11,7 @@
 
 enum {
     BEAT_BYTES = 144,
+    BEAT_MOST_BYTES = 152, /* with the part about a relay's program */
     NOTICE_BYTES = 104,
     BEAT_HOST_BYTES = 64,
     BEAT_MAX_ADDRESSES = 8,
@@ -40,6 +41,8 @@ struct beat {
     int32_t disk_errno;  /* errno of writing the status to the run directory, or 0 */
     uint8_t place;       /* enum beat_place */
     bool ends;           /* the last beat: this process leaves */
+    bool is_stopped;     /* a signal has held the program since the previous beat */
+    int32_t program;     /* the process that this relay stands in for; 0: none */
     char host[BEAT_HOST_BYTES];
 };
 
@@ -66,8 +69,11 @@ struct beat_target {
 /* Encodes a heartbeat in network byte order. beat->host must have 1 to 63 graphic characters. */
 void beat_encode(const struct beat *beat, unsigned char bytes[BEAT_BYTES]);
 
-/* Returns false, and leaves *beat unchanged, unless the bytes are exactly what beat_encode
- * writes. */
+/* Encodes a heartbeat together with beat->program, if there is one. Returns the size. */
+size_t beat_encode_whole(const struct beat *beat, unsigned char bytes[BEAT_MOST_BYTES]);
+
+/* Returns false, and leaves *beat unchanged, unless the bytes are exactly what one of these
+ * functions writes. */
 bool beat_decode(const void *bytes, size_t size, struct beat *beat);
 
 /* These encode and decode a notice, as the functions above do a heartbeat. */
@@ -77,6 +83,9 @@ bool notice_decode(const void *bytes, size_t size, struct notice *notice);
 /* Writes a text such as "ended with exit status 3" or "was ended by signal 11 (Segmentation
  * fault)". */
 void notice_describe_end(int32_t exit_status, int32_t signal, char *text, size_t text_bytes);
+
+/* Names the kind of end, as in "SIGSEGV" or "exit status 3". */
+void notice_name_end(int32_t exit_status, int32_t signal, char *text, size_t text_bytes);
 
 /* "ADDRESS[,ADDRESS...]:PORT:TOKEN", the token in 16 hexadecimal digits. */
 void beat_target_text(const struct beat_target *target, char text[BEAT_TARGET_BYTES]);

@@ -14,6 +14,7 @@
 #include "base/background.h"
 #include "base/beat_sender.h"
 #include "base/clock.h"
+#include "base/process.h"
 
 /* A notice is sent several times, because a datagram may be lost and no later one replaces it. */
 enum { NOTICE_COPIES = 3 };
@@ -26,9 +27,11 @@ struct heart {
     struct beat beat; /* the last heartbeat sent */
     struct beat_sender sender;
     double interval_s;
-    uint32_t stay_ms; /* how long the main thread has been in the program since its last move */
-    uint32_t told;    /* status updates counted on behalf of a spawning controller */
-    uint64_t moved;   /* moves counted on behalf of a busy main thread */
+    uint32_t stay_ms;   /* how long the main thread has been in the program since its last move */
+    uint32_t ended_ms;  /* the longest stay that has ended */
+    uint32_t told;      /* status updates counted on behalf of a blocked or busy controller */
+    uint64_t stop_mark; /* the program's process_stop_mark at the last heartbeat */
+    uint64_t moved;     /* moves counted on behalf of a busy main thread */
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -36,23 +39,43 @@ struct heart {
 };
 
 /* The main thread's time in a step is counted in heartbeats, not by the clock. Time during which
- * the whole process was stopped therefore does not count. */
-static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place)
+ * the whole process was stopped therefore does not count. A stay that ends with the death of a
+ * relay's program is forgotten, because it may have been a hang. */
+static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place, int32_t program)
 {
-    bool stays = place == BEAT_STEP && heart->beat.place == place && heart->beat.moves == moves;
+    struct beat *last = &heart->beat;
+    bool lives = last->program == program;
+    bool stays = lives && place == BEAT_STEP && last->place == place && last->moves == moves;
+    if (lives && !stays)
+        heart->ended_ms = last->longest_ms;
     heart->stay_ms = stays ? heart->stay_ms + (uint32_t)(heart->interval_s * 1e3) : 0;
-    if (heart->stay_ms > heart->beat.longest_ms)
-        heart->beat.longest_ms = heart->stay_ms;
+    last->longest_ms = heart->stay_ms > heart->ended_ms ? heart->stay_ms : heart->ended_ms;
 }
 
-/* A controller that is blocked in a spawn makes no status updates, so extra ones are counted.
- * Otherwise the launcher would end the whole job, where the watchdog ends only the controller. */
+/* A relay's heartbeats go on while a signal holds its program, so they have to tell of it. */
+static void look_at_program(struct heart *heart, int32_t program)
+{
+    uint64_t mark = program > 0 ? process_stop_mark(program) : 0;
+    heart->beat.is_stopped = mark != 0 && mark == heart->stop_mark;
+    heart->beat.program = program;
+    heart->stop_mark = mark;
+}
+
+static bool is_busy(const struct heart_marks *marks)
+{
+    return clock_ns() < atomic_load_explicit(&marks->busy_until_ns, memory_order_relaxed);
+}
+
+/* A controller makes no status updates while MPI blocks it or its own program is busy, so extra
+ * ones are counted. Otherwise the launcher would end the whole job, although both have limits. */
 static uint32_t count_tellings(struct heart *heart)
 {
     const struct heart_marks *marks = heart->marks;
-    if (atomic_load_explicit(&marks->spawns, memory_order_relaxed))
+    uint32_t tellings = atomic_load_explicit(&marks->tellings, memory_order_relaxed);
+    if (atomic_load_explicit(&marks->is_blocked, memory_order_relaxed) ||
+        (tellings > 0 && is_busy(marks)))
         heart->told++;
-    return atomic_load_explicit(&marks->tellings, memory_order_relaxed) + heart->told;
+    return tellings + heart->told;
 }
 
 /* While the program has declared itself busy, extra moves are counted so that it does not look
@@ -60,7 +83,7 @@ static uint32_t count_tellings(struct heart *heart)
 static uint64_t count_moves(struct heart *heart)
 {
     const struct heart_marks *marks = heart->marks;
-    if (clock_ns() < atomic_load_explicit(&marks->busy_until_ns, memory_order_relaxed))
+    if (is_busy(marks))
         heart->moved++;
     return atomic_load_explicit(&marks->moves, memory_order_relaxed) + heart->moved;
 }
@@ -70,7 +93,9 @@ static void read_marks(struct heart *heart)
     const struct heart_marks *marks = heart->marks;
     uint64_t moves = count_moves(heart);
     uint8_t place = atomic_load_explicit(&marks->place, memory_order_relaxed);
-    measure_stay(heart, moves, place);
+    int32_t program = atomic_load_explicit(&marks->program, memory_order_relaxed);
+    measure_stay(heart, moves, place, program);
+    look_at_program(heart, program);
     heart->beat.moves = moves;
     heart->beat.place = place;
     heart->beat.epoch = atomic_load_explicit(&marks->epoch, memory_order_relaxed);
@@ -83,12 +108,11 @@ static void read_marks(struct heart *heart)
 
 static void send_beat(struct heart *heart, bool ends)
 {
-    unsigned char bytes[BEAT_BYTES];
+    unsigned char bytes[BEAT_MOST_BYTES];
     read_marks(heart);
     heart->beat.sequence++;
     heart->beat.ends = ends;
-    beat_encode(&heart->beat, bytes);
-    beat_sender_send(&heart->sender, bytes, sizeof bytes);
+    beat_sender_send(&heart->sender, bytes, beat_encode_whole(&heart->beat, bytes));
 }
 
 static void *beat(void *argument)

@@ -20,10 +20,11 @@ struct heart_marks {
     _Atomic uint64_t moves;
     _Atomic uint32_t member;
     _Atomic int32_t rank;
+    _Atomic int32_t program;   /* the process that this relay stands in for; 0: none */
     _Atomic uint32_t tellings; /* counts the controller's status updates */
     _Atomic int32_t disk_errno;
-    _Atomic uint8_t place; /* enum beat_place */
-    _Atomic bool spawns;   /* the controller is blocked in a spawn, which has its own time limit */
+    _Atomic uint8_t place;   /* enum beat_place */
+    _Atomic bool is_blocked; /* the controller waits in MPI, under the watchdog's time limit */
     _Atomic int64_t busy_until_ns; /* until then, a main thread without progress is not hung */
 };
 

@@ -23,7 +23,6 @@
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
-#include "runtime/worker/leave.h"
 #include "runtime/worker/worker.h"
 
 enum { MAX_PASSES = 64, AWAIT_LIMIT_S = 600, JOIN_LIMIT_S = 6 };
@@ -48,7 +47,11 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.sharded = shards_any(ow);
     report.clean = slots_have_step(ow) && !report.sharded; /* a step may modify shards in place */
     report.dedicated = ow->dedicated;
-    report.may_leave = slots_may_leave(ow);
+    report.fate = slots_are_kept(ow) ? FATE_KEPT : slots_may_leave(ow) ? FATE_MAY_LEAVE : FATE_LOST;
+    report.relay.is_vacant = ow->occupant.is_relay && !ow->dedicated && ow->occupant.pid == 0;
+    report.relay.is_forsaken = ow->occupant.is_forsaken;
+    report.relay.program = ow->occupant.pid;
+    report.relay.departure = ow->occupant.departure;
     report.signature = ow->dedicated ? 0 : state_signature(ow);
     memcpy(report.host, ow->host, sizeof report.host);
     memcpy(report.warning, worker_warning(ow), sizeof report.warning);
@@ -228,9 +231,9 @@ static int pass_body(struct onward *ow, struct pass *pass)
     int code = gather_and_decide(ow, pass);
     if (code == ONWARD_OK)
         code = share_opening(ow, pass);
-    if (code == ONWARD_OK && pass->opening.again)
+    if (code == ONWARD_OK && pass->opening.kind == OPENING_AGAIN)
         return ONWARD_ERR_LOST;
-    if (code != ONWARD_OK)
+    if (code != ONWARD_OK || pass->opening.kind == OPENING_WAIT)
         return code;
     if (pass->opening.state_bytes > 0)
         watchdog_arm(ow->watchdog, options_change_limit_s(&ow->options, pass->opening.state_bytes),
@@ -265,73 +268,13 @@ static int walk_pass(struct onward *ow, struct pass *pass)
         if (!(agreed & FLAG_PASS) || !(agreed & FLAG_LAYOUT))
             return agreed;
     }
-    if (code == ONWARD_OK && !pass->opening.end.is_now) {
+    if (code == ONWARD_OK && !pass->opening.end.is_now && pass->opening.kind == OPENING_EPOCH) {
         control_count_restore(ow, &pass->opening);
         fault_at_phase(ow, INJECT_PHASE_STATE);
         code = change_bring_state(ow, pass);
         fault_at_phase(ow, INJECT_PHASE_AGREE);
     }
     return end_pass(ow, pass, code);
-}
-
-static void take_role(struct onward *ow, const struct pass *pass)
-{
-    const struct opening *opening = &pass->opening;
-    struct lineup_range range = {0, 0};
-    bool has_role = pass->lineup_rank >= 0;
-    if (has_role)
-        range = lineup_split(ow->options.subtask_count, opening->size, (uint32_t)pass->lineup_rank);
-    ow->role = (struct onward_role){.comm = transport_team(ow->transport),
-                                    .rank = pass->lineup_rank,
-                                    .size = (int)opening->size,
-                                    .first = range.first,
-                                    .count = range.count,
-                                    .step = opening->step,
-                                    .epoch = opening->epoch,
-                                    .changed = true};
-    if (has_role || (opening->move_state && opening->move_to_all && !ow->dedicated)) {
-        ow->complete_step = opening->step;
-        slots_commit(ow);
-        shards_commit(ow);
-    }
-    marks_open_trace(ow);
-    held_forget(ow);
-    if (has_role)
-        slots_remove_older(ow, opening->saved);
-}
-
-static void commit(struct onward *ow, struct pass *pass)
-{
-    epoch_remember(ow, &pass->opening, &pass->seats); /* needs the old role and seats */
-    ow->member = pass->seats.list[pass->rank].member;
-    const struct seats before = ow->seats;
-    free(ow->heritage.core);
-    free(ow->heritage.hosts);
-    ow->seats = pass->seats;
-    ow->heritage = pass->heritage;
-    pass->seats = (struct seats){0};
-    pass->heritage = (struct heritage){0};
-    transport_adopt(ow->transport);
-    bool first = ow->role.epoch == 0;
-    if (first && transport_has_fault_tolerance(ow->transport))
-        leave_guard(ow);
-    epoch_end_change(ow);
-    worker_forget_epoch(ow); /* the old epoch's orders are invalid in the new one */
-    take_role(ow, pass);
-    if (pass->opening.holds && ow->role.rank >= 0)
-        worker_checkpoint_hold(ow);
-    copies_opened(ow, &pass->opening.copy);
-    verify_opened(ow);
-    sums_opened(ow);
-    worker_checkpoint_give_up(ow);
-    mark_place(ow, BEAT_INSIDE);
-    ow->spawned = false;
-    epoch_note_step(ow, clock_ns());
-    if (ow->control)
-        control_opened(ow, &before);
-    service_changed(ow);
-    free(before.list);
-    worker_begin_epoch(ow);
 }
 
 static int end_bad_input(struct onward *ow, const struct pass *pass)
@@ -361,6 +304,10 @@ static int settle(struct onward *ow, struct pass *pass, int agreed)
         transport_adopt(ow->transport);
         return ONWARD_OK;
     }
+    if (pass->opening.kind == OPENING_WAIT) {
+        change_commit_wait(ow, pass);
+        return ONWARD_OK;
+    }
     bool fits = agreed & FLAG_LAYOUT, has_state = agreed & FLAG_STATE;
     if (!(agreed & FLAG_INPUT) || (!fits && !pass->opening.may_shrink))
         return end_bad_input(ow, pass);
@@ -378,7 +325,7 @@ static int settle(struct onward *ow, struct pass *pass, int agreed)
         return ONWARD_ERR_LOST;
     }
     fault_at_phase(ow, INJECT_PHASE_COMMIT);
-    commit(ow, pass);
+    change_commit(ow, pass);
     return ONWARD_OK;
 }
 
@@ -462,23 +409,25 @@ int change_run(struct onward *ow)
 {
     if (ow->spawned && ow->role.epoch == 0 && await_join(ow) != ONWARD_OK)
         return ow->error.code;
-    if (ow->role.epoch > 0 && !transport_has_fault_tolerance(ow->transport))
+    bool is_first = !seats_are_taken(&ow->seats);
+    if (!is_first && !transport_can_change(ow->transport))
         return error_set(&ow->error, ONWARD_ERR_NO_FAULT_TOLERANCE,
                          "a member was lost, and MPI runs without fault tolerance: start with "
                          "mpirun --with-ft ulfm");
-    watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
+    watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL_UNLESS_BUSY);
+    mark_blocked(ow, ow->control && !is_first);
     wake_idle_members(ow);
     int code = ONWARD_ERR_LOST;
     if (ow->control)
         control_tell_epoch(ow);
     epoch_begin_change(ow);
     struct change change = {.passes_left = MAX_PASSES};
-    for (bool first = ow->role.epoch == 0; change.passes_left > 0 && code == ONWARD_ERR_LOST;
-         first = false) {
+    for (bool first = is_first; change.passes_left > 0 && code == ONWARD_ERR_LOST; first = false) {
         change.passes_left--;
         code = run_pass(ow, &change, first);
     }
     epoch_end_change(ow);
+    mark_blocked(ow, false);
     watchdog_disarm(ow->watchdog);
     if (code == ONWARD_OK || ow->error.code == code)
         return code;

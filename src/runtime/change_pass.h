@@ -1,4 +1,4 @@
-/* change_pass.h - one pass of an epoch change; shared by change.c and change_state.c. */
+/* change_pass.h - one pass of an epoch change; shared by the files change*.c. */
 #ifndef RUNTIME_CHANGE_PASS_H
 #define RUNTIME_CHANGE_PASS_H
 
@@ -31,6 +31,12 @@ struct pass {
     int32_t lineup_rank;
     int flags; /* this member's votes in the agreement */
 };
+
+/* change_commit.c */
+/* Begins the epoch that all members have agreed to. */
+void change_commit(struct onward *ow, struct pass *pass);
+/* Ends the change without an epoch. No member has a role until the next change. */
+void change_commit_wait(struct onward *ow, struct pass *pass);
 
 /* change_state.c */
 /* Allocates this worker's parts of the sharded arrays, as the program lays them out for the new

@@ -4,6 +4,7 @@ libruntime_la_CPPFLAGS = $(includes) $(MPI_CFLAGS) \
 libruntime_la_SOURCES = \
 	src/runtime/change.c \
 	src/runtime/change.h \
+	src/runtime/change_commit.c \
 	src/runtime/change_pass.h \
 	src/runtime/change_state.c \
 	src/runtime/next.c \

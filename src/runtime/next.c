@@ -100,13 +100,14 @@ static int next(struct onward *ow, struct onward_role *role)
     end_step(ow);
     for (bool has_waited = false;; has_waited = true) {
         final_work_end(ow); /* in the loop, to retry a failed send */
-        if (has_waited && ow->role.epoch > 0)
+        bool is_seated = seats_are_taken(&ow->seats);
+        if (has_waited && is_seated)
             worker_poll(ow);
-        else if (ow->role.epoch > 0)
+        else if (is_seated)
             worker_poll_after_step(ow);
         /* The task's end takes priority over a loss: a member that dies after the end changes
          * nothing. */
-        if (!ow->end.is_known && (ow->role.epoch == 0 || transport_loss_seen(ow->transport))) {
+        if (!ow->end.is_known && (!is_seated || transport_loss_seen(ow->transport))) {
             int code = change_run(ow);
             if (code != ONWARD_OK && !ending_was_missed(ow))
                 return code;
@@ -136,7 +137,7 @@ int onward_control(struct onward *ow)
         return error_set(&ow->error, ONWARD_ERR_ORDER,
                          "onward_control was called on a worker; call onward_next");
     while (!ow->end.is_known) {
-        if (ow->role.epoch == 0 || transport_loss_seen(ow->transport)) {
+        if (!seats_are_taken(&ow->seats) || transport_loss_seen(ow->transport)) {
             int code = change_run(ow);
             if (code != ONWARD_OK)
                 return code;

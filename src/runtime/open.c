@@ -54,6 +54,9 @@ static int exchange_news(struct onward *ow, struct open_news *news)
     int rank, size;
     if (ow->spawned)
         return transport_take_news(ow->transport, news, sizeof *news, NEWS_LIMIT_S);
+    int code = transport_await_first(ow->transport, CLAIM_LIMIT_S + NEWS_LIMIT_S);
+    if (code != ONWARD_OK)
+        return code;
     transport_candidate(ow->transport, true, &rank, &size);
     return transport_broadcast(ow->transport, news, sizeof *news);
 }
@@ -101,6 +104,14 @@ static void learn_addresses(struct onward *ow)
         transport_connect_all(ow->transport);
 }
 
+static struct watchdog *create_watchdog(const struct onward *ow)
+{
+    char path[sizeof ow->run.path + 32];
+    snprintf(path, sizeof path, "%s/logs/busy.%lld", ow->run.path, (long long)ow->run.incarnation);
+    return watchdog_create(
+        &(struct watchdog_busy){marks_busy_until(ow), path, ow->options.reform_limit_s});
+}
+
 static int open_on_rank(struct onward *ow)
 {
     int code = check_start(ow);
@@ -114,7 +125,7 @@ static int open_on_rank(struct onward *ow)
         return code;
     learn_addresses(ow);
     bell_open(&ow->worker->bell, ow->run.number, (uint32_t)getpid());
-    ow->watchdog = watchdog_create();
+    ow->watchdog = create_watchdog(ow);
     if (!sums_create(ow) || !ow->watchdog)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory or thread to open");
     code = verify_create(ow);

@@ -16,7 +16,8 @@ struct onward;
 struct vacancy_hooks {
     void *context;
     /* Called every few milliseconds while onward_next or onward_close waits, but not during a
-     * change of the lineup. It may call vacancy_occupy and vacancy_vacate. NULL is allowed. */
+     * change of the lineup. It may call the next three functions after vacancy_enable. NULL is
+     * allowed. */
     void (*idle)(void *context);
 };
 
@@ -32,6 +33,14 @@ void vacancy_occupy(struct onward *ow, int32_t program_pid);
 /* Tells the task that the program died, anywhere in a step or a sum. wait_status is as from
  * waitpid, or -1 if it is unknown. Call onward_next next, unless this is the idle hook. */
 void vacancy_vacate(struct onward *ow, int wait_status);
+
+/* Tells the task that this vacant relay will get no program, so that nobody waits for one. */
+void vacancy_forsake(struct onward *ow);
+
+/* Handles pending messages while the program computes. Returns false if the lineup changes or the
+ * task ends. Unlike onward_poll, this call is no sign of the program's progress: it neither hides a
+ * hang nor ends the time of onward_busy. */
+bool vacancy_poll(struct onward *ow);
 
 /* Returns whether the task has ended only for a `restart` or a `handover`. */
 bool vacancy_is_changeover(const struct onward *ow);

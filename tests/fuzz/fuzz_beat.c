@@ -11,11 +11,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct beat beat;
     struct beat_target target, again;
-    unsigned char bytes[BEAT_BYTES];
+    unsigned char bytes[BEAT_MOST_BYTES];
     char text[512], written[BEAT_TARGET_BYTES];
     if (beat_decode(data, size, &beat)) {
-        beat_encode(&beat, bytes);
-        if (memcmp(bytes, data, size) != 0)
+        if (beat_encode_whole(&beat, bytes) != size || memcmp(bytes, data, size) != 0)
             abort();
     }
     size_t length = size < sizeof text ? size : sizeof text - 1;

@@ -5,10 +5,12 @@ mpi_tests += \
 	tests/mpi/bad_resume.mpi \
 	tests/mpi/bad_shard.mpi \
 	tests/mpi/below_min.mpi \
+	tests/mpi/busy.mpi \
 	tests/mpi/crash_commit.mpi \
 	tests/mpi/disk_full.mpi \
 	tests/mpi/disk_room.mpi \
 	tests/mpi/disk_writable.mpi \
+	tests/mpi/handover.mpi \
 	tests/mpi/held_save.mpi \
 	tests/mpi/fenced.mpi \
 	tests/mpi/interval.mpi \
@@ -56,6 +58,10 @@ mpi_tests += \
 	tests/mpi/stencil_spares.mpi \
 	tests/mpi/sum_groups.mpi \
 	tests/mpi/unread_copy.mpi \
+	tests/mpi/vacancy.mpi \
+	tests/mpi/vacancy_detect.mpi \
+	tests/mpi/vacancy_requests.mpi \
+	tests/mpi/vacancy_waits.mpi \
 	tests/mpi/workers.mpi
 # Programs of earlier releases, which tests/mpi/released.mpi compiles with the header of then.
 dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c \
@@ -68,3 +74,7 @@ mistaken_SOURCES = tests/mpi/mistaken.c
 sum_groups_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS)
 sum_groups_LDADD = libonwardmpi.la libcore.la libbase.la
 sum_groups_SOURCES = tests/mpi/sum_groups.c
+stand_in_CPPFLAGS = $(includes) $(MPI_CFLAGS)
+stand_in_LDADD = $(onward_parts) $(MPI_LIBS)
+stand_in_SOURCES = tests/mpi/stand_in.c
+EXTRA_DIST += tests/mpi/vacancy.sh

@@ -5,7 +5,7 @@
  *     trial [--steps N] [--subtasks N] [--length N] [--plain | --alloc] [--finish] [--pause US]
  *           [--spawned-dies US] [--spawned-waits US] [--spawned-late US] [--hang-at STEP]
  *           [--slow-at STEP] [--exit-at STEP] [--vanish-at STEP] [--stick-at STEP]
- *           [--poison SUBTASK] [--best-at STEP] [--killed-last]
+ *           [--poison SUBTASK] [--best-at STEP] [--killed-last] [--busy-at STEP]
  *
  * Faults and the run directory come from the launcher's environment (ONWARD_INJECT, ...).
  * --plain protects without ONWARD_ATOMIC and then updates whatever the calls return; --alloc has
@@ -14,7 +14,8 @@
  * back, takes 8 s more, calls exit, or ends without that, but once in a task. --stick-at: as
  * --hang-at, and the others wait for it in an MPI_Allreduce of the program. --poison: from step
  * POISON_STEP on, whoever is in that subtask dies of it. --best-at: a metric, how far it is to
- * there. --killed-last: each process is killed when the task is over, before it closes. */
+ * there. --killed-last: each process is killed when the task is over, before it closes. --busy-at:
+ * as --slow-at, but announced by onward_busy. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -32,7 +33,8 @@ struct trial {
     uint32_t subtasks;
     int64_t steps;
     int64_t hang_at, slow_at, exit_at, vanish_at, stick_at, best_at, poison; /* -1: in none */
-    double reform_limit_s;                                                   /* 0: the usual one */
+    int64_t busy_at;
+    double reform_limit_s; /* 0: the usual one */
     long pause_us, spawned_waits_us, spawned_dies_us, spawned_late_us;
     bool plain, alloc, finish, killed_last;
     int array;          /* --alloc: the state's number */
@@ -66,6 +68,8 @@ static void read_arguments(struct trial *trial, int argc, char **argv)
             trial->hang_at = atoll(value);
         else if (strcmp(argv[i], "--slow-at") == 0)
             trial->slow_at = atoll(value);
+        else if (strcmp(argv[i], "--busy-at") == 0)
+            trial->busy_at = trial->slow_at = atoll(value);
         else if (strcmp(argv[i], "--exit-at") == 0)
             trial->exit_at = atoll(value);
         else if (strcmp(argv[i], "--vanish-at") == 0)
@@ -103,8 +107,7 @@ static bool is_first(const struct onward *ow)
     return fd >= 0;
 }
 
-static void delay(const struct onward *ow, const struct trial *trial,
-                  const struct onward_role *role)
+static void delay(struct onward *ow, const struct trial *trial, const struct onward_role *role)
 {
     bool hangs = role->step == trial->hang_at || role->step == trial->stick_at;
     bool is_slow = role->step == trial->slow_at;
@@ -117,6 +120,8 @@ static void delay(const struct onward *ow, const struct trial *trial,
         _exit(EXIT_STATUS);
     while (hangs)
         usleep(1000);
+    if (role->step == trial->busy_at)
+        onward_busy(ow, 10 * SLOW_S);
     sleep(SLOW_S);
 }
 
@@ -214,6 +219,7 @@ int main(int argc, char **argv)
                           .steps = 100,
                           .hang_at = -1,
                           .slow_at = -1,
+                          .busy_at = -1,
                           .exit_at = -1,
                           .vanish_at = -1,
                           .stick_at = -1,

@@ -64,6 +64,8 @@ static void draw_workers(const struct task_view *view, struct screen *screen, in
         words_add(&words, ", %u spare", status->spares);
     if (view->standing.owned && status->draining)
         words_add(&words, ", %u drained", status->draining);
+    if (view->standing.owned && status->vacant)
+        words_add(&words, ", %u vacant", status->vacant);
     if (status->losses)
         words_add(&words, ", %u lost", status->losses);
     if (status->interval.reason[0] && status->checkpoint_step >= 0)

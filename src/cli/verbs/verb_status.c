@@ -99,6 +99,8 @@ static void print_running(const struct run_status *status)
     printf("%-12s %u, %u spare, ", "workers", status->workers, status->spares);
     if (status->draining)
         printf("%u drained, ", status->draining);
+    if (status->vacant)
+        printf("%u vacant, ", status->vacant);
     printf("%u lost\n", status->losses);
     printf("%-12s ", "in flight");
     print_flight("partner", &status->in_flight.partner, "; ");
@@ -144,7 +146,7 @@ static int print_table(const struct rundir *rundir, const char *task,
 static void add_status(json_t *root, const struct run_status *status)
 {
     char keys[] = "time incarnation epoch step step_count checkpoint_step workers spares draining "
-                  "losses progress eta_s steps_per_s exit_code text metrics host pid "
+                  "vacant losses progress eta_s steps_per_s exit_code text metrics host pid "
                   "checkpoint_interval_s checkpoint_reason checkpoint_cost_s failures observed_s "
                   "stop_in_s in_flight";
     json_t *all = rundir_encode_status(status);

@@ -117,6 +117,13 @@ void beats_take(struct beats *beats, const struct beat *beat, double now_s)
     else if (entry->waits_s == 0 || beat->complete_step != entry->beat.complete_step ||
              beat->epoch != entry->beat.epoch)
         entry->waits_s = now_s;
+    if (is_new || !beat->is_stopped)
+        entry->runs_s = now_s;
+    if (entry->is_of_program &&
+        entry->beat.program != beat->program) { /* the relay has seen the end of its program */
+        entry->killed = entry->is_of_program = false;
+        entry->missing_s = 0;
+    }
     beats->has_stepped |= !is_new && beat->epoch == entry->beat.epoch &&
                           beat->complete_step > entry->beat.complete_step;
     entry->beat = *beat;
@@ -243,6 +250,7 @@ void beats_excuse(struct beats *beats, double pause_s, double now_s)
         struct entry *entry = &beats->entries[i];
         entry->beat_s = earlier(entry->beat_s + excused_s, now_s);
         entry->moved_s = earlier(entry->moved_s + excused_s, now_s);
+        entry->runs_s = earlier(entry->runs_s + excused_s, now_s);
         if (entry->waits_s > 0)
             entry->waits_s = earlier(entry->waits_s + excused_s, now_s);
     }
@@ -280,12 +288,15 @@ void beats_forget(struct beats *beats, uint32_t index)
 
 void beats_defer(struct beats *beats, uint32_t index, double now_s)
 {
-    beats->entries[index].beat_s = beats->entries[index].moved_s = now_s;
+    struct entry *entry = &beats->entries[index];
+    entry->beat_s = entry->moved_s = entry->runs_s = now_s;
 }
 
 void beats_missing(struct beats *beats, uint32_t index, double now_s)
 {
     struct entry *entry = &beats->entries[index];
+    bool is_heard = now_s - entry->beat_s <= beats->settings.detect_s;
+    entry->is_of_program = entry->beat.program > 0 && is_heard;
     beats_defer(beats, index, now_s);
     entry->missing_s = entry->missing_s > 0 ? entry->missing_s : now_s;
     entry->killed = true;
@@ -333,7 +344,9 @@ struct beats_finding beats_make_finding(const struct beats *beats, enum beats_ki
                                     .step = entry->beat.complete_step,
                                     .limit_s = limit_s,
                                     .is_local = strcmp(entry->beat.host, beats->host) == 0,
-                                    .again = entry->killed};
+                                    .again = entry->killed && !entry->is_of_program};
+    if (kind == BEATS_HANG && entry->beat.program > 0)
+        finding.pid = entry->beat.program;
     memcpy(finding.host, entry->beat.host, sizeof finding.host);
     return finding;
 }
@@ -378,8 +391,30 @@ static struct beats_finding find_silent(const struct beats *beats, double now_s)
     return (struct beats_finding){.kind = BEATS_NOTHING};
 }
 
+/* Finds a relay's program that is stopped, or that still holds up its relay after it was killed.
+ * Only heartbeats count as evidence, since a silent relay is judged for itself. */
+static struct beats_finding find_program(const struct beats *beats)
+{
+    double detect_s = beats->settings.detect_s;
+    for (uint32_t i = 0; i < beats->count; i++) {
+        const struct entry *entry = &beats->entries[i];
+        bool stays = entry->is_of_program && entry->beat.place != BEAT_INSIDE &&
+                     entry->beat_s - entry->moved_s > detect_s;
+        if (entry->gone || entry->beat.program == 0 ||
+            (!stays && entry->beat_s - entry->runs_s <= detect_s))
+            continue;
+        struct beats_finding finding = beats_make_finding(beats, BEATS_SILENT, i, detect_s);
+        finding.pid = entry->beat.program;
+        finding.again = entry->killed;
+        return finding;
+    }
+    return (struct beats_finding){.kind = BEATS_NOTHING};
+}
+
 struct beats_finding beats_find(const struct beats *beats, double now_s)
 {
     struct beats_finding finding = find_silent(beats, now_s);
+    if (finding.kind == BEATS_NOTHING)
+        finding = find_program(beats);
     return finding.kind != BEATS_NOTHING ? finding : hangs_find(beats, now_s);
 }

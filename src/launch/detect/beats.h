@@ -7,6 +7,8 @@
  *                  for hang_s, in which no worker of the lineup moved and some waited for it
  *     stuck        every worker has been in the program for an explicit hang_s, so no single worker
  *                  can be blamed
+ * A relay beats for a program that is another process. That program is found if it hangs, and as
+ * silent if a signal stops it for detect_s. The relay outlives it, and is watched on.
  * The caller handles each finding, then calls beats_forget, beats_defer, beats_missing or
  * beats_killed. This module reads no clock: the caller passes the time in. */
 #ifndef LAUNCH_BEATS_H
@@ -30,7 +32,7 @@ struct beats_finding {
     enum beats_kind kind;
     uint32_t index; /* for beats_forget and the like */
     uint32_t member;
-    int32_t pid;
+    int32_t pid;    /* the process to kill: a relay's program, unless the relay is silent */
     int32_t rank;   /* the rank in the lineup, or -1 */
     int64_t step;   /* the step that the member is in, or begins next */
     double limit_s; /* the limit that was exceeded */

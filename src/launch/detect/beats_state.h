@@ -14,12 +14,14 @@ struct entry {
     /* Every beat since this time found the member in the library. The value is 0 outside the
      * library. */
     double waits_s;
+    double runs_s;         /* when a relay's program was last seen without a stop */
     double missing_s;      /* when the process was first found gone, or 0 */
     uint32_t longest_ms;   /* the main thread's longest finished stay in the program */
     uint64_t told_moves;   /* beat.moves when a warning named it as late; 0: none did */
     uint32_t next_of_host; /* index + 1 of the next entry in its chain of hosts; 0: the end */
     bool gone, killed;
-    bool lost; /* The member is gone, and the others know it. */
+    bool is_of_program; /* `killed` means the program of this relay, which lives on */
+    bool lost;          /* The member is gone, and the others know it. */
 };
 
 struct beats {

@@ -146,6 +146,12 @@ static void warn(const struct detector *detector, const struct run_status *statu
     warn_of(detector, status, text, 0);
 }
 
+/* Returns the member's MPI process, which sends its heartbeats and whose exit is reported. */
+static int64_t process_of(const struct run_member *member)
+{
+    return member->relay_pid > 0 ? member->relay_pid : member->pid;
+}
+
 /* The roster shows whether others wait for the process; heartbeats cannot. A member may die before
  * a heartbeat identifies it, and a spawned process may not be a member yet. */
 static bool find_in_roster(const struct detector *detector, const char *host, int32_t pid,
@@ -155,7 +161,7 @@ static bool find_in_roster(const struct detector *detector, const char *host, in
     *found = (struct run_member){.rank = -1};
     if (rundir_read_members(detector->settings.rundir, &members, NULL) == ONWARD_OK)
         for (uint32_t i = 0; i < members.count && found->member == 0; i++)
-            if (members.list[i].pid == pid && place_same_host(members.list[i].host, host))
+            if (process_of(&members.list[i]) == pid && place_same_host(members.list[i].host, host))
                 *found = members.list[i];
     run_members_clear(&members);
     return found->member != 0;
@@ -246,7 +252,7 @@ static void expect_members(struct detector *detector, const struct run_members *
     for (uint32_t i = 0; i < members->count; i++) {
         const struct run_member *member = &members->list[i];
         if (beats_heard(detector->beats, member->host, 0))
-            beats_expect(detector->beats, member->host, (int32_t)member->pid, members->epoch,
+            beats_expect(detector->beats, member->host, (int32_t)process_of(member), members->epoch,
                          clock_now_s());
     }
 }
@@ -284,7 +290,7 @@ static void tell_loss(const struct detector *detector, const struct run_status *
     int64_t step = beats_newest_step(detector->beats);
     json_t *extra =
         json_pack("{s:I, s:i, s:s, s:I}", "member", (json_int_t)member->member, "rank",
-                  (int)member->rank, "host", member->host, "pid", (json_int_t)member->pid);
+                  (int)member->rank, "host", member->host, "pid", (json_int_t)process_of(member));
     rundir_event(detector->settings.rundir, "lost", status->epoch,
                  step > status->step ? step : status->step, extra, NULL);
     json_decref(extra);
@@ -443,7 +449,8 @@ void detector_event(struct detector *detector, const json_t *event)
     const char *host = json_string_value(json_object_get(event, "host"));
     if (name && strcmp(name, "epoch") == 0 && !detector->settings.hears_nobody)
         detector->unheard_s = clock_now_s() + unheard_detections * detector->settings.detect_s;
-    if (name && strcmp(name, "lost") == 0 && member > 0 && member <= UINT32_MAX)
+    bool relay_lives = json_object_get(event, "relay_pid") != NULL;
+    if (name && strcmp(name, "lost") == 0 && !relay_lives && member > 0 && member <= UINT32_MAX)
         beats_lost(detector->beats, (uint32_t)member, host ? host : "",
                    json_integer_value(json_object_get(event, "pid")));
 }

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/portable.h"
 #include "core/place.h"
 
 enum { FIRST_ROOM = 64 };
@@ -158,14 +157,7 @@ bool exits_name_running(const struct exits *exits, char *text, size_t text_bytes
 
 void exits_name(const struct process_exit *process, char *text, size_t text_bytes)
 {
-    const struct notice *notice = &process->notice;
-    const char *signal = notice->signal ? portable_signal_name(notice->signal) : NULL;
-    if (signal)
-        snprintf(text, text_bytes, "SIG%s", signal);
-    else if (notice->signal)
-        snprintf(text, text_bytes, "signal %d", notice->signal);
-    else
-        snprintf(text, text_bytes, "exit status %d", notice->exit_status);
+    notice_name_end(process->notice.exit_status, process->notice.signal, text, text_bytes);
 }
 
 void exits_describe(const struct process_exit *process, int32_t worker, int64_t epoch, char *text,

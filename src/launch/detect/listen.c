@@ -146,7 +146,7 @@ static ssize_t receive(struct listener *listener, void *bytes, size_t size)
 
 bool listen_take(struct listener *listener, int *budget, struct beat *beat)
 {
-    unsigned char bytes[BEAT_BYTES + 1];
+    unsigned char bytes[BEAT_MOST_BYTES + 1];
     struct notice notice;
     ssize_t got;
     while (*budget > 0 && (got = receive(listener, bytes, sizeof bytes)) >= 0) {

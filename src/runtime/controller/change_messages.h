@@ -14,19 +14,38 @@ struct dead_trace {
     int64_t step, subtask;
 };
 
+struct dead_traces {
+    uint32_t count;
+    struct dead_trace list[REPORT_TRACES];
+};
+
+/* What becomes of a member's state when its process ends. */
+enum state_fate {
+    FATE_LOST,
+    FATE_MAY_LEAVE, /* it is lost unless the member saves it on the host (slots_leave) */
+    FATE_KEPT       /* a local copy holds it */
+};
+
+/* All fields are 0 for a member that is no relay, and for a dedicated controller. */
+struct report_of_relay {
+    bool is_vacant, is_forsaken;
+    int32_t program;
+    struct departure departure;
+};
+
 /* What each member brings to an epoch change. */
 struct change_report {
     uint32_t member; /* 0: not registered yet */
     uint32_t pid;
+    struct report_of_relay relay;
     int64_t complete_step;
     int64_t seen_epoch;
     uint64_t signature;  /* signature of the protected arrays; 0 for a dedicated controller */
     struct held_id held; /* the copy of replicated state on the member's host */
     uint32_t copy_count; /* shard copies on the host; their list follows the reports */
-    uint32_t trace_count;
-    struct dead_trace traces[REPORT_TRACES];
+    struct dead_traces traces;
     bool clean, dedicated, sharded;
-    bool may_leave; /* the member's state dies with the process unless saved on the host */
+    uint8_t fate; /* enum state_fate */
     char host[HOST_BYTES];
     struct partner_address partner;
     char warning[WARNING_BYTES]; /* "": none */
@@ -51,12 +70,18 @@ struct opening_end {
     char text[REPORT_TEXT_BYTES];
 };
 
+enum opening_kind {
+    OPENING_EPOCH,
+    OPENING_AGAIN, /* no epoch yet: newcomers join in the next pass */
+    OPENING_WAIT   /* no epoch yet: the members take their seats, and wait for programs */
+};
+
 /* The controller sends an opening to all members in an epoch change. The seats and the serialized
  * core follow. If hosts have changed, the bytes of control_save_hosts() come last. */
 struct opening {
     uint32_t magic;
     struct opening_end end;
-    bool again;      /* no epoch yet: newcomers join in the next pass */
+    uint8_t kind;    /* enum opening_kind, unless the task ends */
     bool move_state; /* some worker lacks the state of `step` in memory */
     /* The state goes to every member except a dedicated controller, not just to the team. */
     bool move_to_all;

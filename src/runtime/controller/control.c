@@ -133,6 +133,10 @@ void control_take(struct onward *ow, const void *bytes, size_t size)
         note_step(ow, &message, message.wait.step);
         control_take_wait(ow, &message);
         break;
+    case MESSAGE_OCCUPIED:
+        control_feed(ow,
+                     (struct controller_event){.type = EVENT_OCCUPIED, .member = message.member});
+        break;
     case MESSAGE_GIVE_UP:
         note_step(ow, &message, message.step);
         message.text[sizeof message.text - 1] = '\0';
@@ -236,6 +240,8 @@ static void report_all(struct onward *ow, const struct change_report *reports, i
                                                    .clean = report->clean,
                                                    .epoch = report->seen_epoch,
                                                    .in_change = true,
+                                                   .is_vacant = seats[i].is_vacant,
+                                                   .is_forsaken = report->relay.is_forsaken,
                                                    .sharded = report->sharded,
                                                    .held_count = is_held ? 1 : 0,
                                                    .held = {{held_step, 0, 1, LEVEL_LOCAL}}});
@@ -268,6 +274,20 @@ static void check_arrays(struct onward *ow, const struct change_report *reports,
                     "onward_protect with the same arguments in the same order");
 }
 
+/* Returns whether every member with the newest step has it in a local copy. Any of their hosts may
+ * be the only one that the next incarnation uses. */
+static bool is_kept(const struct change_report *reports, int count)
+{
+    int64_t newest = 0;
+    for (int i = 0; i < count; i++)
+        newest = reports[i].complete_step > newest ? reports[i].complete_step : newest;
+    for (int i = 0; i < count; i++)
+        if (reports[i].complete_step == newest &&
+            (!reports[i].clean || reports[i].fate != FATE_KEPT))
+            return false;
+    return true;
+}
+
 void control_decide(struct onward *ow, const struct change_report *reports, int count,
                     struct opening *opening, struct seat *seats)
 {
@@ -286,7 +306,8 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     report_all(ow, reports, count, seats);
     control->opened = (struct controller_action){0};
     if (!control_ends(ow))
-        control_feed(ow, (struct controller_event){.type = EVENT_GATHERED});
+        control_feed(ow, (struct controller_event){.type = EVENT_GATHERED,
+                                                   .clean = is_kept(reports, count)});
     control_refuse_to_start_over(ow);
     *opening = (struct opening){.magic = OPENING_MAGIC,
                                 .source = control->opened.source,
@@ -300,10 +321,11 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
                                 .run_number = ow->run.number};
     control_tell_cause(ow, opening->cause);
     control_fill_seats(ow, reports, count, seats);
-    opening->again = !control_ends(ow) && control->opened.type != ACTION_OPEN_EPOCH;
     if (control_ends(ow))
         control_fill_end(ow, reports, count, opening, seats);
-    else if (!opening->again) {
+    else if (control->opened.type != ACTION_OPEN_EPOCH)
+        opening->kind = control->opened.type == ACTION_WAIT ? OPENING_WAIT : OPENING_AGAIN;
+    else {
         fill_source(ow, reports, count, opening, seats);
         opening->saved = controller_checkpoint_step(control->core) >= opening->step;
         opening->state_bytes = control_state_bytes(reports, count, opening);
@@ -336,6 +358,13 @@ void control_opened(struct onward *ow, const struct seats *before)
     control_stay_awake(ow, REPORT_NS); /* a spawn waits for the first report */
 }
 
+void control_waits(struct onward *ow, const struct seats *before)
+{
+    control_forget_change(ow);
+    control_tell_members(ow, before);
+    control_write_status(ow, "running");
+}
+
 void control_stay_awake(struct onward *ow, int64_t for_ns)
 {
     int64_t until_ns = clock_ns() + for_ns;
@@ -345,5 +374,6 @@ void control_stay_awake(struct onward *ow, int64_t for_ns)
 
 int64_t control_pause_ns(const struct onward *ow)
 {
-    return clock_ns() < ow->control->timers.busy_ns ? BUSY_NS : IDLE_NS;
+    bool is_busy = clock_ns() < ow->control->timers.busy_ns || control_awaits_change(ow);
+    return is_busy ? BUSY_NS : IDLE_NS;
 }

@@ -37,7 +37,7 @@ struct control {
     struct run_status before;
     struct run_told told;            /* the losses and the epoch that are already logged */
     bool started;                    /* the core has had EVENT_START */
-    struct controller_action opened; /* the newest ACTION_OPEN_EPOCH */
+    struct controller_action opened; /* the newest ACTION_OPEN_EPOCH or ACTION_WAIT */
     char cause[CAUSE_BYTES];         /* cause of the current change (epoch.h); "": not known yet */
     /* The newest warning from a worker. The workers of a host may all send the same one. */
     char worker_warning[WARNING_BYTES];
@@ -60,6 +60,7 @@ struct control {
 };
 
 /* control_open.c */
+enum { CLAIM_LIMIT_S = 3600 }; /* the longest wait for the launcher's claim */
 /* Opens the run directory and the core. Member 0 calls this before the first epoch. */
 int control_create(struct onward *ow);
 /* Makes this member the controller, with the core's state from the last opening. */
@@ -90,6 +91,9 @@ void control_refuse_size(struct onward *ow, uint32_t size);
 /* Tells the core that all members agreed to the opening, and records the new epoch in the run
  * directory. `before` holds the previous epoch's seats. */
 void control_opened(struct onward *ow, const struct seats *before);
+
+/* Records in the run directory that the members wait for programs, without an epoch. */
+void control_waits(struct onward *ow, const struct seats *before);
 
 /* control_request.c: handles the oldest request and logs the answer. False if none was read. */
 bool control_take_request(struct onward *ow);

@@ -44,7 +44,7 @@ void control_order(struct onward *ow, struct message message, bool workers_only)
 
 static void note(struct onward *ow, const struct controller_action *action)
 {
-    char text[160];
+    char text[WARNING_BYTES];
     switch (action->note) {
     case NOTE_STEPS_LOST:
         if (action->step == 0 && control_must_not_start_over(ow))
@@ -81,6 +81,12 @@ static void note(struct onward *ow, const struct controller_action *action)
             "%u s are left of the time of the job (--end-time): a checkpoint, and then the end",
             action->count);
         break;
+    case NOTE_WAITING:
+        snprintf(text, sizeof text,
+                 "%s: %u of at least %d workers (--min) are left: waiting up to %d s for programs "
+                 "that are starting",
+                 ow->control->cause, action->count, ow->options.min_workers, CONTROLLER_WAIT_S);
+        break;
     case NOTE_NO_FINAL_CHECKPOINT:
         control_lack_final_state(ow);
         snprintf(text, sizeof text, "the final checkpoint, of step %lld, failed %u times",
@@ -108,6 +114,10 @@ static void act(struct onward *ow, const struct controller_action *action)
         break;
     case ACTION_OPEN_EPOCH:
         ow->control->opened = *action;
+        break;
+    case ACTION_WAIT:
+        ow->control->opened = (struct controller_action){
+            .type = ACTION_WAIT, .epoch = controller_epoch(ow->control->core)};
         break;
     case ACTION_SPAWN:
         control_order_spawn(ow, action->count);

@@ -7,7 +7,10 @@
  * Sharded state is restored from copies, which are usually some steps old. The controller therefore
  * picks a future step, where all workers write a copy and wait. The change begins when all have
  * answered. If a worker is already past that step, a later step is tried, up to COPY_TRIES times.
- * If a worker cannot write, the change begins at once. */
+ * If a worker cannot write, the change begins at once.
+ *
+ * Relays, and the workers of a hand-over, wait at such a step too, but have nothing to write. No
+ * program is then in the middle of the next step, and all local copies hold the same one. */
 #include "runtime/controller/control.h"
 
 /* FIRST_MARGIN is the first try's lead, in the units of controller_order_step(). The lead is
@@ -41,11 +44,12 @@ static void order_copy(struct onward *ow)
     control->change.copy_tries++;
     if (control->change.copy_step >= ow->options.step_count)
         control->change.copy_step = ow->options.step_count - 1;
-    if (is_near(ow, control->change.copy_step))
-        control_order(ow, (struct message){.kind = ORDER_COPY, .step = control->change.copy_step},
-                      true);
-    else
+    if (!is_near(ow, control->change.copy_step)) {
         begin(ow);
+        return;
+    }
+    control_order(ow, (struct message){.kind = ORDER_COPY, .step = control->change.copy_step},
+                  true);
 }
 
 void control_plan_change(struct onward *ow)
@@ -54,7 +58,9 @@ void control_plan_change(struct onward *ow)
     control->change.epoch = controller_epoch(control->core);
     control->change.limit_ns = clock_ns() + duration_ns(ow->options.reform_limit_s);
     control->change.copy_tries = 0;
-    if (control_has_shards(control) && !ow->options.service)
+    bool halts = control_has_shards(control) || ow->occupant.is_relay ||
+                 controller_hands_over(control->core);
+    if (halts && !ow->options.service && !epoch_is_waiting(ow))
         order_copy(ow);
     else
         begin(ow);
@@ -78,12 +84,22 @@ void control_take_copied(struct onward *ow, const struct message *message)
         begin(ow);
 }
 
+bool control_awaits_change(const struct onward *ow)
+{
+    const struct control *control = ow->control;
+    return control->change.limit_ns != 0 &&
+           control->change.epoch == controller_epoch(control->core);
+}
+
+void control_forget_change(struct onward *ow)
+{
+    ow->control->change.limit_ns = 0;
+}
+
 void control_change_overdue(struct onward *ow)
 {
-    struct planned_change *change = &ow->control->change;
-    if (change->limit_ns == 0 || change->epoch != controller_epoch(ow->control->core) ||
-        clock_ns() < change->limit_ns)
+    if (!control_awaits_change(ow) || clock_ns() < ow->control->change.limit_ns)
         return;
-    change->limit_ns = 0;
+    control_forget_change(ow);
     transport_interrupt(ow->transport);
 }

@@ -2,6 +2,7 @@
 #ifndef RUNTIME_CONTROL_CHANGE_H
 #define RUNTIME_CONTROL_CHANGE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct message;
@@ -19,6 +20,9 @@ struct planned_change {
 /* Makes a change begin between two steps. After reform_limit_s, the change interrupts the step. */
 void control_plan_change(struct onward *ow);
 void control_take_copied(struct onward *ow, const struct message *message);
+/* Returns whether a planned change has not begun yet. */
+bool control_awaits_change(const struct onward *ow);
+void control_forget_change(struct onward *ow);
 void control_change_overdue(struct onward *ow);
 
 #endif

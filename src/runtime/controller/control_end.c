@@ -134,7 +134,8 @@ static void choose_leavers(struct onward *ow, const struct change_report *report
     int64_t saved = controller_checkpoint_step(ow->control->core), newest = 0;
     int code = ow->control->end.code;
     for (int i = 0; i < count; i++)
-        if (reports[i].clean && reports[i].may_leave && reports[i].complete_step > newest)
+        if (reports[i].clean && reports[i].fate == FATE_MAY_LEAVE &&
+            reports[i].complete_step > newest)
             newest = reports[i].complete_step;
     bool is_wanted =
         code == ONWARD_ERR_TOO_FEW || code == ONWARD_ERR_STOPPED || code == ONWARD_ERR_GAVE_UP;
@@ -142,7 +143,7 @@ static void choose_leavers(struct onward *ow, const struct change_report *report
         return;
     json_t *hosts = json_object();
     for (int i = 0; i < count; i++)
-        seats[i].leaves = reports[i].clean && reports[i].may_leave &&
+        seats[i].leaves = reports[i].clean && reports[i].fate == FATE_MAY_LEAVE &&
                           reports[i].complete_step == newest && add_host(hosts, seats[i].host);
     json_decref(hosts);
     opening->state_bytes = control_state_bytes(reports, count, opening);

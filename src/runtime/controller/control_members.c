@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "core/place.h"
 #include "runtime/controller/control.h"
@@ -11,11 +12,15 @@
 
 /* Returns the reporter's member ID, or 0. A member learns its ID only when a pass succeeds. A
  * member without an ID is looked up by host and PID in the previous pass's seats. Ranks never grow
- * from one pass to the next, so the search starts at `rank`. */
-static uint32_t known_member(const struct control_members *members,
-                             const struct change_report *report, int rank)
+ * from one pass to the next, so the search starts at `rank`. The same holds for a relay that got a
+ * new ID in an earlier pass. */
+static uint32_t known_member(const struct control *control, const struct change_report *report,
+                             int rank)
 {
-    if (report->member != 0)
+    const struct control_members *members = &control->members;
+    bool is_stale =
+        report->relay.departure.pid != 0 && !controller_find(control->core, report->member);
+    if (report->member != 0 && !is_stale)
         return report->member;
     for (int i = rank; i < members->given_count; i++)
         if (members->given[i].pid == report->pid && !strcmp(members->given[i].host, report->host))
@@ -27,11 +32,27 @@ void control_identify(struct onward *ow, const struct change_report *reports, in
                       struct seat *seats)
 {
     for (int i = 0; i < count; i++) {
-        seats[i].member = known_member(&ow->control->members, &reports[i], i);
+        seats[i].member = known_member(ow->control, &reports[i], i);
         seats[i].pid = reports[i].pid;
+        seats[i].program = reports[i].relay.program;
+        seats[i].is_vacant = reports[i].relay.is_vacant;
         memcpy(seats[i].host, reports[i].host, sizeof seats[i].host);
         seats[i].partner = reports[i].partner;
     }
+}
+
+static void tell_seat(struct onward *ow, const char *event, const struct seat *seat)
+{
+    control_event(ow, event,
+                  json_pack("{s:I, s:s}", "member", (json_int_t)seat->member, "host", seat->host));
+}
+
+static void tell_newcomer(struct onward *ow, const struct seat *seat)
+{
+    if (controller_epoch(ow->control->core) == 0)
+        return;
+    control_note_cause(ow, "spawned member %u", seat->member);
+    tell_seat(ow, "spawned", seat);
 }
 
 static void register_member(struct onward *ow, const struct change_report *report,
@@ -45,12 +66,9 @@ static void register_member(struct onward *ow, const struct change_report *repor
                                                .member = seat->member,
                                                .host = place_hash(report->host),
                                                .is_controller = report->dedicated,
+                                               .is_vacant = seat->is_vacant,
                                                .step = report->complete_step});
-    if (controller_epoch(core) == 0)
-        return;
-    control_note_cause(ow, "spawned member %u", seat->member);
-    control_event(ow, "spawned",
-                  json_pack("{s:I, s:s}", "member", (json_int_t)seat->member, "host", seat->host));
+    tell_newcomer(ow, seat);
 }
 
 static void remember_seats(struct control_members *members, const struct seat *seats, int count)
@@ -73,6 +91,11 @@ void control_register_new(struct onward *ow, const struct change_report *reports
             if ((seats[i].member != 0) == knows_id &&
                 !controller_find(ow->control->core, seats[i].member))
                 register_member(ow, &reports[i], &seats[i]);
+    for (int i = 0; i < count; i++) {
+        const struct core_member *member = controller_find(ow->control->core, seats[i].member);
+        if (member && member->is_vacant && !seats[i].is_vacant)
+            tell_newcomer(ow, &seats[i]);
+    }
     remember_seats(&ow->control->members, seats, count);
 }
 
@@ -91,21 +114,47 @@ struct witnesses {
     json_t *traces;
 };
 
+/* Adds what a relay knows of its program's death to the event "lost". */
+static void add_departure(json_t *lost, const struct seat *seat, const struct departure *departure)
+{
+    char how[32];
+    int status = departure->wait_status;
+    json_object_set_new(lost, "pid", json_integer(departure->pid));
+    json_object_set_new(lost, "relay_pid", json_integer(seat->pid));
+    if (status < 0)
+        return;
+    notice_name_end(WEXITSTATUS(status), WIFSIGNALED(status) ? WTERMSIG(status) : 0, how,
+                    sizeof how);
+    json_object_set_new(lost, "ended", json_string(how));
+}
+
+/* `departure` is NULL unless a relay has outlived its program. */
 static void tell_loss(struct onward *ow, const struct core_member *lost,
-                      const struct witnesses *witnesses)
+                      const struct witnesses *witnesses, const struct departure *departure)
 {
     const struct seat *known = seats_find(&ow->seats, lost->id);
     struct seat seat = known ? *known : (struct seat){.host = ""};
     struct trace_point point = {.step = -1, .subtask = TRACE_NO_SUBTASK};
     int64_t step = witnesses->step;
-    bool is_known = traces_find(ow, witnesses->traces, &seat, &point) && point.step >= step;
+    if (departure)
+        point = departure->point;
+    bool is_known =
+        (departure || traces_find(ow, witnesses->traces, &seat, &point)) && point.step >= step;
     /* A worker that began a step had completed all earlier steps. */
     step = is_known ? point.step : step;
     json_t *extra = json_pack("{s:I, s:i, s:s, s:I}", "member", (json_int_t)lost->id, "rank",
                               lost->rank, "host", seat.host, "pid", (json_int_t)seat.pid);
     if (is_known && point.subtask >= 0)
         json_object_set_new(extra, "subtask", json_integer(point.subtask));
+    if (departure)
+        add_departure(extra, &seat, departure);
+    /* For any other process the launcher logs this event. */
+    json_t *ended =
+        json_pack("{s:s, s:O, s:O}", "host", seat.host, "pid", json_object_get(extra, "pid"), "how",
+                  json_object_get(extra, "ended"));
     control_event_at(ow, "lost", step, extra);
+    if (ended)
+        control_event_at(ow, "ended", step, ended);
     ow->control->told.lost_ever++;
 }
 
@@ -118,14 +167,30 @@ static bool is_told(const struct run_told *told, uint32_t member)
 }
 
 static void lose_member(struct onward *ow, const struct core_member *lost,
-                        const struct witnesses *witnesses)
+                        const struct witnesses *witnesses, const struct departure *departure)
 {
     /* If the change that gave an ID never completed, the ID may belong to another member by now. */
     bool is_known = seats_find(&ow->seats, lost->id) != NULL;
     if (!is_known || !is_told(&ow->control->told, lost->id))
-        tell_loss(ow, lost, witnesses);
+        tell_loss(ow, lost, witnesses, departure);
     control_note_cause(ow, "lost member %u", lost->id);
-    control_feed(ow, (struct controller_event){.type = EVENT_LOST, .member = lost->id});
+    control_feed(ow, (struct controller_event){.type = departure ? EVENT_VACATED : EVENT_LOST,
+                                               .member = lost->id});
+}
+
+/* Gives each relay whose program has died the ID of the vacant member that remains. */
+static void lose_programs(struct onward *ow, const struct change_report *reports, int count,
+                          struct seat *seats, const struct witnesses *witnesses)
+{
+    const struct controller *core = ow->control->core;
+    for (int i = 0; i < count; i++) {
+        const struct core_member *member = controller_find(core, reports[i].member);
+        if (reports[i].relay.departure.pid == 0 || !member)
+            continue;
+        struct core_member lost = *member;
+        seats[i].member = controller_next_member_id(core);
+        lose_member(ow, &lost, witnesses, &reports[i].relay.departure);
+    }
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -148,8 +213,9 @@ void control_lose_missing(struct onward *ow, const struct change_report *reports
                           struct seat *seats)
 {
     size_t present_count = count < CONTROLLER_MAX_MEMBERS ? (size_t)count : CONTROLLER_MAX_MEMBERS;
-    const uint32_t *present = sort_ids(seats, present_count);
     struct witnesses witnesses = {newest_step(ow, reports, count), traces_collect(reports, count)};
+    lose_programs(ow, reports, count, seats, &witnesses);
+    const uint32_t *present = sort_ids(seats, present_count);
     struct controller *core = ow->control->core;
     for (uint32_t i = 0; i < controller_member_count(core);) {
         const struct core_member *member = controller_member(core, i);
@@ -159,7 +225,7 @@ void control_lose_missing(struct onward *ow, const struct change_report *reports
             continue;
         }
         struct core_member lost = *member;
-        lose_member(ow, &lost, &witnesses);
+        lose_member(ow, &lost, &witnesses, NULL);
         if (controller_member_count(core) == before)
             i++; /* the core kept the member; skip it to avoid an endless loop */
     }
@@ -177,7 +243,7 @@ void control_fill_seats(const struct onward *ow, const struct change_report *rep
         seats[i].draining = member && member->state == MEMBER_DRAINING;
         seats[i].dedicated = reports[i].dedicated;
         seats[i].pid = reports[i].pid;
-        seats[i].epoch = before ? before->epoch : control->opened.epoch;
+        seats[i].epoch = before && !before->is_vacant ? before->epoch : control->opened.epoch;
     }
 }
 
@@ -185,6 +251,7 @@ static const char *role_of(const struct seat *seat)
 {
     return seat->dedicated   ? "controller"
            : seat->draining  ? "draining"
+           : seat->is_vacant ? "vacant"
            : seat->rank >= 0 ? "worker"
                              : "spare";
 }
@@ -203,7 +270,8 @@ static void write_members(struct onward *ow)
         *one = (struct run_member){.member = seat->member,
                                    .rank = seat->rank,
                                    .is_controller = seat->member == ow->member,
-                                   .pid = seat->pid,
+                                   .pid = seat->program > 0 ? (uint32_t)seat->program : seat->pid,
+                                   .relay_pid = ow->occupant.is_relay ? seat->pid : 0,
                                    .epoch = seat->epoch};
         snprintf(one->role, sizeof one->role, "%s", role_of(seat));
         snprintf(one->host, sizeof one->host, "%s", seat->host);
@@ -212,12 +280,6 @@ static void write_members(struct onward *ow)
     int code = rundir_write_members(ow->control->rundir, &members, NULL);
     ow->control->members.is_unwritten = code != ONWARD_OK;
     run_members_clear(&members);
-}
-
-static void tell_seat(struct onward *ow, const char *event, const struct seat *seat)
-{
-    control_event(ow, event,
-                  json_pack("{s:I, s:s}", "member", (json_int_t)seat->member, "host", seat->host));
 }
 
 void control_tell_members(struct onward *ow, const struct seats *before)

@@ -7,7 +7,7 @@
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 
-static const int64_t claim_limit_ns = 20000000000, claim_poll_ns = 5000000;
+enum { CLAIM_POLL_NS = 1000000 };
 
 static int open_run_directory(struct onward *ow, bool create, struct rundir **rundir)
 {
@@ -33,14 +33,14 @@ static int open_run_directory(struct onward *ow, bool create, struct rundir **ru
 }
 
 /* Waits for the launcher to claim this incarnation, and joins it. The launcher starts mpirun early,
- * but claims only once the hosts have no remains of the previous incarnation. */
+ * but claims only once the previous incarnation has ended. */
 static int join_task(struct onward *ow, struct rundir *rundir)
 {
     const char *start = getenv("ONWARD_START");
-    int64_t newest, deadline_ns = clock_ns() + claim_limit_ns;
+    int64_t newest, deadline_ns = clock_ns() + duration_ns(CLAIM_LIMIT_S);
     while (rundir_newest_incarnation(rundir, &newest, &ow->error) == ONWARD_OK &&
            newest < ow->run.incarnation && clock_ns() < deadline_ns)
-        sleep_ns(claim_poll_ns);
+        sleep_ns(CLAIM_POLL_NS);
     return rundir_join(rundir, ow->run.incarnation, start ? strtoll(start, NULL, 10) : 0,
                        &ow->error);
 }

@@ -14,13 +14,10 @@ struct request_name {
 
 static uint8_t type_of(const char *name)
 {
-    static const struct request_name names[] = {{"checkpoint", REQUEST_CHECKPOINT},
-                                                {"stop", REQUEST_STOP},
-                                                {"restart", REQUEST_STOP},
-                                                {"scale", REQUEST_SCALE},
-                                                {"drain", REQUEST_DRAIN},
-                                                {"undrain", REQUEST_UNDRAIN},
-                                                {"hosts", REQUEST_SCALE}};
+    static const struct request_name names[] = {
+        {"checkpoint", REQUEST_CHECKPOINT}, {"stop", REQUEST_STOP},   {"restart", REQUEST_STOP},
+        {"handover", REQUEST_HANDOVER},     {"scale", REQUEST_SCALE}, {"drain", REQUEST_DRAIN},
+        {"undrain", REQUEST_UNDRAIN},       {"hosts", REQUEST_SCALE}};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(names[i].name, name) == 0)
             return names[i].type;
@@ -89,7 +86,7 @@ static enum request_verdict judge(const struct onward *ow, const struct run_requ
     enum request_verdict verdict = controller_judge_request(ow->control->core, event);
     bool by_host = event->request == REQUEST_DRAIN || event->request == REQUEST_UNDRAIN;
     reason[0] = '\0';
-    if (changes_lineup(event->request) && !transport_has_fault_tolerance(ow->transport)) {
+    if (changes_lineup(event->request) && !transport_can_change(ow->transport)) {
         snprintf(reason, reason_bytes,
                  "MPI runs without fault tolerance: use `onward stop', then `onward resume' with "
                  "another -n or --hosts");
@@ -211,14 +208,16 @@ static void answer(struct onward *ow, struct run_request *request)
                                      .count = count_for_core(ow, request),
                                      .member = (uint32_t)request->member,
                                      .host = place_hash(host ? host : request->host)};
+    if (event.request == REQUEST_HANDOVER && !transport_can_change(ow->transport))
+        event.request = REQUEST_STOP;
     if (event.request == REQUEST_DRAIN)
         event.count = control_slots_after_drain(ow, &event);
     enum request_verdict verdict = judge(ow, request, &event, reason, sizeof reason);
     bool fits = verdict == REQUEST_FITS, is_accepted = fits || verdict == REQUEST_ALREADY;
     if (is_accepted && request->hosts[0])
         control_take_hosts(ow, request->hosts);
-    if (event.request == REQUEST_STOP)
-        control_note_stop(ow, strcmp(request->request, "restart") == 0);
+    if (event.request == REQUEST_STOP || event.request == REQUEST_HANDOVER)
+        control_note_stop(ow, strcmp(request->request, "stop") != 0);
     if (!changes_lineup(event.request)) {
         tell(ow, request, fits, false, reason);
         if (event.request == REQUEST_CHECKPOINT && ow->options.service)

@@ -94,6 +94,7 @@ static void fill_status(struct onward *ow, struct run_status *status)
     status->workers = controller_worker_count(core);
     status->spares = controller_spare_count(core);
     status->draining = controller_draining_count(core);
+    status->vacant = controller_vacant_count(core);
     status->members = controller_member_count(core);
     status->losses = ow->control->told.lost_ever;
     status->spawns_barred = control_is_barred(ow);

@@ -39,15 +39,34 @@ static bool works_on(const struct onward *ow, const struct seats *seats)
     return false;
 }
 
-/* Returns the time since the last step, as far as this member knows. */
+/* Returns when the last step ended, as far as this member knows. */
+static int64_t stall_begin_ns(const struct onward *ow)
+{
+    const struct epoch *story = ow->epoch;
+    return story->wait_ns > 0   ? story->wait_ns
+           : ow->role.rank >= 0 ? story->step_end_ns
+                                : story->change_ns;
+}
+
+void epoch_note_wait(struct onward *ow)
+{
+    ow->epoch->wait_ns = stall_begin_ns(ow);
+}
+
+bool epoch_is_waiting(const struct onward *ow)
+{
+    return ow->epoch->wait_ns > 0;
+}
+
 static double known_stall_s(const struct onward *ow)
 {
-    int64_t since_ns = ow->role.rank >= 0 ? ow->epoch->step_end_ns : ow->epoch->change_ns;
-    return ow->role.epoch > 0 ? (double)(clock_ns() - since_ns) / 1e9 : restart_stall_s();
+    return ow->role.epoch > 0 ? (double)(clock_ns() - stall_begin_ns(ow)) / 1e9 : restart_stall_s();
 }
 
 static bool others_know_better(const struct onward *ow, const struct seats *seats)
 {
+    if (epoch_is_waiting(ow))
+        return false;
     return ow->role.epoch > 0 ? ow->role.rank < 0 && works_on(ow, seats) : ow->spawned;
 }
 
@@ -65,6 +84,7 @@ void epoch_remember(struct onward *ow, const struct opening *opening, const stru
     story->is_of_copies = opening->copy.shard_count > 0;
     story->stall_s = known_stall_s(ow);
     story->untold_stall_s = others_know_better(ow, seats) ? -1 : story->stall_s;
+    story->wait_ns = 0;
 }
 
 const char *control_source_name(uint8_t source)

@@ -16,6 +16,7 @@ struct epoch {
     double untold_stall_s; /* stall to send in the next report; -1: none */
     int64_t step_end_ns;   /* when the last complete step ended */
     int64_t change_ns;     /* when the change under way began; 0: none is */
+    int64_t wait_ns;       /* when the stall began, while the members wait for programs; or 0 */
     int64_t newest;        /* the newest epoch named in an opening, agreed to or not */
 };
 
@@ -29,6 +30,9 @@ int64_t epoch_see(struct onward *ow, int64_t epoch);
 /* Records how the epoch came about, and the stall before it. Call this after all members agree to
  * the opening and before it takes effect. */
 void epoch_remember(struct onward *ow, const struct opening *opening, const struct seats *seats);
+/* Records that the change ends without an epoch, so that the stall goes on. */
+void epoch_note_wait(struct onward *ow);
+bool epoch_is_waiting(const struct onward *ow);
 const struct controller_action *epoch_action(const struct onward *ow);
 /* Records when a step ended or an epoch opened. The next stall is measured from that time. */
 void epoch_note_step(struct onward *ow, int64_t now_ns);

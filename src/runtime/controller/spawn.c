@@ -304,9 +304,9 @@ static void start_ordered(struct onward *ow)
     control->spawns.wanted = 0;
     announce(ow, true);
     watchdog_arm(ow->watchdog, options_spawn_limit_s(), WATCHDOG_KILL);
-    mark_spawning(ow, true);
+    mark_blocked(ow, true);
     int code = start_newcomers(ow, &error);
-    mark_spawning(ow, false);
+    mark_blocked(ow, false);
     watchdog_disarm(ow->watchdog);
     fault_at_phase(ow, INJECT_PHASE_SPAWN);
     announce(ow, false);
@@ -370,13 +370,13 @@ void control_order_spawn(struct onward *ow, uint32_t count)
         return;
     start_ordered(ow);
     watchdog_arm(ow->watchdog, IN_CHANGE_LIMIT_S + ow->options.reform_limit_s, WATCHDOG_KILL);
-    mark_spawning(ow, true); /* waiting for the newcomers also blocks status updates */
+    mark_blocked(ow, true); /* waiting for the newcomers also blocks status updates */
     while (control->spawns.newcomer_count > 0) {
         control_look_at_newcomers(ow);
         if (control->spawns.newcomer_count > 0)
             sleep_ns(LOOK_NS);
     }
-    mark_spawning(ow, false);
+    mark_blocked(ow, false);
     watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL); /* the change goes on */
 }
 

@@ -32,16 +32,16 @@ void traces_of_dead(const struct onward *ow, struct change_report *report)
 {
     struct local_id id = marks_trace_id(ow);
     uint32_t looks_left = CLOSE_LOOKS;
-    for (uint32_t i = 0; i < ow->seats.count && report->trace_count < REPORT_TRACES; i++) {
+    for (uint32_t i = 0; i < ow->seats.count && report->traces.count < REPORT_TRACES; i++) {
         const struct seat *seat = &ow->seats.list[i];
-        struct dead_trace *dead = &report->traces[report->trace_count];
+        struct dead_trace *dead = &report->traces.list[report->traces.count];
         struct trace_point point;
         if (seat->member == ow->member || strcmp(seat->host, ow->host) != 0 ||
             !is_gone(seat->pid, &looks_left) ||
             trace_read(&id, (int32_t)seat->pid, &point) != ONWARD_OK)
             continue;
         *dead = (struct dead_trace){seat->pid, point.step, point.subtask};
-        report->trace_count++;
+        report->traces.count++;
     }
 }
 
@@ -56,8 +56,8 @@ json_t *traces_collect(const struct change_report *reports, int count)
     char key[KEY_BYTES];
     json_t *traces = json_object();
     for (int i = 0; i < count; i++)
-        for (uint32_t k = 0; k < reports[i].trace_count && k < REPORT_TRACES; k++) {
-            const struct dead_trace *dead = &reports[i].traces[k];
+        for (uint32_t k = 0; k < reports[i].traces.count && k < REPORT_TRACES; k++) {
+            const struct dead_trace *dead = &reports[i].traces.list[k];
             json_object_set_new_nocheck(
                 traces, name_process(reports[i].host, dead->pid, key),
                 json_pack("[I, I]", (json_int_t)dead->step, (json_int_t)dead->subtask));

@@ -1,4 +1,5 @@
 /* fault.c - rehearsed faults (--inject). This process kills or stops itself at the requested point.
+ * A relay does that to its program instead, unless the fault is meant for the controller.
  * A host fault also hits all other members of the host.
  *
  * A fault happens once: the launcher tells each incarnation which faults have happened. The victim
@@ -90,9 +91,13 @@ static bool is_sibling(long pid)
 static void signal_other_members(const struct onward *ow, int signal)
 {
     for (uint32_t i = 0; i < ow->seats.count; i++) {
-        long pid = (long)ow->seats.list[i].pid;
-        if (pid != (long)getpid() && !strcmp(ow->seats.list[i].host, ow->host) && is_sibling(pid))
-            kill((pid_t)pid, signal);
+        const struct seat *seat = &ow->seats.list[i];
+        if (strcmp(seat->host, ow->host) != 0 || !is_sibling((long)seat->pid))
+            continue;
+        if ((pid_t)seat->pid != getpid())
+            kill((pid_t)seat->pid, signal);
+        if (seat->program > 0)
+            kill(seat->program, signal);
     }
 }
 
@@ -145,18 +150,20 @@ static void happen(struct onward *ow, int i)
         if (signal == SIGKILL)
             kill_daemon();
     }
-    kill(getpid(), signal);
+    bool is_of_program = fault->target == INJECT_WORKER || fault->target == INJECT_SPARE;
+    kill(is_of_program && ow->occupant.is_relay ? ow->occupant.pid : getpid(), signal);
 }
 
 static bool hits_me(const struct onward *ow, const struct inject_fault *fault)
 {
+    bool has_program = !ow->occupant.is_relay || ow->occupant.pid > 0;
     switch (fault->target) {
     case INJECT_WORKER:
-        return ow->role.rank >= 0 && fault->index == ow->role.rank;
+        return has_program && ow->role.rank >= 0 && fault->index == ow->role.rank;
     case INJECT_CONTROLLER:
         return ow->control != NULL;
     case INJECT_SPARE:
-        return ow->role.rank < 0 && !ow->control && !ow->spawned;
+        return has_program && ow->role.rank < 0 && !ow->control && !ow->spawned;
     case INJECT_NEWCOMER:
         return ow->spawned;
     default:

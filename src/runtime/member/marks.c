@@ -64,9 +64,19 @@ void mark_telling(struct onward *ow, int disk_errno)
     atomic_fetch_add_explicit(&marks->tellings, 1, memory_order_relaxed);
 }
 
-void mark_spawning(struct onward *ow, bool spawns)
+void mark_program(struct onward *ow)
 {
-    atomic_store_explicit(&ow->marks.now.spawns, spawns, memory_order_relaxed);
+    atomic_store_explicit(&ow->marks.now.program, ow->occupant.pid, memory_order_relaxed);
+}
+
+const _Atomic int64_t *marks_busy_until(const struct onward *ow)
+{
+    return &ow->marks.now.busy_until_ns;
+}
+
+void mark_blocked(struct onward *ow, bool is_blocked)
+{
+    atomic_store_explicit(&ow->marks.now.is_blocked, is_blocked, memory_order_relaxed);
 }
 
 struct local_id marks_trace_id(const struct onward *ow)

@@ -35,9 +35,13 @@ void mark_busy(struct onward *ow, int64_t until_ns);
 /* Records that the controller has tried to write the status. The launcher learns this even if the
  * write failed, along with disk_errno. */
 void mark_telling(struct onward *ow, int disk_errno);
-/* Records whether a spawn blocks the controller. Meanwhile its heartbeats stand in for status
- * updates. */
-void mark_spawning(struct onward *ow, bool spawns);
+/* Records whether a spawn or a change blocks the controller. Meanwhile its heartbeats stand in for
+ * status updates. */
+void mark_blocked(struct onward *ow, bool is_blocked);
+/* Publishes the process ID of a relay's program. */
+void mark_program(struct onward *ow);
+/* Returns where mark_busy stores its time, for another thread. */
+const _Atomic int64_t *marks_busy_until(const struct onward *ow);
 
 /* Open the trace once this member knows its identity. marks_trace_id locates the traces of the
  * other members on this host. */

@@ -33,6 +33,7 @@ enum message_kind {
     ORDER_PROGRESS,     /* controller: the service counts step as complete */
     MESSAGE_WAITS,      /* worker: it is blocked on other workers at the point `wait` */
     ORDER_COMPARE,      /* controller: the workers' states differed; compare them soon */
+    MESSAGE_OCCUPIED,   /* relay: it has a program, and the seats show it as vacant */
     MESSAGE_PROGRAM     /* the program's own data, after a struct program_head (service.c) */
 };
 

@@ -4,8 +4,13 @@
 #include <stddef.h>
 #include <string.h>
 
-/* Seats are normally sorted by member ID. A takeover during a join can break that order, so a
- * linear search follows a failed binary search. */
+bool seats_are_taken(const struct seats *seats)
+{
+    return seats->count > 0;
+}
+
+/* Seats are normally sorted by member ID. A takeover during a join or a relay's new ID can break
+ * that order, so a linear search follows a failed binary search. */
 const struct seat *seats_find(const struct seats *seats, uint32_t member)
 {
     if (member == 0)

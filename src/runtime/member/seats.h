@@ -11,7 +11,9 @@ enum { HOST_BYTES = 64 };
 
 struct seat {
     uint32_t member, pid;
-    int32_t rank; /* in the lineup; -1: none */
+    int32_t rank;    /* in the lineup; -1: none */
+    int32_t program; /* the process that this relay stands in for; 0: none */
+    bool is_vacant;  /* the member is a relay without a program */
     bool draining;
     /* The member has sent a report in this epoch. The controller tracks this only after a restore
      * from a checkpoint, see control_end_restore. */
@@ -30,6 +32,8 @@ struct seats {
     uint32_t awaited; /* every worker before this seat has reported */
 };
 
+/* Returns whether the members have completed a change, with or without an epoch as its result. */
+bool seats_are_taken(const struct seats *seats);
 /* Both lookups return NULL if no seat has that member ID or lineup rank. */
 const struct seat *seats_find(const struct seats *seats, uint32_t member);
 const struct seat *seats_of_rank(const struct seats *seats, int32_t rank);

@@ -1,10 +1,15 @@
 /* watchdog.c - one thread that waits on a condition with the armed deadline. */
 #include "runtime/member/watchdog.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <math.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
@@ -12,49 +17,102 @@
 #include "base/background.h"
 #include "base/clock.h"
 
+enum { LOOKS_PER_LIMIT = 8 };
+
+static const double least_look_s = 0.01, most_look_s = 5;
+
 struct watchdog {
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     bool armed, ended;
     int exit_code;
-    struct timespec deadline;
+    int64_t limit_ns, deadline_ns;
+    const _Atomic int64_t *busy_until_ns;
+    int64_t look_pause_ns;
+    int64_t seen; /* what the file of busy members held at the last look */
+    char path[PATH_MAX];
 };
 
 static void end_process(int exit_code)
 {
-    if (exit_code == WATCHDOG_KILL)
+    if (exit_code < 0)
         kill(getpid(), SIGKILL);
     _exit(exit_code);
+}
+
+/* Returns false if the file cannot be written. The other members then keep their time limit. */
+static bool tell_busy(const struct watchdog *watchdog, int64_t now_ns)
+{
+    int fd = open(watchdog->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    if (fd < 0)
+        return false;
+    bool is_written = dprintf(fd, "%20lld\n", (long long)now_ns) > 0;
+    return close(fd) == 0 && is_written;
+}
+
+/* Returns whether a member has written the file since the last look. */
+static bool sees_busy(struct watchdog *watchdog)
+{
+    char text[32] = "";
+    int64_t before = watchdog->seen;
+    int fd = open(watchdog->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    if (read(fd, text, sizeof text - 1) > 0)
+        watchdog->seen = strtoll(text, NULL, 10);
+    close(fd);
+    return watchdog->seen != before;
+}
+
+static bool is_patient(const struct watchdog *watchdog)
+{
+    return watchdog->armed && watchdog->exit_code == WATCHDOG_KILL_UNLESS_BUSY;
+}
+
+/* The mutex is free meanwhile, so that a slow file server does not hold up the main thread. */
+static void look_at_busy(struct watchdog *watchdog)
+{
+    bool waits = is_patient(watchdog);
+    pthread_mutex_unlock(&watchdog->mutex);
+    int64_t now_ns = clock_ns();
+    if (now_ns < atomic_load_explicit(watchdog->busy_until_ns, memory_order_relaxed))
+        tell_busy(watchdog, now_ns);
+    bool is_excused = waits && sees_busy(watchdog);
+    pthread_mutex_lock(&watchdog->mutex);
+    if (is_excused && is_patient(watchdog))
+        watchdog->deadline_ns = clock_ns() + watchdog->limit_ns;
 }
 
 static void *watch(void *argument)
 {
     struct watchdog *watchdog = argument;
+    int64_t look_ns = clock_ns() + watchdog->look_pause_ns;
     pthread_mutex_lock(&watchdog->mutex);
     while (!watchdog->ended) {
-        int code = 0;
-        if (!watchdog->armed)
-            pthread_cond_wait(&watchdog->changed, &watchdog->mutex);
-        else
-            code =
-                pthread_cond_timedwait(&watchdog->changed, &watchdog->mutex, &watchdog->deadline);
-        struct timespec now;
-        clock_gettime(CLOCK_MONOTONIC, &now);
-        if (code != 0 && watchdog->armed &&
-            (now.tv_sec > watchdog->deadline.tv_sec || (now.tv_sec == watchdog->deadline.tv_sec &&
-                                                        now.tv_nsec >= watchdog->deadline.tv_nsec)))
+        bool is_near = watchdog->armed && watchdog->deadline_ns < look_ns;
+        int64_t wake_ns = is_near ? watchdog->deadline_ns : look_ns;
+        struct timespec wake = {wake_ns / 1000000000, wake_ns % 1000000000};
+        if (pthread_cond_timedwait(&watchdog->changed, &watchdog->mutex, &wake) != ETIMEDOUT)
+            continue;
+        look_at_busy(watchdog);
+        look_ns = clock_ns() + watchdog->look_pause_ns;
+        if (watchdog->armed && clock_ns() >= watchdog->deadline_ns)
             end_process(watchdog->exit_code);
     }
     pthread_mutex_unlock(&watchdog->mutex);
     return NULL;
 }
 
-struct watchdog *watchdog_create(void)
+struct watchdog *watchdog_create(const struct watchdog_busy *busy)
 {
     struct watchdog *watchdog = calloc(1, sizeof *watchdog);
     if (!watchdog)
         return NULL;
+    watchdog->busy_until_ns = busy->until_ns;
+    watchdog->look_pause_ns =
+        duration_ns(fmax(least_look_s, fmin(busy->limit_s / LOOKS_PER_LIMIT, most_look_s)));
+    snprintf(watchdog->path, sizeof watchdog->path, "%s", busy->path);
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -91,10 +149,8 @@ void watchdog_destroy(struct watchdog *watchdog)
 void watchdog_arm(struct watchdog *watchdog, double limit_s, int exit_code)
 {
     pthread_mutex_lock(&watchdog->mutex);
-    clock_gettime(CLOCK_MONOTONIC, &watchdog->deadline);
-    int64_t ns = watchdog->deadline.tv_nsec + duration_ns(limit_s);
-    watchdog->deadline.tv_sec += ns / 1000000000;
-    watchdog->deadline.tv_nsec = ns % 1000000000;
+    watchdog->limit_ns = duration_ns(limit_s);
+    watchdog->deadline_ns = clock_ns() + watchdog->limit_ns;
     watchdog->exit_code = exit_code;
     set(watchdog, true, false);
     pthread_mutex_unlock(&watchdog->mutex);

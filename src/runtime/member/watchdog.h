@@ -3,15 +3,30 @@
  * A thread ends the process if the watchdog is not disarmed in time. A member stuck in a shrink or
  * in connection set-up would otherwise block all others for ever. The others treat its death like
  * any other loss. WATCHDOG_KILL uses SIGKILL, because PRRTE 3.0.8 does not report a process that
- * exits, whatever its status. */
+ * exits, whatever its status.
+ *
+ * A change also waits for members that are busy with announced work (onward_busy). MPI cannot carry
+ * that news after a loss. So the watchdog of a busy member keeps rewriting a file in the run
+ * directory, and the other watchdogs look for changes of it. No clocks are compared. */
 #ifndef RUNTIME_WATCHDOG_H
 #define RUNTIME_WATCHDOG_H
 
-enum { WATCHDOG_KILL = -1 };
+#include <stdatomic.h>
+#include <stdint.h>
+
+/* With WATCHDOG_KILL_UNLESS_BUSY, the time limit starts again whenever any member is seen busy. */
+enum { WATCHDOG_KILL = -1, WATCHDOG_KILL_UNLESS_BUSY = -2 };
+
+struct watchdog_busy {
+    const _Atomic int64_t *until_ns; /* this member is busy until then; must outlive the watchdog */
+    const char *path;                /* the file that all members share; copied */
+    double limit_s;                  /* the limit that members use with WATCHDOG_KILL_UNLESS_BUSY */
+};
 
 struct watchdog;
 
-struct watchdog *watchdog_create(void); /* NULL: out of memory or threads */
+/* Returns NULL if memory or threads are short. */
+struct watchdog *watchdog_create(const struct watchdog_busy *busy);
 void watchdog_destroy(struct watchdog *watchdog);
 /* Sets the deadline to limit_s from now, replacing any earlier one. At the deadline the process
  * exits with exit_code, or kills itself if that is WATCHDOG_KILL. */

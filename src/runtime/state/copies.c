@@ -183,7 +183,8 @@ static int64_t hold_ns(int64_t write_ns)
 }
 
 /* Writes the copy for a planned change. The agreements do not track this copy, so the next
- * copies_settle removes it unless a regular copy has the same step. */
+ * copies_settle removes it unless a regular copy has the same step. Replicated state needs no copy.
+ */
 static void write_ordered(struct onward *ow, struct message *told)
 {
     struct copies *copies = &ow->state->copies;
@@ -191,7 +192,9 @@ static void write_ordered(struct onward *ow, struct message *told)
     struct copy_id id = own_id(ow, ow->complete_step);
     struct error error = {0};
     int64_t begin_ns = clock_ns();
-    told->code = copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error);
+    told->code = shards_any(ow)
+                     ? copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error)
+                     : ONWARD_OK;
     if (told->code == ONWARD_OK)
         copies->hold_until_ns = clock_ns() + hold_ns(clock_ns() - begin_ns);
     else

@@ -197,6 +197,11 @@ bool slots_may_leave(const struct onward *ow)
     return !ow->dedicated && !ow->state->slots.outlives && !shards_any(ow) && ow->array_count > 0;
 }
 
+bool slots_are_kept(const struct onward *ow)
+{
+    return ow->state->slots.outlives && local_is_linked(ow->state->slots.local);
+}
+
 static void remove_older(const struct onward *ow)
 {
     uint64_t bytes[ONWARD_MAX_ARRAYS];

@@ -60,6 +60,8 @@ void slots_discard(struct onward *ow);
 /* Returns whether the slots die with the processes, so that slots_leave is needed to keep the
  * state. */
 bool slots_may_leave(const struct onward *ow);
+/* Returns whether the slots are in a file that the next incarnation can find. */
+bool slots_are_kept(const struct onward *ow);
 /* Writes the state after complete_step to a file for the next start, if the slots die with the
  * processes. One member per host does this. If the write fails, the next start reads the
  * checkpoint. */

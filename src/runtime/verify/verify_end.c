@@ -90,10 +90,13 @@ static void warn(struct onward *ow, const char *text)
         onward_warn(ow, text);
 }
 
-/* Kills this worker. Removes its state files first, so that no later start restores wrong bits. */
+/* Kills this worker. Removes its state files first, so that no later start restores wrong bits.
+ * A relay ends with its program, because either of them may have made the wrong bits. */
 static void end_myself(struct onward *ow)
 {
     slots_disown(ow);
+    if (ow->occupant.pid > 0)
+        kill(ow->occupant.pid, SIGKILL);
     kill(getpid(), SIGKILL);
 }
 

@@ -89,7 +89,7 @@ static void await_end(struct onward *ow)
     while (!ow->end.is_known && !transport_loss_seen(ow->transport)) {
         final_work_end(ow);
         worker_poll(ow);
-        sleep_ns(LOOK_NS);
+        worker_sleep(ow, LOOK_NS);
     }
 }
 
@@ -101,6 +101,8 @@ static void leave_before_start(struct onward *ow, const char *call)
     snprintf(text, sizeof text, "rank %d of %d (host %s) called %s before its first onward_next",
              transport_rank(ow->transport), transport_size(ow->transport), ow->host, call);
     refusals_note_end(ow, text);
+    if (seats_are_taken(&ow->seats)) /* the members wait for programs, outside of a change */
+        transport_interrupt(ow->transport);
 }
 
 static void leave_step(struct onward *ow, const char *call)
@@ -117,7 +119,7 @@ void ending_leave_early(struct onward *ow, const char *call)
 {
     struct onward_role role;
     if (ow->end.is_known || ow->worker->ending.in_error || ow->options.service ||
-        (ow->role.epoch == 0 && ow->spawned) || !transport_has_fault_tolerance(ow->transport))
+        (ow->role.epoch == 0 && ow->spawned) || !transport_can_change(ow->transport))
         return;
     if (ow->role.epoch > 0 && ending_is_near(ow)) {
         await_end(ow);
@@ -138,6 +140,11 @@ void final_work_order(struct onward *ow)
 bool final_work_has_begun(const struct onward *ow)
 {
     return ow->worker->ending.final_has_begun;
+}
+
+bool final_work_is_told(const struct onward *ow)
+{
+    return ow->worker->ending.final_is_told;
 }
 
 void final_work_end(struct onward *ow)

@@ -38,6 +38,7 @@ void final_work_order(struct onward *ow);
 /* Returns false if the final work is not ordered or has already begun. */
 bool final_work_begin(struct onward *ow);
 bool final_work_has_begun(const struct onward *ow);
+bool final_work_is_told(const struct onward *ow); /* the controller knows that it is done */
 /* Tells the controller if this worker has finished the final work. */
 void final_work_end(struct onward *ow);
 

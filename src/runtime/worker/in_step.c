@@ -62,7 +62,7 @@ int onward_discard(struct onward *ow)
             &ow->error, ONWARD_ERR_ORDER,
             "onward_discard: expected a call between onward_next and the next one, in a "
             "task without a service");
-    if (!transport_has_fault_tolerance(ow->transport))
+    if (!transport_can_change(ow->transport))
         return error_set(&ow->error, ONWARD_ERR_NO_FAULT_TOLERANCE, "onward_discard: %s",
                          onward_error_message(ONWARD_ERR_NO_FAULT_TOLERANCE));
     transport_interrupt(ow->transport);

@@ -133,14 +133,19 @@ bool sums_are_whole(struct onward *ow)
     return false;
 }
 
+static int pass_gate(struct onward *ow)
+{
+    return transport_pass_gate(ow->transport, sum_await, ow->worker->sums.sum);
+}
+
 bool sums_meet(struct onward *ow)
 {
     if (ow->worker->sums.ended > 0 || ow->role.size == 1 || !slots_have_all(ow))
         return true;
     struct wait_point point = {.step = ow->complete_step, .place = WAIT_STEP_END};
     ow->worker->sums.wait = point;
-    if (sum_meet(ow->worker->sums.sum, transport_team(ow->transport), waits_number(&point)) ==
-        ONWARD_OK)
+    if (pass_gate(ow) == ONWARD_OK && sum_meet(ow->worker->sums.sum, transport_team(ow->transport),
+                                               waits_number(&point)) == ONWARD_OK)
         return true;
     transport_note_loss(ow->transport);
     return false;
@@ -251,8 +256,11 @@ int onward_sum_end(struct onward *ow, void *total)
     fault_at_phase(ow, INJECT_PHASE_SUM);
     mark_place(ow, BEAT_INSIDE);
     verify_sum(ow, ow->worker->sums.sum);
-    int code = sum_end(ow->worker->sums.sum, transport_team(ow->transport),
+    int code = pass_gate(ow);
+    if (code == ONWARD_OK)
+        code = sum_end(ow->worker->sums.sum, transport_team(ow->transport),
                        waits_number(&ow->worker->sums.wait), total);
+    sum_cancel(ow->worker->sums.sum);
     mark_place(ow, ow->in_step ? BEAT_STEP : BEAT_FINAL);
     if (code == ONWARD_ERR_LOST)
         return lose(ow, "onward_sum_end");

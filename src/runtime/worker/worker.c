@@ -189,6 +189,16 @@ static bool notice_change(struct onward *ow)
     return true;
 }
 
+/* Repeats the message until a change seats the program, because a change may drop it. */
+static void offer_program(struct onward *ow, int64_t now_ns)
+{
+    struct occupant *occupant = &ow->occupant;
+    if (occupant->pid == 0 || occupant->is_seated || now_ns < occupant->tell_ns)
+        return;
+    occupant->tell_ns = now_ns + REPORT_NS;
+    worker_send(ow, &(struct message){.kind = MESSAGE_OCCUPIED});
+}
+
 /* Polls at most a thousand times a second, because onward_next must cost about a microsecond. A
  * controller also does its periodic work here. */
 void worker_poll(struct onward *ow)
@@ -206,6 +216,7 @@ void worker_poll(struct onward *ow)
         worker_report(ow);
     send_warning(ow);
     ending_tell_give_up(ow, now);
+    offer_program(ow, now);
 }
 
 /* A ring can arrive before MPI reports the change, and all members wait for this one. The bell
@@ -214,7 +225,7 @@ void worker_sleep(struct onward *ow, int64_t pause_ns)
 {
     if (ow->occupant.idle)
         ow->occupant.idle(ow->occupant.context);
-    if (!bell_sleep(&ow->worker->bell, pause_ns))
+    if (transport_loss_seen(ow->transport) || !bell_sleep(&ow->worker->bell, pause_ns))
         return;
     for (int64_t until_ns = clock_ns() + POLL_NS; !ow->end.is_known && clock_ns() < until_ns;
          sched_yield()) {

@@ -243,6 +243,11 @@ bool local_is_removed(const struct local *local)
            status.st_nlink == 0;
 }
 
+bool local_is_linked(const struct local *local)
+{
+    return local->fd >= 0 && !local->is_given_up && !local_is_removed(local);
+}
+
 int local_renew(struct local *local, const struct local_id *id, struct error *error)
 {
     char path[PATH_MAX];

@@ -53,6 +53,8 @@ int local_create(const struct local_id *id, struct local **local, struct error *
 /* Returns whether the file was removed while in use. For example, systemd-logind removes a user's
  * files in /dev/shm when the last session ends. */
 bool local_is_removed(const struct local *local);
+/* Returns whether the slots are in a file that still has its name. */
+bool local_is_linked(const struct local *local);
 /* Replaces a removed file with a new one; the slots keep their addresses. Call this between two
  * steps. On failure the slots stay usable but end with the process, and local_is_removed returns
  * false. */

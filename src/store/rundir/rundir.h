@@ -174,7 +174,11 @@ struct run_status {
     char time[40];  /* RFC 3339; rundir_write_status writes the current time instead */
     int64_t incarnation, epoch, step, step_count;
     int64_t checkpoint_step; /* -1 if there is no checkpoint */
-    uint32_t workers, spares, draining, members, losses;
+    uint32_t workers, members, losses;
+    struct { /* the members outside of the lineup */
+        uint32_t spares, draining;
+        uint32_t vacant; /* relays without a program */
+    };
     bool spawns_barred; /* slots are free, but no member can be spawned there */
     struct run_pace pace;
     struct run_interval interval;
@@ -204,10 +208,11 @@ struct run_member {
     uint32_t member;
     int32_t rank;                 /* -1 for a member outside the lineup */
     bool is_controller;           /* also true for a worker that took over */
-    char role[16];                /* worker, spare, draining or controller */
+    char role[16];                /* worker, spare, vacant, draining or controller */
     char host[RUNDIR_HOST_BYTES]; /* the result of gethostname */
-    int64_t pid;
-    int64_t epoch; /* the epoch in which the member joined */
+    int64_t pid;                  /* of the program; of the relay while it is vacant */
+    int64_t relay_pid;            /* 0: the member is no relay */
+    int64_t epoch;                /* the epoch in which the member joined */
 };
 struct run_members {
     int64_t incarnation, epoch;

@@ -6,10 +6,13 @@
 
 static json_t *encode_member(const struct run_member *member)
 {
-    return json_pack("{s:I, s:i, s:s, s:b, s:s, s:I, s:I}", "member", (json_int_t)member->member,
-                     "rank", (int)member->rank, "role", member->role, "controller",
-                     member->is_controller, "host", member->host, "pid", (json_int_t)member->pid,
-                     "epoch", (json_int_t)member->epoch);
+    json_t *root = json_pack(
+        "{s:I, s:i, s:s, s:b, s:s, s:I, s:I}", "member", (json_int_t)member->member, "rank",
+        (int)member->rank, "role", member->role, "controller", member->is_controller, "host",
+        member->host, "pid", (json_int_t)member->pid, "epoch", (json_int_t)member->epoch);
+    if (member->relay_pid > 0)
+        json_object_set_new(root, "relay_pid", json_integer(member->relay_pid));
+    return root;
 }
 
 json_t *run_members_encode(const struct run_members *members)
@@ -48,11 +51,13 @@ static int decode_member(json_t *root, struct run_member *member, json_error_t *
                        "rank", &rank, "role", &role, "controller", &is_controller, "host", &host,
                        "pid", &pid, "epoch", &epoch) != 0)
         return -1;
-    *member = (struct run_member){.member = (uint32_t)number,
-                                  .rank = rank,
-                                  .is_controller = is_controller,
-                                  .pid = pid,
-                                  .epoch = epoch};
+    *member =
+        (struct run_member){.member = (uint32_t)number,
+                            .rank = rank,
+                            .is_controller = is_controller,
+                            .pid = pid,
+                            .relay_pid = json_integer_value(json_object_get(root, "relay_pid")),
+                            .epoch = epoch};
     snprintf(member->role, sizeof member->role, "%s", role);
     snprintf(member->host, sizeof member->host, "%s", host);
     return 0;

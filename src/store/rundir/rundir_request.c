@@ -18,8 +18,8 @@
 
 enum { MAX_COUNT = 1 << 20 }; /* the most workers that a request may ask for */
 
-static const char *const request_names[] = {"checkpoint", "stop",    "restart", "scale",
-                                            "drain",      "undrain", "hosts",   NULL};
+static const char *const request_names[] = {"checkpoint", "stop",  "restart",  "scale", "drain",
+                                            "undrain",    "hosts", "handover", NULL};
 
 static void name_request(struct run_request *request)
 {
@@ -49,10 +49,10 @@ int rundir_put_request(struct rundir *rundir, struct run_request *request, struc
 {
     char path[PATH_MAX], name[96];
     if (!is_one_of(request->request, request_names))
-        return error_set(
-            error, ONWARD_ERR_ARGUMENT,
-            "request \"%s\": expected checkpoint, stop, restart, scale, drain, undrain or hosts",
-            request->request);
+        return error_set(error, ONWARD_ERR_ARGUMENT,
+                         "request \"%s\": expected checkpoint, stop, restart, handover, scale, "
+                         "drain, undrain or hosts",
+                         request->request);
     int code = file_join(path, sizeof path, rundir->path, "requests", error);
     if (code == ONWARD_OK)
         code = file_make_directories(path, error);
@@ -117,7 +117,8 @@ static const char *decode_request(json_t *root, const char *task, struct run_req
     if (strcmp(meant, task) != 0)
         return "\"task\" to be this task";
     if (!is_one_of(what, request_names))
-        return "\"request\" to be checkpoint, stop, restart, scale, drain, undrain or hosts";
+        return "\"request\" to be checkpoint, stop, restart, handover, scale, drain, undrain or "
+               "hosts";
     if (count < 0 || count > MAX_COUNT || member < 0 || member > UINT32_MAX)
         return "\"count\" of 0 to 1048576 and \"member\" of at least 0";
     if (strlen(host) >= sizeof request->host || strlen(by) >= sizeof request->by)

@@ -25,6 +25,7 @@ static const struct field {
     {"workers", COUNT, AT(workers)},
     {"spares", COUNT, AT(spares)},
     {"draining", OPTIONAL_COUNT, AT(draining)},
+    {"vacant", OPTIONAL_COUNT, AT(vacant)},
     {"members", COUNT, AT(members)},
     {"losses", COUNT, AT(losses)},
     {"spawns_barred", FLAG, AT(spawns_barred)},
