@@ -38,9 +38,12 @@ enum task_ending conclusion_of_kill(const struct supervisor *s)
     return is_stopped_early(s) ? ENDING_STOPPED_EARLY : ENDING_KILLED;
 }
 
+/* A hand-over writes no checkpoint. If a stop came too late for the old controller, the next one
+ * must save the state. */
 bool conclusion_has_yielded(const struct supervisor *s)
 {
-    return s->run.outcome == OUTCOME_ENDED && s->changeover.is_asked && !s->stop.is_asked &&
+    bool is_stopped = s->stop.is_asked && (s->stop.is_taken || !s->changeover.is_handover);
+    return s->run.outcome == OUTCOME_ENDED && s->changeover.is_asked && !is_stopped &&
            s->run.progress.is_resumable;
 }
 
@@ -56,6 +59,8 @@ enum task_ending conclusion_of_outcome(const struct supervisor *s)
     enum outcome outcome = s->run.outcome;
     if (outcome == OUTCOME_COMPLETE || after->is_complete)
         return ENDING_COMPLETE;
+    if (s->has_error)
+        return ENDING_ERROR;
     if (is_planned(s))
         return ENDING_NONE;
     if (after->is_poisoned)
@@ -105,7 +110,8 @@ static enum task_ending find_refusal(struct supervisor *s)
     bool is_again = is_repeated(s);
     bool has_begun =
         s->run.outcome == OUTCOME_UNSTARTED || s->run.progress.has_opened || s->starts > 1;
-    if (after->is_bad_input || (!has_begun && !after->may_be_accident))
+    bool may_be_accident = after->may_be_accident || s->run.outcome == OUTCOME_HOST_LOST;
+    if (after->is_bad_input || (!has_begun && !may_be_accident))
         return ENDING_HOPELESS;
     if (is_again)
         return ENDING_REPEATED;

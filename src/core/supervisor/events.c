@@ -79,7 +79,7 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
         s->run.progress = event->progress;
         break;
     case SUPERVISOR_OUTCOME: /* The first news of an end starts the kills, whose news is moot. */
-        if (s->state == TASK_SETTLING && event->outcome > OUTCOME_ENDED)
+        if (s->state >= TASK_SETTLING && event->outcome > OUTCOME_ENDED)
             break;
         supervisor_note_outcome(s, event->outcome);
         s->run.linger_s = event->linger_s > s->run.linger_s ? event->linger_s : s->run.linger_s;

@@ -1,6 +1,4 @@
 /* host_states.c - the state of each host, which follows the life of its keeper. */
-#include <stddef.h>
-
 #include "core/supervisor/internal.h"
 
 enum host_trigger { REACH, ANSWER, FAIL, USE, SWEEP, PART, RELEASE, RECALL };
@@ -12,11 +10,7 @@ static const char *const names[HOST_STATE_COUNT] = {
 };
 
 /* clang-format off */
-static const struct {
-    enum host_state from;
-    enum host_trigger trigger;
-    enum host_state to;
-} transitions[] = {
+const struct transition host_transitions[] = {
     {HOST_LOST,     REACH,   HOST_REACHING},
     {HOST_LOST,     PART,    HOST_PARTING},
     {HOST_LOST,     RELEASE, HOST_RELEASED},
@@ -30,16 +24,15 @@ static const struct {
     {HOST_IDLE,     PART,    HOST_PARTING},
     {HOST_WORKING,  FAIL,    HOST_LOST},
     {HOST_WORKING,  SWEEP,   HOST_SWEEPING},
-    {HOST_WORKING,  PART,    HOST_PARTING},
     {HOST_SWEEPING, ANSWER,  HOST_IDLE},
     {HOST_SWEEPING, FAIL,    HOST_LOST},
-    {HOST_SWEEPING, SWEEP,   HOST_SWEEPING},
     {HOST_SWEEPING, PART,    HOST_PARTING},
     {HOST_PARTING,  ANSWER,  HOST_RELEASED},
     {HOST_PARTING,  FAIL,    HOST_RELEASED},
     {HOST_RELEASED, RECALL,  HOST_LOST},
 };
 /* clang-format on */
+const uint32_t host_transition_count = sizeof host_transitions / sizeof *host_transitions;
 
 /* A keeper must answer within urgent_s if the task waits for it after a failure, and otherwise
  * within patient_s. Answers of other hosts extend the limit up to MOST_LIMITS times, because many
@@ -50,6 +43,8 @@ enum { MOST_LIMITS = 4, REACHED_AT_ONCE = 256 };
  * within steady_s of its return doubles the pause further, so that it cannot hold the task up. */
 static const double first_retry_s = 1, usual_retry_s = 10, batch_retry_s = 60;
 static const double steady_s = 30, longest_retry_s = 640;
+/* A restart waits so long for hosts that an earlier incarnation had lost. */
+static const double lost_hosts_s = 0.5;
 
 const char *supervisor_host_state_name(enum host_state state)
 {
@@ -57,16 +52,16 @@ const char *supervisor_host_state_name(enum host_state state)
 }
 
 /* Returns false, and changes nothing, if the trigger means nothing in the host's state. */
-static bool fire(const struct supervisor *s, struct supervised_host *host,
-                 enum host_trigger trigger)
+static bool fire(struct supervisor *s, struct supervised_host *host, enum host_trigger trigger)
 {
-    for (size_t i = 0; i < sizeof transitions / sizeof *transitions; i++) {
-        if (transitions[i].from != host->state || transitions[i].trigger != trigger)
+    for (uint32_t i = 0; i < host_transition_count; i++) {
+        if (host_transitions[i].from != host->state || host_transitions[i].trigger != trigger)
             continue;
-        if (transitions[i].to != host->state)
+        if (host_transitions[i].to != host->state)
             host->since_s = s->now_s;
-        host->state = transitions[i].to;
+        host->state = host_transitions[i].to;
         host->has_answer = false;
+        s->taken.host |= UINT64_C(1) << i;
         return true;
     }
     return false;
@@ -101,10 +96,38 @@ uint32_t host_states_count(const struct supervisor *s, enum host_state state)
     return count;
 }
 
-void host_states_reach(struct supervisor *s, struct supervised_host *host)
+static void reach(struct supervisor *s, struct supervised_host *host)
 {
     if (fire(s, host, REACH))
         order(s, DO_REACH, host, 0, s->policy.by_batch && s->state != TASK_REACHING);
+}
+
+/* Taking a host back later costs other programs one more start, so hosts that an earlier
+ * incarnation lost get a short chance now. Resident programs wait for nobody. A free restart in a
+ * spreading outage takes no host back, so that the number of hosts falls with each. */
+void host_states_gather(struct supervisor *s)
+{
+    bool is_outage = s->next.is_free && !s->next.is_planned;
+    bool is_worth_it = !s->policy.is_resident && (!s->policy.by_batch || s->policy.is_plain);
+    bool has_chance = is_worth_it && !is_outage && supervisor_fitting_members(s) < s->wanted &&
+                      s->next.disk_until_s == 0;
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (host_states_is_eligible(host) && (host->is_local || (has_chance && host->share == 0)))
+            reach(s, host);
+}
+
+bool host_states_await(struct supervisor *s)
+{
+    bool is_short = !plan_has_enough(s), awaits = false;
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        if (is_short && !s->next.has_reached_all && host_states_is_eligible(host))
+            reach(s, host);
+        bool has_chance = !s->policy.is_resident && s->now_s - host->since_s < lost_hosts_s;
+        awaits |= host->state == HOST_SWEEPING ||
+                  (host->state == HOST_REACHING && (is_short || host->is_local || has_chance));
+    }
+    s->next.has_reached_all |= is_short;
+    return awaits;
 }
 
 void host_states_sweep(struct supervisor *s)
@@ -128,14 +151,23 @@ void host_states_run_programs(struct supervisor *s, bool next)
     }
 }
 
+void host_states_end_unused_programs(struct supervisor *s)
+{
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        if (!supervisor_host_answers(host) || host->programs <= host->share)
+            continue;
+        host->programs = host->share;
+        order(s, DO_PROGRAMS, host, host->share, false);
+    }
+}
+
 void host_states_use(struct supervisor *s)
 {
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         host->share = host->next_share;
         host->has_copies |= host->share > 0;
-        /* A host may have failed since the plan was made. Its mpirun then starts in vain. */
-        if (host->share > 0 && !fire(s, host, USE))
-            supervisor_note_outcome(s, OUTCOME_HOST_LOST);
+        if (host->share > 0)
+            fire(s, host, USE);
         if (host->share == 0 && host->standing == STANDING_UNLISTED)
             host->standing = STANDING_RETIRED;
     }
@@ -188,7 +220,8 @@ static bool is_overdue(const struct supervisor *s, const struct supervised_host 
 
 static void plan_retry(const struct supervisor *s, struct supervised_host *host, bool had_keeper)
 {
-    bool is_flapping = host->state == HOST_WORKING && s->now_s - host->since_s < steady_s;
+    double back_s = host->state == HOST_WORKING ? host->since_s : host->reached_s;
+    bool is_flapping = had_keeper && s->now_s - back_s < steady_s;
     bool costs_steps = s->policy.by_batch && supervisor_is_running(s) && !had_keeper;
     double usual_s = costs_steps ? batch_retry_s : usual_retry_s;
     if (had_keeper && !is_flapping)
@@ -220,7 +253,9 @@ static void lose(struct supervisor *s, struct supervised_host *host)
         return;
     }
     order(s, DO_DROP, host, 0, host->is_wanted);
-    s->refill.is_asked &= !host->is_wanted;
+    /* The operator still waits if other hosts have room. */
+    if (host->is_wanted && supervisor_missing_members(s) == 0)
+        s->refill.is_asked = false;
     host->is_wanted = false;
     host->programs = host->ready = host->relays = 0;
     if (!was_working || is_local_mishap(s, host) || s->state == TASK_SETTLING)
@@ -242,7 +277,7 @@ static void take_answer(struct supervisor *s, struct supervised_host *host)
         release(s, host, true);
     if (!is_first)
         return;
-    s->answered_s = s->now_s;
+    s->answered_s = host->reached_s = s->now_s;
     s->refill.is_asked |= host->is_wanted;
     host->is_wanted = host->is_unknown = false;
     if (is_local_mishap(s, host))
@@ -262,6 +297,8 @@ static bool is_due(const struct supervisor *s, const struct supervised_host *hos
 {
     if (s->state == TASK_REACHING) /* Each host gets one attempt. */
         return host->retry_s == 0;
+    if (s->state == TASK_WAITING_FOR_HOSTS && s->next.has_reached_all) /* The time is up. */
+        return false;
     if (s->state == TASK_WAITING_FOR_HOSTS && s->now_s - host->since_s > usual_retry_s)
         return true;
     bool is_needed =
@@ -311,6 +348,6 @@ void host_states_review(struct supervisor *s)
         }
         fire(s, host, RECALL);
         if (host->state == HOST_LOST && is_due(s, host, seeks) && reached++ < REACHED_AT_ONCE)
-            host_states_reach(s, host);
+            reach(s, host);
     }
 }

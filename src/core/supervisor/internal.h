@@ -4,6 +4,13 @@
 
 #include "core/supervisor/supervisor.h"
 
+/* A row of the task's or the host's table of transitions. */
+struct transition {
+    uint8_t from, trigger, to;
+};
+extern const struct transition task_transitions[], host_transitions[];
+extern const uint32_t task_transition_count, host_transition_count;
+
 void supervisor_emit(struct supervisor *s, enum supervisor_action_type type, uint32_t host,
                      uint32_t count, bool flag);
 /* Keeps the outcome that comes first in enum outcome. */
@@ -18,13 +25,19 @@ void task_review(struct supervisor *s);
 
 /* Applies the keepers' news and silence, reaches lost hosts, and releases unused ones. */
 void host_states_review(struct supervisor *s);
-void host_states_reach(struct supervisor *s, struct supervised_host *host);
+/* Reaches the lost hosts that a restart should try first. */
+void host_states_gather(struct supervisor *s);
+/* Tries each lost host once if the others are too few. Returns whether an answer is worth waiting
+ * for. */
+bool host_states_await(struct supervisor *s);
 void host_states_sweep(struct supervisor *s);
 /* Moves the planned hosts into the mpirun that starts now. */
 void host_states_use(struct supervisor *s);
 /* Tells each keeper to run the programs of the running mpirun, and with `next` those of the plan.
  */
 void host_states_run_programs(struct supervisor *s, bool next);
+/* Ends the programs that were started for a changeover that is no longer needed. */
+void host_states_end_unused_programs(struct supervisor *s);
 void host_states_part(struct supervisor *s);
 uint32_t host_states_count(const struct supervisor *s, enum host_state state);
 /* Whether the task would use the host if it answered. */
@@ -32,6 +45,8 @@ bool host_states_is_eligible(const struct supervised_host *host);
 
 /* ---- plan.c ---- */
 
+/* Whether the hosts that answer have room for the fewest workers allowed. */
+bool plan_has_enough(const struct supervisor *s);
 /* Sets each host's next_share. Returns whether any of them has changed. */
 bool plan_make(struct supervisor *s);
 /* Whether members are missing that a lost host could hold. */

@@ -12,13 +12,21 @@ static uint32_t smaller(uint32_t a, uint32_t b)
     return a < b ? a : b;
 }
 
+/* A hand-over relies on the working hosts, even if one leaves the list meanwhile. */
+static enum host_standing standing_of(const struct supervisor *s,
+                                      const struct supervised_host *host)
+{
+    bool is_kept = s->changeover.is_handover && host->share > 0;
+    return is_kept && host->standing == STANDING_UNLISTED ? STANDING_LISTED : host->standing;
+}
+
 /* Totals the slots of the hosts of one standing. Hosts without a keeper count only if `all`. */
 static uint32_t count_slots(const struct supervisor *s, enum host_standing standing, bool all)
 {
     uint32_t slots = 0;
-    for (uint32_t i = 0; i < s->host_count; i++)
-        if (s->hosts[i].standing == standing && (all || supervisor_host_answers(&s->hosts[i])))
-            slots += s->hosts[i].slots;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (standing_of(s, host) == standing && (all || supervisor_host_answers(host)))
+            slots += host->slots;
     return slots;
 }
 
@@ -34,29 +42,52 @@ uint32_t supervisor_fitting_members(const struct supervisor *s)
     return smaller(slots, s->wanted);
 }
 
-static uint32_t room_of(const struct supervised_host *host, bool with_unlisted)
+bool plan_has_enough(const struct supervisor *s)
 {
-    bool is_meant =
-        with_unlisted ? host_states_is_eligible(host) : host->standing == STANDING_LISTED;
-    return is_meant && supervisor_host_answers(host) ? host->slots : 0;
+    return supervisor_fitting_members(s) >= s->policy.min_workers &&
+           supervisor_fitting_members(s) > 0;
 }
 
-/* A resident program that runs already keeps its place, so that no program starts twice. Other
- * tasks get all slots, into which their controller may spawn. */
+/* A host's room falls into tiers, which the plan fills in order. Programs that work come first,
+ * then programs that have started, then free slots. So no program starts twice. The three tiers of
+ * unlisted hosts follow those of listed hosts. */
+enum { TIERS_OF_HOST = 3, TIERS = 2 * TIERS_OF_HOST };
+
+/* Returns the first of the host's tiers. */
+static uint32_t split_room(const struct supervisor *s, const struct supervised_host *host,
+                           bool with_unlisted, uint32_t sizes[TIERS_OF_HOST])
+{
+    bool is_listed = standing_of(s, host) == STANDING_LISTED;
+    bool is_meant = is_listed || (with_unlisted && host->standing == STANDING_UNLISTED);
+    uint32_t room = is_meant && supervisor_host_answers(host) ? host->slots : 0;
+    uint32_t started = smaller(host->programs, room);
+    sizes[0] = smaller(host->share, started);
+    sizes[1] = started - sizes[0];
+    sizes[2] = room - started;
+    return is_listed ? 0 : TIERS_OF_HOST;
+}
+
+/* Tasks that are not resident get all slots, into which their controller may spawn. */
 bool plan_make(struct supervisor *s)
 {
     bool with_unlisted = needs_unlisted(s), has_changed = false;
-    uint32_t members = supervisor_fitting_members(s), running = 0;
-    for (uint32_t i = 0; i < s->host_count; i++)
-        running += smaller(s->hosts[i].programs, room_of(&s->hosts[i], with_unlisted));
-    uint32_t to_keep = smaller(running, members), to_add = members - to_keep;
+    uint32_t members = supervisor_fitting_members(s), quotas[TIERS] = {0}, sizes[TIERS_OF_HOST];
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        uint32_t first = split_room(s, host, with_unlisted, sizes);
+        for (uint32_t i = 0; i < TIERS_OF_HOST; i++)
+            quotas[first + i] += sizes[i];
+    }
+    for (uint32_t i = 0; i < TIERS && s->policy.is_resident; i++) {
+        quotas[i] = smaller(quotas[i], members);
+        members -= quotas[i];
+    }
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
-        uint32_t room = room_of(host, with_unlisted);
-        uint32_t kept = smaller(smaller(host->programs, room), to_keep);
-        uint32_t added = smaller(room - kept, to_add);
-        uint32_t share = s->policy.is_resident ? kept + added : room;
-        to_keep -= kept;
-        to_add -= added;
+        uint32_t first = split_room(s, host, with_unlisted, sizes), share = 0;
+        for (uint32_t i = 0; i < TIERS_OF_HOST; i++) {
+            uint32_t taken = smaller(sizes[i], quotas[first + i]);
+            quotas[first + i] -= taken;
+            share += taken;
+        }
         has_changed |= share != host->next_share;
         host->next_share = share;
     }
@@ -69,7 +100,7 @@ static uint32_t count_missing(const struct supervisor *s, uint32_t slots)
 {
     uint32_t staying = 0, unlisted = 0, present = s->run.progress.members;
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
-        staying += host->standing == STANDING_UNLISTED ? 0 : host->share;
+        staying += host->standing == STANDING_LISTED ? host->share : 0;
         unlisted += host->standing == STANDING_UNLISTED ? host->share : 0;
     }
     present -= smaller(unlisted, present > staying ? present - staying : 0);

@@ -202,7 +202,7 @@ enum supervisor_action_type {
     DO_START_STANDBY,
     DO_KILL_STANDBY,
     DO_ASK_STOP,
-    DO_ASK_YIELD,      /* flag: a host with copies of the state stays, so no checkpoint is needed */
+    DO_ASK_YIELD,      /* flag: the hosts with the state stay, so no checkpoint is needed */
     DO_WITHDRAW_YIELD, /* Answer YIELD_DROPPED or YIELD_TAKEN. */
     DO_TELL_YIELDED,   /* Show the status as "restarting". */
     DO_TAKE_STOCK,     /* Read the last reports, since kills follow. flag: mpirun is overdue */
@@ -236,6 +236,7 @@ struct supervised_host {
     bool is_unknown;             /* The agent could not resolve the host's name. */
     bool has_answer, has_failed; /* news for the next tick */
     double since_s, heard_s;     /* when the state began, and when the keeper last spoke */
+    double reached_s;            /* when the keeper first answered */
     double retry_at_s, retry_s;  /* when to reach a lost host again, and the pause after that */
 };
 
@@ -252,7 +253,9 @@ struct stop_request {
 struct changeover {
     enum change change;
     double due_s; /* when to begin; 0: no change is wanted */
+    int failures; /* attempts that failed before the request to yield */
     bool has_standby, has_failed;
+    bool is_handover;                    /* The running mpirun yields without a checkpoint. */
     bool is_asked, is_taken, is_dropped; /* the request to yield */
 };
 
@@ -278,6 +281,11 @@ struct next_start {
     double disk_until_s; /* when to give the claim up; 0: it has not failed */
 };
 
+/* One bit for each row of the two tables that was taken. The simulator must reach all rows. */
+struct transitions_taken {
+    uint64_t task, host;
+};
+
 struct supervisor {
     struct supervisor_policy policy;
     enum task_state state;
@@ -295,6 +303,7 @@ struct supervisor {
     int64_t blamed_step;
     bool has_error;
     enum task_ending ending;
+    struct transitions_taken taken;
     struct supervisor_actions *actions; /* only during a tick */
     uint32_t host_count;
     struct supervised_host hosts[SUPERVISOR_MAX_HOSTS];

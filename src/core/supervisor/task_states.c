@@ -1,7 +1,7 @@
 /* task_states.c - the state of the task.
  *
  * Each state has a function that runs on entering it, and a review that runs at each tick. The
- * review names a trigger, and the table `transitions` leads from there to the next state. */
+ * review names a trigger, and the table `task_transitions` leads from there to the next state. */
 #include <assert.h>
 #include <stddef.h>
 
@@ -26,11 +26,7 @@ enum trigger {
 };
 
 /* clang-format off */
-static const struct {
-    enum task_state from;
-    enum trigger trigger;
-    enum task_state to;
-} transitions[] = {
+const struct transition task_transitions[] = {
     {TASK_REACHING,          START,     TASK_RUNNING},
     {TASK_REACHING,          TOO_FEW,   TASK_WAITING_FOR_HOSTS},
     {TASK_REACHING,          END,       TASK_ENDING},
@@ -39,6 +35,7 @@ static const struct {
     {TASK_WAITING_FOR_HOSTS, END,       TASK_ENDING},
     {TASK_CLAIMING,          START,     TASK_RUNNING},
     {TASK_CLAIMING,          DISK_FULL, TASK_WAITING_FOR_DISK},
+    {TASK_CLAIMING,          RETRY,     TASK_GATHERING},
     {TASK_CLAIMING,          END,       TASK_ENDING},
     {TASK_WAITING_FOR_DISK,  RETRY,     TASK_GATHERING},
     {TASK_WAITING_FOR_DISK,  END,       TASK_ENDING},
@@ -58,16 +55,16 @@ static const struct {
     {TASK_SWEEPING,          END,       TASK_ENDING},
     {TASK_GATHERING,         ENOUGH,    TASK_CLAIMING},
     {TASK_GATHERING,         TOO_FEW,   TASK_WAITING_FOR_HOSTS},
-    {TASK_GATHERING,         ABANDON,   TASK_GATHERING},
     {TASK_GATHERING,         END,       TASK_ENDING},
     {TASK_ENDING,            PARTED,    TASK_ENDED},
 };
 /* clang-format on */
+const uint32_t task_transition_count = sizeof task_transitions / sizeof *task_transitions;
 
-/* Changes within gather_s share one changeover. A failed one is tried again after again_s. */
+/* Changes within gather_s share one changeover. A failed one is tried again after again_s. After
+ * MOST_FAILURES, the next mpirun starts only when the running one has ended. */
 static const double gather_s = 1, again_s = 10;
-/* A restart waits so long for hosts that an earlier incarnation had lost. */
-static const double lost_hosts_s = 0.5;
+enum { MOST_FAILURES = 3 };
 /* Members that yield in order leave mpirun nothing to do, but for their last output. */
 static const double yield_settle_s = 0.5, last_output_s = 0.1;
 static const double disk_retry_s = 0.5;
@@ -88,12 +85,6 @@ static double spent_s(const struct supervisor *s)
     return s->now_s - s->since_s;
 }
 
-static bool has_enough(const struct supervisor *s)
-{
-    return supervisor_fitting_members(s) >= s->policy.min_workers &&
-           supervisor_fitting_members(s) > 0;
-}
-
 bool supervisor_is_running(const struct supervisor *s)
 {
     return s->state >= TASK_RUNNING && s->state <= TASK_SETTLING;
@@ -104,6 +95,15 @@ static void drop_standby(struct supervisor *s)
     if (s->changeover.has_standby)
         act(s, DO_KILL_STANDBY, false);
     s->changeover.has_standby = s->changeover.has_failed = false;
+}
+
+/* Whether a standby mpirun exists that can no longer take over. */
+static bool has_useless_standby(struct supervisor *s)
+{
+    if (!s->changeover.has_standby)
+        return false;
+    s->changeover.has_failed |= plan_make(s) || !s->policy.is_resident;
+    return s->changeover.has_failed;
 }
 
 /* ---- before a start ---- */
@@ -119,7 +119,7 @@ static enum trigger go_on(struct supervisor *s)
 
 static enum trigger lack_hosts(struct supervisor *s)
 {
-    if (s->stop.by_signal)
+    if (s->stop.by_signal || (s->starts == 0 && s->stop.is_asked))
         return end(s, ENDING_STOPPED_WAITING);
     return s->policy.wait_s > 0 ? TOO_FEW : end(s, ENDING_TOO_FEW);
 }
@@ -142,26 +142,27 @@ static enum trigger review_reaching(struct supervisor *s)
 {
     if (host_states_count(s, HOST_REACHING) > 0)
         return s->stop.is_asked ? end(s, ENDING_STOPPED_WAITING) : STAY;
-    if (!has_enough(s) && !may_wait(s))
+    if (!plan_has_enough(s) && !may_wait(s))
         return end(s, ENDING_REFUSED);
-    act(s, DO_ANNOUNCE, has_enough(s) || s->policy.wait_s > 0);
-    return has_enough(s) ? go_on(s) : lack_hosts(s);
+    act(s, DO_ANNOUNCE, plan_has_enough(s) || s->policy.wait_s > 0);
+    return plan_has_enough(s) ? go_on(s) : lack_hosts(s);
 }
 
 static void enter_waiting_for_hosts(struct supervisor *s)
 {
+    s->next.has_reached_all = false;
     supervisor_emit(s, DO_TELL_WAITING, 0, supervisor_fitting_members(s), false);
 }
 
 /* An operator's stop from before the wait does not end it, because the next incarnation must still
- * save the state. */
+ * save the state. The lost hosts get a last try when the time is up. */
 static enum trigger review_waiting_for_hosts(struct supervisor *s)
 {
-    if (has_enough(s))
+    if (plan_has_enough(s))
         return go_on(s);
     if (s->stop.came_while_waiting)
         return end(s, ENDING_STOPPED_WAITING);
-    return spent_s(s) > s->policy.wait_s ? end(s, ENDING_TOO_FEW) : STAY;
+    return spent_s(s) > s->policy.wait_s && !host_states_await(s) ? end(s, ENDING_TOO_FEW) : STAY;
 }
 
 static void enter_claiming(struct supervisor *s)
@@ -170,9 +171,16 @@ static void enter_claiming(struct supervisor *s)
     act(s, DO_CLAIM, s->next.disk_until_s != 0);
 }
 
+/* A host or the standby mpirun may have failed while the claim was written. */
 static enum trigger review_claiming(struct supervisor *s)
 {
-    return s->next.claim == CLAIM_MADE ? START : s->next.claim == CLAIM_OPEN ? STAY : DISK_FULL;
+    if (s->next.claim != CLAIM_MADE)
+        return s->next.claim == CLAIM_OPEN ? STAY : DISK_FULL;
+    s->next.disk_until_s = 0;
+    if (has_useless_standby(s) || !plan_has_enough(s))
+        return RETRY;
+    plan_make(s);
+    return START;
 }
 
 static void enter_waiting_for_disk(struct supervisor *s)
@@ -215,8 +223,9 @@ static void abandon(struct supervisor *s)
 {
     bool has_failed = s->changeover.has_failed;
     double pause_s = s->changeover.is_dropped ? s->policy.stop_s : has_failed ? again_s : 0;
+    int failures = s->changeover.failures + has_failed;
     drop_standby(s);
-    s->changeover = (struct changeover){.due_s = s->now_s + pause_s};
+    s->changeover = (struct changeover){.due_s = s->now_s + pause_s, .failures = failures};
 }
 
 static enum trigger review_running(struct supervisor *s)
@@ -226,14 +235,16 @@ static enum trigger review_running(struct supervisor *s)
         return STAY;
     changeover->change = plan_find_change(s);
     if (changeover->change == CHANGE_NONE) {
-        changeover->due_s = 0;
+        *changeover = (struct changeover){.change = CHANGE_NONE};
+        host_states_end_unused_programs(s);
         return STAY;
     }
     if (changeover->due_s == 0)
         changeover->due_s = s->now_s + gather_s;
     if (s->now_s <= changeover->due_s)
         return STAY;
-    return s->policy.is_resident && has_enough(s) ? WARM : YIELD;
+    bool may_warm = s->policy.is_resident && changeover->failures < MOST_FAILURES;
+    return may_warm && plan_has_enough(s) ? WARM : YIELD;
 }
 
 static void enter_warming(struct supervisor *s)
@@ -248,10 +259,8 @@ static enum trigger review_warming(struct supervisor *s)
     s->changeover.change = plan_find_change(s);
     s->changeover.has_failed = spent_s(s) > s->policy.start_s;
     if (s->stop.is_asked || s->changeover.change == CHANGE_NONE || s->changeover.has_failed ||
-        !has_enough(s)) {
-        host_states_run_programs(s, false);
+        !plan_has_enough(s))
         return ABANDON;
-    }
     if (plan_make(s))
         host_states_run_programs(s, true);
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
@@ -280,13 +289,19 @@ static enum trigger review_standby(struct supervisor *s)
     return relays > supervisor_fitting_members(s) ? READY : STAY; /* with the controller */
 }
 
+/* Only a drained host is known to hold no worker. If another host may be left out, it may be the
+ * only one with the newest state. */
 static void enter_yielding(struct supervisor *s)
 {
-    bool has_stayer = false;
-    for (uint32_t i = 0; i < s->host_count; i++)
-        has_stayer |= s->hosts[i].share > 0 && s->hosts[i].next_share > 0;
+    bool has_stayer = false, has_leaver = false;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
+        bool stays = host->next_share > 0 && host->standing == STANDING_LISTED;
+        has_stayer |= host->share > 0 && stays;
+        has_leaver |= host->share > 0 && !stays && host_states_is_eligible(host);
+    }
     s->changeover.is_asked = true;
-    act(s, DO_ASK_YIELD, s->changeover.has_standby && has_stayer);
+    s->changeover.is_handover = s->changeover.has_standby && has_stayer && !has_leaver;
+    act(s, DO_ASK_YIELD, s->changeover.is_handover);
 }
 
 /* A controller that does not take the request is busy with a change of the lineup, which has its
@@ -340,10 +355,13 @@ static void enter_sweeping(struct supervisor *s)
     bool is_overdue = has_reported_end(s) && !conclusion_has_yielded(s) && !s->run.has_exited &&
                       s->now_s >= s->run.settled_s;
     act(s, DO_TAKE_STOCK, is_overdue);
-    if (s->changeover.has_standby && (s->changeover.has_failed || plan_make(s)))
+    if (has_useless_standby(s))
         drop_standby(s);
     host_states_sweep(s);
     act(s, DO_KILL_MPIRUN, false);
+    /* The next controller would take a request that is left over, and stop the task. */
+    if (s->changeover.is_asked && !s->changeover.is_taken)
+        act(s, DO_WITHDRAW_YIELD, false);
 }
 
 static enum trigger review_sweeping(struct supervisor *s)
@@ -358,41 +376,15 @@ static enum trigger review_sweeping(struct supervisor *s)
     return ending == ENDING_NONE ? SWEPT : end(s, ending);
 }
 
-/* Taking a host back later costs other programs one more start, so hosts that an earlier
- * incarnation lost get a short chance now. Resident programs wait for nobody. */
-static void enter_gathering(struct supervisor *s)
-{
-    bool has_chance = !s->policy.is_resident && !s->policy.by_batch &&
-                      supervisor_fitting_members(s) < s->wanted && s->next.disk_until_s == 0;
-    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
-        if (host_states_is_eligible(host) && (host->is_local || (has_chance && host->share == 0)))
-            host_states_reach(s, host);
-}
-
-static bool awaits_host(struct supervisor *s)
-{
-    bool is_short = !has_enough(s), awaits = false;
-    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
-        if (is_short && !s->next.has_reached_all && host_states_is_eligible(host))
-            host_states_reach(s, host);
-        bool has_chance = !s->policy.is_resident && s->now_s - host->since_s < lost_hosts_s;
-        awaits |= host->state == HOST_SWEEPING ||
-                  (host->state == HOST_REACHING && (is_short || host->is_local || has_chance));
-    }
-    s->next.has_reached_all |= is_short;
-    return awaits;
-}
-
 static enum trigger review_gathering(struct supervisor *s)
 {
-    if (s->changeover.has_standby && (s->changeover.has_failed || plan_make(s))) {
+    if (has_useless_standby(s)) {
         drop_standby(s);
         host_states_sweep(s);
-        return ABANDON;
     }
-    if (s->now_s < s->next.not_before_s || awaits_host(s))
+    if (s->now_s < s->next.not_before_s || host_states_await(s))
         return STAY;
-    return has_enough(s) ? go_on(s) : lack_hosts(s);
+    return plan_has_enough(s) ? go_on(s) : lack_hosts(s);
 }
 
 static void enter_ending(struct supervisor *s)
@@ -423,7 +415,7 @@ static const struct {
     [TASK_YIELDING] = {"yielding", enter_yielding, review_yielding},
     [TASK_SETTLING] = {"settling", enter_settling, review_settling},
     [TASK_SWEEPING] = {"sweeping", enter_sweeping, review_sweeping},
-    [TASK_GATHERING] = {"gathering", enter_gathering, review_gathering},
+    [TASK_GATHERING] = {"gathering", host_states_gather, review_gathering},
     [TASK_ENDING] = {"ending", enter_ending, review_ending},
     [TASK_ENDED] = {"ended", NULL, NULL},
 };
@@ -436,10 +428,9 @@ const char *supervisor_state_name(enum task_state state)
 /* An error, an outcome and an enforced stop take precedence over what the state waits for. */
 static enum trigger find_trigger(struct supervisor *s)
 {
-    bool is_between = s->state != TASK_SWEEPING && s->state != TASK_CLAIMING;
     if (s->state == TASK_ENDED)
         return STAY;
-    if (s->state == TASK_SETTLING || s->state == TASK_ENDING)
+    if (s->state == TASK_SETTLING || s->state == TASK_SWEEPING || s->state == TASK_ENDING)
         return states[s->state].review(s);
     if (supervisor_is_running(s)) {
         if (conclusion_must_kill(s) || s->has_error)
@@ -448,19 +439,22 @@ static enum trigger find_trigger(struct supervisor *s)
             return OVER;
     } else if (s->has_error) {
         return end(s, ENDING_ERROR);
-    } else if (is_between && conclusion_must_kill(s)) {
+    } else if (conclusion_must_kill(s)) {
         return end(s, conclusion_of_kill(s));
     }
     return states[s->state].review(s);
 }
 
-static enum task_state find_next_state(enum task_state state, enum trigger trigger)
+static void fire(struct supervisor *s, enum trigger trigger)
 {
-    for (size_t i = 0; i < sizeof transitions / sizeof *transitions; i++)
-        if (transitions[i].from == state && transitions[i].trigger == trigger)
-            return transitions[i].to;
-    assert(!"a review named a trigger that its state does not have");
-    return state;
+    uint32_t i = 0;
+    while (task_transitions[i].from != s->state || task_transitions[i].trigger != trigger) {
+        i++;
+        assert(i < task_transition_count && "a review named a trigger that its state lacks");
+    }
+    s->state = task_transitions[i].to;
+    s->since_s = s->now_s;
+    s->taken.task |= UINT64_C(1) << i;
 }
 
 void task_review(struct supervisor *s)
@@ -472,8 +466,7 @@ void task_review(struct supervisor *s)
     enum trigger trigger = find_trigger(s);
     if (trigger == STAY)
         return;
-    s->state = find_next_state(s->state, trigger);
-    s->since_s = s->now_s;
+    fire(s, trigger);
     if (s->state == TASK_RUNNING)
         (trigger == START ? start : abandon)(s);
     else if (states[s->state].enter)
