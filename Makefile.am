@@ -126,10 +126,15 @@ tests_unit_store_checkpoint_write_checkpoint_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_write_checkpoint_LDADD = libstore.la libcore.la libbase.la
 
 # sim_tests: the seeded simulator and the golden transcripts, on libcore alone.
-sim_tests = tests/sim/sim tests/sim/transcript
+sim_tests = tests/sim/sim tests/sim/transcript tests/sim/supervisor/sim
 tests_sim_sim_LDADD = libcore.la
 tests_sim_sim_SOURCES = tests/sim/sim.c tests/sim/world.c tests/sim/rounds.c tests/sim/passes.c \
 	tests/sim/judge.c tests/sim/show.c tests/sim/show.h tests/sim/world.h
+tests_sim_supervisor_sim_LDADD = libcore.la
+tests_sim_supervisor_sim_SOURCES = tests/sim/supervisor/main.c tests/sim/supervisor/schedule.c \
+	tests/sim/supervisor/machines.c tests/sim/supervisor/mpirun.c tests/sim/supervisor/launcher.c \
+	tests/sim/supervisor/judge.c tests/sim/supervisor/tell.c tests/sim/supervisor/cluster.h \
+	tests/sim/show.c tests/sim/show.h
 tests_sim_transcript_LDADD = libcore.la
 tests_sim_transcript_SOURCES = tests/sim/transcript.c tests/sim/show.c tests/sim/show.h
 
@@ -274,11 +279,13 @@ check-slurm-quick: scenario_logs = $(slurm_quick_tests:.slurm=.log)
 check-slurm check-slurm-quick: all trial heat
 	@$(run_scenarios)
 
-# The simulator at full length: many schedules of up to 64 members, and some of 10,000.
+# The simulators at full length. The controller runs through many schedules of up to 64 members, and
+# some of 10,000. The supervisor must take each of its transitions.
 SCHEDULES = 100000
-simulate: tests/sim/sim
+simulate: tests/sim/sim tests/sim/supervisor/sim
 	tests/sim/sim --schedules $(SCHEDULES)
 	tests/sim/sim --schedules 20 --members 10000
+	tests/sim/supervisor/sim --schedules $(SCHEDULES) --cover
 
 cppcheck:
 	cppcheck --quiet --error-exitcode=1 --std=c11 --inline-suppr --suppress=missingIncludeSystem \
