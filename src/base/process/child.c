@@ -72,15 +72,17 @@ static void forget_bystander(pid_t pid)
             bystanders.list[i] = bystanders.list[--bystanders.count];
 }
 
-/* Leaves no handler of the parent in place, because it would run on the parent's memory. */
+/* exec resets the handlers by itself, and a call for each signal would slow a farm. But a pending
+ * signal would run its handler before that, on the parent's memory. */
 static void reset_signals(bool keeps_ignored)
 {
-    sigset_t none;
-    struct sigaction old, plain = {.sa_handler = SIG_DFL};
+    sigset_t none, pending;
+    sigpending(&pending);
     for (int number = 1; number < NSIG; number++)
-        if (sigaction(number, NULL, &old) == 0 && old.sa_handler != SIG_DFL &&
-            (old.sa_handler != SIG_IGN || !keeps_ignored || number == SIGPIPE))
-            sigaction(number, &plain, NULL);
+        if (!keeps_ignored || number == SIGPIPE)
+            signal(number, SIG_DFL);
+        else if (sigismember(&pending, number) == 1 && signal(number, SIG_DFL) == SIG_IGN)
+            signal(number, SIG_IGN);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
