@@ -326,11 +326,11 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-scale
+.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale
 
 clean-local:
 	rm -f mpi-tests.lock
-	rm -rf sanitize fuzz lab-work
+	rm -rf sanitize fuzz lab-work goodput goodput-venv
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
 	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/check scripts/quickstart scripts/check-format \

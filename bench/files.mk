@@ -59,3 +59,8 @@ DATA_GB = 50
 bench-data: all
 	@$(SHELL) $(srcdir)/bench/data . $(DATA_GB)
 EXTRA_DIST += bench/data
+
+# What failures cost a PyTorch training, beside torchrun and torchft; see doc/bench.md. It needs root.
+bench-goodput: all bench-empty
+	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
+EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py

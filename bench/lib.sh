@@ -39,3 +39,13 @@ training_rate() {
 # twice COMMAND...: runs two copies at once, each of which prints a rate. Workers that wait for each other can
 # reach twice the lower rate.
 twice() { { "$@" & "$@"; wait; } | sort -g | awk 'NR == 1 { print 2 * $1 }'; }
+# bare_mpirun [ARGUMENT]: bench-empty on three hosts of a lab of four, as src/launch/hosts/command.c would start it
+# shellcheck disable=SC2154,SC2120 # tests/lab/lib.sh sets the variables
+bare_mpirun() {
+    timeout 60 mpirun --allow-run-as-root --with-ft ulfm -n 4 --host n0:2,n1:1,n3:1 \
+        --map-by slot:OVERSUBSCRIBE --bind-to none --prtemca plm ssh \
+        --prtemca plm_ssh_agent "$lab agent" --prtemca plm_ssh_no_tree_spawn 1 \
+        --mca btl_tcp_if_include "$LAB_SUBNET.0/24" --mca pml ob1 --mca coll ^han \
+        --mca async_mpi_finalize 1 --mca mpi_yield_when_idle 1 "$builddir/bench-empty" "$@" \
+        </dev/null 2>/dev/null
+}

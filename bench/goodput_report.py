@@ -1,0 +1,140 @@
+"""The table of bench/goodput, and its steps and faults over time as steps.csv and faults.csv.
+
+    goodput_report.py RESULTS RUN_DIRECTORY...
+
+A pause is the time between two complete steps, less the median time of a step.
+"""
+import csv
+import json
+import statistics
+import sys
+from collections import Counter
+from pathlib import Path
+from typing import Callable, Dict, List, NamedTuple, Set, Tuple
+
+HOSTS = 4
+JITTER_S = 0.025  # Shorter pauses do not count as lost time.
+NEAR = 3  # A fault or a join is blamed for the longest pause within so many steps.
+
+
+class Step(NamedTuple):
+    time: float
+    number: int
+    workers: int
+    batches: int
+    is_repeated: bool
+
+
+class Run:
+    def __init__(self, directory: Path) -> None:
+        facts = json.loads((directory / "run.json").read_text())
+        self.system, self.step_s = facts["system"], facts["step_s"]
+        self.begin, self.end = facts["begin"], facts["end"]
+        self.faults = [fault for fault in facts["faults"] if fault["hit"]]
+        self.starts: "Counter[str]" = Counter()
+        self.drops = 0
+        steps = self.read_steps(directory)
+        first = max(i for i, step in enumerate(steps) if step.time <= self.begin)
+        self.steps = [step for step in steps[first:] if step.time <= self.end]
+        pairs = list(zip(self.steps, self.steps[1:]))
+        self.usual_s = statistics.median([b.time - a.time for a, b in pairs] or [self.step_s])
+        # pauses[i] precedes steps[i]. One more follows the last step, for a system that has not recovered.
+        self.pauses = [0.0, *(b.time - a.time - max(1, b.number - a.number) * self.usual_s for a, b in pairs),
+                       self.end - self.steps[-1].time - self.usual_s]
+
+    def read_steps(self, directory: Path) -> List[Step]:
+        """A step is complete when the first worker knows it. A step that is done again appears again."""
+        earliest: Dict[Tuple[int, int], Step] = {}
+        for path in directory.glob("*.steps"):
+            seen: "Counter[int]" = Counter()
+            for kind, when, *values in map(str.split, path.read_text().splitlines()):
+                if kind == "step":
+                    number, workers, batches = map(int, values)
+                    step = Step(float(when), number, workers, batches, seen[number] > 0)
+                    key = number, seen[number]
+                    earliest[key] = min(step, earliest.get(key, step))
+                    seen[number] += 1
+                self.starts[path.stem] += kind == "start" and float(when) <= self.end
+                self.drops += kind == "drop" and self.begin <= float(when) <= self.end
+        return sorted(earliest.values())
+
+    def index_after(self, moment: float) -> int:
+        return sum(step.time <= moment for step in self.steps)
+
+    def near_faults(self, *kinds: str) -> List[Set[int]]:
+        return [set(range(self.index_after(fault["begin"]), self.index_after(fault["end"]) + NEAR))
+                for fault in self.faults if fault["kind"] in kinds]
+
+    def near_joins(self) -> List[Set[int]]:
+        taken = set().union(*self.near_faults("kill", "crash", "power"))
+        return [set(range(i - NEAR + 1, i + NEAR)) - taken for i in range(1, len(self.steps))
+                if self.steps[i].workers > self.steps[i - 1].workers and i not in taken]
+
+    def longest(self, groups: List[Set[int]]) -> str:
+        pauses = [max(0, *(self.pauses[i] for i in group if 0 <= i < len(self.pauses))) for group in groups]
+        return f"{statistics.median(pauses):.3f}/{max(pauses):.3f} ({len(pauses)})" if pauses else "-"
+
+    def healthy_starts(self) -> int:
+        """Each fault excuses one start on its own host."""
+        return max((self.starts - Counter(fault["host"] for fault in self.faults)).values(), default=0)
+
+    def repeated(self) -> int:
+        return sum(step.is_repeated for step in self.steps)
+
+    def lost_s(self) -> float:
+        return sum(pause for pause in self.pauses if pause > JITTER_S) + self.repeated() * self.usual_s
+
+    def left_out(self) -> int:
+        last = {step.number: step.batches for step in self.steps}
+        return self.drops + sum(HOSTS - batches for batches in last.values())
+
+
+ROWS: Dict[str, Callable[[Run], object]] = {
+    "starts of a program on a healthy host": Run.healthy_starts,
+    "pause after a killed program, s": lambda run: run.longest(run.near_faults("kill")),
+    "pause after a crashed host, s": lambda run: run.longest(run.near_faults("crash")),
+    "pause after a loss of power, s": lambda run: run.longest(run.near_faults("power")),
+    "pause when a replacement joins, s": lambda run: run.longest(run.near_joins()),
+    "time lost in all, s": lambda run: f"{run.lost_s():.1f} of {run.end - run.begin:.0f}",
+    "complete steps done again": Run.repeated,
+    "batches left out": Run.left_out,
+    "median step, s": lambda run: f"{run.usual_s:.4f}",
+    "steps gained": lambda run: max(step.number for step in run.steps) - run.steps[0].number,
+}
+
+
+def print_table(runs: List[Run], mpirun_ms: List[int]) -> None:
+    def row(name: str, cells: List[object]) -> None:
+        print(f"{name:38}" + "".join(f"{cell:>21}" for cell in cells))
+
+    for step_s in dict.fromkeys(run.step_s for run in runs):
+        alike = [run for run in runs if run.step_s == step_s]
+        print()
+        row(f"steps of {step_s:g} s; median/worst (count)", [run.system for run in alike])
+        for name, figure in ROWS.items():
+            row(name, [figure(run) for run in alike])
+    if mpirun_ms:
+        print()
+        row("bare start of mpirun on 3 hosts, s",
+            [f"{statistics.median(mpirun_ms) / 1e3:.3f}/{max(mpirun_ms) / 1e3:.3f} ({len(mpirun_ms)})"])
+
+
+def write_csv(runs: List[Run], results: Path) -> None:
+    with open(results / "steps.csv", "w", newline="") as steps:
+        csv.writer(steps).writerows([("system", "step_s", "time_s", "step", "workers"), *(
+            (run.system, run.step_s, f"{step.time - run.begin:.4f}", step.number - run.steps[0].number,
+             step.workers) for run in runs for step in run.steps)])
+    with open(results / "faults.csv", "w", newline="") as faults:
+        csv.writer(faults).writerows([("system", "step_s", "time_s", "kind", "host"), *(
+            (run.system, run.step_s, f"{fault['begin'] - run.begin:.4f}", fault["kind"], fault["host"])
+            for run in runs for fault in run.faults)])
+
+
+def main() -> None:
+    results, runs = Path(sys.argv[1]), [Run(Path(directory)) for directory in sys.argv[2:]]
+    print_table(runs, [int(ms) for ms in (results / "mpirun_ms").read_text().split()])
+    write_csv(runs, results)
+
+
+if __name__ == "__main__":
+    main()
