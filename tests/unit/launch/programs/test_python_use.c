@@ -26,6 +26,11 @@ static const struct {
     {"tools/near.py", "from .train import main\n"},
     {"tools/beside.py", "import train\n"},
     {"circle.py", "import circle, no  # not yes\n"},
+    {"words.py", "import onward  # no mpi4py\ntask.commit(a.common, b.comm_size)\n"},
+    {"comm.py", "import onward\ntask.comm.Barrier()\n"},
+    {"late.py", "import onward\nfrom tools import ranks\n"},
+    {"tools/ranks.py", "rank = os.environ['OMPI_COMM_WORLD_RANK']\n"},
+    {"mpi.py", "from mpi4py import MPI\nimport yes\n"},
 };
 
 static const struct {
@@ -58,6 +63,21 @@ START_TEST(commands_are_told_apart)
         ck_assert_str_eq(found ? found : "nothing", commands[_i].found);
     else
         ck_assert_ptr_null(found);
+}
+END_TEST
+
+START_TEST(programs_without_mpi_are_resident)
+{
+    unsetenv("ONWARD_RELAY");
+    ck_assert(python_is_resident((char *[]){"python3", "far.py"}, 2));
+    ck_assert(python_is_resident((char *[]){"python3", "words.py"}, 2));
+    ck_assert(!python_is_resident((char *[]){"python3", "no.py"}, 2));
+    ck_assert(!python_is_resident((char *[]){"python3", "comm.py"}, 2));
+    ck_assert(!python_is_resident((char *[]){"python3", "late.py"}, 2));
+    ck_assert(!python_is_resident((char *[]){"python3", "mpi.py"}, 2));
+    ck_assert(!python_is_resident((char *[]){"python3", "-m", "mpi4py", "yes.py"}, 4));
+    setenv("ONWARD_RELAY", "no", 1);
+    ck_assert(!python_is_resident((char *[]){"python3", "far.py"}, 2));
 }
 END_TEST
 
@@ -101,6 +121,7 @@ int main(void)
     TCase *tests = tcase_create("python");
     tcase_add_loop_test(tests, commands_are_told_apart, 0,
                         (int)(sizeof commands / sizeof *commands));
+    tcase_add_test(tests, programs_without_mpi_are_resident);
     tcase_add_test(tests, threads_are_limited_where_nobody_chose);
     suite_add_tcase(suite, tests);
     int failed = run_suite(suite);

@@ -1,0 +1,34 @@
+"""Prints the median seconds of a step, for bench/relay. Argument: empty, small or large."""
+import statistics
+import sys
+import time
+
+import onward
+
+name = sys.argv[1]
+task = onward.Task(steps={"empty": 5000, "small": 500, "large": 25}[name], parts=4)
+ends = {}
+
+if name == "empty":
+    import numpy
+    x = task.array("x", 8)
+    for step in task:
+        x[:] = task.sum(lambda part: numpy.ones(8))
+        ends[step] = time.perf_counter()
+else:
+    import torch
+    width, depth, items = (256, 3, 128) if name == "small" else (2500, 4, 4)
+    model = torch.nn.Sequential(*(layer for _ in range(depth)
+                                  for layer in (torch.nn.Linear(width, width), torch.nn.Tanh())))
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.01)
+    batch = torch.randn(items, width)
+    for x in task.batches(lambda step, part: batch, model=model, optimizer=optimizer):
+        optimizer.zero_grad()
+        loss = model(x).square().mean()
+        loss.backward()
+        optimizer.step()
+        task.metric("loss", loss.item())
+        ends[task.step] = time.perf_counter()
+
+if task.rank == 0:
+    print(statistics.median(ends[step] - ends[step - 1] for step in ends if step >= 5))
