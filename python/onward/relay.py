@@ -43,7 +43,7 @@ class Relay(library.Calls):
         self._declaration = b""
         self._arrays: List[_Array] = []
         self._initial, self._exchange = wire.Memory(), wire.Memory()
-        self._busy_until = C.c_double.from_address(self._exchange.grow(wire.PAGE_BYTES).address)
+        self._shared = wire.Exchange.from_address(self._exchange.grow(C.sizeof(wire.Exchange)).address)
         self._stage = self._exchange.grow(_STAGE_BYTES)
         self._keeper: Optional[wire.Link] = None  # from the first next() on
         self._relay: Optional[wire.Link] = None
@@ -55,7 +55,7 @@ class Relay(library.Calls):
         self._state: Optional[wire.Window] = None
         self._places = b""
         self._unwritten: Set[int] = set()  # the arrays that this step has yet to write
-        self._own_parts = 0
+        self._own_parts = range(0)
         self._vectors: Dict[int, wire.Window] = {}  # the relay's buffers for sums, by their inode
         self._sum_bytes = self._staged = 0
         self._is_short = True
@@ -147,6 +147,7 @@ class Relay(library.Calls):
             return
         self._relay = wire.Link(socket.socket(fileno=message.fd))
         self.incarnation = os.environ["ONWARD_INCARNATION"] = str(message.a)
+        self._shared.queued = 0
         self._close_vectors()
 
     def _tell(self, kind: int, a: int = 0, b: int = 0, content: bytes = b"") -> None:
@@ -204,7 +205,7 @@ class Relay(library.Calls):
         for number in list(self._unwritten):  # The relay commits all arrays.
             size, _, own = self._arrays[number]
             C.memmove(self.write(handle, number), own or self.read(handle, number), size)
-        self._busy_until.value = 0
+        self._shared.busy_until_s = 0
         metrics = b"".join(struct.pack("=d", value) + name + b"\0" for name, value in self._metrics.items())
         while not self._end:
             if not self._relay:
@@ -220,7 +221,8 @@ class Relay(library.Calls):
     def _take_role(self, answer: wire.Message, role: library.Role) -> None:
         (role.rank, role.size, role.first, role.count, role.step, role.epoch, role.changed,
          reloads) = wire.ROLE.unpack_from(answer.content)
-        self._own_parts, self._places = role.count, answer.content[wire.ROLE.size:]
+        self._own_parts = range(role.first, role.first + role.count)
+        self._places = answer.content[wire.ROLE.size:]
         if answer.code == library.STEP:
             self._unwritten.update(range(len(self._arrays)))
         for number, (size, _, own) in enumerate(self._arrays if reloads else ()):
@@ -249,7 +251,7 @@ class Relay(library.Calls):
         if not 0 <= seconds <= _MOST_BUSY_S:
             return self._refuse(library.ERR_ARGUMENT,
                                 f"onward_busy: expected 0 to {_MOST_BUSY_S} seconds, got {seconds:g}")
-        self._busy_until.value = time.clock_gettime(time.CLOCK_MONOTONIC) + seconds
+        self._shared.busy_until_s = time.clock_gettime(time.CLOCK_MONOTONIC) + seconds
         self._tell(wire.BUSY)
         return library.OK
 
@@ -277,10 +279,18 @@ class Relay(library.Calls):
         if not self._keeper:
             return self._refuse(library.ERR_ORDER, "onward_sum_begin was called outside of a step")
         self._sum_bytes, self._staged, self._buffer = length * _WIDTHS[kind], 0, None
-        self._is_short = (self._sum_bytes <= _SHORT_BYTES
-                          and (self._sum_bytes + _LINE_BYTES) * self._own_parts <= _STAGE_BYTES)
-        self._tell(wire.SUM_BEGIN, kind, length)
+        count = len(self._own_parts)
+        self._is_short = (self._sum_bytes <= _SHORT_BYTES and count < wire.MOST_QUEUED
+                          and (self._sum_bytes + _LINE_BYTES) * count <= _STAGE_BYTES)
+        self._shared.queued = 0
+        self._queue(wire.SUM_BEGIN, kind, length)
         return library.OK
+
+    def _queue(self, kind: int, a: int, b: int) -> None:
+        if self._relay:
+            shared = self._shared
+            wire.HEAD.pack_into(shared.queue, shared.queued * wire.HEAD.size, kind, 0, a, b, 0)
+            shared.queued += 1
 
     def _close_vectors(self) -> None:
         while self._vectors:
@@ -313,9 +323,11 @@ class Relay(library.Calls):
         buffer = self.sum_buffer(handle)
         if address != buffer:
             C.memmove(buffer, address, self._sum_bytes)
-        self._tell(wire.SUM_ADD, part, self._stage.place + self._staged if self._is_short else 0)
+        self._queue(wire.SUM_ADD, part, self._stage.place + self._staged if self._is_short else 0)
         self._buffer = self._stand_in = None
         self._staged += -(-self._sum_bytes // _LINE_BYTES) * _LINE_BYTES
+        if not self._is_short and part + 1 in self._own_parts:
+            self.sum_buffer(handle)  # lets the relay add while the numbers are in the cache
         return library.OK
 
     def sum_end(self, _handle: Any, address: int) -> int:

@@ -18,7 +18,7 @@ NEXT, SUM_BUFFER, SUM_END, SHARE, OK, POLL, WAITING, DISCARD = range(48, 56)
 END = 64
 HEAD = struct.Struct("=iiqqq")
 ROLE = struct.Struct("=8q")
-MOST_BYTES = 65536
+MOST_BYTES, MOST_QUEUED = 65536, 1024
 PAGE_BYTES = 65536  # the largest that Linux has
 _FD_ROOM = socket.CMSG_SPACE(4)
 _CLOSE_ON_EXEC = int(socket.MSG_CMSG_CLOEXEC)
@@ -47,6 +47,16 @@ class Message(NamedTuple):
     serial: int
     content: bytes
     fd: int
+
+
+class Exchange(C.Structure):
+    """struct wire_exchange."""
+
+    busy_until_s: float
+    queued: int
+    queue: Any
+    _fields_ = [("busy_until_s", C.c_double), ("queued", C.c_int64),
+                ("queue", C.c_ubyte * (HEAD.size * MOST_QUEUED))]
 
 
 class Link:

@@ -41,11 +41,12 @@ enum wire_kind {
     /* Between onward-rank and the waiting process (waiting.h), which also sends WIRE_ENDED. */
     WIRE_FORK,   /* code: WIRE_VERSION; the descriptors */
     WIRE_FORKED, /* a: the relay's process ID */
-    /* From a program to its relay: the calls of onward.h. These get no answer: */
+    /* From a program to its relay: the calls of onward.h. These two wait in the exchange: */
     WIRE_SUM_BEGIN = 32, /* a: type; b: length */
     WIRE_SUM_ADD,        /* a: subtask; b: place in the exchange, or 0 for the library's buffer */
-    WIRE_BUSY,           /* The exchange begins with the deadline, a double of clock_now_s. */
-    WIRE_GIVE_UP,        /* a: error; the text */
+    /* These two get no answer: */
+    WIRE_BUSY,    /* The deadline is in the exchange. */
+    WIRE_GIVE_UP, /* a: error; the text */
     /* The answer to these has their kind and their `c`, the result as code, and any error's text:
      */
     WIRE_NEXT = 48,  /* metrics, each a double and a name with its NUL; see struct wire_role */
@@ -70,6 +71,15 @@ struct wire_role {
 struct wire_head {
     int32_t kind, code;
     int64_t a, b, c;
+};
+
+/* The beginning of the exchange. Each message would wake the relay, which may take the core of
+ * another program. So the calls that begin and fill a sum wait here until an answer is needed. */
+enum { WIRE_MAX_QUEUED = 1024 };
+struct wire_exchange {
+    double busy_until_s; /* by clock_now_s */
+    int64_t queued;      /* The relay sets this to 0 as it takes the calls. */
+    struct wire_head queue[WIRE_MAX_QUEUED];
 };
 
 struct wire_message {

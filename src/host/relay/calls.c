@@ -41,6 +41,11 @@ static void *find_exchanged(struct program *program, int64_t place, size_t bytes
     return program->exchange + place;
 }
 
+static struct wire_exchange *find_exchange(struct program *program)
+{
+    return find_exchanged(program, 0, sizeof(struct wire_exchange));
+}
+
 /* A program that is gone is noticed when its next call is due. */
 static void answer(struct relay *relay, struct wire_head head, const void *bytes, size_t size,
                    int fd)
@@ -116,8 +121,7 @@ static void give_role(struct relay *relay, int verdict, const struct onward_role
 
 static void take_busy(struct relay *relay)
 {
-    const double *until_s = find_exchanged(&relay->program, 0, sizeof *until_s);
-    double left_s = *until_s - clock_now_s();
+    double left_s = find_exchange(&relay->program)->busy_until_s - clock_now_s();
     onward_busy(relay->ow, left_s > 0 ? left_s : 0);
 }
 
@@ -144,10 +148,9 @@ static void give_buffer(struct relay *relay)
     answer(relay, head, NULL, 0, fd);
 }
 
-static void take_sum_call(struct relay *relay)
+static void take_sum_call(struct relay *relay, const struct wire_head *head)
 {
     struct program *program = &relay->program;
-    const struct wire_head *head = &relay->message.head;
     if (head->kind == WIRE_SUM_BEGIN) {
         program->sum_code = onward_sum_begin(relay->ow, (enum onward_type)head->a, (size_t)head->b);
         program->sum_bytes =
@@ -164,20 +167,33 @@ static void take_sum_call(struct relay *relay)
         answer_code(relay, program->sum_code);
 }
 
+/* The queue of a program that has not joined yet is meant for its former relay. */
+void calls_take_queued(struct relay *relay)
+{
+    struct program *program = &relay->program;
+    int64_t count = program->has_joined ? find_exchange(program)->queued : 0;
+    for (int64_t i = 0; i < count && i < WIRE_MAX_QUEUED; i++) {
+        struct wire_head head = find_exchange(program)->queue[i]; /* The mapping may move. */
+        take_sum_call(relay, &head);
+    }
+    if (count > 0)
+        find_exchange(program)->queued = 0;
+}
+
 static void take_call(struct relay *relay)
 {
     struct wire_message *message = &relay->message;
     struct onward *ow = relay->ow;
     relay->program.serial = message->head.c;
+    if (message->head.kind >= WIRE_NEXT) /* The program waits, and leaves the queue alone. */
+        calls_take_queued(relay);
     switch (message->head.kind) {
     case WIRE_NEXT:
         take_metrics(relay);
         relay->program.asks = true;
         break;
-    case WIRE_SUM_BEGIN:
-    case WIRE_SUM_ADD:
     case WIRE_SUM_END:
-        take_sum_call(relay);
+        take_sum_call(relay, &message->head);
         break;
     case WIRE_SUM_BUFFER:
         give_buffer(relay);

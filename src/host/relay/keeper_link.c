@@ -46,6 +46,7 @@ void program_release(struct relay *relay)
 
 static void vacate(struct relay *relay, int wait_status)
 {
+    calls_take_queued(relay); /* They tell the library in which subtask the program died. */
     vacancy_vacate(relay->ow, wait_status);
     program_release(relay);
 }

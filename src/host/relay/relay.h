@@ -59,6 +59,7 @@ void relay_end_as(int wait_status) __attribute__((noreturn));
 void forks_serve(struct wire_message *request);
 
 /* calls.c */
+void calls_take_queued(struct relay *relay);
 /* Gives the program its role, and carries out its calls. Returns when onward_next is due. */
 void calls_serve(struct relay *relay, int verdict, const struct onward_role *role);
 

@@ -1,0 +1,41 @@
+"""A NumPy loop whose bits depend on every step, with a short and a long sum.
+
+Each process notes its start and its end in the file that the first argument names. The steps are slow until
+that name exists with `.hurry' at its end. With `.fail' or `.edit', a new process raises or has another array.
+"""
+import os
+import sys
+import time
+
+import onward
+
+notes = sys.argv[1]
+
+
+def note(text):
+    """One write, so that the lines of several processes do not mix."""
+    with open(notes, "a", encoding="utf-8") as file:
+        file.write(f"{text} {os.getpid()}\n")
+
+
+note("start")
+task = onward.Task(steps=2000, parts=4)
+
+import numpy as np  # noqa: E402
+
+if os.path.exists(notes + ".fail"):
+    raise OSError("the data are gone")
+x = task.array("x", 9 if os.path.exists(notes + ".edit") else 8)
+x[:] = np.arange(len(x))
+wave = np.sin(np.arange(50_000))
+for step in task:
+    x += 0.01 * task.sum(lambda part: np.cos(x * (part + 1) + step))
+    if step % 4 == 0:
+        x += 0.01 * task.sum(lambda part: wave * x[part])[-len(x):]
+    if not os.path.exists(notes + ".hurry"):
+        time.sleep(0.03)
+with open("/proc/self/maps", encoding="utf-8") as maps:
+    loaded = maps.read()
+note("mpi" if any(name in loaded for name in ("libmpi", "libhdf5", "libonward")) else "end")
+if task.rank == 0:
+    print("result", x.tobytes().hex())
