@@ -64,6 +64,7 @@ EXTRA_DIST += bench/data
 bench-goodput: all bench-empty
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
+
 # What a relay costs a resident program; see doc/python.md.
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .

@@ -215,6 +215,7 @@ static void pair(struct peer *relay, struct slot *slot)
     wire_close(&ends[1]);
     relay->slot = slot;
     relay->is_answered = true;
+    relay->is_forsaken = false;
     slot->relay = relay;
     slot->rank = relay->rank;
 }
@@ -250,6 +251,20 @@ static void serve(struct programs *programs, struct peer *relay)
     }
 }
 
+/* Tells the vacant relays for which no program is on its way, so that the task does not wait. */
+static void forsake_some(struct programs *programs)
+{
+    int coming = 0;
+    for (const struct slot *slot = programs->slots; slot; slot = slot->next)
+        coming += slot_is_in_use(slot) && !(slot->relay && slot->relay->start == programs->start);
+    for (struct peer *peer = programs->peers; peer; peer = peer->next) {
+        if (!peer->wants || !is_vacant(programs, peer) || peer->is_forsaken || coming-- > 0)
+            continue;
+        peer->is_forsaken = true;
+        tell_word(peer, WIRE_FORSAKEN, 0, 0);
+    }
+}
+
 void pairing_turn(struct programs *programs)
 {
     accept_peers(programs);
@@ -261,6 +276,8 @@ void pairing_turn(struct programs *programs)
     for (struct peer *peer = programs->peers; peer; peer = peer->next)
         if (peer->wants && peer->start > 0 && !peer->slot)
             serve(programs, peer);
+    if (!programs->needs_mpi)
+        forsake_some(programs);
     const struct peer *vacant = programs->failed_status >= 0 ? find_vacant(programs) : NULL;
     if (vacant) {
         tell_word(vacant, WIRE_ENDED, programs->failed_status, 0);
@@ -283,15 +300,6 @@ void pairing_end(struct programs *programs, struct slot *slot, int status)
     wire_close(&slot->exchange);
     free(slot->declared.bytes);
     slot->declared.bytes = NULL;
-}
-
-void pairing_forsake(struct programs *programs, int status)
-{
-    struct peer *relay = programs->peers;
-    while (relay && !(relay->wants && !relay->slot))
-        relay = relay->next;
-    if (relay)
-        tell_word(relay, WIRE_FORSAKEN, status, 0);
 }
 
 void pairing_close(struct programs *programs)

@@ -99,7 +99,6 @@ static void plan_successor(struct programs *programs, struct slot *slot, int sta
                       "%d programs in a row ended before they completed a step, the last with %s; "
                       "no other is started in their place",
                       MAX_FAILURES, end);
-        pairing_forsake(programs, status);
         return;
     }
     slot->state = SLOT_PAUSING;
@@ -167,7 +166,7 @@ static void start_program(struct programs *programs, struct slot *slot)
     end_program(programs, slot, NOT_EXECUTED);
 }
 
-/* Kills a program that stays stopped. The limit lets the launcher act first, if a relay tells it.
+/* Kills a program that stays stopped. The launcher does that for a program that has a relay.
  * The looks are counted, because a batch system may suspend the keeper together with the program.
  */
 static void end_if_stopped(struct programs *programs, struct slot *slot)
@@ -203,7 +202,7 @@ void programs_turn(struct programs *programs)
         for (int i = 0; i < 2; i++)
             if (slot->streams[i].fd >= 0 && !stream_turn(&slot->streams[i], &programs->settings))
                 close_stream(programs, &slot->streams[i]);
-        if (slot->pid > 0 && looks)
+        if (slot->pid > 0 && !slot->relay && looks)
             end_if_stopped(programs, slot);
         if (slot->state == SLOT_PAUSING && now_s >= slot->since_s)
             start_program(programs, slot);
@@ -238,7 +237,7 @@ bool programs_owns(const struct programs *programs, pid_t pid)
 
 /* ---- the number of programs ----------------------------------------------------------------- */
 
-static bool is_in_use(const struct slot *slot)
+bool slot_is_in_use(const struct slot *slot)
 {
     return slot->state == SLOT_PAUSING || slot->state == SLOT_STARTING || slot->state == SLOT_READY;
 }
@@ -247,7 +246,7 @@ static uint32_t count_in_use(const struct programs *programs)
 {
     uint32_t count = 0;
     for (const struct slot *slot = programs->slots; slot; slot = slot->next)
-        count += is_in_use(slot);
+        count += slot_is_in_use(slot);
     return count;
 }
 
@@ -278,7 +277,7 @@ void programs_want(struct programs *programs, uint32_t count)
     while (count_in_use(programs) > count) {
         struct slot *least = NULL;
         for (struct slot *slot = programs->slots; slot; slot = slot->next)
-            if (is_in_use(slot) && (!least || worth(slot) <= worth(least)))
+            if (slot_is_in_use(slot) && (!least || worth(slot) <= worth(least)))
                 least = slot;
         if (!least)
             return;

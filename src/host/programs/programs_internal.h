@@ -51,7 +51,7 @@ struct peer {
     struct slot *slot; /* the program itself, or the relay's; NULL: none */
     int64_t start;     /* 0: no relay */
     int64_t rank, incarnation;
-    bool wants, is_answered;
+    bool wants, is_answered, is_forsaken;
 };
 
 struct programs {
@@ -80,14 +80,13 @@ bool programs_are_first(const struct programs *programs);
 void programs_fill(struct programs *programs, uint32_t count);
 void programs_watch(const struct programs *programs, int fd);
 void programs_unwatch(const struct programs *programs, int fd);
+bool slot_is_in_use(const struct slot *slot);
 void slot_kill(const struct slot *slot);
 
 /* pairing.c */
 void pairing_turn(struct programs *programs);
 /* Tells the relay of a program that has ended, and forgets the program's connection. */
 void pairing_end(struct programs *programs, struct slot *slot, int status);
-/* Tells a vacant relay that no successor will come. */
-void pairing_forsake(struct programs *programs, int status);
 void pairing_close(struct programs *programs);
 
 #endif

@@ -37,7 +37,7 @@ enum wire_kind {
     WIRE_PROGRAM,     /* a: process ID; its declaration; socket and exchange */
     WIRE_NONE,        /* answers WIRE_WANT: no program is ready, or about to leave an old relay */
     WIRE_ENDED,       /* a: wait status; b: 1 for its own program, 0 for one that had no relay */
-    WIRE_FORSAKEN,    /* a: wait status; the last successor has failed */
+    WIRE_FORSAKEN,    /* No successor will come. */
     /* Between onward-rank and the waiting process (waiting.h), which also sends WIRE_ENDED. */
     WIRE_FORK,   /* code: WIRE_VERSION; the descriptors */
     WIRE_FORKED, /* a: the relay's process ID */

@@ -12,6 +12,9 @@
 #include "host/relay/relay.h"
 #include "runtime/vacancy.h"
 
+/* In a longer step the relay reads its messages, since it may have become the controller. */
+enum { LONG_STEP_MS = 100 };
+
 /* The program gets another relay, or the launcher tells why it cannot. */
 static __attribute__((noreturn)) void fail(const char *what)
 {
@@ -233,8 +236,11 @@ static void take_call(struct relay *relay)
 static void await_call(struct relay *relay)
 {
     struct pollfd fds[] = {{relay->program.socket, POLLIN, 0}, {relay->keeper, POLLIN, 0}};
-    if (poll(fds, 2, -1) < 0 && errno != EINTR)
+    int events = poll(fds, 2, LONG_STEP_MS);
+    if (events < 0 && errno != EINTR)
         fail("poll");
+    if (events == 0)
+        vacancy_poll(relay->ow);
     if (fds[1].revents) {
         keeper_listen(relay, 0);
         return;

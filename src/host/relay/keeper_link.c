@@ -114,8 +114,8 @@ static void take_message(struct relay *relay)
         take_program(relay);
     } else if (head->kind == WIRE_ENDED) {
         take_end(relay, (int)head->a, head->b != 0);
-    } else if (head->kind == WIRE_FORSAKEN) {
-        relay_end_as(SIGKILL);
+    } else if (head->kind == WIRE_FORSAKEN && relay->ow) {
+        vacancy_forsake(relay->ow);
     }
     wire_close_fds(&relay->message);
 }
