@@ -288,7 +288,8 @@ base=$work/asks/\$(hostname).\$\$.\$(date +%N)
 mkfifo "\$base.in" "\$base.out" "\$base.err"
 printf '%s ' "\$@" >"\$base.words"
 echo "\$base" >$work/asks/new
-cat <&0 >"\$base.in" &
+exec 7<&0
+cat <&7 >"\$base.in" &
 feeder=\$!
 cat "\$base.err" >&2 &
 complaints=\$!
