@@ -16,7 +16,3 @@ include src/cli/top/files.mk
 onward_CPPFLAGS = $(libcli_la_CPPFLAGS)
 onward_LDADD = libcli.la libstore.la libcore.la libbase.la
 onward_SOURCES = src/cli/verbs/main.c
-# onward-host: what the launcher wants done on a host, run there through the agent.
-onward_host_CPPFLAGS = $(libcli_la_CPPFLAGS)
-onward_host_LDADD = $(onward_LDADD)
-onward_host_SOURCES = src/cli/verbs/host_main.c

@@ -14,3 +14,4 @@ include src/host/rank/files.mk
 include src/host/runner/files.mk
 include src/host/programs/files.mk
 include src/host/relay/files.mk
+include src/host/keeper/files.mk

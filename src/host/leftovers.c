@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/process/descendants.h"
-#include "base/say.h"
 
 enum { ENVIRONMENT_BYTES = 1 << 20, MAX_LEFTOVERS = 65536, MAX_ANCESTORS = 256 };
 
@@ -26,37 +26,34 @@ static const char *value_of(const char *pairs, size_t size, const char *name)
     return NULL;
 }
 
-static const char *kind_of(pid_t pid, bool has_rank)
+int64_t leftovers_incarnation(pid_t pid)
 {
-    static const char *const daemons[] = {"prted",   "prte",  "prterun", "mpirun",
-                                          "mpiexec", "orted", "orterun", "hydra_pmi_proxy"};
-    char name[32];
-    process_read_file(pid, "comm", name, sizeof name);
-    name[strcspn(name, "\n")] = '\0';
-    for (size_t i = 0; i < sizeof daemons / sizeof *daemons; i++)
-        if (!strcmp(name, daemons[i]))
-            return "daemon";
-    return has_rank ? "member" : "other";
+    char *pairs = malloc(ENVIRONMENT_BYTES);
+    size_t size = pairs ? process_read_file(pid, "environ", pairs, ENVIRONMENT_BYTES) : 0;
+    const char *text = pairs ? value_of(pairs, size, "ONWARD_INCARNATION") : NULL;
+    int64_t incarnation = text ? strtoll(text, NULL, 10) : 0;
+    free(pairs);
+    return incarnation;
 }
 
-static bool is_meant(const struct leftover_choice *choice, pid_t pid, char *pairs,
-                     struct leftover *found)
+static bool is_of_earlier_keeper(const char *mark, const char *own)
 {
+    return strcmp(mark, own) != 0 && !strncmp(mark, own, strcspn(own, "/") + 1);
+}
+
+static bool is_meant(const struct leftover_choice *choice, pid_t pid, char *pairs)
+{
+    if (choice->pid && choice->pid != pid)
+        return false;
     size_t size = process_read_file(pid, "environ", pairs, ENVIRONMENT_BYTES);
     const char *task = value_of(pairs, size, "ONWARD_TASK");
     const char *base = value_of(pairs, size, "ONWARD_DIR");
     const char *incarnation = value_of(pairs, size, "ONWARD_INCARNATION");
-    if (!task || !base || !incarnation || strcmp(task, choice->task) != 0 ||
-        strcmp(base, choice->base) != 0)
-        return false;
-    found->pid = pid;
-    found->incarnation = strtoll(incarnation, NULL, 10);
-    if ((choice->pid && choice->pid != found->pid) ||
-        (choice->before && found->incarnation >= choice->before))
-        return false;
-    found->kind =
-        kind_of(pid, value_of(pairs, size, "PMIX_RANK") || value_of(pairs, size, "PMI_RANK"));
-    return true;
+    const char *mark = value_of(pairs, size, LEFTOVERS_MARK);
+    return task && base && incarnation && !strcmp(task, choice->task) &&
+           !strcmp(base, choice->base) &&
+           (!choice->before || strtoll(incarnation, NULL, 10) < choice->before) &&
+           (!mark || !choice->mark || is_of_earlier_keeper(mark, choice->mark));
 }
 
 /* The list includes the calling process. */
@@ -80,7 +77,8 @@ static bool is_among(pid_t pid, const pid_t *pids, int count)
     return false;
 }
 
-int leftovers_find(const struct leftover_choice *choice, struct leftover **list)
+/* The caller frees *list. Returns its length, or -1 if the process table cannot be read. */
+static int find(const struct leftover_choice *choice, pid_t **list)
 {
     pid_t ancestors[MAX_ANCESTORS];
     const struct dirent *entry;
@@ -91,9 +89,8 @@ int leftovers_find(const struct leftover_choice *choice, struct leftover **list)
     bool works = table && pairs && *list;
     while (works && count < MAX_LEFTOVERS && (entry = readdir(table)) != NULL) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10); /* 0 if the entry is not a process */
-        if (pid > 0 && !is_among(pid, ancestors, above) &&
-            is_meant(choice, pid, pairs, &(*list)[count]))
-            count++;
+        if (pid > 0 && !is_among(pid, ancestors, above) && is_meant(choice, pid, pairs))
+            (*list)[count++] = pid;
     }
     if (table)
         closedir(table);
@@ -101,43 +98,44 @@ int leftovers_find(const struct leftover_choice *choice, struct leftover **list)
     return works ? count : -1;
 }
 
-/* Signals the descendants of the listed processes. A descendant may lack the task's variables, so
- * it could not be found once its parent is dead. */
-static void kill_below(const struct leftover *list, int count, int signal)
+/* Kills the descendants of the listed processes. A descendant may lack the task's variables, so it
+ * could not be found once its parent is dead. */
+static void kill_below(const pid_t *list, int count)
 {
     pid_t ancestors[MAX_ANCESTORS];
     int above = find_ancestors(ancestors);
     struct process *below = NULL;
-    pid_t *roots = count > 0 ? malloc((size_t)count * sizeof *roots) : NULL;
-    if (!roots)
-        return;
-    for (int i = 0; i < count; i++)
-        roots[i] = list[i].pid;
-    int below_count = processes_below_any(roots, count, &below);
+    int below_count = processes_below_any(list, count, &below);
     for (int i = 0; i < below_count; i++)
         if (!is_among(below[i].pid, ancestors, above))
-            kill(below[i].pid, signal);
+            kill(below[i].pid, SIGKILL);
     free(below);
-    free(roots);
 }
 
-int leftovers_signal(const struct leftover_choice *choice, int signal, double limit_s,
-                     int *signalled)
+int leftovers_kill(const struct leftover_choice *choice, double limit_s)
 {
-    double deadline_s = clock_now_s() + limit_s;
-    bool ends = signal == SIGKILL || signal == SIGTERM;
-    *signalled = 0;
-    for (;;) {
-        struct leftover *list;
-        int count = leftovers_find(choice, &list);
-        if (ends && !choice->pid)
-            kill_below(list, count, signal);
+    for (double deadline_s = clock_now_s() + limit_s;; sleep_s(0.005)) {
+        pid_t *list;
+        int count = find(choice, &list);
+        if (count > 0 && !choice->pid)
+            kill_below(list, count);
         for (int i = 0; i < count; i++)
-            kill(list[i].pid, signal);
+            kill(list[i], SIGKILL);
         free(list);
-        *signalled = count > *signalled ? count : *signalled;
-        if (count <= 0 || !ends || clock_now_s() > deadline_s)
+        if (count <= 0 || clock_now_s() > deadline_s)
             return count;
-        sleep_s(0.01);
     }
+}
+
+bool leftovers_have_daemon(const struct leftover_choice *choice)
+{
+    static const char *const daemons[] = {"prted", "orted", "hydra_pmi_proxy"};
+    pid_t *list;
+    bool found = false;
+    int count = find(choice, &list);
+    for (int i = 0; i < count; i++)
+        for (size_t k = 0; k < sizeof daemons / sizeof *daemons; k++)
+            found |= process_is_called(list[i], daemons[k]) && process_stop_mark(list[i]) == 0;
+    free(list);
+    return found;
 }

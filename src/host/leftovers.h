@@ -1,32 +1,33 @@
-/* leftovers.h - finds and signals a task's processes on this host. They are recognised by
+/* leftovers.h - finds and kills a task's processes on this host. They are recognised by
  * ONWARD_TASK, ONWARD_DIR and ONWARD_INCARNATION in their initial environment. */
-#ifndef LAUNCH_LEFTOVERS_H
-#define LAUNCH_LEFTOVERS_H
+#ifndef HOST_LEFTOVERS_H
+#define HOST_LEFTOVERS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-struct leftover {
-    pid_t pid;
-    int64_t incarnation;
-    const char *kind; /* member, daemon (of mpirun, or mpirun itself) or other */
-};
+/* A keeper and its programs carry this variable as HOST/TOKEN. Each keeper has its own token. */
+#define LEFTOVERS_MARK "ONWARD_KEPT"
 
-/* A filter for processes. */
+/* A filter for processes. It never matches the caller and its ancestors. */
 struct leftover_choice {
     const char *task, *base; /* as in ONWARD_TASK and ONWARD_DIR */
     int64_t before;          /* matches only incarnations below this; 0 matches all */
     pid_t pid;               /* matches only this process; 0 matches all */
+    /* The caller's own mark, or NULL. Of the marked processes, only those of an earlier keeper of
+     * the same host match: one machine may be listed under several names. */
+    const char *mark;
 };
 
-/* Lists the matching processes, except the caller and its ancestors. The caller frees *list.
- * Returns their number, or -1 if the process table cannot be read. */
-int leftovers_find(const struct leftover_choice *choice, struct leftover **list);
+/* Kills the matching processes until none is left or limit_s is over. Their descendants die too,
+ * unless choice->pid is set. Returns how many are left, or -1 if /proc cannot be read. */
+int leftovers_kill(const struct leftover_choice *choice, double limit_s);
 
-/* Signals the matching processes, and stores their number in *signalled. SIGKILL and SIGTERM are
- * repeated until no process is left or limit_s is over. These two signals also go to all
- * descendants, unless choice->pid is set. Returns how many processes are left, or -1 as above. */
-int leftovers_signal(const struct leftover_choice *choice, int signal, double limit_s,
-                     int *signalled);
+/* Returns whether a daemon of mpirun matches, and is not stopped. */
+bool leftovers_have_daemon(const struct leftover_choice *choice);
+
+/* Returns the ONWARD_INCARNATION of a process, or 0. */
+int64_t leftovers_incarnation(pid_t pid);
 
 #endif

@@ -23,8 +23,6 @@
 
 enum { MAX_ATTEMPTS = 20 };
 
-static int lock_fd = -1; /* A process has only one session, so one lock is enough. */
-
 static int try_lock(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -35,13 +33,6 @@ static int try_lock(const char *path)
         return -1;
     }
     return fd;
-}
-
-static void drop_lock(void)
-{
-    if (lock_fd >= 0)
-        close(lock_fd);
-    lock_fd = -1;
 }
 
 /* Any user can create any name in /tmp, so only the owner shows whose directory it is. */
@@ -109,39 +100,42 @@ void session_remove_strays(void)
         closedir(entries);
 }
 
-void session_remove(char path[SESSION_PATH_BYTES])
+void session_remove(struct session *session)
 {
-    if (path[0] != '\0') {
-        file_remove_tree(path); /* A failure is harmless, because nobody else uses this name. */
-        drop_lock();
-    }
-    path[0] = '\0';
+    if (!session->path[0])
+        return;
+    file_remove_tree(session->path); /* A failure is harmless: nobody else uses this name. */
+    if (session->lock_fd >= 0)
+        close(session->lock_fd);
+    session->path[0] = '\0';
 }
 
 /* Returns false if the directory is gone or about to go: until it is locked, another launcher may
  * remove it as a stray. On a file system without locks, no launcher removes it. */
-static bool lock(const char *path)
+static bool lock(struct session *session)
 {
     struct stat ours, there;
-    lock_fd = try_lock(path);
-    if (lock_fd < 0)
+    session->lock_fd = try_lock(session->path);
+    if (session->lock_fd < 0)
         return errno != EWOULDBLOCK && errno != ENOENT;
-    if (fstat(lock_fd, &ours) == 0 && stat(path, &there) == 0 && ours.st_ino == there.st_ino)
+    if (fstat(session->lock_fd, &ours) == 0 && stat(session->path, &there) == 0 &&
+        ours.st_ino == there.st_ino)
         return true;
-    drop_lock();
+    close(session->lock_fd);
     return false;
 }
 
-int session_renew(char path[SESSION_PATH_BYTES], struct error *error)
+int session_renew(struct session *session, struct error *error)
 {
     const char *base = base_directory();
-    session_remove(path);
+    char *path = session->path;
+    session_remove(session);
     int problem = EAGAIN;
     for (int i = 0; i < MAX_ATTEMPTS && problem == EAGAIN; i++) {
         int length = snprintf(path, SESSION_PATH_BYTES, "%s/" PREFIX "XXXXXX", base);
         if (length >= SESSION_PATH_BYTES || !mkdtemp(path))
             problem = length >= SESSION_PATH_BYTES ? ENAMETOOLONG : errno;
-        else if (lock(path))
+        else if (lock(session))
             return ONWARD_OK;
     }
     path[0] = '\0';

@@ -9,15 +9,20 @@
 
 enum { SESSION_PATH_BYTES = 256 };
 
-/* Removes the directory in path, unless path is empty. Then creates a new directory below $TMPDIR
- * or /tmp and stores its name in path. */
-int session_renew(char path[SESSION_PATH_BYTES], struct error *error);
+/* A zeroed struct is no session. */
+struct session {
+    char path[SESSION_PATH_BYTES];
+    int lock_fd;
+};
+
+/* Removes the session, if there is one. Then creates a new directory below $TMPDIR or /tmp. */
+int session_renew(struct session *session, struct error *error);
 
 /* Removes the session directories left by this user's killed launchers and killed mpirun
  * daemons. */
 void session_remove_strays(void);
 
-/* Removes the directory tree and sets path to "". Does nothing if path is already empty. */
-void session_remove(char path[SESSION_PATH_BYTES]);
+/* Removes the directory tree, if there is one. */
+void session_remove(struct session *session);
 
 #endif

@@ -190,8 +190,8 @@ static struct onward *create(void)
  * shared cores they slow it down, so the controller loads HDF5 before the ranks meet. */
 static void load_hdf5_early(const struct onward *ow)
 {
-    const char *rank = getenv("PMIX_RANK");
-    if (getenv("ONWARD_START") && rank && !strcmp(rank, "0") && !ow->spawned &&
+    const char *rank = getenv("PMIX_RANK"), *start = getenv("ONWARD_START");
+    if (start && strcmp(start, "1") != 0 && rank && !strcmp(rank, "0") && !ow->spawned &&
         !ow->options.service)
         (void)checkpoint_may_thread(); /* any call of HDF5 loads it */
 }

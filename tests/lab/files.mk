@@ -24,7 +24,6 @@ lab_more_tests = \
 	tests/lab/ended.lab \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
-	tests/lab/freeze.lab \
 	tests/lab/frozen_disk.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/grow.lab \
@@ -46,6 +45,7 @@ lab_more_tests = \
 	tests/lab/poison.lab \
 	tests/lab/processors.lab \
 	tests/lab/python_host.lab \
+	tests/lab/rack.lab \
 	tests/lab/respawn.lab \
 	tests/lab/returns.lab \
 	tests/lab/ridge.lab \

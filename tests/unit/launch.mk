@@ -1,5 +1,4 @@
 unit_tests += \
-	tests/unit/launch/hosts/test_agent \
 	tests/unit/cli/view/test_answer \
 	tests/unit/launch/detect/test_beats \
 	tests/unit/cli/drill/test_drill \
@@ -24,13 +23,10 @@ unit_tests += \
 	tests/unit/cli/drill/test_strike \
 	tests/unit/cli/base/test_nearest \
 	tests/unit/cli/top/test_screen \
-	tests/unit/launch/follow/test_text \
+	tests/unit/cli/view/test_text \
 	tests/unit/launch/detect/test_unheard
 tests_unit_apps_farm_commands_test_commands_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_apps_farm_commands_test_commands_LDADD = libcli.la $(store_test_ldadd)
-tests_unit_launch_hosts_test_agent_SOURCES = tests/unit/launch/hosts/test_agent.c src/launch/hosts/agent.c
-tests_unit_launch_hosts_test_agent_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) -DAGENT_AT_ONCE=4
-tests_unit_launch_hosts_test_agent_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_view_test_answer_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_view_test_answer_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_drill_test_drill_SOURCES = tests/unit/cli/drill/test_drill.c tests/unit/store/rundir_fixture.h
@@ -86,11 +82,11 @@ tests_unit_cli_base_test_nearest_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cfla
 tests_unit_cli_base_test_nearest_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_top_test_screen_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_top_test_screen_LDADD = libcli.la $(store_test_ldadd)
-tests_unit_launch_follow_test_text_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
-tests_unit_launch_follow_test_text_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_view_test_text_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_view_test_text_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_launch_detect_test_unheard_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_launch_detect_test_unheard_LDADD = libcli.la $(store_test_ldadd)
-script_tests += tests/unit/launch/hosts/host.sh tests/unit/cli/verbs/complete.sh tests/unit/cli/verbs/help.sh tests/unit/cli/verbs/tidy.sh tests/unit/launch/lsf/lsf.sh tests/unit/launch/pbs/pbs.sh \
+script_tests += tests/unit/host/keeper/keeper.sh tests/unit/cli/verbs/complete.sh tests/unit/cli/verbs/help.sh tests/unit/cli/verbs/tidy.sh tests/unit/launch/lsf/lsf.sh tests/unit/launch/pbs/pbs.sh \
 	tests/unit/launch/slurm/supervise_slurm.sh tests/unit/launch/supervise/supervise.sh \
 	tests/unit/launch/supervise/supervise_hosts.sh tests/unit/launch/supervise/supervise_owner.sh \
 	tests/unit/launch/supervise/supervise_waits.sh
@@ -101,3 +97,6 @@ tests_unit_launch_supervise_test_notify_LDADD = libcli.la $(store_test_ldadd)
 script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh
 script_tests += tests/unit/cli/report/report.sh tests/unit/cli/report/report_page.sh
 EXTRA_DIST += tests/unit/cli/report/report_lib.sh
+unit_tests += tests/unit/host/keeper/test_channel
+tests_unit_host_keeper_test_channel_CPPFLAGS = $(libhost_la_CPPFLAGS) $(unit_cflags)
+tests_unit_host_keeper_test_channel_LDADD = libhost.la $(store_test_ldadd)

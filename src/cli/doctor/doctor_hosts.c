@@ -13,10 +13,11 @@
 #include "base/say.h"
 #include "base/words.h"
 #include "cli/doctor/doctor.h"
-#include "cli/start/start.h"
+#include "host/keeper/facts.h"
 #include "launch/detect/beats.h"
 #include "launch/detect/listen.h"
 #include "launch/hosts/allot.h"
+#include "launch/hosts/keepers.h"
 #include "launch/hosts/mpi_probe.h"
 #include "launch/programs/find.h"
 
@@ -26,7 +27,7 @@ struct trip {
     struct doctor *doctor;
     struct allotment allotment;
     struct listener listener;
-    char helper[PATH_MAX], directory[PATH_MAX + 32], lock[PATH_MAX + 40];
+    char keeper[PATH_MAX], directory[PATH_MAX + 32], lock[PATH_MAX + 40];
     int lock_fd;
     const char *program[2];
 };
@@ -59,7 +60,7 @@ static int open_trip(struct trip *trip, struct error *error)
 {
     const struct doctor *doctor = trip->doctor;
     struct hosts hosts = {.list = NULL};
-    int code = find_own("onward-host", "ONWARD_HOST", trip->helper, sizeof trip->helper, error);
+    int code = find_own("onward-keeper", "ONWARD_KEEPER", trip->keeper, sizeof trip->keeper, error);
     if (code == ONWARD_OK)
         code = open_directory(trip, error);
     if (code == ONWARD_OK)
@@ -71,11 +72,10 @@ static int open_trip(struct trip *trip, struct error *error)
     for (uint32_t i = 0; i < hosts.count; i++)
         hosts.list[i].slots = 1;
     trip->allotment = (struct allotment){.places = {.agent = doctor->agent,
-                                                    .program = trip->helper,
+                                                    .keeper = trip->keeper,
                                                     .task = strrchr(trip->directory, '/') + 1,
                                                     .base = doctor->base,
-                                                    .local_directory = "/dev/shm",
-                                                    .limit_s = answer_limit_s},
+                                                    .local_directory = "/dev/shm"},
                                          .command = {.mpirun = doctor->mpirun,
                                                      .dialect = doctor->dialect,
                                                      .is_root = geteuid() == 0,
@@ -83,7 +83,7 @@ static int open_trip(struct trip *trip, struct error *error)
                                          .member_count = hosts.count,
                                          .most_members = hosts.count,
                                          .min_workers = 1,
-                                         .core_count = start_core_count(),
+                                         .core_count = facts_core_count(),
                                          .detect_s = 5};
     command_keepalive_prefix(doctor->mpirun, trip->allotment.keepalive,
                              sizeof trip->allotment.keepalive);
@@ -97,10 +97,9 @@ static int open_trip(struct trip *trip, struct error *error)
 /* Kills leftover processes on all hosts, and removes the temporary directory. */
 static void close_trip(struct trip *trip)
 {
-    char names[256];
     listen_close(&trip->listener);
     if (trip->allotment.argv)
-        places_sweep(&trip->allotment.places, 0, true, names, sizeof names);
+        keepers_visit(&trip->allotment.places, true, answer_limit_s, NULL);
     allot_clear(&trip->allotment);
     if (trip->lock_fd >= 0) {
         unlink(trip->lock);
@@ -115,7 +114,9 @@ static uint32_t ask_hosts(struct trip *trip)
 {
     const struct places *places = &trip->allotment.places;
     double begin_s = clock_now_s();
-    uint32_t usable = allot_probe(&trip->allotment, 1, true), told = 0;
+    bool has_asked =
+        keepers_visit(&trip->allotment.places, false, answer_limit_s, NULL) == ONWARD_OK;
+    uint32_t usable = has_asked ? places_count_usable(places) : 0, told = 0;
     doctor_check(trip->doctor, "hosts", usable == 0, usable == places->count,
                  "see the lines below; the others are used",
                  "%u of %u answer and see the run directory in %.80s, asked in %.2g s", usable,

@@ -10,6 +10,7 @@
 #include "cli/options/launch_arguments.h"
 #include "cli/start/start.h"
 #include "cli/verbs/verb.h"
+#include "host/keeper/facts.h"
 #include "launch/hosts/hosts.h"
 #include "launch/hosts/network.h"
 #include "launch/programs/find.h"
@@ -109,7 +110,7 @@ static void check_machine(struct doctor *doctor)
 {
     char path[PATH_MAX];
     struct error error;
-    doctor_check(doctor, "cores", true, true, "", "%u", start_core_count());
+    doctor_check(doctor, "cores", true, true, "", "%u", facts_core_count());
     bool has_loopback = if_nametoindex("lo") != 0;
     doctor_check(doctor, "interface", true, has_loopback, "bring up the loopback interface",
                  has_loopback ? "lo, for tasks on this host" : "there is no lo");

@@ -2,7 +2,7 @@
 #include "cli/drill/drill_story.h"
 
 #include "base/words.h"
-#include "launch/follow/progress.h"
+#include "cli/view/progress.h"
 
 enum { SHOWN = 16 };
 

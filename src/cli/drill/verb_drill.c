@@ -19,7 +19,7 @@
 #include "cli/drill/drill_story.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
-#include "launch/follow/progress.h"
+#include "cli/view/progress.h"
 #include "launch/follow/watch.h"
 #include "launch/hosts/host_names.h"
 

@@ -8,7 +8,7 @@
 #include "apps/farm/journal/farm_log.h"
 #include "apps/farm/journal/farm_print.h"
 #include "cli/options/launch_options.h"
-#include "launch/follow/display.h"
+#include "cli/view/display.h"
 #include "store/rundir/rundir.h"
 
 struct farm_stream {

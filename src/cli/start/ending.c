@@ -10,7 +10,7 @@
 #include "apps/farm/journal/journal.h"
 #include "base/say.h"
 #include "cli/base/json_output.h"
-#include "launch/follow/progress.h"
+#include "cli/view/progress.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
 #include "store/rundir/rundir_completion.h"

@@ -7,4 +7,5 @@ libcli_la_SOURCES += \
 	src/cli/start/settings.c \
 	src/cli/start/settings.h \
 	src/cli/start/start.c \
-	src/cli/start/start.h
+	src/cli/start/start.h \
+	src/cli/start/start_record.c

@@ -2,22 +2,21 @@
  * supervises the task and reports the result. */
 #include "cli/start/start.h"
 
-#include <ctype.h>
 #include <limits.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/portable.h"
 #include "base/say.h"
 #include "cli/start/ending.h"
 #include "cli/start/settings.h"
+#include "cli/view/task_viewer.h"
+#include "host/keeper/facts.h"
 #include "host/session.h"
 #include "launch/batch/batch.h"
-#include "launch/follow/display.h"
 #include "launch/hosts/allot.h"
 #include "launch/hosts/mpi_probe.h"
 #include "launch/hosts/network.h"
@@ -29,89 +28,16 @@
 #include "store/copies/local_strays.h"
 #include "store/rundir/rundir_request.h"
 
-enum { MAX_STALE_REQUESTS = 1000, NAME_BYTES = 32 };
-
-static const double answer_limit_s = 5;
+enum { MAX_STALE_REQUESTS = 1000 };
 
 /* The programs that a start needs, and the values taken from the batch job. */
 struct start_paths {
     char mpirun[PATH_MAX], helper[PATH_MAX]; /* helper is onward-host */
-    char parent[PATH_MAX];                   /* onward-rank */
+    char parent[PATH_MAX], keeper[PATH_MAX]; /* parent is onward-rank */
+    char relay[PATH_MAX];                    /* "" unless the program is resident */
     char *hosts, *agent;                     /* from the batch job, or NULL */
     uint32_t recorded_workers;               /* 0: as many as fit */
 };
-
-uint32_t start_core_count(void)
-{
-    cpu_set_t cores;
-    if (sched_getaffinity(0, sizeof cores, &cores) == 0 && CPU_COUNT(&cores) > 0)
-        return (uint32_t)CPU_COUNT(&cores);
-    long count = sysconf(_SC_NPROCESSORS_ONLN);
-    return count > 0 ? (uint32_t)count : 1;
-}
-
-void start_make_task(const char *program, char *task, size_t task_bytes)
-{
-    const char *slash = strrchr(program, '/');
-    char name[NAME_BYTES], moment[32];
-    struct tm parts;
-    time_t now = time(NULL);
-    snprintf(name, sizeof name, "%.31s", slash ? slash + 1 : program);
-    name[strcspn(name, ".")] = '\0';
-    for (char *c = name; *c; c++)
-        if (!isalnum((unsigned char)*c) && *c != '_')
-            *c = '-';
-    if (!isalnum((unsigned char)name[0]))
-        snprintf(name, sizeof name, "task");
-    localtime_r(&now, &parts);
-    strftime(moment, sizeof moment, "%Y%m%d-%H%M%S", &parts);
-    const char *job = batch_job();
-    if (job) /* A requeued job gets the same name, so it continues its task. */
-        snprintf(task, task_bytes, "%s-%s", name, job);
-    else
-        snprintf(task, task_bytes, "%s-%s-%ld", name, moment, (long)getpid());
-}
-
-/* A given option overrides the recorded value, which overrides the default. */
-static void override_text(char **recorded, const char *given, const char *otherwise)
-{
-    if (given)
-        *recorded = (char *)given;
-    else if (!*recorded || !**recorded)
-        *recorded = (char *)otherwise;
-}
-
-void start_override(const struct launch_options *options, struct task_record *record)
-{
-    if (options->workers)
-        record->workers = options->workers;
-    if (options->min_workers)
-        record->min_workers = options->min_workers;
-    if (options->max_workers)
-        record->max_workers = options->max_workers;
-    if (options->spares >= 0)
-        record->spares = (uint32_t)options->spares;
-    if (options->step_count >= 0)
-        record->step_count = options->step_count;
-    if (options->checkpoints.interval)
-        record->checkpoint = (char *)options->checkpoints.interval;
-    if (options->checkpoints.keep)
-        record->keep.newest = options->checkpoints.keep;
-    if (options->checkpoints.keep_every >= 0)
-        record->keep.every = options->checkpoints.keep_every;
-    override_text(&record->keep.best, options->checkpoints.keep_best, "");
-    override_text(&record->hosts, options->hosts.list, "");
-    override_text(&record->agent, options->hosts.agent, "ssh");
-    override_text(&record->local_dir, options->local_directory, "/dev/shm");
-    override_text(&record->replace, options->replace, "spawn");
-    override_text(&record->recovery, options->recovery, "in-place");
-    override_text(&record->verify, options->verify, "auto");
-    override_text(&record->plain.restart_command, NULL, "");
-    override_text(&record->plain.restart_file, NULL, "");
-    override_text(&record->plain.done_file, NULL, "");
-    if (options->hosts.wait_s >= 0)
-        record->wait_s = options->hosts.wait_s;
-}
 
 /* A second start may continue a task only with the same program, config and arguments. */
 static int check_same_start(const struct rundir *rundir, const struct task_record *record,
@@ -149,27 +75,25 @@ static void drop_stale_requests(struct rundir *rundir)
 }
 
 int start_open_places(struct places *places, const struct task_record *record, const char *base,
-                      const char *helper, struct error *error)
+                      const char *keeper, struct error *error)
 {
     struct hosts hosts = {.list = NULL};
-    int code = ONWARD_OK;
-    if (*record->hosts)
-        code = hosts_parse_list(record->hosts, "hosts", &hosts, error);
-    if (code != ONWARD_OK)
-        return code;
-    hosts_fill_slots(&hosts, record->workers + record->spares);
     *places = (struct places){.agent = record->agent,
-                              .program = helper,
+                              .keeper = keeper,
                               .task = record->task,
                               .base = base,
                               .local_directory = record->local_dir,
-                              .limit_s = answer_limit_s};
+                              .is_alone = !*record->hosts};
+    int code =
+        hosts_parse_list(places->is_alone ? "localhost" : record->hosts, "hosts", &hosts, error);
+    if (code != ONWARD_OK)
+        return code;
+    hosts_fill_slots(&hosts,
+                     record->spares + (places->is_alone ? LAUNCH_MAX_WORKERS : record->workers));
     code = places_open(places, &hosts, error);
     hosts_clear(&hosts);
     /* The agent may come from the record or the default, so check that it exists. */
-    if (code == ONWARD_OK)
-        code = places_find_agent(places, error);
-    return code;
+    return code == ONWARD_OK ? places_find_agent(places, error) : code;
 }
 
 static int open_allotment(const struct launch_options *options, const struct task_record *record,
@@ -190,7 +114,7 @@ static int open_allotment(const struct launch_options *options, const struct tas
         .most_members =
             (record->max_workers ? record->max_workers : LAUNCH_MAX_WORKERS) + record->spares,
         .min_workers = record->min_workers,
-        .core_count = start_core_count(),
+        .core_count = facts_core_count(),
         .detect_s = options->detect_s,
     };
     if (allotment->command.dialect->is_hydra && !allotment->command.is_plain)
@@ -200,7 +124,9 @@ static int open_allotment(const struct launch_options *options, const struct tas
                          paths->mpirun);
     if (*record->hosts)
         command_keepalive_prefix(paths->mpirun, allotment->keepalive, sizeof allotment->keepalive);
-    return start_open_places(&allotment->places, record, base, paths->helper, error);
+    int code = start_open_places(&allotment->places, record, base, paths->keeper, error);
+    allotment->places.program = paths->helper;
+    return code;
 }
 
 /* Returns true if a signal, the job's time limit or a loss of hosts cut the task short. A task
@@ -228,10 +154,11 @@ static void describe(const struct task_record *record, const struct rundir *rund
 
 static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
                              int64_t incarnation, const struct task_record *record,
-                             struct allotment *allotment, struct notify *notify,
-                             struct error *error)
+                             const struct start_paths *paths, struct allotment *allotment,
+                             struct notify *notify)
 {
-    struct display display;
+    struct error failure, *error = &failure;
+    struct task_viewer viewer;
     struct supervise_result result;
     char line[2 * PATH_MAX];
     const char *begins = options->quiet ? NULL : line;
@@ -241,9 +168,11 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
                                           .rundir = rundir,
                                           .incarnation = incarnation,
                                           .max_restarts = options->max_restarts,
-                                          .display = &display,
+                                          .viewer = &viewer.viewer,
                                           .notify = notify};
-    display_init(&display, options->quiet);
+    task_viewer_init(&viewer, options->quiet);
+    viewer.look = options->hooks.look;
+    viewer.look_context = options->hooks.look_context;
     supervise_defaults(&settings);
     settings.detect_s = options->detect_s;
     settings.wait_s = record->wait_s;
@@ -258,8 +187,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.has_commands = !strcmp(record->program, "farm");
     settings.grace_s = settings_export_grace(record);
     settings.give_back = options->job.give_back;
-    settings.look = options->hooks.look;
-    settings.look_context = options->hooks.look_context;
+    settings.relay = *paths->relay ? paths->relay : NULL;
     struct plain_settings plain = {.restart_command = record->plain.restart_command,
                                    .restart_file = record->plain.restart_file,
                                    .done_file = record->plain.done_file,
@@ -267,6 +195,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     if (allotment->command.is_plain)
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
+    display_clear(&viewer.display);
     if (code != ONWARD_OK)
         return ending_refuse(error, notify);
     int exit_code = ending_report(options, &result, rundir, record);
@@ -285,7 +214,8 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
 }
 
 static int run_opened(const struct launch_options *options, struct rundir *rundir, const char *base,
-                      struct task_record *record, struct allotment *allotment)
+                      struct task_record *record, const struct start_paths *paths,
+                      struct allotment *allotment)
 {
     struct error error;
     int64_t incarnation;
@@ -294,6 +224,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     local_remove_strays(record->local_dir);
     if (ending_is_there(options, rundir, record, &exit_code))
         return exit_code;
+    rundir_name_start(rundir, 1);
     if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK)
         return say_error(&error);
     drop_stale_requests(rundir);
@@ -307,7 +238,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->notify &&
         notify_open(options->notify, base, record->task, &notify, &error) != ONWARD_OK)
         return say_error(&error);
-    exit_code = supervise_claimed(options, rundir, incarnation, record, allotment, notify, &error);
+    exit_code = supervise_claimed(options, rundir, incarnation, record, paths, allotment, notify);
     notify_close(notify);
     return exit_code;
 }
@@ -375,7 +306,7 @@ static int start_program(const struct launch_options *options, struct task_recor
         code = open_task(options, record, paths, base, again, &rundir, &error);
     int exit_code = EXIT_USAGE;
     if (code == ONWARD_OK)
-        exit_code = run_opened(options, rundir, base, record, &allotment);
+        exit_code = run_opened(options, rundir, base, record, paths, &allotment);
     else if (!may_open || rundir || !is_complete(options, record, base, again, &exit_code))
         exit_code = say_error(&error);
     if (exit_code == EXIT_USAGE)
@@ -388,11 +319,11 @@ static int start_program(const struct launch_options *options, struct task_recor
 /* Defaults to one worker per slot, less the spares. Without hosts, uses one worker per core. */
 static int default_workers(struct task_record *record, struct error *error)
 {
-    uint32_t slots = start_core_count();
+    uint32_t slots = facts_core_count();
     if (record->workers)
         return ONWARD_OK;
     if (*record->hosts) {
-        int code = hosts_text_slots(record->hosts, start_core_count(), &slots, error);
+        int code = hosts_text_slots(record->hosts, facts_core_count(), &slots, error);
         if (code != ONWARD_OK)
             return code;
         slots = slots > record->spares ? slots - record->spares : 1;
@@ -446,17 +377,29 @@ static int find_place(struct launch_options *options, struct task_record *record
                       struct start_paths *paths, struct error *error)
 {
     paths->recorded_workers = record->workers;
-    int code = ONWARD_OK;
-    if (*record->hosts || batch_now())
+    int code =
+        find_own("onward-keeper", "ONWARD_KEEPER", paths->keeper, sizeof paths->keeper, error);
+    if (code == ONWARD_OK && batch_now())
         code = find_own("onward-host", "ONWARD_HOST", paths->helper, sizeof paths->helper, error);
     if (code == ONWARD_OK)
         code = take_allocation(options, record, paths, error);
     return code == ONWARD_OK ? default_workers(record, error) : code;
 }
 
+/* Options of mpirun other than its parameters are meant for the program's own process. */
+static bool is_resident(const struct launch_options *options, const struct task_record *record)
+{
+    const struct launch_mpirun *mpirun = &options->mpirun;
+    for (uint32_t i = 0; i < mpirun->argument_count; i += 3)
+        if (!ends_with(mpirun->arguments[i], "mca"))
+            return false;
+    return python_is_resident(record->arguments, record->argument_count);
+}
+
 static int start_placed(const struct launch_options *options, struct task_record *record,
                         bool again, struct start_paths *paths)
 {
+    struct error error;
     if (record->min_workers > record->workers) {
         say("--min %u: expected at most %u, the workers that are to be started (-n)",
             record->min_workers, record->workers);
@@ -470,6 +413,10 @@ static int start_placed(const struct launch_options *options, struct task_record
         return start_own(options, record, again, paths, "onward-gang", "ONWARD_GANG");
     if (!strcmp(record->program, "plain"))
         return start_own(options, record, again, paths, "onward-rank", "ONWARD_RANK_PROGRAM");
+    if (is_resident(options, record) &&
+        find_own("onward-relay", "ONWARD_RELAY_PROGRAM", paths->relay, sizeof paths->relay,
+                 &error) != ONWARD_OK)
+        return say_error(&error);
     return start_program(options, record, again, paths, (const char *const *)record->arguments,
                          record->argument_count);
 }

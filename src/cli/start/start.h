@@ -17,12 +17,9 @@ void start_override(const struct launch_options *options, struct task_record *re
  * time and the process ID. */
 void start_make_task(const char *program, char *task, size_t task_bytes);
 
-/* Cores that this process may use. */
-uint32_t start_core_count(void);
-
-/* Opens the hosts that the record names. helper is the path of onward-host. The strings are
- * borrowed. */
+/* Opens the hosts that the record names, or else this machine alone. keeper is the path of
+ * onward-keeper. The strings are borrowed. */
 int start_open_places(struct places *places, const struct task_record *record, const char *base,
-                      const char *helper, struct error *error);
+                      const char *keeper, struct error *error);
 
 #endif

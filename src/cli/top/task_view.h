@@ -5,7 +5,7 @@
 #include "cli/report/report_curve.h"
 #include "cli/top/screen.h"
 #include "cli/verbs/standing.h"
-#include "launch/follow/progress.h"
+#include "cli/view/progress.h"
 #include "launch/follow/watch.h"
 
 enum { VIEW_EVENTS = 64 };

@@ -15,9 +15,9 @@
 #include "cli/base/options.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
+#include "cli/view/progress.h"
 #include "host/segments.h"
 #include "host/session.h"
-#include "launch/follow/progress.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/copies/local_strays.h"
 

@@ -4,10 +4,12 @@
 #include <unistd.h>
 
 #include "base/say.h"
+#include "base/words.h"
 #include "cli/base/options.h"
 #include "cli/start/start.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
+#include "launch/hosts/keepers.h"
 #include "launch/programs/find.h"
 #include "store/copies/local_strays.h"
 #include "store/io/file.h"
@@ -30,22 +32,30 @@ static const struct argp remove_argp = {
            "they go with the next start of any task there.",
 };
 
+static const double answer_limit_s = 10;
+
 /* Other hosts hold copies of the task's state, and perhaps leftover processes. If a host does not
  * answer, the next start of any task there removes them. */
 static void sweep_hosts(const struct task_record *record, const char *base)
 {
-    char helper[PATH_MAX], names[256];
+    char keeper[PATH_MAX], names[256];
+    struct words words = words_start(names, sizeof names);
     struct places places = {.list = NULL};
     struct error error = {.text = ""};
     if (!record->hosts || !*record->hosts)
         return;
-    int code = find_own("onward-host", "ONWARD_HOST", helper, sizeof helper, &error);
+    int code = find_own("onward-keeper", "ONWARD_KEEPER", keeper, sizeof keeper, &error);
     if (code == ONWARD_OK)
-        code = start_open_places(&places, record, base, helper, &error);
+        code = start_open_places(&places, record, base, keeper, &error);
+    if (code == ONWARD_OK)
+        code = keepers_visit(&places, true, answer_limit_s, &error);
+    for (uint32_t i = 0; i < places.count; i++)
+        if (!places.list[i].usable)
+            words_add(&words, "%s%s", words.used ? ", " : "", places.list[i].host.name);
     if (code != ONWARD_OK)
         say("rm %s: its copies on other hosts stay until the next start there: %s", record->task,
             error.text);
-    else if (places_sweep(&places, 0, true, names, sizeof names) > 0)
+    else if (words.used > 0)
         say("rm %s: no answer from %s: its copies there stay until the next start of a task",
             record->task, names);
     places_close(&places);

@@ -12,7 +12,7 @@
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
-#include "launch/follow/progress.h"
+#include "cli/view/progress.h"
 
 enum { MAX_TASKS = 100000 };
 

@@ -80,7 +80,7 @@ enum task_ending conclusion_of_outcome(const struct supervisor *s)
 
 /* A rack that fails host by host can cut several restarts short. The number of hosts must fall each
  * time, so hosts that come and go get no free restarts. */
-static bool is_same_outage(const struct supervisor *s)
+static bool is_same_outage(struct supervisor *s)
 {
     const struct task_progress *progress = &s->run.progress;
     uint32_t used = 0, answering = 0;
@@ -90,7 +90,9 @@ static bool is_same_outage(const struct supervisor *s)
     }
     bool was_brief =
         progress->has_status ? s->run.aftermath.ran_s < same_outage_s : !progress->has_opened;
-    return s->run.was_recovery && was_brief && used >= 2 && answering < used;
+    bool has_shrunk = used < s->hosts_before;
+    s->hosts_before = used;
+    return s->run.was_recovery && was_brief && has_shrunk && answering > 0 && answering < used;
 }
 
 /* Deaths by signal do not count, because a signal may come from outside the program. */

@@ -301,6 +301,7 @@ struct supervisor {
     struct refill refill;
     struct culprit blamed; /* the culprit of the incarnation before, and its step */
     int64_t blamed_step;
+    uint32_t hosts_before; /* in the incarnation before, if a failure ended that */
     bool has_error;
     enum task_ending ending;
     struct transitions_taken taken;

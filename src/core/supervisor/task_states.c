@@ -391,11 +391,12 @@ static void enter_ending(struct supervisor *s)
 {
     drop_standby(s);
     act(s, DO_END, false);
-    host_states_part(s);
 }
 
+/* The hosts part a tick after DO_END, whose report counts the hosts that answer. */
 static enum trigger review_ending(struct supervisor *s)
 {
+    host_states_part(s);
     return host_states_count(s, HOST_PARTING) == 0 ? PARTED : STAY;
 }
 

@@ -6,3 +6,6 @@ liblaunch_la_SOURCES += \
 	src/launch/batch/batch.h \
 	src/launch/batch/job_file.c \
 	src/launch/batch/job_file.h
+onward_host_CPPFLAGS = $(liblaunch_la_CPPFLAGS)
+onward_host_LDADD = liblaunch.la libstore.la libcore.la libbase.la
+onward_host_SOURCES = src/launch/batch/host_main.c

@@ -1,7 +1,5 @@
 # src/launch/follow: follows a running task: its status, its events and its output.
 liblaunch_la_SOURCES += \
-	src/launch/follow/display.c \
-	src/launch/follow/display.h \
 	src/launch/follow/event.c \
 	src/launch/follow/event.h \
 	src/launch/follow/losses.c \
@@ -10,9 +8,8 @@ liblaunch_la_SOURCES += \
 	src/launch/follow/noise.h \
 	src/launch/follow/output.c \
 	src/launch/follow/output.h \
-	src/launch/follow/progress.c \
-	src/launch/follow/progress.h \
 	src/launch/follow/prometheus.c \
 	src/launch/follow/prometheus.h \
+	src/launch/follow/viewer.h \
 	src/launch/follow/watch.c \
 	src/launch/follow/watch.h

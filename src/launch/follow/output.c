@@ -9,15 +9,15 @@
 
 enum { READS_AT_ONCE = 64 };
 
-void output_init(struct output *output, struct display *display, int target, int log)
+void output_init(struct output *output, const struct viewer *viewer, int target, int log)
 {
-    *output = (struct output){.target = target, .log = log, .display = display};
+    *output = (struct output){.target = target, .log = log, .viewer = viewer};
 }
 
 static void show(void *context, const char *text, size_t bytes)
 {
     struct output *output = context;
-    display_output(output->display, output->target, text, bytes);
+    output->viewer->output(output->viewer->context, output->target, text, bytes);
 }
 
 static void end_line(struct output *output)
@@ -30,8 +30,13 @@ static void end_line(struct output *output)
     output->line_bytes = 0;
 }
 
-static void take_bytes(struct output *output, const char *bytes, size_t size)
+void output_take(struct output *output, const char *bytes, size_t size)
 {
+    if (!output->viewer) /* No mpirun has been started, so no program can have written this. */
+        return;
+    /* A log on a full disk must not stop the training. */
+    ssize_t logged = output->log >= 0 ? write(output->log, bytes, size) : 0;
+    (void)logged;
     for (size_t i = 0; i < size; i++) {
         if (bytes[i] != '\n')
             output->line[output->line_bytes++] = bytes[i];
@@ -60,9 +65,6 @@ void output_pump(struct output *output, int *fd)
             output_end(output);
             return;
         }
-        /* A log on a full disk must not stop the training. */
-        ssize_t logged = output->log >= 0 ? write(output->log, bytes, (size_t)got) : 0;
-        (void)logged;
-        take_bytes(output, bytes, (size_t)got);
+        output_take(output, bytes, (size_t)got);
     }
 }

@@ -2,15 +2,15 @@
 #ifndef LAUNCH_OUTPUT_H
 #define LAUNCH_OUTPUT_H
 
-#include "launch/follow/display.h"
 #include "launch/follow/noise.h"
+#include "launch/follow/viewer.h"
 
 enum { OUTPUT_LINE_BYTES = 4096 };
 
 struct output {
     int target; /* STDOUT_FILENO or STDERR_FILENO */
     int log;    /* -1: none */
-    struct display *display;
+    const struct viewer *viewer;
     struct noise noise;
     char line[OUTPUT_LINE_BYTES];
     size_t line_bytes;
@@ -18,7 +18,10 @@ struct output {
     char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
 };
 
-void output_init(struct output *output, struct display *display, int target, int log);
+void output_init(struct output *output, const struct viewer *viewer, int target, int log);
+
+/* Takes bytes that came another way than by a descriptor. */
+void output_take(struct output *output, const char *bytes, size_t size);
 
 /* Reads pending output from *fd. At the end of the stream, closes *fd, sets it to -1 and calls
  * output_end. */

@@ -1,11 +1,11 @@
-# src/launch/hosts: which hosts, how to reach them, and the command of mpirun for them.
+# src/launch/hosts: which hosts, the links to their keepers, and the command of mpirun for them.
 liblaunch_la_SOURCES += \
-	src/launch/hosts/agent.c \
-	src/launch/hosts/agent.h \
 	src/launch/hosts/allot.c \
 	src/launch/hosts/allot.h \
 	src/launch/hosts/command.c \
 	src/launch/hosts/command.h \
+	src/launch/hosts/daemon_calls.c \
+	src/launch/hosts/daemon_calls.h \
 	src/launch/hosts/dialect.c \
 	src/launch/hosts/dialect.h \
 	src/launch/hosts/host_names.c \
@@ -14,6 +14,10 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/host_watch.h \
 	src/launch/hosts/hosts.c \
 	src/launch/hosts/hosts.h \
+	src/launch/hosts/keepers.c \
+	src/launch/hosts/keepers.h \
+	src/launch/hosts/link.c \
+	src/launch/hosts/link.h \
 	src/launch/hosts/mpi_probe.c \
 	src/launch/hosts/mpi_probe.h \
 	src/launch/hosts/network.c \

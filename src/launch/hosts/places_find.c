@@ -10,7 +10,7 @@ bool places_is(const struct place *place, const char *name)
            (place->own_name[0] && place_same_host(place->own_name, name));
 }
 
-void places_index(struct places *places)
+static void places_index(struct places *places)
 {
     place_index_clear(&places->index);
     for (uint32_t i = 0; i < places->count; i++)

@@ -17,7 +17,7 @@ char *places_drained(const struct places *places, uint32_t most_slots)
     for (uint32_t i = 0; text && i < places->count; i++) {
         const struct place *place = &places->list[i];
         uint32_t slots = place->host.slots < most_slots ? place->host.slots : most_slots;
-        if (place->drained && !place->retired && !place->leaves)
+        if (place->drained)
             used += (size_t)snprintf(text + used, bytes - used, "%s%s:%u", used ? "," : "",
                                      place->host.name, slots);
     }
@@ -43,7 +43,7 @@ void places_reasons(const struct places *places, char *text, size_t text_bytes)
     uint32_t count = 0;
     for (uint32_t i = 0; i < places->count; i++) {
         const struct place *place = &places->list[i];
-        if (!place->usable && place->reason[0] && count++ < REASONS_SHOWN)
+        if (place->reason[0] && count++ < REASONS_SHOWN)
             words_add(&words, "%s%s", count > 1 ? "; " : "", place->reason);
     }
     if (count > REASONS_SHOWN)

@@ -5,9 +5,22 @@
 #include <sys/wait.h>
 
 #include "base/say.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/supervision.h"
 
-int64_t cause_newest_step(const struct supervisor *s)
+void cause_note_lost_host(struct supervision *s, const struct place *place, bool was_silent)
+{
+    char *text = s->cause.lost_host;
+    if (*text)
+        return;
+    if (was_silent)
+        snprintf(text, sizeof s->cause.lost_host, "host %.80s was silent for %g s",
+                 place->host.name, s->settings->detect_s);
+    else
+        snprintf(text, sizeof s->cause.lost_host, "the connection to host %.80s broke",
+                 place->host.name);
+}
+
+int64_t cause_newest_step(const struct supervision *s)
 {
     int64_t step = s->watch.status.step;
     int64_t beaten = s->plain.settings ? -1 : beats_newest_step(s->detector.beats);
@@ -16,29 +29,31 @@ int64_t cause_newest_step(const struct supervisor *s)
     return lost > step ? lost : step;
 }
 
-bool cause_is_too_few(const struct supervisor *s, enum outcome outcome)
+static bool has_lost_host(const struct supervision *s)
 {
-    return outcome == OUTCOME_ENDED && s->watch.status.exit_code == EXIT_TOO_FEW;
+    return mpirun_lost_host(&s->mpirun) || s->cause.lost_host[0];
 }
 
 /* Returns the process whose exit ended the incarnation, or NULL if none is known. After the loss of
  * a host no process is blamed, because its processes died with it. */
-static const struct process_exit *find_culprit(const struct supervisor *s, enum outcome outcome)
+static const struct process_exit *find_culprit(const struct supervision *s, enum outcome outcome)
 {
-    bool lost_host = mpirun_lost(&s->mpirun, NULL);
     if (outcome == OUTCOME_CUT_OFF && s->detector.culprit.ended_s > 0)
         return &s->detector.culprit;
-    if (outcome == OUTCOME_GONE && !lost_host && !timing_has_opened(s) && !s->plain.settings)
+    if (outcome == OUTCOME_GONE && !has_lost_host(s) && !timing_has_opened(s) && !s->plain.settings)
         return exits_first(&s->detector.exits);
     return NULL;
 }
 
-static void describe_gone(const struct supervisor *s, char *text, size_t text_bytes)
+static void describe_gone(const struct supervision *s, char *text, size_t text_bytes)
 {
-    char how[96], rank[160] = "";
+    char how[160], rank[160] = "";
     const struct process_exit *culprit = find_culprit(s, OUTCOME_GONE);
     child_describe(&s->mpirun.child, how, sizeof how);
-    if (!mpirun_lost(&s->mpirun, NULL))
+    if (mpirun_lost_host(&s->mpirun))
+        snprintf(how, sizeof how, "it lost its daemon on host %.100s",
+                 mpirun_lost_host(&s->mpirun));
+    if (!has_lost_host(s))
         ranks_describe(&s->plain.ranks, rank, sizeof rank);
     if (*rank)
         snprintf(text, text_bytes, "%s", rank);
@@ -50,93 +65,91 @@ static void describe_gone(const struct supervisor *s, char *text, size_t text_by
         snprintf(text, text_bytes, "mpirun ended (%s) before the program opened its task", how);
 }
 
-static void describe_late_start(const struct supervisor *s, char *text, size_t text_bytes)
+static void describe_silence(const struct supervision *s, char *text, size_t text_bytes)
 {
     char late[256];
     opening_describe_late(s, late, sizeof late);
-    snprintf(text, text_bytes, "the program did not open its task in %.3g s%s",
-             timing_start_limit_s(s), late);
+    if (s->watch.seen)
+        snprintf(text, text_bytes, "the controller was silent for %g s", timing_silent_limit_s(s));
+    else
+        snprintf(text, text_bytes, "the program did not open its task in %.3g s%s",
+                 timing_start_limit_s(s), late);
 }
 
-void cause_describe(const struct supervisor *s, enum outcome outcome, char *text, size_t text_bytes)
+static void describe(const struct supervision *s, enum outcome outcome, char *text,
+                     size_t text_bytes)
 {
-    if (s->restart.is_planned)
-        snprintf(text, text_bytes, "%s", s->move.cause);
-    else if (cause_is_too_few(s, outcome))
+    if (s->requests.yield.is_told || outcome == OUTCOME_OVERDUE)
+        snprintf(text, text_bytes, "%s", s->requests.yield.cause);
+    else if (outcome == OUTCOME_NEEDS_MPI)
+        snprintf(text, text_bytes, "the program uses MPI itself, so it must run below mpirun");
+    else if (outcome == OUTCOME_ENDED)
         snprintf(text, text_bytes, "%s", s->watch.status.text);
+    else if (outcome == OUTCOME_HOST_LOST)
+        snprintf(text, text_bytes, "%s", s->cause.lost_host);
     else if (outcome == OUTCOME_CUT_OFF || outcome == OUTCOME_UNSTARTED)
-        snprintf(text, text_bytes, "%s", s->cut_off);
-    else if (outcome == OUTCOME_SILENT && s->watch.seen)
-        snprintf(text, text_bytes, "the controller was silent for %g s", timing_silent_limit_s(s));
+        snprintf(text, text_bytes, "%s", s->cause.cut_off);
     else if (outcome == OUTCOME_SILENT)
-        describe_late_start(s, text, text_bytes);
+        describe_silence(s, text, text_bytes);
     else
         describe_gone(s, text, text_bytes);
 }
 
-void cause_describe_losses(const struct supervisor *s, int64_t step, char *text, size_t text_bytes)
+void cause_describe_with_hosts(const struct supervision *s, char *text, size_t text_bytes,
+                               json_t *lost)
 {
-    losses_describe(&s->losses, s->settings->rundir, step, text, text_bytes);
-}
-
-bool cause_is_bad_input(const struct supervisor *s, enum outcome outcome)
-{
-    const struct process_exit *culprit = find_culprit(s, outcome);
-    if (timing_has_opened(s))
-        return false;
-    return (mpirun_exited_with(&s->mpirun, EXIT_USAGE)) ||
-           (culprit && culprit->notice.exit_status == EXIT_USAGE);
-}
-
-/* If the same rank exits twice with the same status at the same step, every restart would fail
- * alike. Deaths by signal do not count, because a signal may come from outside the program. */
-static bool is_repeated(struct supervisor *s, const struct process_exit *culprit)
-{
-    struct blame before = s->blame;
-    s->blame = (struct blame){.is_known = culprit != NULL};
-    if (!culprit)
-        return false;
-    s->blame.rank = culprit->notice.rank;
-    s->blame.exit_status = culprit->notice.exit_status;
-    s->blame.signal = culprit->notice.signal;
-    s->blame.step = cause_newest_step(s);
-    return before.is_known && culprit->notice.signal == 0 && before.signal == 0 &&
-           before.rank == s->blame.rank && before.exit_status == s->blame.exit_status &&
-           before.step == s->blame.step;
-}
-
-/* A restart is useless if the processes failed by themselves in the first start, unless a host may
- * be the cause. */
-static bool is_hopeless(const struct supervisor *s, enum outcome outcome,
-                        const struct process_exit *culprit)
-{
-    bool has_begun =
-        outcome == OUTCOME_UNSTARTED || timing_has_opened(s) || s->result->restarts > 0;
-    bool may_be_host =
-        s->settings->allotment->places.count > 0 && WIFEXITED(s->mpirun.child.status);
-    bool is_accident = WIFSIGNALED(s->mpirun.child.status) ||
-                       (culprit && (culprit->notice.signal || outcome == OUTCOME_CUT_OFF));
-    return !has_begun && !may_be_host && !is_accident;
-}
-
-void cause_refuses(struct supervisor *s, enum outcome outcome, char *why, size_t why_bytes)
-{
-    char losses[256];
-    const struct process_exit *culprit = find_culprit(s, outcome);
-    bool is_again = is_repeated(s, culprit);
-    why[0] = '\0';
-    if (cause_is_bad_input(s, outcome) || is_hopeless(s, outcome, culprit)) {
-        snprintf(why, why_bytes, "it is not started again");
-    } else if (is_again) {
-        snprintf(why, why_bytes, "it did so in the start before, too, and is not started again");
-    } else if (s->plain.settings && s->budget.stuck >= BUDGET_STUCK_LIMIT) {
-        snprintf(why, why_bytes, "no new restart file was written in %d incarnations",
-                 s->budget.stuck);
-    } else if (s->budget.stuck >= BUDGET_STUCK_LIMIT) {
-        cause_describe_losses(s, s->budget.best_step, losses, sizeof losses);
-        snprintf(why, why_bytes, "no step was completed after step %lld in %d incarnations%s%s",
-                 (long long)s->budget.best_step, s->budget.stuck, *losses ? ", " : "", losses);
-    } else if (!budget_allows(&s->budget)) {
-        snprintf(why, why_bytes, "no restart is left (--max-restarts)");
+    struct words words = words_start(text, text_bytes);
+    words_add(&words, "%s", s->cause.text);
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct supervised_host *host = &s->supervisor.hosts[i];
+        const struct place *place = &s->places->list[i];
+        bool is_unwanted = host->standing != STANDING_LISTED && host->standing != STANDING_UNLISTED;
+        if (host->share == 0 || supervisor_host_answers(host) || is_unwanted)
+            continue;
+        json_array_append_new(lost, json_string(place->host.name));
+        words_add(&words, "; %s", place->reason);
     }
+}
+
+/* Processes that fail by themselves in the first start will fail again, unless a host may be the
+ * cause. */
+static bool may_be_accident(const struct supervision *s, enum outcome outcome,
+                            const struct process_exit *culprit)
+{
+    return !s->places->is_alone || s->mpirun.was_killed || WIFSIGNALED(s->mpirun.child.status) ||
+           (culprit && (culprit->notice.signal || outcome == OUTCOME_CUT_OFF));
+}
+
+struct aftermath cause_weigh(struct supervision *s)
+{
+    char text[CAUSE_BYTES];
+    enum outcome outcome = s->supervisor.run.outcome;
+    const struct process_exit *culprit = find_culprit(s, outcome);
+    const struct run_status *status = &s->watch.status;
+    int64_t newest = cause_newest_step(s);
+    int64_t step = newest > status->checkpoint_step ? newest : status->checkpoint_step;
+    if (s->plain.settings)
+        step = plain_account(s, has_lost_host(s));
+    describe(s, outcome, s->cause.text, sizeof s->cause.text);
+    s->cause.is_bad_input =
+        !timing_has_opened(s) && (mpirun_exited_with(&s->mpirun, EXIT_USAGE) ||
+                                  (culprit && culprit->notice.exit_status == EXIT_USAGE));
+    if (newest > s->starts.best_step)
+        s->starts.best_step = newest;
+    if (status->checkpoint_step > s->starts.best_checkpoint)
+        s->starts.best_checkpoint = status->checkpoint_step;
+    struct aftermath aftermath = {.is_complete = s->watch.complete,
+                                  .is_poisoned = *s->losses.poison != '\0',
+                                  .is_unrecorded = disk_full_find_end(s, text, sizeof text) >= 0,
+                                  .is_bad_input = s->cause.is_bad_input,
+                                  .were_stuck = s->detector.is_stuck,
+                                  .has_crashes = s->losses.crashes > 0,
+                                  .may_be_accident = may_be_accident(s, outcome, culprit),
+                                  .step = s->watch.seen ? step : -1,
+                                  .checkpoint_step = status->checkpoint_step,
+                                  .ran_s = timing_ran_s(&s->timing)};
+    if (culprit)
+        aftermath.culprit = (struct culprit){true, culprit->notice.rank,
+                                             culprit->notice.exit_status, culprit->notice.signal};
+    return aftermath;
 }

@@ -1,53 +1,35 @@
-/* cause.h - why an incarnation ended, and whether another one would only repeat it. */
+/* cause.h - why an incarnation ended: as facts for the supervisor, and in words for the user. */
 #ifndef LAUNCH_CAUSE_H
 #define LAUNCH_CAUSE_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "core/supervisor/supervisor.h"
+#include "launch/hosts/places.h"
 
-struct supervisor;
+struct supervision;
 
-/* How an incarnation ended. */
-enum outcome {
-    OUTCOME_COMPLETE,  /* The completion record exists. */
-    OUTCOME_ENDED,     /* The controller reports that the task ended without completing. */
-    OUTCOME_GONE,      /* mpirun exited, and the task recorded no end. */
-    OUTCOME_SILENT,    /* The controller fell silent, or never reported. */
-    OUTCOME_MOVE,      /* The task did not stop in time for a change of hosts. */
-    OUTCOME_CUT_OFF,   /* Only a restart can remove a silent host or member. */
-    OUTCOME_UNSTARTED, /* The system had no process, memory or descriptor for mpirun. */
-    OUTCOME_POISON,    /* One subtask of one step killed one worker after another. */
-    OUTCOME_SIGNAL     /* The task did not stop in time after a signal. */
+enum { CAUSE_BYTES = 1024 };
+
+struct cause {
+    char cut_off[192];    /* the reason for OUTCOME_CUT_OFF or OUTCOME_UNSTARTED */
+    char lost_host[192];  /* the reason for OUTCOME_HOST_LOST */
+    char text[512];       /* the description of the outcome, once cause_weigh has run */
+    bool is_bad_input;    /* The program refused its input before it opened the task. */
+    bool has_named_hosts; /* The user has heard why hosts failed before the first start. */
 };
 
-/* The end of a process that took an incarnation down. */
-struct blame {
-    bool is_known;
-    int32_t rank, exit_status, signal; /* as in struct notice */
-    int64_t step;                      /* The task had reached this step. */
-};
+/* Remembers the first working host that the launcher has lost. */
+void cause_note_lost_host(struct supervision *s, const struct place *place, bool was_silent);
+
+/* Gathers the facts about the incarnation. Call it once, when its mpirun is dead. */
+struct aftermath cause_weigh(struct supervision *s);
 
 /* Returns the newest step that is known to be complete. The status is written only twice a second,
  * so heartbeats and loss events may know a later step. */
-int64_t cause_newest_step(const struct supervisor *s);
+int64_t cause_newest_step(const struct supervision *s);
 
-/* Returns true if the task lost too many workers to continue. The hosts may still have room for
- * replacements. */
-bool cause_is_too_few(const struct supervisor *s, enum outcome outcome);
-
-/* Why the incarnation ended, in a few words. */
-void cause_describe(const struct supervisor *s, enum outcome outcome, char *text,
-                    size_t text_bytes);
-
-/* Writes to `why` the reason not to restart the task, or leaves it empty if a restart is allowed.
- * Call this once per incarnation, because it records which process caused the end. */
-void cause_refuses(struct supervisor *s, enum outcome outcome, char *why, size_t why_bytes);
-
-/* Returns true if the program refused its input before it opened the task. */
-bool cause_is_bad_input(const struct supervisor *s, enum outcome outcome);
-
-/* Describes the workers lost at the task's current step. The text is empty if there are none. */
-void cause_describe_losses(const struct supervisor *s, int64_t step, char *text, size_t text_bytes);
+/* Writes the description, followed by the reason for each host that the incarnation has lost. The
+ * names of those hosts are appended to `lost`, unless that is NULL. */
+void cause_describe_with_hosts(const struct supervision *s, char *text, size_t text_bytes,
+                               json_t *lost);
 
 #endif

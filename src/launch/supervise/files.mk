@@ -1,23 +1,21 @@
-# src/launch/supervise: the parent of mpirun, and what comes after it.
+# src/launch/supervise: carries out what the supervisor decides, and tells it what has happened.
 liblaunch_la_SOURCES += \
+	src/launch/supervise/actions.c \
+	src/launch/supervise/actions.h \
 	src/launch/supervise/cause.c \
 	src/launch/supervise/cause.h \
-	src/launch/supervise/early.c \
-	src/launch/supervise/early.h \
-	src/launch/supervise/freeze.c \
-	src/launch/supervise/freeze.h \
+	src/launch/supervise/disk_full.c \
+	src/launch/supervise/disk_full.h \
 	src/launch/supervise/host_changes.c \
 	src/launch/supervise/host_changes.h \
 	src/launch/supervise/joins.c \
 	src/launch/supervise/joins.h \
-	src/launch/supervise/lost_hosts.c \
-	src/launch/supervise/lost_hosts.h \
-	src/launch/supervise/move.c \
-	src/launch/supervise/move.h \
 	src/launch/supervise/mpirun.c \
 	src/launch/supervise/mpirun.h \
 	src/launch/supervise/notify.c \
 	src/launch/supervise/notify.h \
+	src/launch/supervise/observe.c \
+	src/launch/supervise/observe.h \
 	src/launch/supervise/opening.c \
 	src/launch/supervise/opening.h \
 	src/launch/supervise/plain.c \
@@ -26,20 +24,18 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/rehearsal.h \
 	src/launch/supervise/requests.c \
 	src/launch/supervise/requests.h \
-	src/launch/supervise/restart.c \
-	src/launch/supervise/restart.h \
+	src/launch/supervise/residents.c \
+	src/launch/supervise/residents.h \
 	src/launch/supervise/restart_file.c \
 	src/launch/supervise/restart_file.h \
-	src/launch/supervise/returns.c \
-	src/launch/supervise/returns.h \
-	src/launch/supervise/room.c \
-	src/launch/supervise/room.h \
-	src/launch/supervise/stopping.c \
-	src/launch/supervise/stopping.h \
+	src/launch/supervise/signals.c \
+	src/launch/supervise/signals.h \
+	src/launch/supervise/starts.c \
+	src/launch/supervise/starts.h \
 	src/launch/supervise/supervise.c \
 	src/launch/supervise/supervise.h \
-	src/launch/supervise/supervise_internal.h \
+	src/launch/supervise/supervision.h \
+	src/launch/supervise/task_end.c \
+	src/launch/supervise/task_end.h \
 	src/launch/supervise/timing.c \
-	src/launch/supervise/timing.h \
-	src/launch/supervise/waiting.c \
-	src/launch/supervise/waiting.h
+	src/launch/supervise/timing.h

@@ -1,11 +1,8 @@
 /* host_changes.c - applies edits of the host file and operators' requests to the list of hosts.
  *
- * A removed host is drained. It stays in the list, marked as retired, so that the launcher can
- * still kill leftover processes there. The task refuses a drain that would leave fewer workers than
- * --min. The launcher then repeats the request at each new lineup, and a restart omits the host if
- * enough others exist.
- *
- * A new host is probed before mpirun starts on it. */
+ * A removed host is drained, and then retired. The task refuses a drain that would leave fewer
+ * workers than --min. The launcher then repeats the request at each new lineup, and a restart omits
+ * the host if enough others exist. */
 #include "launch/supervise/host_changes.h"
 
 #include <stdio.h>
@@ -13,7 +10,7 @@
 #include <string.h>
 
 #include "base/say.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/supervision.h"
 #include "store/rundir/rundir_request.h"
 
 enum { SLOTS_BYTES = 16 }; /* room for a slot count, its separators and the final NUL */
@@ -22,7 +19,7 @@ static const char of_file[] = "--hostfile";
 
 /* Sends NAME:SLOTS,... to the controller's table of hosts. The field `by` distinguishes this
  * request from an operator's. */
-static void put_hosts(struct supervisor *s, const char *hosts)
+static void put_hosts(struct supervision *s, const char *hosts)
 {
     struct run_request request = {.request = "hosts"};
     snprintf(request.by, sizeof request.by, "%s", of_file);
@@ -30,81 +27,123 @@ static void put_hosts(struct supervisor *s, const char *hosts)
     requests_put(s, &request);
 }
 
-static uint32_t listed_slots(const struct allotment *allotment, bool drained_too)
+static enum host_standing standing_of(const struct supervision *s, const struct place *place)
+{
+    return supervise_host(s, place)->standing;
+}
+
+static bool is_listed(const struct supervision *s, const struct place *place)
+{
+    enum host_standing standing = standing_of(s, place);
+    return standing != STANDING_UNLISTED && standing != STANDING_RETIRED && !place->job[0];
+}
+
+static bool is_used(const struct supervision *s, const struct place *place)
+{
+    return supervise_host(s, place)->state == HOST_WORKING;
+}
+
+void host_changes_set_standing(struct supervision *s, const struct place *place,
+                               enum host_standing standing)
+{
+    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_STANDING,
+                                                .host = supervise_index(s, place),
+                                                .standing = standing});
+}
+
+static void set_slots(struct supervision *s, struct place *place, uint32_t slots)
+{
+    place->host.slots = slots;
+    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_LISTED,
+                                                .host = supervise_index(s, place),
+                                                .count = slots,
+                                                .flag = place->is_local});
+}
+
+void host_changes_set_members(struct supervision *s, uint32_t count)
+{
+    struct allotment *allotment = s->settings->allotment;
+    allotment->member_count = count < allotment->most_members ? count : allotment->most_members;
+    supervise_tell(
+        s, (struct supervisor_event){.type = SUPERVISOR_WANT, .count = allotment->member_count});
+}
+
+static uint32_t listed_slots(const struct supervision *s, bool drained_too)
 {
     uint32_t slots = 0;
-    for (uint32_t i = 0; i < allotment->places.count; i++) {
-        const struct place *place = &allotment->places.list[i];
-        if (place_is_listed(place) && (drained_too || !place->drained))
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct place *place = &s->places->list[i];
+        if (drained_too ? is_listed(s, place) : standing_of(s, place) == STANDING_LISTED)
             slots += place->host.slots;
     }
     return slots;
 }
 
-static void note_members(struct allotment *allotment)
+/* A request can lower the slot count only of a host that is out of use for good. */
+struct place *host_changes_want(struct supervision *s, const struct host *host)
 {
-    uint32_t slots = listed_slots(allotment, true);
-    if (slots > allotment->member_count)
-        allotment->member_count = slots < allotment->most_members ? slots : allotment->most_members;
-}
-
-/* Adds the host to the list. A background process probes it (returns.h), so that a dead host cannot
- * block the supervisor. */
-static void want_host(struct supervisor *s, const struct host *host)
-{
-    struct places *places = &s->settings->allotment->places;
-    struct place place = {.host = *host, .is_local = places_is_local(host->name)};
-    struct error error = {.text = ""};
-    if (!places_find(places, host->name) && places_add(places, &place, &error) != ONWARD_OK)
+    struct error error;
+    struct place *place = places_find(s->places, host->name);
+    if (!place && places_add(s->places, host, &error) != ONWARD_OK) {
         supervise_warn(s, error.text);
-    places_ask_for(places, host);
-    returns_hurry(&s->returns);
+        return NULL;
+    }
+    bool is_fresh = !place || standing_of(s, place) == STANDING_RETIRED ||
+                    standing_of(s, place) == STANDING_LEAVING;
+    place = place ? place : &s->places->list[s->places->count - 1];
+    if (is_fresh || place->host.slots < host->slots)
+        set_slots(s, place, host->slots);
+    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_WANTED,
+                                                .host = supervise_index(s, place)});
+    return place;
 }
 
 /* Sends the hosts collected in words as one request, and empties words. */
-static void put_words(struct supervisor *s, struct words *words)
+static void put_words(struct supervision *s, struct words *words)
 {
     if (words->used > 0)
         put_hosts(s, words->text);
     *words = words_start(words->text, words->room);
 }
 
-static bool has_more_slots(const struct place *place, uint32_t slots)
+static bool has_more_slots(const struct supervision *s, const struct place *place, uint32_t slots)
 {
-    return slots > place->listed_slots && slots > place->host.slots && !place->drained;
+    return slots > place->listed_slots && slots > place->host.slots &&
+           standing_of(s, place) == STANDING_LISTED;
 }
 
 /* Tells the controller about hosts that are new or have gained slots. A long list is split over
  * several requests. */
-static void add_hosts(struct supervisor *s, const struct hosts *list)
+static void add_hosts(struct supervision *s, const struct hosts *list)
 {
     char text[RUNDIR_HOSTS_BYTES];
     struct words words = words_start(text, sizeof text);
     for (uint32_t i = 0; i < list->count; i++) {
         const struct host *host = &list->list[i];
-        const struct place *there = places_find(&s->settings->allotment->places, host->name);
-        bool is_listed = there && place_is_listed(there);
-        if (is_listed && !has_more_slots(there, host->slots))
+        const struct place *there = places_find(s->places, host->name);
+        bool was_listed = there && is_listed(s, there);
+        if (was_listed && !has_more_slots(s, there, host->slots))
             continue;
-        if (there && !is_listed)
+        if (there && !was_listed)
             requests_put_host(s, "undrain", host->name);
-        want_host(s, host);
+        host_changes_want(s, host);
         if (words.used + strlen(host->name) + SLOTS_BYTES > words.room)
             put_words(s, &words);
         words_add(&words, "%s%s:%u", words.used ? "," : "", host->name, host->slots);
     }
-    note_members(s->settings->allotment);
+    if (listed_slots(s, true) > s->settings->allotment->member_count)
+        host_changes_set_members(s, listed_slots(s, true));
     put_words(s, &words);
 }
 
 /* Lowers a host's slots from the next start on, because a running mpirun cannot give up slots. No
  * member is drained, since that choice is the operator's. */
-static void take_fewer(struct supervisor *s, struct place *place, uint32_t slots)
+static void take_fewer(struct supervision *s, struct place *place, uint32_t slots)
 {
     char text[PLACES_REASON_BYTES];
     uint32_t before = place->host.slots, least = s->settings->allotment->min_workers;
     bool is_needed =
-        !place->drained && listed_slots(s->settings->allotment, false) < before - slots + least;
+        standing_of(s, place) == STANDING_LISTED && listed_slots(s, false) < before - slots + least;
     if (is_needed)
         snprintf(
             text, sizeof text,
@@ -118,79 +157,74 @@ static void take_fewer(struct supervisor *s, struct place *place, uint32_t slots
             "its members stay, unless they are drained (onward drain)",
             place->host.name, slots, before);
     if (!is_needed)
-        place->host.slots = place->listed_slots = slots;
+        set_slots(s, place, place->listed_slots = slots);
     supervise_warn(s, text);
 }
 
 /* Applies the changes of slot counts that add_hosts has not applied. */
-static void take_slots(struct supervisor *s, const struct hosts *list)
+static void take_slots(struct supervision *s, const struct hosts *list)
 {
     for (uint32_t i = 0; i < list->count; i++) {
         uint32_t slots = list->list[i].slots;
-        struct place *place = places_find(&s->settings->allotment->places, list->list[i].name);
+        struct place *place = places_find(s->places, list->list[i].name);
         if (!place || slots == place->listed_slots)
             continue;
         if (slots < place->host.slots)
             take_fewer(s, place, slots);
         else
-            place->host.slots = place->listed_slots = slots;
+            set_slots(s, place, place->listed_slots = slots);
     }
 }
 
 /* A host that the file lists without a slot count keeps its current count. */
-static void keep_slots(const struct places *places, struct hosts *list)
+static void keep_slots(const struct supervision *s, struct hosts *list)
 {
     for (uint32_t i = 0; i < list->count; i++) {
         struct host *host = &list->list[i];
-        const struct place *place = host->slots == 0 ? places_find(places, host->name) : NULL;
-        if (place && place_is_listed(place))
+        const struct place *place = host->slots == 0 ? places_find(s->places, host->name) : NULL;
+        if (place && is_listed(s, place))
             host->slots = place->listed_slots ? place->listed_slots : place->host.slots;
     }
 }
 
 /* Handles hosts that the file no longer lists. An unused host is retired at once. A host in use is
  * only marked until the task accepts its drain, because too few workers would end the task. */
-static void remove_hosts(struct supervisor *s, const struct hosts *list)
+static void remove_hosts(struct supervision *s, const struct hosts *list)
 {
-    struct allotment *allotment = s->settings->allotment;
     struct place_index index;
     hosts_index(list, &index);
-    for (uint32_t i = 0; i < allotment->places.count; i++) {
-        struct place *place = &allotment->places.list[i];
-        if (!place_is_listed(place) || places_is_among(place, list, &index))
-            continue;
-        bool is_used = !s->waiting.is_on && allot_uses(allotment, place->host.name);
-        if (is_used)
-            place->unlisted = true;
-        else
-            places_retire(&allotment->places, place->host.name);
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct place *place = &s->places->list[i];
+        if (is_listed(s, place) && standing_of(s, place) != STANDING_LEAVING &&
+            !places_is_among(place, list, &index))
+            host_changes_set_standing(s, place,
+                                      is_used(s, place) ? STANDING_UNLISTED : STANDING_RETIRED);
     }
 }
 
 /* Requests a drain of each unlisted host that is still in use. A drain that was refused earlier may
  * succeed now. */
-static void ask_to_leave(struct supervisor *s)
+static void ask_to_leave(struct supervision *s)
 {
-    const struct allotment *allotment = s->settings->allotment;
-    for (uint32_t i = 0; i < allotment->places.count; i++) {
-        const struct place *place = &allotment->places.list[i];
-        if (place->unlisted && allot_uses(allotment, place->host.name))
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct place *place = &s->places->list[i];
+        if (standing_of(s, place) == STANDING_UNLISTED && is_used(s, place))
             requests_put_host(s, "drain", place->host.name);
     }
 }
 
 /* Retires an unlisted host after the task has accepted its drain. */
-static void let_go(struct supervisor *s, struct place *place)
+static void let_go(struct supervision *s, struct place *place)
 {
     char text[HOSTS_NAME_BYTES + 2];
-    places_retire(&s->settings->allotment->places, place->host.name);
+    host_changes_set_standing(s, place, STANDING_RETIRED);
     snprintf(text, sizeof text, "%s:0", place->host.name);
     put_hosts(s, text);
 }
 
-static void take_list(struct supervisor *s, struct hosts *list)
+static void take_list(struct supervision *s, struct hosts *list)
 {
-    keep_slots(&s->settings->allotment->places, list);
+    keep_slots(s, list);
     hosts_fill_slots(list, s->settings->allotment->member_count);
     remove_hosts(s, list);
     ask_to_leave(s);
@@ -198,11 +232,11 @@ static void take_list(struct supervisor *s, struct hosts *list)
     take_slots(s, list);
 }
 
-void host_changes_look(struct supervisor *s)
+void host_changes_look(struct supervision *s)
 {
     struct hosts list = {.list = NULL};
     struct error error = {.text = ""};
-    if (!s->waiting.is_on && (!s->watch.seen || s->watch.status.epoch == 0))
+    if (supervisor_is_running(&s->supervisor) && (!s->watch.seen || s->watch.status.epoch == 0))
         return;
     enum host_watch_result result = host_watch_look(&s->host_watch, clock_now_s(), &list, &error);
     if (result == HOST_WATCH_SAME)
@@ -223,35 +257,33 @@ bool host_changes_parse(const char *text, struct hosts *hosts)
 }
 
 /* Records the hosts that an operator named, so that later incarnations use them too. */
-static void take_named(struct supervisor *s, const char *text)
+static void take_named(struct supervision *s, const char *text)
 {
-    struct places *places = &s->settings->allotment->places;
     struct hosts hosts = {.list = NULL};
     if (!host_changes_parse(text, &hosts))
         return;
-    for (uint32_t i = 0; i < hosts.count; i++) {
-        places_drain(places, hosts.list[i].name, false);
-        want_host(s, &hosts.list[i]);
-    }
+    for (uint32_t i = 0; i < hosts.count; i++)
+        host_changes_want(s, &hosts.list[i]);
     hosts_clear(&hosts);
 }
 
 /* An operator's request may exceed --max, and then raises that limit. */
-static void scale(struct allotment *allotment, uint32_t workers)
+static void scale(struct supervision *s, uint32_t workers)
 {
+    struct allotment *allotment = s->settings->allotment;
+    uint32_t members = workers + allotment->spare_count;
     char text[16];
-    allotment->member_count = workers + allotment->spare_count;
-    if (allotment->member_count <= allotment->most_members)
-        return;
-    allotment->most_members = allotment->member_count;
     snprintf(text, sizeof text, "%u", workers);
-    if (setenv("ONWARD_MAX_WORKERS", text, 1) != 0)
+    if (members > allotment->most_members && setenv("ONWARD_MAX_WORKERS", text, 1) != 0)
         say("out of memory: a new start will have the workers of --max at most");
+    if (members > allotment->most_members)
+        allotment->most_members = members;
+    host_changes_set_members(s, members);
 }
 
 /* Records the number of members that an operator asked for, so that it survives a restart. A
  * member's ID does not survive one, so draining a single member only lowers the number. */
-static void take_width(struct supervisor *s, const char *verb, const json_t *event)
+static void take_width(struct supervision *s, const char *verb, const json_t *event)
 {
     struct allotment *allotment = s->settings->allotment;
     bool scales = !strcmp(verb, "scale") || !strcmp(verb, "hosts");
@@ -259,46 +291,40 @@ static void take_width(struct supervisor *s, const char *verb, const json_t *eve
     bool changes = json_is_true(json_object_get(event, "changes"));
     uint32_t least = allotment->min_workers > 1 ? allotment->min_workers : 1;
     if (scales && count > 0 && count <= LAUNCH_MAX_WORKERS) {
-        scale(allotment, (uint32_t)count);
-        s->refill.is_asked = true;
+        scale(s, (uint32_t)count);
+        supervise_tell_type(s, SUPERVISOR_HURRY);
     } else if (!changes || !json_object_get(event, "member"))
         return;
     else if (!strcmp(verb, "drain") && allotment->member_count > least)
-        allotment->member_count--;
-    else if (!strcmp(verb, "undrain") && allotment->member_count < allotment->most_members)
-        allotment->member_count++;
+        host_changes_set_members(s, allotment->member_count - 1);
+    else if (!strcmp(verb, "undrain"))
+        host_changes_set_members(s, allotment->member_count + 1);
 }
 
-/* Probes an undrained host that the current mpirun was started without. A planned restart then
- * brings the host in. */
-static void ask_for_drained(struct supervisor *s, const char *host)
+/* A host that the current mpirun was started without comes in by a planned restart. */
+static void undrain(struct supervision *s, struct place *place)
 {
-    struct places *places = &s->settings->allotment->places;
-    const struct place *place = places_find(places, host);
-    if (!place || !place->drained || place->leaves || place->usable)
+    const struct supervised_host *host = supervise_host(s, place);
+    bool may_stay = host->standing == STANDING_LEAVING && !place->job[0] && is_used(s, place);
+    if (host->standing != STANDING_DRAINED && !may_stay)
         return;
-    want_host(s, &place->host);
-    s->refill.is_asked = true;
+    host_changes_want(s, &place->host);
+    if (!is_used(s, place))
+        supervise_tell_type(s, SUPERVISOR_HURRY);
 }
 
-/* Records a drain or an undrain. With --give-back, a drained host is also marked for return to the
- * batch system. */
-static void drain(struct supervisor *s, const char *host, bool drains)
+/* With --give-back, a drained host returns to the batch system. */
+static void drain(struct supervision *s, struct place *place)
 {
-    struct places *places = &s->settings->allotment->places;
-    if (!drains)
-        ask_for_drained(s, host);
-    places_drain(places, host, drains);
-    struct places_matches matches = places_match(places, host);
-    for (struct place *place; (place = places_next(&matches));) {
-        if (drains && place->unlisted)
-            let_go(s, place);
-        if (s->settings->give_back && place->is_local && drains)
-            supervise_warn(s, "the job's script runs on the host that is drained: it is not given "
-                              "back before the job ends");
-        else if (s->settings->give_back)
-            place->leaves = drains;
-    }
+    if (standing_of(s, place) == STANDING_UNLISTED)
+        let_go(s, place);
+    if (standing_of(s, place) == STANDING_LISTED)
+        host_changes_set_standing(s, place, STANDING_DRAINED);
+    if (s->settings->give_back && place->is_local)
+        supervise_warn(s, "the job's script runs on the host that is drained: it is not given "
+                          "back before the job ends");
+    else if (s->settings->give_back)
+        host_changes_set_standing(s, place, STANDING_LEAVING);
 }
 
 /* A request from the host file must not set the number of members, because add_hosts has done
@@ -309,24 +335,27 @@ static bool is_of_file(const json_t *event)
     return by && !strcmp(by, of_file);
 }
 
-void host_changes_epoch(struct supervisor *s)
+void host_changes_epoch(struct supervision *s)
 {
     ask_to_leave(s);
 }
 
-void host_changes_accepted(struct supervisor *s, const char *verb, const json_t *event)
+void host_changes_accepted(struct supervision *s, const char *verb, const json_t *event)
 {
     const char *hosts = json_string_value(json_object_get(event, "hosts"));
     const char *host = json_string_value(json_object_get(event, "host"));
     if (!is_of_file(event))
         take_width(s, verb, event);
     else if (json_integer_value(json_object_get(event, "count")) > 0)
-        s->refill.is_asked = true;
-    if (s->settings->allotment->places.count == 0 || !strcmp(verb, "join"))
+        supervise_tell_type(s, SUPERVISOR_HURRY);
+    if (s->places->is_alone || !strcmp(verb, "join"))
         return;
     /* take_list has already applied the hosts of the file. */
     if (hosts && *hosts && !is_of_file(event))
         take_named(s, hosts);
-    else if (host && *host && (!strcmp(verb, "drain") || !strcmp(verb, "undrain")))
-        drain(s, host, !strcmp(verb, "drain"));
+    if (!host || !*host || (strcmp(verb, "drain") != 0 && strcmp(verb, "undrain") != 0))
+        return;
+    struct places_matches matches = places_match(s->places, host);
+    for (struct place *place; (place = places_next(&matches));)
+        (strcmp(verb, "drain") ? undrain : drain)(s, place);
 }

@@ -6,15 +6,23 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "launch/hosts/hosts.h"
+#include "core/supervisor/supervisor.h"
+#include "launch/hosts/places.h"
 
-struct supervisor;
+struct supervision;
+
+/* Lists a host, or lists it again, and has it reached at once. Returns NULL if the list is full. */
+struct place *host_changes_want(struct supervision *s, const struct host *host);
+void host_changes_set_standing(struct supervision *s, const struct place *place,
+                               enum host_standing standing);
+/* Sets the number of workers and spares that are wanted, at most that of --max. */
+void host_changes_set_members(struct supervision *s, uint32_t count);
 
 /* Checks the host file for changes. */
-void host_changes_look(struct supervisor *s);
+void host_changes_look(struct supervision *s);
 /* Call the first when the task has accepted a request, and the second when it has a new lineup. */
-void host_changes_accepted(struct supervisor *s, const char *verb, const json_t *event);
-void host_changes_epoch(struct supervisor *s);
+void host_changes_accepted(struct supervision *s, const char *verb, const json_t *event);
+void host_changes_epoch(struct supervision *s);
 /* Parses the hosts that a request adds; the caller clears them. Returns false if text names
  * none. */
 bool host_changes_parse(const char *text, struct hosts *hosts);

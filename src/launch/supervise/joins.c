@@ -11,10 +11,11 @@
 #include <unistd.h>
 
 #include "base/say.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/host_changes.h"
+#include "launch/supervise/supervision.h"
 
 static const char directory_name[] = "joins", suffix[] = ".json";
-static const double look_s = 2, answer_limit_s = 15;
+static const double look_s = 2;
 
 enum { MAX_JOBS = 64 };
 
@@ -50,7 +51,7 @@ void joins_withdraw(const struct rundir *rundir, const char *job)
         unlink(path);
 }
 
-static void tell(struct supervisor *s, const char *verb, const char *job, const char *hosts,
+static void tell(struct supervision *s, const char *verb, const char *job, const char *hosts,
                  const char *reason)
 {
     const struct run_status *status = &s->watch.status;
@@ -67,78 +68,102 @@ static const struct batch_lending *lending(void)
     return batch_now() ? batch_now()->lending : NULL;
 }
 
-static bool has_place(const struct places *places, const char *job, bool leaving_too)
+static bool has_place(const struct places *places, const char *job)
 {
     for (uint32_t i = 0; i < places->count; i++)
-        if (!strcmp(places->list[i].job, job) && (leaving_too || !places->list[i].leaves))
+        if (!strcmp(places->list[i].job, job))
             return true;
     return false;
 }
 
-void joins_left(struct supervisor *s, const char *job)
+void joins_release(struct supervision *s, struct place *place)
 {
-    if (has_place(&s->settings->allotment->places, job, true))
+    char job[PLACES_JOB_BYTES];
+    memcpy(job, place->job, sizeof job);
+    place->job[0] = '\0';
+    host_changes_set_standing(s, place, STANDING_RETIRED);
+    if (has_place(s->places, job))
         return;
     lending()->drop(job, NULL);
     tell(s, "leave", job, "", NULL);
 }
 
-/* Adds the job's usable hosts to the task. Fails if none is usable. */
-static int take_places(struct supervisor *s, struct places *fresh, const char *job,
-                       struct error *error)
+/* The file of a refused offer is deleted, so that the offer is not tried again. */
+static void refuse(struct supervision *s, const char *job, const char *hosts, const char *reason)
 {
-    struct allotment *allotment = s->settings->allotment;
-    uint32_t slots = 0;
-    int code = ONWARD_OK;
-    for (uint32_t i = 0; code == ONWARD_OK && i < fresh->count; i++) {
-        struct place *place = &fresh->list[i];
-        if (!place->usable) {
-            supervise_warn(s, place->reason);
-            continue;
-        }
-        snprintf(place->job, sizeof place->job, "%s", job);
-        code = places_add(&allotment->places, place, error);
-        slots += place->host.slots;
-    }
-    if (code == ONWARD_OK && slots == 0)
-        code = error_set(error, ONWARD_ERR_INPUT, "%.200s", fresh->list[0].reason);
-    allotment->member_count += slots;
-    if (allotment->member_count > allotment->most_members)
-        allotment->member_count = allotment->most_members;
-    return code;
+    joins_withdraw(s->settings->rundir, job);
+    tell(s, "join", job, hosts, reason);
 }
 
-static int check_hosts(const struct places *places, struct hosts *hosts, struct error *error)
+static bool is_offered_by(const struct place *place, const char *job)
 {
-    for (uint32_t i = 0; i < hosts->count; i++)
-        if (places_find(places, hosts->list[i].name))
+    return place->is_offered && !strcmp(place->job, job);
+}
+
+/* Answers a job once each of its hosts has answered or failed. The task keeps those that answer. */
+static void settle_offer(struct supervision *s, const char *job)
+{
+    char hosts[RUNDIR_HOSTS_BYTES], reason[PLACES_REASON_BYTES] = "";
+    struct words words = words_start(hosts, sizeof hosts);
+    struct place *list = s->places->list, *end = list + s->places->count;
+    uint32_t slots = 0;
+    for (const struct place *place = list; place < end; place++)
+        if (is_offered_by(place, job) && supervise_host(s, place)->is_wanted)
+            return;
+    for (struct place *place = list; place < end; place++) {
+        if (!is_offered_by(place, job))
+            continue;
+        place->is_offered = false;
+        words_add(&words, "%s%s:%u", words.used ? "," : "", place->host.name, place->host.slots);
+        if (supervisor_host_answers(supervise_host(s, place))) {
+            slots += place->host.slots;
+            continue;
+        }
+        snprintf(reason, sizeof reason, "%s", place->reason);
+        place->job[0] = '\0';
+        host_changes_set_standing(s, place, STANDING_RETIRED);
+    }
+    if (slots == 0) {
+        lending()->drop(job, NULL);
+        refuse(s, job, hosts, reason);
+        return;
+    }
+    host_changes_set_members(s, s->settings->allotment->member_count + slots);
+    supervise_tell_type(s, SUPERVISOR_HURRY);
+    tell(s, "join", job, hosts, NULL);
+}
+
+static int check_hosts(const struct supervision *s, struct hosts *hosts, struct error *error)
+{
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        const struct place *place = places_find(s->places, hosts->list[i].name);
+        enum host_standing standing = place ? supervise_host(s, place)->standing : STANDING_RETIRED;
+        bool is_given_back =
+            standing == STANDING_LEAVING && supervise_host(s, place)->state == HOST_RELEASED;
+        if (standing != STANDING_RETIRED && !is_given_back)
             return error_set(error, ONWARD_ERR_INPUT,
                              "host %.80s: expected one that the task does not use already "
                              "(sbatch --exclude)",
                              hosts->list[i].name);
+    }
     hosts_fill_slots(hosts, hosts->count);
     return ONWARD_OK;
 }
 
-static int take_hosts(struct supervisor *s, const char *job, const char *text, struct error *error)
+static int take_hosts(struct supervision *s, const char *job, const char *text, struct error *error)
 {
     struct hosts hosts = {.list = NULL};
-    struct places fresh = s->settings->allotment->places;
-    fresh.list = NULL;
     int code = hosts_parse_list(text, "hosts", &hosts, error);
     if (code == ONWARD_OK)
-        code = check_hosts(&s->settings->allotment->places, &hosts, error);
+        code = check_hosts(s, &hosts, error);
     if (code == ONWARD_OK)
         code = lending()->add(&hosts, job, error);
-    if (code == ONWARD_OK)
-        code = places_open(&fresh, &hosts, error);
-    if (code == ONWARD_OK) {
-        fresh.limit_s = answer_limit_s;
-        places_probe(&fresh, s->incarnation, true);
-        code = take_places(s, &fresh, job, error);
-        if (code != ONWARD_OK)
-            lending()->drop(job, NULL);
-        places_close(&fresh);
+    for (uint32_t i = 0; code == ONWARD_OK && i < hosts.count; i++) {
+        struct place *place = host_changes_want(s, &hosts.list[i]);
+        if (!place)
+            continue;
+        snprintf(place->job, sizeof place->job, "%s", job);
+        place->is_offered = true;
     }
     hosts_clear(&hosts);
     return code;
@@ -158,8 +183,8 @@ static json_t *read_file(const char *path)
     return NULL;
 }
 
-/* Handles a job's offer of hosts. The file of a refused offer is deleted, so it is not retried. */
-static void take(struct supervisor *s, const char *job)
+/* Handles a job's offer of hosts. The answer follows when they have been reached. */
+static void take(struct supervision *s, const char *job)
 {
     char path[PATH_MAX];
     struct error error = {.text = "its file is none of this user's, or names no hosts"};
@@ -169,25 +194,19 @@ static void take(struct supervisor *s, const char *job)
     const char *hosts = root ? json_string_value(json_object_get(root, "hosts")) : "";
     int code = root ? take_hosts(s, job, hosts, &error) : ONWARD_ERR_INPUT;
     if (code != ONWARD_OK)
-        unlink(path);
-    tell(s, "join", job, hosts, code == ONWARD_OK ? NULL : error.text);
+        refuse(s, job, hosts, error.text);
     json_decref(root);
 }
 
-static void leave(struct supervisor *s, const char *job)
+static void leave(struct supervision *s, const struct place *place)
 {
-    struct allotment *allotment = s->settings->allotment;
+    const struct allotment *allotment = s->settings->allotment;
     uint32_t least = allotment->min_workers > 1 ? allotment->min_workers : 1;
-    for (uint32_t i = 0; i < allotment->places.count; i++) {
-        struct place *place = &allotment->places.list[i];
-        if (strcmp(place->job, job) != 0 || place->leaves)
-            continue;
-        place->leaves = true;
-        places_retire(&allotment->places, place->host.name);
-        uint32_t slots = place->host.slots;
-        bool fits = allotment->member_count >= slots + least;
-        allotment->member_count = fits ? allotment->member_count - slots : least;
-    }
+    uint32_t slots = place->host.slots, members = allotment->member_count;
+    if (place->is_offered || supervise_host(s, place)->standing == STANDING_LEAVING)
+        return;
+    host_changes_set_standing(s, place, STANDING_LEAVING);
+    host_changes_set_members(s, members >= slots + least ? members - slots : least);
 }
 
 /* Lists up to MAX_JOBS jobs that have a file. Returns false if the directory cannot be read. */
@@ -218,20 +237,28 @@ static bool is_among(char (*jobs)[PLACES_JOB_BYTES], uint32_t count, const char 
     return false;
 }
 
-void joins_look(struct supervisor *s, bool now)
+void joins_look(struct supervision *s, bool now)
 {
     static char jobs[MAX_JOBS][PLACES_JOB_BYTES];
-    const struct places *places = &s->settings->allotment->places;
+    const struct places *places = s->places;
     uint32_t count;
-    if (!lending() || places->count == 0 || (!now && clock_now_s() < s->joins_next_s))
+    if (!lending() || places->is_alone)
         return;
-    s->joins_next_s = clock_now_s() + look_s;
+    for (uint32_t i = 0; i < places->count; i++) {
+        if (!places->list[i].is_offered)
+            continue;
+        memcpy(jobs[0], places->list[i].job, PLACES_JOB_BYTES);
+        settle_offer(s, jobs[0]);
+    }
+    if (!now && clock_now_s() < s->chores.joins_s)
+        return;
+    s->chores.joins_s = clock_now_s() + look_s;
     if (!list_jobs(s->settings->rundir, jobs, &count))
         return;
     for (uint32_t i = 0; i < places->count; i++)
         if (places->list[i].job[0] && !is_among(jobs, count, places->list[i].job))
-            leave(s, places->list[i].job);
+            leave(s, &places->list[i]);
     for (uint32_t i = 0; !now && i < count; i++)
-        if (!has_place(places, jobs[i], true))
+        if (!has_place(places, jobs[i]))
             take(s, jobs[i]);
 }

@@ -6,9 +6,10 @@
 #ifndef LAUNCH_JOINS_H
 #define LAUNCH_JOINS_H
 
+#include "launch/hosts/places.h"
 #include "store/rundir/rundir.h"
 
-struct supervisor;
+struct supervision;
 
 /* These functions create and delete the job's file. Deleting a missing file is not an error. */
 int joins_put(const struct rundir *rundir, const char *job, const char *hosts, struct error *error);
@@ -16,9 +17,9 @@ void joins_withdraw(const struct rundir *rundir, const char *job);
 
 /* Adds the hosts of new jobs, and marks those of withdrawn jobs as leaving. The check runs every
  * two seconds. With `now` it runs at once, but handles only withdrawals. */
-void joins_look(struct supervisor *s, bool now);
-/* Call this after releasing a host of the job. After the last host, it logs that the job has
- * left. */
-void joins_left(struct supervisor *s, const char *job);
+void joins_look(struct supervision *s, bool now);
+/* Call this when the task has let go of a lent host. After the last host of a job, it logs that the
+ * job has left. */
+void joins_release(struct supervision *s, struct place *place);
 
 #endif

@@ -1,10 +1,9 @@
 /* mpirun.c - see mpirun.h. */
 #include "launch/supervise/mpirun.h"
 
-#include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,65 +17,71 @@ static const double kill_limit_s = 5;
 
 void mpirun_init(struct mpirun *mpirun)
 {
-    *mpirun = (struct mpirun){.child = {.output = -1, .error_output = -1}, .log_fd = -1};
+    *mpirun =
+        (struct mpirun){.child = {.input = -1, .output = -1, .error_output = -1}, .log_fd = -1};
 }
 
-void mpirun_name_start(struct mpirun *mpirun, struct rundir *rundir)
-{
-    char number[32];
-    snprintf(number, sizeof number, "%lld", (long long)++mpirun->start_count);
-    setenv("ONWARD_START", number, 1);
-    rundir_name_start(rundir, mpirun->start_count);
-}
-
-static void open_log(struct mpirun *mpirun, const struct rundir *rundir, const char *incarnation)
+static void open_log(struct mpirun *mpirun, const struct rundir *rundir, int64_t incarnation)
 {
     char name[64];
-    snprintf(name, sizeof name, "logs/mpirun.%.32s.log", incarnation);
+    snprintf(name, sizeof name, "logs/mpirun.%lld.log", (long long)incarnation);
     mpirun->log_fd = -1;
     if (file_join(mpirun->log, sizeof mpirun->log, rundir_path(rundir), name, NULL) == ONWARD_OK)
         mpirun->log_fd = open(mpirun->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
 }
 
-static void close_log(struct mpirun *mpirun)
+int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struct viewer *viewer,
+                 struct allotment *allotment, int64_t incarnation, struct error *error)
 {
-    if (mpirun->log_fd >= 0)
-        close(mpirun->log_fd);
-    mpirun->log_fd = -1;
-}
-
-int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, struct display *display,
-                 char *const *command, int64_t incarnation, struct error *error)
-{
-    char number[32];
-    snprintf(number, sizeof number, "%lld", (long long)incarnation);
-    open_log(mpirun, rundir, number);
-    output_init(&mpirun->output, display, STDOUT_FILENO, mpirun->log_fd);
-    output_init(&mpirun->error_output, display, STDERR_FILENO, mpirun->log_fd);
+    open_log(mpirun, rundir, incarnation);
+    output_init(&mpirun->output, viewer, STDOUT_FILENO, mpirun->log_fd);
+    output_init(&mpirun->error_output, viewer, STDERR_FILENO, mpirun->log_fd);
     mpirun->begun_s = clock_now_s();
-    mpirun->has_told_loss = false;
-    int code = child_start(&mpirun->child, command, error);
-    if (code != ONWARD_OK)
-        close_log(mpirun);
-    mpirun->has_started |= code == ONWARD_OK;
-    return code;
+    mpirun->rank_count = allotment->rank_count;
+    mpirun->session = allotment->session;
+    allotment->session.path[0] = '\0';
+    return child_start(&mpirun->child, allotment->argv, error);
 }
 
-void mpirun_look(struct mpirun *mpirun)
+bool mpirun_take_exit(struct mpirun *mpirun, pid_t pid, int status)
 {
-    child_reap(&mpirun->child);
+    if (pid != mpirun->child.pid || mpirun->child.ended)
+        return false;
+    mpirun->child.ended = true;
+    mpirun->child.status = status;
+    return true;
+}
+
+void mpirun_pump(struct mpirun *mpirun)
+{
     output_pump(&mpirun->output, &mpirun->child.output);
     output_pump(&mpirun->error_output, &mpirun->child.error_output);
 }
 
-/* The launcher adopts all orphans. Without a child it therefore has no descendant, and need not
- * read the table of processes. */
-bool mpirun_kill(struct mpirun *mpirun)
+static bool is_standby(void *context, pid_t child)
 {
-    siginfo_t info;
-    if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 && errno == ECHILD)
-        return true;
-    return child_kill_all(&mpirun->child, kill_limit_s);
+    const struct mpirun *standby = context;
+    return child == standby->child.pid;
+}
+
+/* The launcher adopts all orphans, so every process of mpirun on this host is its descendant. The
+ * writers are dead afterwards, so their last output is in the pipes. */
+bool mpirun_kill(struct mpirun *mpirun, const struct mpirun *standby)
+{
+    bool is_alive = mpirun->child.pid > 0 && !child_await(&mpirun->child, 0);
+    bool are_gone = child_kill_below(is_standby, (void *)standby, kill_limit_s);
+    mpirun->was_killed = is_alive;
+    if (is_alive)
+        mpirun_take_exit(mpirun, mpirun->child.pid, SIGKILL);
+    mpirun_pump(mpirun);
+    return are_gone;
+}
+
+void mpirun_abandon(struct mpirun *standby)
+{
+    if (standby->child.pid > 0 && !standby->child.ended)
+        kill(-standby->child.pid, SIGKILL);
+    mpirun_close(standby);
 }
 
 void mpirun_close(struct mpirun *mpirun)
@@ -84,22 +89,23 @@ void mpirun_close(struct mpirun *mpirun)
     output_end(&mpirun->output);
     output_end(&mpirun->error_output);
     child_close(&mpirun->child);
-    close_log(mpirun);
+    session_remove(&mpirun->session);
+    if (mpirun->log_fd >= 0)
+        close(mpirun->log_fd);
+    mpirun_init(mpirun);
 }
 
 bool mpirun_exited_with(const struct mpirun *mpirun, int exit_status)
 {
     int status = mpirun->child.status;
-    return WIFEXITED(status) && WEXITSTATUS(status) == exit_status;
+    return mpirun->child.ended && WIFEXITED(status) && WEXITSTATUS(status) == exit_status;
 }
 
-bool mpirun_lost(const struct mpirun *mpirun, const struct place *place)
+const char *mpirun_lost_host(const struct mpirun *mpirun)
 {
-    const char *names[] = {mpirun->output.lost_host, mpirun->error_output.lost_host};
-    for (int i = 0; i < 2; i++)
-        if (*names[i] && (!place || places_is(place, names[i])))
-            return true;
-    return false;
+    const char *name = mpirun->error_output.lost_host;
+    name = *name ? name : mpirun->output.lost_host;
+    return *name ? name : NULL;
 }
 
 static bool is_in_tail(const char *path, const char *text)
@@ -118,7 +124,7 @@ static bool is_in_tail(const char *path, const char *text)
 bool mpirun_gives_up(struct mpirun *mpirun)
 {
     char name[32];
-    if (mpirun->has_told_loss || !mpirun_lost(mpirun, NULL))
+    if (mpirun->has_told_loss || !mpirun_lost_host(mpirun))
         return false;
     mpirun->has_told_loss = true;
     snprintf(name, sizeof name, "-%ld@0,0]", (long)mpirun->child.pid);

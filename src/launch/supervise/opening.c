@@ -8,7 +8,7 @@
 
 #include "base/process.h"
 #include "base/say.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/supervision.h"
 
 /* A start draws a warning once it exceeds both slow_s and slow_factor times the longest start so
  * far. */
@@ -20,7 +20,7 @@ void opening_begin(struct opening_watch *watch, double now_s)
     *watch = (struct opening_watch){.moved_s = now_s};
 }
 
-void opening_describe_late(const struct supervisor *s, char *text, size_t text_bytes)
+void opening_describe_late(const struct supervision *s, char *text, size_t text_bytes)
 {
     const struct exits *exits = &s->detector.exits;
     const struct notice *first = NULL;
@@ -46,7 +46,7 @@ void opening_describe_late(const struct supervisor *s, char *text, size_t text_b
 
 /* An mpirun held by a debugger is not in state 'T', so it is spared. Stopped ranks are found by
  * their parents (hosts/rank_main.c). */
-static void look_for_stopped(struct supervisor *s, double now_s)
+static void look_for_stopped(struct supervision *s, double now_s)
 {
     struct opening_watch *watch = &s->opening;
     char host[BEAT_HOST_BYTES] = "", text[256];
@@ -70,7 +70,7 @@ static void look_for_stopped(struct supervisor *s, double now_s)
     watch->stop_mark = 0;
 }
 
-void opening_look(struct supervisor *s)
+void opening_look(struct supervision *s)
 {
     struct opening_watch *watch = &s->opening;
     double now_s = clock_now_s();

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct supervisor;
+struct supervision;
 
 struct opening_watch {
     double moved_s;     /* when a process last started or opened the task */
@@ -26,10 +26,10 @@ void opening_begin(struct opening_watch *watch, double now_s);
 /* Call this in every turn of the loop. It warns once, naming the ranks that the others wait for. It
  * also kills an mpirun that has been stopped for --detect seconds, which no other check would
  * notice. */
-void opening_look(struct supervisor *s);
+void opening_look(struct supervision *s);
 
 /* Writes a text like ": rank 2 (process 77 on host n1) has not opened the task". The text is empty
  * if no rank is known to be late. */
-void opening_describe_late(const struct supervisor *s, char *text, size_t text_bytes);
+void opening_describe_late(const struct supervision *s, char *text, size_t text_bytes);
 
 #endif

@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/say.h"
 #include "launch/supervise/restart_file.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/supervision.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir_completion.h"
 #include "store/rundir/rundir_request.h"
@@ -28,7 +28,7 @@ static int set(const char *name, const char *value, struct error *error)
     return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
 }
 
-int plain_open(struct supervisor *s, struct error *error)
+int plain_open(struct supervision *s, struct error *error)
 {
     struct plain *plain = &s->plain;
     char directory[PATH_MAX];
@@ -81,7 +81,7 @@ static int choose(struct plain *plain, int64_t incarnation, struct error *error)
     return code;
 }
 
-int plain_prepare(struct supervisor *s, int64_t incarnation, struct error *error)
+int plain_prepare(struct supervision *s, int64_t incarnation, struct error *error)
 {
     struct plain *plain = &s->plain;
     if (!plain->settings)
@@ -102,10 +102,10 @@ int plain_prepare(struct supervisor *s, int64_t incarnation, struct error *error
 }
 
 /* Returns the seconds that the task has run, including earlier incarnations. */
-static int64_t run_s(const struct supervisor *s)
+static int64_t run_s(const struct supervision *s)
 {
     const struct plain *plain = &s->plain;
-    return s->restart.best_step + (plain->opened ? (int64_t)(clock_now_s() - plain->opened_s) : 0);
+    return s->starts.best_step + (plain->opened ? (int64_t)(clock_now_s() - plain->opened_s) : 0);
 }
 
 static json_t *host_names(const struct places *places)
@@ -118,7 +118,7 @@ static json_t *host_names(const struct places *places)
     return names;
 }
 
-static void write_members(struct supervisor *s)
+static void write_members(struct supervision *s)
 {
     const struct ranks *ranks = &s->plain.ranks;
     struct run_members members = {.epoch = 1, .count = ranks->count};
@@ -136,7 +136,7 @@ static void write_members(struct supervisor *s)
     run_members_clear(&members);
 }
 
-static void write_status(struct supervisor *s, const char *state, int exit_code, const char *text)
+static void write_status(struct supervision *s, const char *state, int exit_code, const char *text)
 {
     const struct plain *plain = &s->plain;
     struct run_status status = {.incarnation = s->incarnation,
@@ -162,7 +162,7 @@ static void write_status(struct supervisor *s, const char *state, int exit_code,
     s->watch.changed_s = clock_now_s(); /* A full disk must not look like a silent controller. */
 }
 
-static void tell(struct supervisor *s, const char *event, json_t *extra)
+static void tell(struct supervision *s, const char *event, json_t *extra)
 {
     rundir_event(s->settings->rundir, event, 1, run_s(s), extra, NULL);
     json_decref(extra);
@@ -181,7 +181,7 @@ static json_t *ranks_of_hosts(const struct ranks *ranks)
 }
 
 /* Logs the start of the program, once all ranks have begun. */
-static void open_epoch(struct supervisor *s)
+static void open_epoch(struct supervision *s)
 {
     struct plain *plain = &s->plain;
     plain->opened = true;
@@ -193,14 +193,14 @@ static void open_epoch(struct supervisor *s)
     tell(s, "epoch",
          json_pack("{s:i, s:o, s:s, s:f, s:i, s:I, s:s, s:s}", "workers", (int)plain->ranks.count,
                    "hosts", ranks_of_hosts(&plain->ranks), "cause", "start", "stall_s", 0.0,
-                   "steps_lost", 0, "resume_step", (json_int_t)s->restart.best_step, "source",
+                   "steps_lost", 0, "resume_step", (json_int_t)s->starts.best_step, "source",
                    "program", "runs", plain->runs));
     write_status(s, "running", -1, "");
 }
 
 /* mpirun forwards SIGUSR2 to all ranks (rank_main.c). A program that has not fully started has
  * nothing to save, so it gets no time to stop. */
-static void ask_to_stop(struct supervisor *s)
+static void ask_to_stop(struct supervision *s)
 {
     struct plain *plain = &s->plain;
     if (plain->stops)
@@ -211,7 +211,7 @@ static void ask_to_stop(struct supervisor *s)
         kill(s->mpirun.child.pid, SIGUSR2);
 }
 
-static void take_requests(struct supervisor *s)
+static void take_requests(struct supervision *s)
 {
     struct run_request request;
     while (requests_take(s, &request)) {
@@ -228,7 +228,7 @@ static void take_requests(struct supervisor *s)
     }
 }
 
-static bool is_done(const struct supervisor *s)
+static bool is_done(const struct supervision *s)
 {
     const struct plain *plain = &s->plain;
     if (*plain->settings->done_file)
@@ -236,7 +236,7 @@ static bool is_done(const struct supervisor *s)
     return !plain->stops && plain->ranks.succeeded == plain->ranks.count;
 }
 
-static void complete(struct supervisor *s)
+static void complete(struct supervision *s)
 {
     struct run_completion completion = {.incarnation = s->incarnation,
                                         .epoch = 1,
@@ -255,7 +255,7 @@ static void complete(struct supervisor *s)
     write_status(s, "complete", 0, "");
 }
 
-static void stop(struct supervisor *s)
+static void stop(struct supervision *s)
 {
     static const char text[] = "stopped as asked";
     tell(s, "stopped", json_pack("{s:s}", "text", text));
@@ -263,7 +263,7 @@ static void stop(struct supervisor *s)
 }
 
 /* Handles the end of all ranks or of mpirun. Returns true if mpirun lingers and must be killed. */
-static bool conclude(struct supervisor *s, bool is_gone)
+static bool conclude(struct supervision *s, bool is_gone)
 {
     struct plain *plain = &s->plain;
     double now_s = clock_now_s();
@@ -274,26 +274,26 @@ static bool conclude(struct supervisor *s, bool is_gone)
     else if (plain->stops)
         stop(s);
     else if (!is_gone && now_s > plain->ended_s + s->settings->settle_s) {
-        snprintf(s->cut_off, sizeof s->cut_off, "all ranks ended, and mpirun did not");
+        snprintf(s->cause.cut_off, sizeof s->cause.cut_off, "all ranks ended, and mpirun did not");
         return true;
     }
     return false;
 }
 
-static void watch_time(struct supervisor *s)
+static void watch_time(struct supervision *s)
 {
     struct plain *plain = &s->plain;
     double end_time_s = plain->settings->end_time_s;
     if (end_time_s > 0 && (double)time(NULL) > end_time_s - s->settings->stop_s)
         ask_to_stop(s);
     if (plain->stops && clock_now_s() > plain->stop_deadline_s) {
-        supervise_kill(s);
+        mpirun_kill(&s->mpirun, &s->standby);
         stop(s);
     }
 }
 
 /* The notices supply the starts and exits that ranks could not write to the run directory. */
-static void add_notices(struct supervisor *s)
+static void add_notices(struct supervision *s)
 {
     const struct exits *exits = &s->detector.exits;
     double now_s = clock_now_s(), since_1970_s = clock_since_1970_s();
@@ -312,7 +312,7 @@ static void add_notices(struct supervisor *s)
     }
 }
 
-bool plain_turn(struct supervisor *s, bool is_gone)
+bool plain_turn(struct supervision *s, bool is_gone)
 {
     struct plain *plain = &s->plain;
     double now_s = clock_now_s();
@@ -333,17 +333,17 @@ bool plain_turn(struct supervisor *s, bool is_gone)
     return false;
 }
 
-bool plain_waits(const struct supervisor *s)
+bool plain_waits(const struct supervision *s)
 {
     const struct plain *plain = &s->plain;
-    if (plain->settings && plain->no_room && !s->stopping.signal)
-        return clock_now_s() < plain->ended_s + room_end_limit_s(s);
+    if (plain->settings && plain->no_room && !s->signals.number)
+        return clock_now_s() < plain->ended_s + disk_full_end_limit_s(s);
     return plain->settings && plain->ranks.ended < plain->ranks.count &&
-           mpirun_exited_with(&s->mpirun, 0) && !mpirun_lost(&s->mpirun, NULL) &&
+           mpirun_exited_with(&s->mpirun, 0) && !mpirun_lost_host(&s->mpirun) &&
            clock_now_s() < plain->ended_s + report_limit_s;
 }
 
-bool plain_lacks_room(const struct supervisor *s, char *text, size_t text_bytes)
+bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes)
 {
     if (!s->plain.settings || !s->plain.no_room)
         return false;
@@ -353,18 +353,17 @@ bool plain_lacks_room(const struct supervisor *s, char *text, size_t text_bytes)
     return true;
 }
 
-int64_t plain_account(struct supervisor *s)
+int64_t plain_account(struct supervision *s, bool has_lost_host)
 {
     struct plain *plain = &s->plain;
     int64_t newest_ns = restart_file_newest_ns(plain->pattern);
     double seconds = plain->opened ? s->timing.down_s - plain->opened_s : 0;
     bool is_new = newest_ns > plain->newest_ns;
-    bool is_host = mpirun_lost(&s->mpirun, NULL);
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))
         plain->gained_s += seconds < 1 ? 1 : (int64_t)seconds;
     if (is_new)
         plain->stale = 0;
-    else if (!is_host && plain->ranks.first_bad >= 0)
+    else if (!has_lost_host && plain->ranks.first_bad >= 0)
         plain->stale++;
     return plain->gained_s;
 }

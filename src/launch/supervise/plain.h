@@ -12,7 +12,7 @@
 
 #include "host/rank/ranks.h"
 
-struct supervisor;
+struct supervision;
 
 struct plain_settings {
     const char *restart_command; /* replaces the program at a restart, or "" */
@@ -41,26 +41,26 @@ struct plain {
 
 /* Creates the restart directory and exports the ranks' variables. Call this before the first
  * start. */
-int plain_open(struct supervisor *s, struct error *error);
+int plain_open(struct supervision *s, struct error *error);
 void plain_close(struct plain *plain);
 
 /* Creates the directory for the ranks' reports and chooses their command. Call this before each
  * start of mpirun. */
-int plain_prepare(struct supervisor *s, int64_t incarnation, struct error *error);
+int plain_prepare(struct supervision *s, int64_t incarnation, struct error *error);
 
 /* Reads the ranks' reports and writes the status. is_gone says that mpirun has ended. Returns true
- * if mpirun must be killed, with the reason in s->cut_off. */
-bool plain_turn(struct supervisor *s, bool is_gone);
+ * if mpirun must be killed, with the reason in s->cause.cut_off. */
+bool plain_turn(struct supervision *s, bool is_gone);
 
 /* Returns true if the launcher should keep waiting after mpirun has ended. Reports of ranks may
  * still arrive, or the completion record may be waiting for disk space. */
-bool plain_waits(const struct supervisor *s);
+bool plain_waits(const struct supervision *s);
 
 /* Returns true if all ranks succeeded but the run directory has no room to record that. The reason
  * then goes into text. */
-bool plain_lacks_room(const struct supervisor *s, char *text, size_t text_bytes);
+bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes);
 
 /* Call this once after each incarnation. Returns the total run time that counts as progress. */
-int64_t plain_account(struct supervisor *s);
+int64_t plain_account(struct supervision *s, bool has_lost_host);
 
 #endif

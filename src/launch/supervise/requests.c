@@ -7,12 +7,15 @@
 #include "base/say.h"
 #include "launch/batch/batch.h"
 #include "launch/supervise/host_changes.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/supervision.h"
 #include "store/rundir/rundir_request.h"
+
+/* A program that is just opening its task takes a request to stop itself. */
+static const double opening_s = 1, look_every_s = 0.2;
 
 /* A request that cannot be read or moved away fails on every call, so its error is reported only
  * once. */
-bool requests_take(struct supervisor *s, struct run_request *request)
+bool requests_take(struct supervision *s, struct run_request *request)
 {
     struct error error = {.text = ""};
     bool found = false;
@@ -24,7 +27,8 @@ bool requests_take(struct supervisor *s, struct run_request *request)
     return code == ONWARD_OK && found;
 }
 
-void requests_answer(struct supervisor *s, const struct run_request *request, const char *reason)
+/* reason explains a refusal, and is NULL otherwise. */
+static void answer(struct supervision *s, const struct run_request *request, const char *reason)
 {
     const struct run_status *status = &s->watch.status;
     json_t *event =
@@ -37,16 +41,17 @@ void requests_answer(struct supervisor *s, const struct run_request *request, co
     json_decref(event);
 }
 
-void requests_put(struct supervisor *s, struct run_request *request)
+void requests_put(struct supervision *s, struct run_request *request)
 {
     struct error error;
-    if (s->waiting.is_on) /* The next start uses the hosts as they are by then. */
+    if (s->supervisor.state ==
+        TASK_WAITING_FOR_HOSTS) /* The next start uses the hosts as they are by then. */
         return;
     if (rundir_put_request(s->settings->rundir, request, &error) != ONWARD_OK)
         supervise_warn(s, error.text);
 }
 
-void requests_put_host(struct supervisor *s, const char *verb, const char *host)
+void requests_put_host(struct supervision *s, const char *verb, const char *host)
 {
     struct run_request request = {.count = 0};
     snprintf(request.request, sizeof request.request, "%s", verb);
@@ -54,20 +59,143 @@ void requests_put_host(struct supervisor *s, const char *verb, const char *host)
     requests_put(s, &request);
 }
 
-void requests_ask_again(struct supervisor *s)
+void requests_begin(struct supervision *s)
 {
-    s->stopping.is_taken = false;
-    s->stopping.asked_s = clock_now_s();
-    s->stopping.starts += stopping_is_asked(s);
-    if (stopping_is_asked(s))
-        stopping_ask(s);
-    else if (s->requests.owes_checkpoint)
+    s->requests.yield = (struct yield){.is_told = false};
+    if (s->requests.owes_checkpoint && !s->supervisor.stop.is_asked)
         requests_put_host(s, "checkpoint", "");
+}
+
+void requests_ask_stop(struct supervision *s)
+{
+    struct run_request request = {.request = "stop"};
+    struct error error;
+    if (rundir_put_request(s->settings->rundir, &request, &error) == ONWARD_OK)
+        return;
+    supervise_say(s, "onward: the task cannot be asked to stop: %s", error.text);
+    supervise_tell_type(s, SUPERVISOR_STOP_FAILED);
+}
+
+static void add_names(const struct supervision *s, struct words *words, enum host_standing standing,
+                      enum host_state state, const char *verb)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct supervised_host *host = &s->supervisor.hosts[i];
+        bool is_idle = s->supervisor.policy.is_resident && state == HOST_IDLE && !host->next_share;
+        if (host->standing != standing || host->state != state || is_idle)
+            continue;
+        const char *separator = count++ ? ", " : words->used ? "; " : "";
+        words_add(words, "%s%s", separator, s->places->list[i].host.name);
+    }
+    if (count)
+        words_add(words, " %s%s", verb, count == 1 ? "s" : "");
+}
+
+static void describe_change(const struct supervision *s, char *text, size_t text_bytes)
+{
+    const struct supervisor *supervisor = &s->supervisor;
+    struct words words = words_start(text, text_bytes);
+    add_names(s, &words, STANDING_LEAVING, HOST_WORKING, "leave");
+    if (supervisor->changeover.change != CHANGE_REFILL)
+        add_names(s, &words, STANDING_LISTED, HOST_IDLE,
+                  supervisor->refill.is_asked ? "come" : "return");
+    if (words.used == 0)
+        words_add(&words, "%u of %u members are missing, and none can be spawned",
+                  supervisor_missing_members(supervisor), supervisor_fitting_members(supervisor));
+}
+
+/* Only workers hold the state. Without one on a host of the next mpirun, the state would be lost.
+ */
+static bool has_staying_worker(const struct supervision *s)
+{
+    struct run_members members;
+    bool found = false;
+    if (rundir_read_members(s->settings->rundir, &members, NULL) == ONWARD_OK)
+        for (uint32_t i = 0; i < members.count && !found; i++) {
+            const struct place *place = s->places->is_alone
+                                            ? s->places->list
+                                            : places_find(s->places, members.list[i].host);
+            found = members.list[i].rank >= 0 && place && supervise_host(s, place)->next_share > 0;
+        }
+    run_members_clear(&members);
+    return found;
+}
+
+void requests_ask_yield(struct supervision *s, bool keeps_copies)
+{
+    struct yield *yield = &s->requests.yield;
+    struct run_request request = {.count = 0};
+    struct error error;
+    snprintf(request.request, sizeof request.request, "%s",
+             keeps_copies && has_staying_worker(s) ? "handover" : "restart");
+    describe_change(s, yield->cause, sizeof yield->cause);
+    if (rundir_put_request(s->settings->rundir, &request, &error) == ONWARD_OK) {
+        snprintf(yield->request, sizeof yield->request, "%s", request.name);
+        return;
+    }
+    supervise_warn(s, error.text);
+    supervise_tell_type(s, SUPERVISOR_YIELD_DROPPED);
+}
+
+bool requests_withdraw_yield(struct supervision *s)
+{
+    const char *name = s->requests.yield.request;
+    return *name && rundir_withdraw_request(s->settings->rundir, name);
+}
+
+void requests_tell_yielded(struct supervision *s)
+{
+    struct yield *yield = &s->requests.yield;
+    struct run_status status = yield->status = s->watch.status;
+    yield->is_told = true;
+    snprintf(status.state, sizeof status.state, "restarting");
+    snprintf(status.text, sizeof status.text, "%s", yield->cause);
+    status.exit_code = -1;
+    rundir_write_status(s->settings->rundir, &status, NULL); /* A full disk keeps the old status. */
+}
+
+void requests_look_for_early_stop(struct supervision *s)
+{
+    struct run_request request;
+    double now_s = clock_now_s();
+    bool found = false;
+    if (now_s < s->requests.stop_look_s || now_s - s->mpirun.begun_s < opening_s ||
+        !supervisor_has_nothing_to_save(&s->supervisor))
+        return;
+    s->requests.stop_look_s = now_s + look_every_s;
+    if (rundir_take_request_of(s->settings->rundir, "stop", &request, &found, NULL) == ONWARD_OK &&
+        found)
+        answer(s, &request, NULL);
+}
+
+/* Returns the reason to refuse the request, or NULL to accept it. */
+static const char *refuse_while_waiting(const struct supervision *s,
+                                        const struct run_request *request)
+{
+    struct hosts hosts = {.list = NULL};
+    bool has_hosts = !strcmp(request->request, "hosts");
+    if (!strcmp(request->request, "stop"))
+        return NULL;
+    if (!has_hosts && strcmp(request->request, "scale") != 0)
+        return "the task waits for hosts";
+    if (request->count < s->settings->allotment->min_workers)
+        return "expected at least as many workers as --min";
+    bool is_valid = !has_hosts || host_changes_parse(request->hosts, &hosts);
+    hosts_clear(&hosts);
+    return is_valid ? NULL : "expected NAME:SLOTS,...";
+}
+
+void requests_answer_while_waiting(struct supervision *s)
+{
+    struct run_request request;
+    if (requests_take(s, &request))
+        answer(s, &request, refuse_while_waiting(s, &request));
 }
 
 /* Remembers an accepted checkpoint request, so that it is repeated after a restart if no commit
  * has met it. A task whose steps count seconds, such as a gang, is exempt. */
-static void note_checkpoint(struct supervisor *s, const json_t *event)
+static void note_checkpoint(struct supervision *s, const json_t *event)
 {
     bool is_endless = s->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;
     s->requests.owes_checkpoint = !is_endless;
@@ -76,26 +204,25 @@ static void note_checkpoint(struct supervisor *s, const json_t *event)
 
 /* A stop request that follows a signal comes from the launcher, and must not count as an
  * operator's. */
-static void note_stop(struct supervisor *s)
+static void note_stop(struct supervision *s)
 {
-    if (stopping_is_asked(s))
-        return;
-    s->result->was_asked_to_stop = true;
-    s->stopping.asked_s = clock_now_s();
+    s->result->was_asked_to_stop |= !s->signals.number;
+    supervise_tell_type(s, SUPERVISOR_STOP);
+    supervise_tell_type(s, SUPERVISOR_STOP_TAKEN);
 }
 
-static void note_accepted(struct supervisor *s, const char *verb, const json_t *event)
+static void note_accepted(struct supervision *s, const char *verb, const json_t *event)
 {
-    s->stopping.is_taken |= !strcmp(verb, "stop");
-    s->move.is_taken |= !strcmp(verb, "restart");
-    if (!strcmp(verb, "stop"))
+    if (!strcmp(verb, "restart") || !strcmp(verb, "handover"))
+        supervise_tell_type(s, SUPERVISOR_YIELD_TAKEN);
+    else if (!strcmp(verb, "stop"))
         note_stop(s);
     else if (!strcmp(verb, "checkpoint"))
         note_checkpoint(s, event);
     host_changes_accepted(s, verb, event);
 }
 
-void requests_event(struct supervisor *s, const json_t *event)
+void requests_event(struct supervision *s, const json_t *event)
 {
     const char *what = json_string_value(json_object_get(event, "event"));
     const char *verb = json_string_value(json_object_get(event, "request"));
@@ -116,22 +243,37 @@ static const struct batch_listener *find_listener(void)
     return batch_now() ? batch_now()->listener : NULL;
 }
 
-void requests_listen(struct supervisor *s, bool begins)
+void requests_stop_listening(struct supervision *s)
 {
-    const struct batch_listener *listener = find_listener();
-    if (listener && begins)
-        listener->start(&s->settings->allotment->places, s->settings->give_back);
-    else if (listener)
-        listener->stop();
+    if (s->requests.is_listening)
+        find_listener()->stop();
+    s->requests.is_listening = false;
 }
 
-void requests_look_at_batch(struct supervisor *s)
+/* The listener runs on the first two hosts of the job, and starts again only if they change. */
+void requests_listen(struct supervision *s)
+{
+    const struct batch_listener *listener = find_listener();
+    uint32_t hosts[2] = {0, 0}, count = 0;
+    for (uint32_t i = 0; i < s->places->count && count < 2; i++)
+        if (s->places->list[i].usable && !s->places->list[i].job[0])
+            hosts[count++] = i + 1;
+    if (!listener || s->places->is_alone ||
+        (s->requests.is_listening && !memcmp(hosts, s->requests.heard_on, sizeof hosts)))
+        return;
+    requests_stop_listening(s);
+    listener->start(s->places, s->settings->give_back);
+    memcpy(s->requests.heard_on, hosts, sizeof hosts);
+    s->requests.is_listening = true;
+}
+
+void requests_look_at_batch(struct supervision *s)
 {
     const struct batch_listener *listener = find_listener();
     struct batch_news item;
     while (listener && listener->take(&item))
         if (item.signal)
-            stopping_take_signal(s, item.signal, false);
+            signals_take(s, item.signal);
         else
             requests_put_host(s, item.drains ? "drain" : "undrain", item.host);
 }

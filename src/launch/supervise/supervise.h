@@ -3,7 +3,7 @@
 #ifndef LAUNCH_SUPERVISE_H
 #define LAUNCH_SUPERVISE_H
 
-#include "launch/follow/display.h"
+#include "launch/follow/viewer.h"
 #include "launch/hosts/allot.h"
 #include "store/rundir/rundir.h"
 
@@ -11,9 +11,9 @@ struct notify;
 struct plain_settings;
 
 struct supervise_settings {
-    struct allotment *allotment;
-    struct rundir *rundir; /* already claimed by the caller */
-    int64_t incarnation;   /* the incarnation of that claim */
+    struct allotment *allotment; /* Its command has the program, even a resident one. */
+    struct rundir *rundir;       /* already claimed by the caller */
+    int64_t incarnation;         /* the incarnation of that claim */
     int max_restarts;
     double detect_s;         /* a member or host that is silent for longer is taken for dead */
     double hang_s;           /* time limit for a worker's step; see beats.h */
@@ -25,16 +25,14 @@ struct supervise_settings {
     double end_time_s;       /* the job's end in seconds since 1970, or 0 if unknown */
     const char *hostfile;    /* the host file to watch for changes, or NULL */
     const char *hosts_where; /* where the hosts were named: --hosts, or the file's name */
-    const char *begins;      /* a line to print after the first probe, or NULL */
+    const char *begins;      /* a line to print once the hosts have answered, or NULL */
     bool respawns;           /* Lost members are replaced. */
     bool has_commands;       /* A restart loses running commands, so refills need a request. */
     bool give_back;          /* hosts that are drained go back to Slurm */
+    const char *relay;       /* the path of onward-relay if the program is resident, or NULL */
     const struct plain_settings *plain; /* NULL if the program uses libonward */
-    struct display *display;
+    const struct viewer *viewer;
     struct notify *notify; /* NULL without --notify */
-    /* This optional callback runs in every turn of the loop. */
-    void (*look)(void *context, struct display *display);
-    void *look_context;
 };
 
 struct supervise_result {

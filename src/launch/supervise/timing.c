@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/say.h"
-#include "launch/supervise/supervise_internal.h"
+#include "launch/supervise/supervision.h"
 
 static const double longest_turn_s = 2, again_limit_s = 20, again_factor = 5;
 /* The controller writes no status while the lineup changes, which may take a while. */
@@ -28,7 +28,7 @@ double timing_ran_s(const struct timing *timing)
 }
 
 /* The duration of a restart is kept here, to be reported with the first epoch. */
-void timing_see_status(struct supervisor *s)
+void timing_see_status(struct supervision *s)
 {
     struct timing *timing = &s->timing;
     if (timing->seen_s > 0)
@@ -36,10 +36,19 @@ void timing_see_status(struct supervisor *s)
     timing->seen_s = clock_now_s();
     timing->opened_s = fmax(timing->opened_s, timing->seen_s - s->mpirun.begun_s);
     if (timing->down_s > 0)
-        s->events.restart_s = timing->seen_s - timing->down_s;
+        timing->restart_s = timing->seen_s - timing->down_s;
 }
 
-void timing_see_event(struct supervisor *s, const json_t *event)
+void timing_show_event(struct supervision *s, const json_t *event)
+{
+    bool in_seconds = s->watch.seen && s->watch.status.step_count >= RUNDIR_ENDLESS_STEPS;
+    s->settings->viewer->event(s->settings->viewer->context, event, in_seconds,
+                               s->timing.restart_s);
+    if (s->timing.has_epoch)
+        s->timing.restart_s = 0;
+}
+
+void timing_see_event(struct supervision *s, const json_t *event)
 {
     const char *what = json_string_value(json_object_get(event, "event"));
     double until_s = clock_now_s() + json_number_value(json_object_get(event, "limit_s"));
@@ -58,7 +67,7 @@ void timing_see_event(struct supervisor *s, const json_t *event)
 /* If the launcher was paused, as in a suspended job, the controller was paused too. Part of each
  * pause still counts as silence. Otherwise a slow run directory, which delays every turn, would
  * hide a silent controller. */
-void timing_excuse_pause(struct supervisor *s)
+void timing_excuse_pause(struct supervision *s)
 {
     double now_s = clock_now_s(), pause_s = now_s - s->timing.turned_s;
     s->timing.turned_s = now_s;
@@ -68,20 +77,20 @@ void timing_excuse_pause(struct supervisor *s)
 
 /* After a loss the controller waits for the workers, and can tell nothing until they come back from
  * their steps. */
-void timing_excuse_steps(struct supervisor *s)
+void timing_excuse_steps(struct supervision *s)
 {
     if (!s->settings->plain && beats_await_step(s->detector.beats, clock_now_s()))
         s->watch.changed_s = clock_now_s();
 }
 
-bool timing_has_opened(const struct supervisor *s)
+bool timing_has_opened(const struct supervision *s)
 {
     return s->watch.seen || beats_telling(s->detector.beats).when_s > 0;
 }
 
 /* A live controller reports its status in the run directory, or in its heartbeats if the directory
  * cannot be written. */
-bool timing_is_silent(const struct supervisor *s)
+bool timing_is_silent(const struct supervision *s)
 {
     bool has_opened = timing_has_opened(s);
     double newest_s = fmax(beats_telling(s->detector.beats).when_s, s->watch.changed_s);
@@ -91,13 +100,13 @@ bool timing_is_silent(const struct supervisor *s)
     return clock_now_s() - newest_s > limit_s && clock_now_s() > s->timing.restores_until_s;
 }
 
-double timing_silent_limit_s(const struct supervisor *s)
+double timing_silent_limit_s(const struct supervision *s)
 {
     return silent_detections * s->settings->detect_s;
 }
 
 /* Once it is known how long a start takes, an mpirun that hangs as it starts is found sooner. */
-double timing_start_limit_s(const struct supervisor *s)
+double timing_start_limit_s(const struct supervision *s)
 {
     double limit_s = again_limit_s + again_factor * s->timing.opened_s;
     return s->timing.opened_s > 0 ? fmin(limit_s, s->settings->start_s) : s->settings->start_s;

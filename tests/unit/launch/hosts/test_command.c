@@ -242,23 +242,17 @@ START_TEST(finds_a_place_by_another_name)
     char *names = places_names(&places);
     ck_assert_str_eq(names, "10.0.0.1=n7");
     free(names);
-    places_drain(&places, "n1", true);
-    places_drain(&places, "10.0.0.2", true);
-    ck_assert(places.list[0].drained && !places.list[1].drained && !places.list[2].drained &&
-              places.list[3].drained);
+    places.list[0].drained = places.list[3].drained = true;
     names = places_drained(&places, 1);
     ck_assert_str_eq(names, "n1.cluster:1,10.0.0.2:1");
     free(names);
-    places.list[0].leaves = true;
+    places.list[0].drained = false;
     names = places_drained(&places, 0);
     ck_assert_str_eq(names, "10.0.0.2:0");
     free(names);
-    places_remove(&places, "n1");
-    struct place added = {.host.name = "n8", .own_name = "n9"};
-    ck_assert_int_eq(places_add(&places, &added, NULL), ONWARD_OK);
-    ck_assert_ptr_null(places_find(&places, "n1"));
-    ck_assert_ptr_eq(places_find(&places, "n7"), &places.list[1]);
-    ck_assert_ptr_eq(places_find(&places, "n9"), &places.list[3]);
+    ck_assert_int_eq(places_add(&places, &(struct host){.name = "n8"}, NULL), ONWARD_OK);
+    ck_assert_ptr_eq(places_find(&places, "n7"), &places.list[2]);
+    ck_assert_ptr_eq(places_find(&places, "n8.cluster"), &places.list[4]);
     places_close(&places);
 }
 END_TEST

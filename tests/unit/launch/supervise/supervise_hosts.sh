@@ -43,15 +43,17 @@ for n in 1 2 3 4 5 6; do host n$n hang; done # all of them cost the time of one
 run hosts:hangs 0 --hosts 'n[0-6]:1' --agent "$agent -x"; within 24; used 1 n0:1
 says 'host n1: does not answer'; says 'host n6: does not answer'; says 'going on with 1 of 7 hosts'
 healthy; over host-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'host n1: cannot be reached'
-[ ! -e "$work/host-dies/early" ] || fail "host-dies: was started before its hosts were known"
-healthy; host n0 slow; over early 0; relaunches 1; early '2 n0:1,n1:1'; used 2 n0:1,n1:1; used 3 ''
-healthy; host n0 slow; over early-wrong 0; relaunches 1; early '2 n0:1,n1:1'; used 3 n0:1; lost n1
-healthy; host n0 slow; over early-named 0; relaunches 1; early '2 n0:1'; used 2 n0:1; used 3 ''; lost n1
-healthy; over host-hangs 0; relaunches 1; used 2 n0:1; lost n1; within 10
+healthy; over agent-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'the connection to host n1 broke'
+healthy; over keeper-stops 0 --detect 1; relaunches 1; used 2 n0:1; lost n1; says 'host n1 was silent for 1 s'
+# mpirun's daemons start through the keepers, so a restart calls no agent.
+healthy; over daemon 0; relaunches 1; says 'daemon 1 speaks'; says 'daemon 2 speaks'
+[ "$(cat "$work/daemon/daemons")" = "$(printf '7\n7')" ] || fail "daemon: exit statuses $(cat "$work/daemon/daemons")"
+[ "$(grep -c "ONWARD_TASK=daemon'" "$work/agent-calls")" = 2 ] || fail "daemon: expected one call of the agent for each host"
+healthy; over host-hangs 0; relaunches 1; used 2 n0:1; lost n1; within 15
 healthy; over host-back 0; relaunches 2; used 2 n0:1; used 3 n0:1,n1:1
 healthy; run rack 0 --hosts 'n[0-5]:1' --agent "$agent -x" --max-restarts 1; relaunches 5; used 6 n0:1
-[ "$(grep -c "^n0 .*'probe' .*'rack'" "$work/agent-calls")" = 6 ] || fail "rack: expected one probe for each start"
-healthy; run flaps 1 --hosts 'n[0-2]:1' --agent "$agent -x" --max-restarts 1; relaunches 1; says 'no restart is left'
+[ "$(grep -c "^n0 .*ONWARD_TASK=rack'" "$work/agent-calls")" = 1 ] || fail "rack: expected n0 to be reached once"
+healthy; run flaps 1 --hosts 'n[0-2]:1' --agent "$agent -x" --max-restarts 1; relaunches 2; says 'no restart is left'
 # A planned start: mpirun hangs at its end, and a verb that asks meanwhile gets its answer after it.
 healthy; (until [ -e "$work/moves/asked" ]; do sleep 0.02; done; "$onward" scale moves 2 >"$work/verb" 2>&1) &
 verb=$!

@@ -65,9 +65,6 @@ lost() { grep -q "\"hosts_lost\":\[\"$1\"\]" "$work/$task/events.jsonl" || fail 
 used() { # INCARNATION HOSTS
     [ "$(sed -n "$1p" "$work/$task/hosts")" = "$2" ] || fail "$story: incarnation $1: expected $2"
 }
-# The first start before the claim of its incarnation, while the hosts were still being asked: one
-# that takes its time to answer makes sure that the start is seen to be before the claim.
-early() { [ "$(head -n 1 "$work/$task/early")" = "$1" ] || fail "$story: expected an early start on $1"; }
 lines() { [ "$(cat "$work/out" "$work/err" | wc -l)" = "$1" ] || fail "$task: expected $1 lines"; }
 
 # ---- in a job of a batch system: stand_in COMMAND <<SCRIPT plays it, and each call is a line of $work/calls

@@ -1,0 +1,20 @@
+/* task_viewer.h - shows a running task on standard error, as lines of progress. */
+#ifndef CLI_TASK_VIEWER_H
+#define CLI_TASK_VIEWER_H
+
+#include "cli/view/display.h"
+#include "launch/follow/viewer.h"
+
+struct task_viewer {
+    struct viewer viewer; /* for the launcher */
+    struct display display;
+    struct progress_events events;
+    /* A verb may show more in each turn. */
+    void (*look)(void *context, struct display *display);
+    void *look_context;
+};
+
+/* Leaves `look` NULL. The struct must not move afterwards. */
+void task_viewer_init(struct task_viewer *viewer, bool quiet);
+
+#endif

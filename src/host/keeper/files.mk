@@ -1,0 +1,11 @@
+# src/host/keeper: onward-keeper, the one process that the launcher runs on each host.
+libhost_la_SOURCES += \
+	src/host/keeper/channel.c \
+	src/host/keeper/channel.h \
+	src/host/keeper/daemon_agent.c \
+	src/host/keeper/daemon_agent.h \
+	src/host/keeper/facts.c \
+	src/host/keeper/facts.h
+onward_keeper_CPPFLAGS = $(libhost_la_CPPFLAGS)
+onward_keeper_LDADD = libhost.la libstore.la libcore.la libbase.la -lm
+onward_keeper_SOURCES = src/host/keeper/keeper.h src/host/keeper/keeper_main.c src/host/keeper/orders.c

@@ -1,0 +1,276 @@
+/* orders.c - carries out the launcher's orders. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/match.h"
+#include "base/process/child.h"
+#include "host/clean.h"
+#include "host/keeper/facts.h"
+#include "host/keeper/keeper.h"
+#include "host/segments.h"
+#include "host/session.h"
+#include "store/copies/local_strays.h"
+
+enum { NOT_EXECUTED = 127 };
+
+/* A kill goes on in slices, between which the keeper shows that it is alive. */
+static const double kill_limit_s = 3, slice_s = 0.05;
+/* The search for unused files reads the mappings of all processes, so it waits until the next
+ * mpirun has started. */
+static const double tidy_after_s = 1;
+/* A program that knows of the task's end gets so long to exit by itself. */
+static const double exit_grace_s = 4;
+
+static json_int_t number(const json_t *order, const char *key)
+{
+    return json_integer_value(json_object_get(order, key));
+}
+
+struct sparing {
+    const struct keeper *keeper;
+    int64_t incarnation; /* of the standby mpirun, or 0 */
+};
+
+static bool is_spared(void *context, pid_t child)
+{
+    const struct sparing *sparing = context;
+    return (sparing->keeper->programs && programs_owns(sparing->keeper->programs, child)) ||
+           (sparing->incarnation && leftovers_incarnation(child) == sparing->incarnation);
+}
+
+/* Kills the descendants but for the spared ones. With `searches` it also kills the processes of
+ * incarnations below `before` that are no descendants. Returns whether none is left. */
+static bool kill_all(struct keeper *keeper, int64_t spared, bool searches, int64_t before)
+{
+    struct sparing sparing = {keeper, spared};
+    struct leftover_choice choice = keeper->task;
+    double deadline_s = clock_now_s() + kill_limit_s;
+    choice.before = before;
+    do {
+        bool are_gone = child_kill_below(is_spared, &sparing, slice_s);
+        if ((!searches || leftovers_kill(&choice, slice_s) == 0) && are_gone)
+            return true;
+        keeper_beat(keeper);
+    } while (clock_now_s() < deadline_s);
+    return false;
+}
+
+void orders_tidy(struct keeper *keeper)
+{
+    keeper->tidy_s = 0;
+    segments_remove();
+    session_remove_strays();
+}
+
+static void answer(struct keeper *keeper, const json_t *order, json_t *facts, bool is_clean)
+{
+    json_object_set(facts, "answer", json_object_get(order, "serial"));
+    json_object_set_new(facts, "clean", json_boolean(is_clean));
+    channel_send(&keeper->channel, facts);
+}
+
+static void sweep(struct keeper *keeper, const json_t *order)
+{
+    int64_t before = number(order, "before");
+    bool spares = json_is_true(json_object_get(order, "standby"));
+    bool is_clean = kill_all(keeper, spares ? before : 0, !keeper->has_swept, before);
+    memset(keeper->daemons, 0, sizeof keeper->daemons);
+    keeper->tidy_s = clock_now_s() + tidy_after_s;
+    if (!keeper->has_swept) {
+        orders_tidy(keeper);
+        local_remove_strays(keeper->local_directory);
+    }
+    keeper->has_swept = true;
+    answer(keeper, order, facts_gather(keeper->run_directory), is_clean);
+}
+
+void orders_abandon(struct keeper *keeper)
+{
+    programs_close(keeper->programs, 0);
+    keeper->programs = NULL;
+    kill_all(keeper, 0, false, 0);
+    orders_tidy(keeper);
+}
+
+static void part(struct keeper *keeper, const json_t *order)
+{
+    struct rundir *rundir = NULL;
+    programs_close(keeper->programs, exit_grace_s);
+    keeper->programs = NULL;
+    bool is_clean = kill_all(keeper, 0, true, number(order, "before"));
+    if (is_clean && json_is_true(json_object_get(order, "copies")) &&
+        rundir_open(keeper->task.base, keeper->task.task, NULL, &rundir, NULL) == ONWARD_OK)
+        clean_copies(rundir, keeper->task.task, keeper->local_directory);
+    rundir_close(rundir);
+    orders_tidy(keeper);
+    answer(keeper, order, json_object(), is_clean);
+    keeper->has_parted = true;
+}
+
+static void kill_one(struct keeper *keeper, const json_t *order)
+{
+    struct leftover_choice choice = keeper->task;
+    double deadline_s = clock_now_s() + kill_limit_s;
+    int left = -1;
+    choice.pid = (pid_t)number(order, "pid");
+    choice.mark = NULL; /* The process may be a resident program. */
+    while (choice.pid > 0 && (left = leftovers_kill(&choice, slice_s)) > 0 &&
+           clock_now_s() < deadline_s)
+        keeper_beat(keeper);
+    channel_send(&keeper->channel,
+                 json_pack("{s:i, s:b}", "killed", (int)choice.pid, "clean", left == 0));
+}
+
+/* mpirun writes its command for the user's login shell, and knows only two families of them. */
+static const char *find_shell(void)
+{
+    const char *shell = getenv("SHELL");
+    return shell && ends_with(shell, "csh") ? shell : "/bin/sh";
+}
+
+static void tell_daemon_end(struct keeper *keeper, json_int_t caller, int exit_status)
+{
+    channel_send(&keeper->channel,
+                 json_pack("{s:I, s:i}", "daemon", caller, "status", exit_status));
+}
+
+static void start_daemon(struct keeper *keeper, const json_t *order)
+{
+    char *command = channel_decode(json_object_get(order, "command"), NULL);
+    char *const arguments[] = {(char *)find_shell(), (char *)"-c", command, NULL};
+    struct child_plan plan = {.arguments = arguments,
+                              .input = CHILD_NULL,
+                              .output = keeper->daemon_output[1],
+                              .error_output = CHILD_TO_OUTPUT,
+                              .own_session = true};
+    struct error error = {.text = "out of memory"};
+    struct child child;
+    json_int_t caller = number(order, "caller");
+    if (command && child_launch(&child, &plan, &error) == ONWARD_OK) {
+        keeper->daemons[caller % KEEPER_DAEMONS].pid = child.pid;
+        keeper->daemons[caller % KEEPER_DAEMONS].caller = caller;
+    } else {
+        dprintf(keeper->daemon_output[1], "onward-keeper: %s\n", error.text);
+        tell_daemon_end(keeper, caller, NOT_EXECUTED);
+    }
+    free(command);
+}
+
+void orders_reap(struct keeper *keeper)
+{
+    int status;
+    for (pid_t pid; (pid = child_reap_any(&status)) > 0;) {
+        if (keeper->programs && programs_take_exit(keeper->programs, pid, status))
+            continue;
+        for (int i = 0; i < KEEPER_DAEMONS; i++) {
+            if (keeper->daemons[i].pid != pid)
+                continue;
+            keeper->daemons[i].pid = 0;
+            tell_daemon_end(keeper, keeper->daemons[i].caller,
+                            WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+        }
+    }
+}
+
+static void send_warning(void *context, const char *text)
+{
+    struct keeper *keeper = context;
+    channel_send(&keeper->channel,
+                 json_pack("{s:o}", "warning", channel_encode(text, strlen(text))));
+}
+
+static void free_words(char **words)
+{
+    for (char **each = words; each && *each; each++)
+        free(*each);
+    free(words);
+}
+
+/* Returns a NULL-terminated list for free_words, with room for `more` words, or NULL. */
+static char **decode_words(const json_t *list, size_t more)
+{
+    char **words = calloc(json_array_size(list) + more + 1, sizeof *words);
+    for (size_t i = 0; words && i < json_array_size(list); i++) {
+        if ((words[i] = channel_decode(json_array_get(list, i), NULL)) != NULL)
+            continue;
+        free_words(words);
+        return NULL;
+    }
+    return words;
+}
+
+/* Returns the launcher's variables, followed by those of the keeper that have other names. */
+static char **merge_environment(const json_t *given)
+{
+    size_t own = 0, count = json_array_size(given);
+    while (environ[own])
+        own++;
+    char **merged = decode_words(given, own);
+    for (char **each = environ; merged && *each; each++) {
+        size_t i = 0, name_bytes = strcspn(*each, "=") + 1;
+        while (i < count && strncmp(merged[i], *each, name_bytes) != 0)
+            i++;
+        if (i == count && (merged[count] = strdup(*each)) != NULL)
+            count++;
+    }
+    return merged;
+}
+
+static void open_programs(struct keeper *keeper, const json_t *order)
+{
+    char **arguments = decode_words(json_object_get(order, "arguments"), 0);
+    char **environment = merge_environment(json_object_get(order, "environment"));
+    char *directory = channel_decode(json_object_get(order, "directory"), NULL);
+    struct programs_settings settings = {.arguments = arguments,
+                                         .environment = environment,
+                                         .directory = directory,
+                                         .address =
+                                             json_string_value(json_object_get(order, "address")),
+                                         .context = keeper,
+                                         .output = keeper_send_output,
+                                         .warn = send_warning};
+    struct error error = {.text = "the programs cannot be started: out of memory"};
+    if (arguments && arguments[0] && environment && settings.address &&
+        programs_open(&settings, &keeper->programs, &error) == ONWARD_OK)
+        setenv(KEEPER_VARIABLE, settings.address, 1); /* for the relays below the daemons */
+    else
+        send_warning(keeper, error.text);
+    free_words(arguments);
+    free_words(environment);
+    free(directory);
+}
+
+static void run_programs(struct keeper *keeper, const json_t *order)
+{
+    uint32_t count = (uint32_t)number(order, "count");
+    if (!keeper->programs && count > 0)
+        open_programs(keeper, order);
+    if (keeper->programs)
+        programs_want(keeper->programs, count);
+    if (count > 0 || !json_is_true(json_object_get(order, "for_good")))
+        return;
+    programs_close(keeper->programs, 0);
+    keeper->programs = NULL;
+    unsetenv(KEEPER_VARIABLE);
+}
+
+void orders_obey(struct keeper *keeper, const json_t *order)
+{
+    static const struct {
+        const char *name;
+        void (*run)(struct keeper *keeper, const json_t *order);
+    } orders[] = {{"sweep", sweep},
+                  {"part", part},
+                  {"kill", kill_one},
+                  {"daemon", start_daemon},
+                  {"programs", run_programs}};
+    const char *name = json_string_value(json_object_get(order, "order"));
+    for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)
+        if (!strcmp(name, orders[i].name))
+            orders[i].run(keeper, order);
+}

@@ -1,0 +1,328 @@
+/* keepers.c - see keepers.h. */
+#include "launch/hosts/keepers.h"
+
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "launch/hosts/daemon_calls.h"
+
+enum { FDS_PER_LINK = 3, FDS_PER_HOST = 5, OTHER_FDS = 256, RETRY_MS = 10 };
+
+static const double kill_limit_s = 5, exit_limit_s = 1;
+
+int keepers_open(struct keepers *keepers, struct places *places,
+                 const struct keepers_listener *listener, double detect_s, struct error *error)
+{
+    *keepers = (struct keepers){.places = places,
+                                .listener = *listener,
+                                .detect_s = detect_s,
+                                .links = calloc(HOSTS_MAX, sizeof *keepers->links),
+                                .socket = -1};
+    return keepers->links ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "hosts: out of memory");
+}
+
+void keepers_drop(struct keepers *keepers, uint32_t host, bool has_parted)
+{
+    daemon_calls_forget(keepers, host, false);
+    if (!has_parted || !keepers->links[host]) {
+        link_destroy(keepers->links[host], true);
+        keepers->links[host] = NULL;
+        return;
+    }
+    /* The link stays until its agent has exited, so that the launcher's end can wait for that. */
+    child_close(&keepers->links[host]->agent);
+    keepers->links[host]->has_failed = true;
+}
+
+void keepers_close(struct keepers *keepers)
+{
+    if (!keepers->links)
+        return;
+    for (uint32_t i = 0; i < keepers->places->count; i++)
+        keepers_drop(keepers, i, true);
+    double deadline_s = clock_now_s() + exit_limit_s;
+    for (uint32_t i = 0; i < keepers->places->count; i++) {
+        struct link *link = keepers->links[i];
+        double left_s = deadline_s - clock_now_s();
+        if (link && link->agent.pid > 0 && !link->agent.ended)
+            child_await(&link->agent, left_s > 0 ? left_s : 0);
+        link_destroy(link, true);
+    }
+    while (keepers->caller_count > 0)
+        close(keepers->callers[--keepers->caller_count].fd);
+    if (keepers->socket >= 0)
+        close(keepers->socket);
+    free(keepers->callers);
+    free(keepers->polled);
+    free(keepers->links);
+    keepers->links = NULL;
+}
+
+static void fail(struct keepers *keepers, uint32_t host)
+{
+    if (keepers->links[host])
+        keepers->links[host]->has_failed = true;
+    keepers->listener.failed(keepers->listener.context, host);
+}
+
+/* The usual limit of 1,024 descriptors would end at 200 hosts. */
+static void allow_descriptors(const struct places *places)
+{
+    struct rlimit limit;
+    rlim_t needed = (rlim_t)places->count * FDS_PER_HOST + OTHER_FDS;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed)
+        return;
+    limit.rlim_cur = needed < limit.rlim_max ? needed : limit.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &limit); /* Otherwise the start of an agent reports the lack. */
+}
+
+static void start(struct keepers *keepers, uint32_t host)
+{
+    allow_descriptors(keepers->places);
+    if (!link_start(keepers->links[host], keepers->places, &keepers->places->list[host],
+                    keepers->detect_s))
+        fail(keepers, host);
+}
+
+/* Sends an order that has an answer, to a keeper that is started first if need be. */
+static void ask(struct keepers *keepers, uint32_t host, json_t *order, int64_t incarnation,
+                bool checks_job)
+{
+    if (keepers->links[host] && keepers->links[host]->has_failed)
+        keepers_drop(keepers, host, false);
+    bool is_new = !keepers->links[host];
+    if (is_new)
+        keepers->links[host] = link_create(incarnation, checks_job);
+    struct link *link = keepers->links[host];
+    if (!link || !order) {
+        places_refuse(&keepers->places->list[host], "cannot be reached: out of memory");
+        json_decref(order);
+        fail(keepers, host);
+        return;
+    }
+    link->is_parting = json_object_get(order, "copies") != NULL;
+    json_object_set_new(order, "serial", json_integer(++link->serial));
+    link_send(link, order);
+    if (is_new)
+        start(keepers, host);
+}
+
+void keepers_sweep(struct keepers *keepers, uint32_t host, int64_t before, bool spares_standby,
+                   bool checks_job)
+{
+    daemon_calls_forget(keepers, host, spares_standby);
+    ask(keepers, host,
+        json_pack("{s:s, s:I, s:b}", "order", "sweep", "before", (json_int_t)before, "standby",
+                  spares_standby),
+        before, checks_job);
+}
+
+void keepers_part(struct keepers *keepers, uint32_t host, int64_t before, bool removes_copies)
+{
+    ask(keepers, host,
+        json_pack("{s:s, s:I, s:b}", "order", "part", "before", (json_int_t)before, "copies",
+                  removes_copies),
+        before, false);
+}
+
+static bool is_fit(struct keepers *keepers, uint32_t host, const json_t *answer)
+{
+    const struct keepers_listener *listener = &keepers->listener;
+    struct place *place = &keepers->places->list[host];
+    if (keepers->links[host]->is_parting)
+        return json_is_true(json_object_get(answer, "clean"));
+    keepers->has_new_names = true;
+    if (places_take_facts(keepers->places, place, answer, true))
+        return true;
+    return listener->blames_directory && !listener->blames_directory(listener->context) &&
+           places_take_facts(keepers->places, place, answer, false);
+}
+
+static void take_message(struct keepers *keepers, uint32_t host, const json_t *message)
+{
+    const struct keepers_listener *listener = &keepers->listener;
+    const json_t *answer = json_object_get(message, "answer");
+    if (answer && json_integer_value(answer) != keepers->links[host]->serial)
+        return;
+    if (answer && is_fit(keepers, host, message)) {
+        listener->answered(listener->context, host);
+    } else if (answer) {
+        fail(keepers, host);
+    } else if (json_object_get(message, "daemon")) {
+        daemon_calls_answer(keepers, host, message);
+    } else if (json_object_get(message, "killed")) {
+        keepers->killed_pid = (int32_t)json_integer_value(json_object_get(message, "killed"));
+        keepers->is_killed = json_is_true(json_object_get(message, "clean"));
+    } else if (json_object_size(message) > 0 && listener->message) {
+        listener->message(listener->context, host, message);
+    }
+}
+
+static void read_link(struct keepers *keepers, uint32_t host)
+{
+    struct link *link = keepers->links[host];
+    json_t *message;
+    bool has_heard = false;
+    channel_flush(&link->channel);
+    channel_receive(&link->complaints);
+    while ((message = channel_take(&link->complaints, link->last_line, sizeof link->last_line)))
+        json_decref(message);
+    channel_receive(&link->channel);
+    while (!link->has_failed &&
+           (message = channel_take(&link->channel, link->last_line, sizeof link->last_line))) {
+        if (!link->has_spoken) /* A login shell's greeting explains no later failure. */
+            link->last_line[0] = '\0';
+        has_heard = link->has_spoken = true;
+        take_message(keepers, host, message);
+        json_decref(message);
+    }
+    if (has_heard && keepers->listener.heard)
+        keepers->listener.heard(keepers->listener.context, host);
+    if (link->has_failed || !link->channel.is_closed)
+        return;
+    if (!link->is_parting)
+        link_explain(link, &keepers->places->list[host]);
+    fail(keepers, host);
+}
+
+/* Shows the keepers that the launcher is alive, and starts the agents that had to wait. Returns
+ * whether one still waits. */
+static bool tend(struct keepers *keepers)
+{
+    bool beats = clock_now_s() >= keepers->beat_s, waits = false;
+    if (beats)
+        keepers->beat_s = clock_now_s() + keepers->detect_s / 2;
+    for (uint32_t i = 0; i < keepers->places->count; i++) {
+        struct link *link = keepers->links[i];
+        if (!link || link->has_failed)
+            continue;
+        if (link->agent.pid == 0)
+            start(keepers, i);
+        else if (beats && channel_flush(&link->channel) == 0)
+            link_send(link, json_object());
+        waits |= link->agent.pid == 0;
+    }
+    return waits;
+}
+
+static void fill_link(struct link *link, struct pollfd *fds)
+{
+    bool is_open = link && !link->has_failed && link->agent.pid > 0;
+    bool has_unsent = is_open && link->channel.unsent.begin < link->channel.unsent.end;
+    fds[0] = (struct pollfd){is_open ? link->agent.output : -1, POLLIN, 0};
+    fds[1] = (struct pollfd){has_unsent ? link->agent.input : -1, POLLOUT, 0};
+    fds[2] = (struct pollfd){is_open && !link->complaints.is_closed ? link->agent.error_output : -1,
+                             POLLIN, 0};
+}
+
+/* Returns the number of descriptors in keepers->polled, or 0 if out of memory. */
+static size_t fill(struct keepers *keepers, const struct pollfd *others, uint32_t other_count)
+{
+    size_t count = (size_t)keepers->places->count * FDS_PER_LINK;
+    size_t most = count + keepers->caller_count + other_count + 1;
+    if (most > keepers->polled_room) {
+        struct pollfd *grown = realloc(keepers->polled, most * sizeof *grown);
+        if (!grown)
+            return 0;
+        keepers->polled = grown;
+        keepers->polled_room = most;
+    }
+    for (uint32_t i = 0; i < keepers->places->count; i++)
+        fill_link(keepers->links[i], &keepers->polled[(size_t)i * FDS_PER_LINK]);
+    for (uint32_t i = 0; i < keepers->caller_count; i++)
+        if (keepers->callers[i].host == HOSTS_MAX)
+            keepers->polled[count++] = (struct pollfd){keepers->callers[i].fd, POLLIN, 0};
+    for (uint32_t i = 0; i < other_count; i++)
+        keepers->polled[count++] = others[i];
+    keepers->polled[count++] = (struct pollfd){keepers->socket, POLLIN, 0};
+    return count;
+}
+
+void keepers_wait(struct keepers *keepers, const struct pollfd *others, uint32_t other_count,
+                  int limit_ms)
+{
+    if (tend(keepers) && limit_ms > RETRY_MS)
+        limit_ms = RETRY_MS;
+    size_t count = fill(keepers, others, other_count);
+    if (poll(keepers->polled, count, limit_ms) <= 0)
+        return;
+    for (uint32_t i = 0; i < keepers->places->count; i++) {
+        const struct pollfd *fds = &keepers->polled[(size_t)i * FDS_PER_LINK];
+        if (fds[0].revents || fds[1].revents || fds[2].revents)
+            read_link(keepers, i);
+    }
+    if (keepers->has_new_names)
+        places_settle_names(keepers->places);
+    keepers->has_new_names = false;
+    if (keepers->socket >= 0)
+        daemon_calls_take(keepers);
+}
+
+bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid)
+{
+    struct link *link = keepers->links[host];
+    double deadline_s = clock_now_s() + kill_limit_s;
+    if (!link || !link->has_spoken || link->has_failed)
+        return false;
+    keepers->killed_pid = 0;
+    link_send(link, json_pack("{s:s, s:i}", "order", "kill", "pid", (int)pid));
+    while (keepers->killed_pid != pid && !link->has_failed && clock_now_s() < deadline_s)
+        keepers_wait(keepers, NULL, 0, RETRY_MS);
+    return keepers->killed_pid == pid && keepers->is_killed;
+}
+
+void keepers_take_exit(struct keepers *keepers, pid_t pid, int status)
+{
+    for (uint32_t i = 0; i < keepers->places->count; i++) {
+        struct link *link = keepers->links[i];
+        if (link && link->agent.pid == pid && !link->agent.ended) {
+            link->agent.ended = true;
+            link->agent.status = status;
+        }
+    }
+}
+
+struct visit {
+    struct keepers keepers;
+    uint32_t left;
+};
+
+static void note_failure(void *context, uint32_t host)
+{
+    struct visit *visit = context;
+    visit->left -= !visit->keepers.places->list[host].usable;
+}
+
+static void note_answer(void *context, uint32_t host)
+{
+    struct visit *visit = context;
+    visit->keepers.places->list[host].usable = true;
+    visit->left--;
+}
+
+int keepers_visit(struct places *places, bool parts, double limit_s, struct error *error)
+{
+    struct visit visit = {.left = places->count};
+    struct keepers_listener listener = {
+        .context = &visit, .answered = note_answer, .failed = note_failure};
+    double deadline_s = clock_now_s() + limit_s;
+    int code = keepers_open(&visit.keepers, places, &listener, limit_s, error);
+    for (uint32_t i = 0; code == ONWARD_OK && i < places->count; i++) {
+        places->list[i].usable = false;
+        places_refuse(&places->list[i], "does not answer");
+        if (parts)
+            keepers_part(&visit.keepers, i, 0, true);
+        else
+            keepers_sweep(&visit.keepers, i, 1, false, false);
+    }
+    while (code == ONWARD_OK && visit.left > 0 && clock_now_s() < deadline_s)
+        keepers_wait(&visit.keepers, NULL, 0, RETRY_MS);
+    for (uint32_t i = 0; code == ONWARD_OK && i < places->count; i++) {
+        places->list[i].share = places->list[i].usable ? places->list[i].host.slots : 0;
+        keepers_drop(&visit.keepers, i, places->list[i].usable);
+    }
+    keepers_close(&visit.keepers);
+    return code;
+}

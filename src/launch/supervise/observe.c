@@ -1,0 +1,334 @@
+/* observe.c - see observe.h.
+ *
+ * mpirun's exit status says nothing: it is 0 after a node was lost and 137 after a loss that was
+ * survived. The launcher relies on the run directory: complete.json, or a status with an exit
+ * code. */
+#include "launch/supervise/observe.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/say.h"
+#include "launch/follow/event.h"
+#include "launch/follow/prometheus.h"
+#include "launch/supervise/host_changes.h"
+#include "launch/supervise/joins.h"
+#include "launch/supervise/notify.h"
+#include "launch/supervise/supervision.h"
+
+/* Resident programs stand still from the end of one mpirun until the launcher has seen that end. */
+enum { TURN_MS = 50, HANDOVER_TURN_MS = 2 };
+
+/* The news of a signal to the job comes a moment after that signal has ended mpirun. */
+static const double signal_news_s = 3;
+static const double first_lineup_s = 5;
+/* Prometheus scrapes at intervals of 15 s or more. */
+static const double metrics_s = 10, no_metrics_s = 1;
+
+/* ---- the keepers ---- */
+
+static void tell_of_host(struct supervision *s, enum supervisor_event_type type, uint32_t host)
+{
+    supervise_tell(s, (struct supervisor_event){
+                          .type = type, .host = host, .flag = s->places->list[host].is_unknown});
+}
+
+static void note_heard(void *context, uint32_t host)
+{
+    tell_of_host(context, SUPERVISOR_HOST_HEARD, host);
+}
+
+static void note_answer(void *context, uint32_t host)
+{
+    tell_of_host(context, SUPERVISOR_HOST_ANSWERED, host);
+}
+
+static void note_failure(void *context, uint32_t host)
+{
+    struct supervision *s = context;
+    const struct place *place = &s->places->list[host];
+    struct error error;
+    tell_of_host(s, SUPERVISOR_HOST_FAILED, host);
+    /* The host would not see the run directory for the rest of the job. */
+    if (place->is_blind && batch_now() && s->supervisor.state == TASK_REACHING) {
+        error_set(&error, ONWARD_ERR_INPUT, "%s", place->reason);
+        supervise_fail(s, &error);
+    }
+}
+
+static void note_programs(struct supervision *s, uint32_t host, const json_t *message)
+{
+    bool is_of_standby = event_number(message, "start") == s->standby.start;
+    supervise_tell(s, (struct supervisor_event){
+                          .type = SUPERVISOR_HOST_PROGRAMS,
+                          .host = host,
+                          .count = (uint32_t)event_number(message, "ready"),
+                          .relays = is_of_standby ? (uint32_t)event_number(message, "relays") : 0});
+    if (json_is_true(json_object_get(message, "needs_mpi")) && s->supervisor.policy.is_resident)
+        supervise_tell_outcome(s, OUTCOME_NEEDS_MPI);
+}
+
+static void take_message(void *context, uint32_t host, const json_t *message)
+{
+    struct supervision *s = context;
+    size_t size = 0;
+    char *output = channel_decode(json_object_get(message, "output"), &size);
+    char *warning = channel_decode(json_object_get(message, "warning"), NULL);
+    bool is_error = event_number(message, "stream") == STDERR_FILENO;
+    if (output)
+        output_take(is_error ? &s->mpirun.error_output : &s->mpirun.output, output, size);
+    else if (warning)
+        supervise_warn(s, warning);
+    else if (json_object_get(message, "ready"))
+        note_programs(s, host, message);
+    free(output);
+    free(warning);
+}
+
+static bool blames_directory(void *context)
+{
+    struct supervision *s = context;
+    return rundir_try_write(s->settings->rundir, NULL) == ONWARD_OK;
+}
+
+struct keepers_listener observe_keepers(struct supervision *s)
+{
+    return (struct keepers_listener){
+        s, note_heard, note_answer, note_failure, take_message, blames_directory};
+}
+
+/* ---- the run directory ---- */
+
+/* Only the launcher knows how a lost process ended. It adds that to the event, so that every report
+ * of the loss can show it, and logs it for later readers. A relay that dies with its host would
+ * make the wait for that news delay the restart. */
+static void add_end(struct supervision *s, json_t *lost)
+{
+    char how[32];
+    const char *host = event_text(lost, "host");
+    int64_t pid = event_number(lost, "pid");
+    const struct process_exit *process =
+        s->supervisor.policy.is_resident
+            ? exits_find(&s->detector.exits, host, pid)
+            : detector_await_end(&s->detector, host, pid, &s->mpirun.child);
+    if (process && !json_object_get(lost, "ended")) {
+        exits_name(process, how, sizeof how);
+        json_object_set_new(lost, "ended", json_string(how));
+    }
+    if (!json_object_get(lost, "ended"))
+        return;
+    json_t *extra = json_pack("{s:s, s:I, s:s}", "host", host, "pid", (json_int_t)pid, "how",
+                              event_text(lost, "ended"));
+    rundir_event(s->settings->rundir, "ended", event_number(lost, "epoch"),
+                 event_number(lost, "step"), extra, NULL);
+    json_decref(extra);
+}
+
+static void take_event(void *context, const json_t *logged)
+{
+    struct supervision *s = context;
+    const char *what = event_text(logged, "event");
+    if (!strcmp(what, "relaunch")) /* starts.c has shown it already. */
+        return;
+    json_t *event = json_copy((json_t *)logged);
+    if (!strcmp(what, "lost") && json_object_get(event, "host"))
+        add_end(s, event);
+    /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
+    timing_see_event(s, event);
+    losses_note(&s->losses, event);
+    requests_event(s, event);
+    detector_event(&s->detector, event);
+    timing_show_event(s, event);
+    json_decref(event);
+}
+
+void observe_files(struct supervision *s)
+{
+    watch_look(&s->watch, take_event, s);
+    if (s->requests.yield.is_told) /* The file has the launcher's own status by now. */
+        s->watch.status = s->requests.yield.status;
+}
+
+static void show_status(struct supervision *s)
+{
+    if (!s->watch.seen)
+        return;
+    timing_see_status(s);
+    /* The first lineup must be shown before any progress. */
+    if (s->timing.has_epoch || clock_now_s() - s->timing.seen_s >= first_lineup_s)
+        s->settings->viewer->status(s->settings->viewer->context, &s->watch.status);
+}
+
+static bool have_all_left(struct supervision *s)
+{
+    char who[160];
+    const struct exits *exits = &s->detector.exits;
+    detector_listen(&s->detector);
+    return exits->count >= s->mpirun.rank_count && !exits_name_running(exits, who, sizeof who);
+}
+
+static void tell_progress(struct supervision *s)
+{
+    const struct run_status *status = &s->watch.status;
+    struct task_progress progress = {
+        .has_status = s->watch.seen,
+        .has_opened = timing_has_opened(s),
+        .has_lineup = status->epoch > 0 || beats_epoch(s->detector.beats) > 0,
+        .cannot_spawn = status->spawns_barred,
+        .is_too_few = status->exit_code == EXIT_TOO_FEW,
+        .is_resumable = status->exit_code == EXIT_RESUMABLE,
+        .have_all_left = s->supervisor.state == TASK_SETTLING && have_all_left(s),
+        .members = status->workers + status->spares + status->vacant,
+        .leaves_until_s = s->timing.leaves_until_s};
+    progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
+    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});
+    if (s->watch.complete)
+        supervise_tell_outcome(s, OUTCOME_COMPLETE);
+    if (s->watch.seen && status->exit_code > 0)
+        supervise_tell_outcome(s, OUTCOME_ENDED);
+}
+
+/* ---- mpirun ---- */
+
+static void tell_gone(struct supervision *s)
+{
+    const struct batch_system *batch = batch_now();
+    bool awaits_news = mpirun_exited_with(&s->mpirun, 128 + SIGTERM) && batch && batch->listener &&
+                       batch->listener->may_signal();
+    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_OUTCOME,
+                                                .outcome = OUTCOME_GONE,
+                                                .linger_s = awaits_news ? signal_news_s : 0});
+}
+
+/* The mpirun of Open MPI 6 may go on without a daemon, whose host is then of no use to it. */
+static void look_for_lost_daemons(struct supervision *s)
+{
+    for (struct place *place = s->places->list; place < s->places->list + s->places->count;
+         place++) {
+        const char *name = *place->own_name ? place->own_name : place->host.name;
+        if (supervise_host(s, place)->state != HOST_WORKING || place->is_local ||
+            !detector_lost_host(&s->detector, name))
+            continue;
+        places_refuse(place, "was lost");
+        tell_of_host(s, SUPERVISOR_HOST_FAILED, supervise_index(s, place));
+    }
+}
+
+/* Looks for every way in which the incarnation can fail. `is_gone` must be older than the last look
+ * at the files, so that the files hold all that mpirun's processes wrote. */
+static void look_for_failure(struct supervision *s, bool is_gone, bool is_over)
+{
+    const struct stop_request *stop = &s->supervisor.stop;
+    beats_hurry(s->detector.beats,
+                stop->is_asked && (stop->is_taken || clock_now_s() - stop->asked_s > 1));
+    bool is_cut_off =
+        detector_look(&s->detector, &s->watch.status, s->cause.cut_off, sizeof s->cause.cut_off);
+    timing_excuse_steps(s);
+    disk_full_look(s);
+    opening_look(s);
+    if (s->supervisor.policy.outlives_hosts && mpirun_lost_host(&s->mpirun))
+        look_for_lost_daemons(s);
+    if (*s->losses.poison)
+        supervise_tell_outcome(s, OUTCOME_POISON);
+    if (is_gone && !plain_waits(s))
+        tell_gone(s);
+    if (is_cut_off || is_over)
+        supervise_tell_outcome(s, OUTCOME_CUT_OFF);
+    if (timing_is_silent(s))
+        supervise_tell_outcome(s, OUTCOME_SILENT);
+}
+
+static void look_at_incarnation(struct supervision *s)
+{
+    bool is_gone = s->mpirun.child.ended;
+    if (s->supervisor.state == TASK_SETTLING) {
+        observe_files(s);
+    } else {
+        s->settings->viewer->turn(s->settings->viewer->context);
+        timing_excuse_pause(s);
+        bool is_over = plain_turn(s, is_gone);
+        observe_files(s);
+        show_status(s);
+        host_changes_look(s);
+        joins_look(s, false);
+        requests_look_for_early_stop(s);
+        look_for_failure(s, is_gone, is_over);
+    }
+    tell_progress(s);
+    if (is_gone)
+        supervise_tell_type(s, SUPERVISOR_MPIRUN_EXITED);
+}
+
+/* No controller runs, so the launcher answers requests itself. Another launcher may take the task
+ * over meanwhile. */
+static void look_while_waiting(struct supervision *s)
+{
+    struct error error;
+    if (rundir_check_fence(s->settings->rundir, &error) == ONWARD_ERR_FENCED)
+        supervise_fail(s, &error);
+    if (s->supervisor.state != TASK_WAITING_FOR_HOSTS)
+        return;
+    host_changes_look(s);
+    joins_look(s, false);
+    requests_answer_while_waiting(s);
+}
+
+static void reap(struct supervision *s)
+{
+    int status;
+    for (pid_t pid; (pid = child_reap_any(&status)) > 0;)
+        if (!mpirun_take_exit(&s->mpirun, pid, status) &&
+            !mpirun_take_exit(&s->standby, pid, status))
+            keepers_take_exit(&s->keepers, pid, status);
+}
+
+static void do_chores(struct supervision *s)
+{
+    char text[PATH_MAX];
+    rundir_live(s->settings->rundir);
+    if (notify_has_failed(s->settings->notify, text, sizeof text))
+        supervise_warn(s, text);
+    if (clock_now_s() < s->chores.metrics_s)
+        return;
+    bool is_written = prometheus_write(s->settings->rundir, NULL);
+    s->chores.metrics_s = clock_now_s() + (is_written ? metrics_s : no_metrics_s);
+}
+
+/* The keepers' beats wake the launcher often, so the files are read only once in a turn. */
+void observe(struct supervision *s)
+{
+    const struct supervisor *supervisor = &s->supervisor;
+    bool hands_over = supervisor->state == TASK_YIELDING && supervisor->changeover.has_standby;
+    int turn_ms = hands_over ? HANDOVER_TURN_MS : TURN_MS;
+    struct pollfd fds[] = {{s->signals.fd, POLLIN, 0},
+                           {s->mpirun.child.output, POLLIN, 0},
+                           {s->mpirun.child.error_output, POLLIN, 0},
+                           {s->standby.child.output, POLLIN, 0},
+                           {s->standby.child.error_output, POLLIN, 0}};
+    bool had_ended = s->mpirun.child.ended;
+    keepers_wait(&s->keepers, fds, sizeof fds / sizeof *fds, turn_ms);
+    signals_look(s);
+    reap(s);
+    mpirun_pump(&s->mpirun);
+    mpirun_pump(&s->standby);
+    requests_look_at_batch(s);
+    if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
+        supervise_tell_type(s, SUPERVISOR_STANDBY_FAILED);
+    /* mpirun takes up to a second from its report of a lost host to its end. */
+    bool gives_up = supervisor_is_running(supervisor) && !supervisor->policy.outlives_hosts &&
+                    !s->plain.settings && mpirun_gives_up(&s->mpirun);
+    if (gives_up)
+        supervise_tell_outcome(s, OUTCOME_GONE);
+    if (clock_now_s() < s->chores.look_s && s->mpirun.child.ended == had_ended && !hands_over &&
+        !gives_up)
+        return;
+    s->chores.look_s = clock_now_s() + turn_ms / 2e3;
+    if (supervisor_is_running(supervisor))
+        look_at_incarnation(s);
+    else if (supervisor->state < TASK_ENDING)
+        look_while_waiting(s);
+    if (supervisor->state < TASK_SWEEPING)
+        do_chores(s);
+}

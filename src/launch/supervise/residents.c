@@ -1,0 +1,95 @@
+/* residents.c - see residents.h. */
+#include "launch/supervise/residents.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/match.h"
+#include "host/programs/programs.h"
+#include "launch/supervise/supervision.h"
+
+/* mpirun starts ranks without a daemon on the host that it takes for its own. */
+static const struct link *find_own_link(const struct supervision *s)
+{
+    const struct link *found = NULL;
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct place *place = &s->places->list[i];
+        if (place->share > 0 && (place->is_local || (!found && places_is_local(place->own_name))))
+            found = s->keepers.links[i];
+    }
+    return found;
+}
+
+/* A spawned relay would find no program, so every new member comes with a new mpirun. */
+void residents_prepare(struct supervision *s, struct command_settings *command)
+{
+    const struct link *own = find_own_link(s);
+    unsetenv(KEEPER_VARIABLE);
+    if (!s->supervisor.policy.is_resident)
+        return;
+    command->program = &s->settings->relay;
+    command->program_count = 1;
+    setenv("ONWARD_NO_SPAWN", "1", 1);
+    if (own)
+        setenv(KEEPER_VARIABLE, own->token, 1);
+}
+
+static void add(json_t *list, const char *text)
+{
+    json_array_append_new(list, channel_encode(text, strlen(text)));
+}
+
+/* Returns whether mpirun would hand this NAME=VALUE to a process on another host. */
+static bool is_forwarded(const char *pair)
+{
+    static const char *const prefixes[] = {"ONWARD_", "OMP_", "OPENBLAS_", NULL};
+    const char *names = getenv("OMPI_MCA_mca_base_env_list");
+    size_t length = strcspn(pair, "=");
+    for (const char *name = names; name; name = strchr(name, ';')) {
+        name += *name == ';';
+        if (strcspn(name, ";=") == length && !strncmp(name, pair, length))
+            return true;
+    }
+    return begins_with_any(pair, prefixes);
+}
+
+/* A program that starts for a changeover belongs to the mpirun that will follow. */
+static json_t *list_environment(const struct supervision *s, uint32_t host)
+{
+    char text[PATH_MAX];
+    const struct place *place = &s->places->list[host];
+    json_t *list = json_array();
+    for (char **each = environ; *each; each++)
+        if (!begins_with(*each, "ONWARD_START=") && (place->is_local || is_forwarded(*each)))
+            add(list, *each);
+    snprintf(text, sizeof text, "ONWARD_START=%lld",
+             (long long)s->starts.count + (s->supervisor.state == TASK_WARMING));
+    add(list, text);
+    snprintf(text, sizeof text, "ONWARD_INCARNATION=%lld", (long long)s->incarnation);
+    add(list, text);
+    link_mark(s->keepers.links[host], place, text, sizeof text);
+    add(list, text);
+    return list;
+}
+
+void residents_order(struct supervision *s, uint32_t host, uint32_t count)
+{
+    char directory[PATH_MAX];
+    const struct command_settings *command = &s->settings->allotment->command;
+    struct link *link = s->keepers.links[host];
+    if (!link || link->has_failed)
+        return;
+    json_t *arguments = json_array();
+    for (uint32_t i = 0; i < command->program_count; i++)
+        add(arguments, command->program[i]);
+    link_send(link, json_pack("{s:s, s:i, s:b, s:s, s:o, s:o, s:o*}", "order", "programs", "count",
+                              (int)count, "for_good", !s->supervisor.policy.is_resident, "address",
+                              link->token, "arguments", arguments, "environment",
+                              list_environment(s, host), "directory",
+                              getcwd(directory, sizeof directory)
+                                  ? channel_encode(directory, strlen(directory))
+                                  : NULL));
+}

@@ -1,0 +1,10 @@
+/* task_end.h - puts the supervisor's ending into words, and records it in the run directory. */
+#ifndef LAUNCH_TASK_END_H
+#define LAUNCH_TASK_END_H
+
+struct supervision;
+
+/* Fills in the result, or the launcher's error, and decides what the parting keepers remove. */
+void task_end(struct supervision *s);
+
+#endif
