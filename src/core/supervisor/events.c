@@ -60,7 +60,8 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
     }
 }
 
-/* The request of an operator is in the run directory already. A signal needs one written. */
+/* A signal needs a request written. So does an operator's stop that the launcher took before the
+ * first lineup, because the task may still get one. */
 static void record_stop(struct supervisor *s, bool by_signal)
 {
     struct stop_request *stop = &s->stop;
@@ -68,7 +69,8 @@ static void record_stop(struct supervisor *s, bool by_signal)
     if (by_signal ? stop->by_signal : stop->is_asked)
         return;
     stop->is_asked = true;
-    stop->by_signal = stop->is_unsent = by_signal;
+    stop->by_signal = by_signal;
+    stop->is_unsent = by_signal || supervisor_has_nothing_to_save(s);
     stop->asked_s = s->now_s;
 }
 

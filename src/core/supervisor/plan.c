@@ -61,7 +61,9 @@ static uint32_t split_room(const struct supervisor *s, const struct supervised_h
     bool is_meant = is_listed || (with_unlisted && host->standing == STANDING_UNLISTED);
     uint32_t room = is_meant && supervisor_host_answers(host) ? host->slots : 0;
     uint32_t started = smaller(host->programs, room);
-    sizes[0] = smaller(host->share, started);
+    /* A host that is undrained during a hand-over must not displace the hosts with the state. */
+    bool is_left_out = s->changeover.is_handover && host->next_share == 0;
+    sizes[0] = is_left_out ? 0 : smaller(host->share, started);
     sizes[1] = started - sizes[0];
     sizes[2] = room - started;
     return is_listed ? 0 : TIERS_OF_HOST;

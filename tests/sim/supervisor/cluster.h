@@ -48,7 +48,8 @@ struct member {
     uint32_t id; /* 0: not registered */
     uint32_t host;
     bool is_alive;
-    bool is_vacant; /* The relay has no program. */
+    bool is_vacant;        /* The relay has no program. */
+    bool has_lost_program; /* The controller does not know yet. */
     int64_t step;
 };
 
@@ -66,8 +67,9 @@ struct mpirun {
     double deaf_until_s;  /* The controller takes no request. */
     double stuck_until_s; /* The workers complete no step. */
     struct controller *core;
-    bool has_opened, has_lineup, is_barred, wants_change, is_finishing, hands_over;
-    bool was_hit; /* A fault has touched one of its hosts. */
+    bool has_opened, has_lineup, is_barred, wants_change, is_finishing;
+    bool has_handed_over; /* The task ended without a checkpoint, for the next mpirun. */
+    bool was_hit;         /* A fault has touched one of its hosts. */
     uint32_t spawn_count;
     int64_t step, order_step, commit_step;
     struct controller_action opening, end;

@@ -163,13 +163,17 @@ static void judge_kill(struct cluster *c)
     bool is_stuck = run->stuck_until_s > c->now_s - 2;
     bool has_reason = run->was_hit || is_stuck || history->stop_s > 0 || c->disk.is_usurped;
     require(c, !mpirun_is_alive(run) || has_reason, "a healthy incarnation is killed");
+    bool knows_stop = c->disk.has_stop || history->has_stop_failed || c->disk.is_usurped ||
+                      !run->has_lineup || controller_is_stopping(run->core);
+    require(c, history->stop_s == 0 || knows_stop || !mpirun_is_alive(run),
+            "an incarnation is killed that was never asked to stop");
     bool has_stopped = run->outcome == OUTCOME_ENDED && run->end.exit_code == EXIT_RESUMABLE;
     bool is_overdue = is_stuck && c->now_s - run->begun_s > 3600;
     bool has_gained =
         run->step > history->best_step || c->disk.checkpoint_step > history->best_checkpoint;
     history->was_planned = has_stopped || is_overdue || run->outcome == OUTCOME_NEEDS_MPI;
     /* The controller gives a checkpoint up that fails, or takes too long. */
-    bool is_unsaved = run->end.reason != 0 && c->disk.checkpoint_step < run->step;
+    bool is_unsaved = !run->has_handed_over && c->disk.checkpoint_step < run->step;
     history->may_lose_steps |= !has_stopped || is_unsaved || history->is_narrowed;
     history->is_narrowed = false;
     history->over_s = c->now_s;
@@ -212,7 +216,7 @@ static bool is_reported_rightly(const struct cluster *c)
         return false;
     if (c->run.end.exit_code != EXIT_RESUMABLE)
         return history->has_signal || is_spent(c);
-    bool is_saved = c->run.end.reason != 0 || c->disk.checkpoint_step >= history->step;
+    bool is_saved = !c->run.has_handed_over || c->disk.checkpoint_step >= history->step;
     return history->stop_s > 0 && (is_saved || history->is_interrupted);
 }
 

@@ -93,7 +93,7 @@ void mpirun_lose_member(struct cluster *c, bool only_program)
     if (c->policy.is_plain) {
         mpirun_fail(c, run, OUTCOME_GONE, 1);
     } else if (run->is_resident && only_program && machine->ready > 0) {
-        member->is_vacant = true;
+        member->is_vacant = member->has_lost_program = true;
         machine->ready--;
         machine->ready_s = draw_time(c, 0.2, c->program_start_s);
     } else {
@@ -104,6 +104,7 @@ void mpirun_lose_member(struct cluster *c, bool only_program)
 static void note_action(struct mpirun *run, const struct controller_action *action)
 {
     run->wants_change |= action->type == ACTION_REFORM;
+    run->wants_change &= action->type != ACTION_WAIT;
     run->opening.holds &= action->type != ACTION_TAKE_CHECKPOINT;
     run->is_finishing |= action->type == ACTION_FINISH;
     if (action->type == ACTION_OPEN_EPOCH)
@@ -130,7 +131,8 @@ static void feed(struct cluster *c, struct controller_event event)
     if (c->verbose && event.type != EVENT_TICK && event.type != EVENT_REPORT &&
         event.type != EVENT_CHECKPOINT_SHARD)
         show_event(stdout, &event);
-    if (controller_step(c->run.core, &event, &actions) != 0 && event.type != EVENT_CHECKPOINT_SHARD)
+    bool may_be_late = event.type == EVENT_CHECKPOINT_SHARD || event.type == EVENT_OCCUPIED;
+    if (controller_step(c->run.core, &event, &actions) != 0 && !may_be_late)
         judge_fail(c, "the controller refused the event %s", show_event_name(event.type));
     for (uint32_t i = 0; i < actions.count; i++) {
         if (c->verbose)
@@ -173,9 +175,10 @@ uint32_t mpirun_count_members(const struct mpirun *mpirun, bool with_vacant)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < mpirun->member_count; i++)
-        count += mpirun->members[i].is_alive && (with_vacant || !mpirun->members[i].is_vacant);
-    uint32_t drained = mpirun->core ? controller_draining_count(mpirun->core) : 0;
-    return count > drained ? count - drained : 0;
+        count += mpirun->members[i].is_alive;
+    uint32_t absent = mpirun->core ? controller_draining_count(mpirun->core) : 0;
+    absent += mpirun->core && !with_vacant ? controller_vacant_count(mpirun->core) : 0;
+    return count > absent ? count - absent : 0;
 }
 
 uint32_t mpirun_count_on_host(const struct mpirun *run, uint32_t host)
@@ -186,43 +189,50 @@ uint32_t mpirun_count_on_host(const struct mpirun *run, uint32_t host)
     return count;
 }
 
-static void occupy(struct cluster *c)
+/* Returns whether every relay has its program. */
+static bool occupy(struct cluster *c)
 {
     struct mpirun *run = &c->run;
+    bool is_full = true;
     for (struct member *m = run->members; m < run->members + run->member_count; m++) {
-        /* A drained host gets no successor. */
-        m->is_alive &= !m->is_vacant || machine_is_eligible(&c->machines[m->host]);
-        if (!m->is_alive || !m->is_vacant || m->id != 0 ||
-            mpirun_count_on_host(run, m->host) >= c->machines[m->host].ready)
+        if (!m->is_alive || !m->is_vacant)
             continue;
-        m->is_vacant = false;
-        run->wants_change = true;
+        m->is_vacant =
+            m->has_lost_program || mpirun_count_on_host(run, m->host) >= c->machines[m->host].ready;
+        is_full &= !m->is_vacant;
+        if (!m->is_vacant && m->id != 0)
+            feed(c, (struct controller_event){.type = EVENT_OCCUPIED, .member = m->id});
     }
+    return is_full;
 }
 
-static void gather(struct cluster *c)
+static void gather(struct cluster *c, struct member *member)
 {
     struct mpirun *run = &c->run;
-    for (struct member *m = run->members; m < run->members + run->member_count; m++) {
-        bool is_there = m->is_alive && !m->is_vacant;
-        if (m->id != 0 && !is_there) {
-            feed(c, (struct controller_event){.type = EVENT_LOST, .member = m->id});
-            m->id = 0;
-        } else if (m->id == 0 && is_there) {
-            m->id = controller_next_member_id(run->core);
-            m->step = run->has_lineup && !run->is_resident ? -1 : c->machines[m->host].copy_step;
-            feed(c, (struct controller_event){.type = EVENT_REGISTERED,
-                                              .member = m->id,
-                                              .host = m->host + 1,
-                                              .step = m->step});
-        }
-        if (m->id != 0)
-            feed(c, (struct controller_event){.type = EVENT_REPORT,
-                                              .member = m->id,
-                                              .step = m->step,
-                                              .clean = m->step >= 0,
-                                              .in_change = true});
+    uint32_t next_id = controller_next_member_id(run->core);
+    if (member->id != 0 && (!member->is_alive || member->has_lost_program)) {
+        uint8_t type = member->is_alive ? EVENT_VACATED : EVENT_LOST;
+        feed(c, (struct controller_event){.type = type, .member = member->id});
+        member->id = member->is_alive ? next_id : 0;
     }
+    member->has_lost_program = false;
+    if (!member->is_alive)
+        return;
+    struct controller_event event = {.type = EVENT_REGISTERED,
+                                     .member = next_id,
+                                     .host = member->host + 1,
+                                     .is_vacant = member->is_vacant};
+    if (member->id == 0) {
+        member->id = next_id;
+        event.step = member->step = run->has_lineup ? -1 : c->machines[member->host].copy_step;
+        feed(c, event);
+    }
+    event.type = EVENT_REPORT;
+    event.member = member->id;
+    event.step = member->step;
+    event.clean = member->step >= 0;
+    event.in_change = true;
+    feed(c, event);
 }
 
 static void set_step(struct cluster *c, int64_t step)
@@ -237,29 +247,16 @@ static void set_step(struct cluster *c, int64_t step)
     }
 }
 
-/* Vacant relays make a task wait that would otherwise have too few workers. The first lineup also
- * waits for a program on each host that has the newest state. */
-static bool awaits_programs(const struct cluster *c)
-{
-    const struct mpirun *run = &c->run;
-    uint32_t present = mpirun_count_members(run, false);
-    for (const struct member *m = run->members; m < run->members + run->member_count; m++)
-        if (m->is_alive && m->is_vacant &&
-            (present < c->policy.min_workers || (!run->has_lineup && c->history.starts == 1) ||
-             (!run->has_lineup && c->machines[m->host].copy_step >= c->history.step)))
-            return true;
-    return false;
-}
-
 static void change_lineup(struct cluster *c)
 {
     struct mpirun *run = &c->run;
-    gather(c);
-    run->wants_change = !run->has_lineup || controller_in_change(run->core);
-    if (!run->wants_change || awaits_programs(c))
-        return;
+    for (uint32_t i = 0; i < run->member_count; i++)
+        gather(c, &run->members[i]);
+    bool hands_over = controller_hands_over(run->core) && !controller_is_stopping(run->core);
+    bool has_copies = !c->policy.is_plain && draw_chance(c, 90);
     run->opening.type = 0;
-    feed(c, (struct controller_event){.type = EVENT_GATHERED});
+    feed(c, (struct controller_event){.type = EVENT_GATHERED, .clean = has_copies});
+    run->has_handed_over = hands_over && has_copies;
     if (run->opening.type == 0)
         return;
     if (!run->has_lineup)
@@ -339,9 +336,7 @@ static void work(struct cluster *c)
 {
     struct mpirun *run = &c->run;
     int64_t order = run->order_step, commit = run->commit_step;
-    if (run->hands_over && !controller_is_stopping(run->core)) {
-        run->end = (struct controller_action){.type = ACTION_GIVE_UP, .exit_code = EXIT_RESUMABLE};
-    } else if (commit >= 0) {
+    if (commit >= 0) {
         bool fails = disk_is_full(c) || c->disk.is_usurped;
         run->commit_step = -1;
         c->disk.checkpoint_step = fails ? c->disk.checkpoint_step : commit;
@@ -365,9 +360,7 @@ static void take_requests(struct cluster *c)
     struct disk *disk = &c->disk;
     if (disk->has_yield && mpirun_takes_requests(c)) {
         disk->has_yield = false;
-        c->run.hands_over = disk->is_handover;
-        if (!disk->is_handover)
-            mpirun_request(c, REQUEST_STOP, 0, 0);
+        mpirun_request(c, disk->is_handover ? REQUEST_HANDOVER : REQUEST_STOP, 0, 0);
         launcher_tell(c, SUPERVISOR_YIELD_TAKEN);
     }
     if (disk->has_stop && mpirun_takes_requests(c)) {
@@ -423,12 +416,14 @@ static bool has_silent_host(const struct cluster *c)
 static void run_task(struct cluster *c)
 {
     struct mpirun *run = &c->run;
-    occupy(c);
+    if (!occupy(c) && !run->has_lineup && c->history.starts == 1)
+        return; /* The first start waits for all programs. */
     if (run->spawn_count > 0)
         spawn(c);
-    else if (run->wants_change)
+    else if (run->wants_change &&
+             (!controller_hands_over(run->core) || c->now_s >= run->stuck_until_s))
         change_lineup(c);
-    else if (c->now_s >= run->stuck_until_s)
+    else if (c->now_s >= run->stuck_until_s && !controller_in_change(run->core))
         work(c);
     if (!run->wants_change)
         feed(c, (struct controller_event){.type = EVENT_TICK});

@@ -270,7 +270,9 @@ static void serve_wish(struct cluster *c)
     draw_end(c, 1);
     if (wish == WISH_STOP) {
         note_stop(c, false);
-        c->disk.has_stop = !is_waiting && !is_early;
+        if (!is_waiting && !is_early)
+            mpirun_request(c, REQUEST_STOP, 0, 0);
+        launcher_tell(c, SUPERVISOR_STOP_TAKEN);
     } else if (wish == WISH_SCALE) {
         scale(c, c->policy.min_workers + draw_below(c, c->wanted + 3) % 16, is_waiting);
     } else if (wish == WISH_ADD) {
