@@ -7,3 +7,4 @@ unit_tests += \
 	tests/unit/core/test_sumplan \
 	tests/unit/core/test_verdict
 unit_tests += tests/unit/core/supervisor/test_budget tests/unit/core/supervisor/test_refill
+unit_tests += tests/unit/core/supervisor/test_figure tests/unit/core/supervisor/test_supervisor
