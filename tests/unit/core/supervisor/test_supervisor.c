@@ -200,6 +200,19 @@ START_TEST(the_first_outcome_in_the_list_counts)
 }
 END_TEST
 
+/* The launcher's own kill makes mpirun exit, which says nothing about the incarnation. */
+START_TEST(a_kill_does_not_change_the_outcome)
+{
+    run_with(4);
+    is_silent[1] = true;
+    end_with(OUTCOME_SILENT);
+    assert_after(DO_KILL_MPIRUN, 0);
+    ck_assert_int_eq(s.state, TASK_SWEEPING);
+    end_with(OUTCOME_GONE);
+    ck_assert_int_eq(s.run.outcome, OUTCOME_SILENT);
+}
+END_TEST
+
 START_TEST(a_complete_task_beats_an_error_and_an_interrupt)
 {
     run_with(4);
@@ -319,6 +332,7 @@ int main(void)
     tcase_add_test(tests, the_pause_doubles_until_no_restart_is_left);
     tcase_add_loop_test(tests, a_failure_that_repeats_ends_the_task, 0, 2);
     tcase_add_loop_test(tests, the_first_outcome_in_the_list_counts, 0, 2);
+    tcase_add_test(tests, a_kill_does_not_change_the_outcome);
     tcase_add_loop_test(tests, a_complete_task_beats_an_error_and_an_interrupt, 0, 2);
     tcase_add_loop_test(tests, mpirun_gets_settle_s_to_exit_unless_members_still_write, 0, 2);
     tcase_add_loop_test(tests, a_stop_is_enforced_in_time, 0, sizeof stops / sizeof *stops);
