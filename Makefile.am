@@ -128,7 +128,7 @@ tests_unit_store_checkpoint_write_checkpoint_LDADD = libstore.la libcore.la libb
 # sim_tests: the seeded simulator and the golden transcripts, on libcore alone.
 sim_tests = tests/sim/sim tests/sim/transcript tests/sim/supervisor/sim
 tests_sim_sim_LDADD = libcore.la
-tests_sim_sim_SOURCES = tests/sim/sim.c tests/sim/world.c tests/sim/rounds.c tests/sim/passes.c \
+tests_sim_sim_SOURCES = tests/sim/sim.c tests/sim/world.c tests/sim/rounds.c tests/sim/passes.c tests/sim/relays.c \
 	tests/sim/judge.c tests/sim/show.c tests/sim/show.h tests/sim/world.h
 tests_sim_supervisor_sim_LDADD = libcore.la
 tests_sim_supervisor_sim_SOURCES = tests/sim/supervisor/main.c tests/sim/supervisor/schedule.c \

@@ -115,7 +115,7 @@ enum event_type {
     EVENT_START = 1,
     EVENT_REGISTERED, /* member, host, is_controller, is_vacant, step (of its state) */
     EVENT_LOST,       /* member */
-    /* member: its program died. That is a loss, and a vacant member with the next ID remains. */
+    /* member, step: its program died. That is a loss; a vacant member with the next ID remains. */
     EVENT_VACATED,
     EVENT_OCCUPIED, /* member: it is vacant, and its program is ready now */
     /* Every living member has reported; decide. clean: local copies hold the newest step. */

@@ -153,6 +153,7 @@ int change_vacated(struct controller *state, const struct controller_event *even
     struct roster_member *heir = roster_add(&state->roster, state->roster.next_id);
     if (heir == NULL)
         return -1;
+    change_note_step(state, lost, event->step); /* the heir has no rank, so its report does not */
     heir->shown.host = lost->shown.host;
     heir->shown.state = lost->shown.state;
     heir->shown.is_controller = lost->shown.is_controller;

@@ -109,9 +109,13 @@ static void wait_for_programs(struct controller_plain *plain, const struct polic
     controller_act(actions, ACTION_WAIT);
 }
 
-/* Turns a requested hand-over into a stop. Returns whether that stop needs no checkpoint. */
-static bool take_handover(struct controller_plain *plain, bool is_kept)
+/* Turns a requested hand-over into a stop. Returns whether that stop needs no checkpoint.
+ * After a `scale`, the next incarnation may use only the hosts of spares, whose copies are old. */
+static bool take_handover(struct controller_plain *plain, const struct policy_supply *supply,
+                          bool is_kept)
 {
+    if (plain->max_workers != plain->policy.max_workers && supply->usable > supply->survivors)
+        is_kept = false;
     bool is_due = plain->end.hands_over && !plain->end.stop_requested;
     plain->end.hands_over = 0;
     if (is_due)
@@ -265,7 +269,7 @@ int change_gathered(struct controller *state, const struct controller_event *eve
     close_open_spawn(state, supply.usable < plain->policy.min_workers, actions);
     plain->change.opening = plain->change.waits = 0;
     plain->change.reform_wanted = REFORM_NO;
-    bool hands_over = take_handover(plain, event->clean);
+    bool hands_over = take_handover(plain, &supply, event->clean);
     uint32_t spawn = spawn_count(plain, &supply);
     if (!progress_is_made(plain) || plain->change.passes++ > SPARE_PASSES + 2 * state->roster.count)
         controller_give_up(state, GIVE_UP_NO_PROGRESS, actions);

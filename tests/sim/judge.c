@@ -107,15 +107,44 @@ static void judge_resume(struct world *world, const struct controller_action *ac
         world_fail(world, "%" PRId64 " steps are lost and not spoken of", lost);
 }
 
-static uint32_t usable_count(const struct world *world)
+/* Counts the members that may work: those that reported a program, or those that expect one. */
+static uint32_t count_ready(const struct world *world, bool is_vacant)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < world->process_count; i++) {
         const struct core_member *member = controller_find(world->core, world->processes[i].id);
+        const struct program *program = &world->processes[i].program;
         count += world->processes[i].alive && !world->processes[i].dedicated && member != NULL &&
-                 member->state == MEMBER_READY;
+                 member->state == MEMBER_READY && program->was_missing == is_vacant &&
+                 !(is_vacant && program->is_forsaken);
     }
     return count;
+}
+
+static uint32_t usable_count(const struct world *world)
+{
+    return count_ready(world, false);
+}
+
+static bool is_worth_waiting(const struct world *world)
+{
+    return usable_count(world) + count_ready(world, true) >= world->policy.min_workers;
+}
+
+void judge_wait(struct world *world)
+{
+    if (usable_count(world) >= world->policy.min_workers)
+        world_fail(world, "waits although enough are there");
+    if (!is_worth_waiting(world))
+        world_fail(world, "waits although too few programs can come");
+    if (world->wait_begin_us == 0)
+        world->wait_begin_us = world->now_us;
+}
+
+static bool has_waited_enough(const struct world *world)
+{
+    return world->wait_begin_us > 0 &&
+           world->now_us - world->wait_begin_us >= CONTROLLER_WAIT_S * (int64_t)1000000;
 }
 
 static uint32_t ceiling(const struct world *world)
@@ -159,7 +188,7 @@ static void judge_roles(struct world *world, uint32_t size)
             world_fail(world, "two members have the role %d", member->rank);
         else
             holder[member->rank] = i;
-        if (process->dedicated || member->state != MEMBER_READY)
+        if (process->dedicated || process->program.is_missing || member->state != MEMBER_READY)
             world_fail(world, "member %u must not work", member->id);
     }
     for (uint32_t rank = 0; rank < size; rank++)
@@ -223,17 +252,20 @@ static void judge_give_up(struct world *world, const struct controller_action *a
     case GIVE_UP_TOO_FEW:
         if (!too_few || action->exit_code != 69)
             world_fail(world, "gives up although enough are there");
+        if (is_worth_waiting(world) && !has_waited_enough(world) && world->takeovers == 0)
+            world_fail(world, "gives up although programs are coming");
         break;
     case GIVE_UP_STOPPED:
         if (world->accepted_stops == 0 || action->exit_code != 75)
             world_fail(world, "stops although nobody asked");
         if (!too_few && world->commit_failures == 0 && !world->loses_messages && !world->tears &&
-            world->epoch > 0 && newest_stored(world) < 0)
+            world->epoch > 0 && newest_stored(world) < 0 && !(world->hands_over && world->is_kept))
             world_fail(world, "stops without a checkpoint");
         break;
     case GIVE_UP_NO_PROGRESS:
         /* a new controller knows of no step whose every witness died */
-        if (world->changes_stalled + world->takeovers < policy->no_progress_limit)
+        if ((world->takeovers > 0 ? world->changes + world->takeovers : world->changes_stalled) <
+            policy->no_progress_limit)
             world_fail(world, "gives up although steps are completed");
         break;
     case GIVE_UP_BUDGET:

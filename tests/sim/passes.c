@@ -45,6 +45,7 @@ static void register_one(struct world *world, uint32_t index)
                                                     .member = process->id,
                                                     .host = process->host,
                                                     .is_controller = process->dedicated,
+                                                    .is_vacant = process->program.is_missing,
                                                     .step = process->step}) != 0)
         world_fail(world, "member %u could not be registered", process->id);
 }
@@ -107,7 +108,7 @@ static void take_over(struct world *world, uint32_t index)
     world_forget_messages(world);
     if (process->blob != NULL && process->agreed)
         world_feed(world, (struct controller_event){.type = EVENT_OPENED, .epoch = process->epoch});
-    world_feed(world, (struct controller_event){.type = EVENT_START, .member = process->id});
+    world_feed(world, (struct controller_event){.type = EVENT_START, .member = process->blob_id});
     find_checkpoints(world);
 }
 
@@ -127,11 +128,14 @@ static void report_all(struct world *world)
 {
     uint32_t count = world->process_count, start = world_below(world, count);
     for (uint32_t i = 0; i < count; i++) {
-        const struct process *process = &world->processes[(start + i) % count];
+        struct process *process = &world->processes[(start + i) % count];
+        process->program.was_missing = process->program.is_missing;
         struct controller_event event = {.type = EVENT_REPORT,
                                          .member = process->id,
                                          .step = process->step,
                                          .clean = process->clean,
+                                         .is_vacant = process->program.is_missing,
+                                         .is_forsaken = process->program.is_forsaken,
                                          .epoch = process->epoch,
                                          .held_count = process->held_count,
                                          .in_change = true};
@@ -184,7 +188,7 @@ static void spawn(struct world *world)
     if (world_chance(world, 95)) /* else the pass is cut before the result comes */
         world_feed(world, result);
     register_missing(world);
-    world_feed(world, (struct controller_event){.type = EVENT_GATHERED});
+    world_feed(world, (struct controller_event){.type = EVENT_GATHERED, .clean = world->is_kept});
 }
 
 /* The decision, with as many spawns as the core asks for. */
@@ -195,13 +199,16 @@ static void decide(struct world *world)
     world_deliver_local(world);
     tell_losses(world);
     register_missing(world);
+    relays_tell_losses(world);
     report_all(world);
-    world_feed(world, (struct controller_event){.type = EVENT_GATHERED});
+    world_feed(world, (struct controller_event){.type = EVENT_GATHERED, .clean = world->is_kept});
     for (uint32_t i = 0; i < MAX_SPAWNS && world->spawn_asked > 0 && !world->ended; i++)
         spawn(world);
     if (world->ended)
         return;
-    if (world->opened.type != ACTION_OPEN_EPOCH)
+    if (world->opened.type == ACTION_WAIT)
+        judge_wait(world);
+    else if (world->opened.type != ACTION_OPEN_EPOCH)
         world_fail(world, "everybody has reported, and the core neither opens nor ends");
     else
         judge_open(world, &world->opened);
@@ -226,7 +233,9 @@ static void broadcast(struct world *world, bool cut)
         world_blob_drop(process);
         blob->holders++;
         process->blob = blob;
-        process->epoch = world->opened.epoch;
+        process->blob_id = process->id;
+        if (world->opened.type == ACTION_OPEN_EPOCH)
+            process->epoch = world->opened.epoch;
         process->agreed = false;
     }
     struct process holder = {.blob = blob};
@@ -284,6 +293,7 @@ static void enter_epoch(struct world *world)
     world->lineup = lineup;
     world->lineup_size = opened->size;
     world->epoch = opened->epoch;
+    world->wait_begin_us = 0;
     for (uint32_t i = 0; i < world->process_count; i++) {
         struct process *process = &world->processes[i];
         const struct core_member *member = controller_find(world->core, process->id);
@@ -329,6 +339,11 @@ static bool run_pass(struct world *world)
         return true;
     bool cut = somebody_dies(world);
     broadcast(world, cut);
+    if (!cut && world->opened.type == ACTION_WAIT) {
+        world->waits = true;
+        world->change_due = false;
+        return true;
+    }
     if (cut || size_is_refused(world) || !checkpoint_reads(world) || !bring_state(world))
         return false;
     enter_epoch(world);
@@ -341,8 +356,11 @@ static bool run_pass(struct world *world)
 
 void passes_run(struct world *world)
 {
+    world->changes++;
     world->changes_stalled++;
-    world->refused_size = 0;
+    if (!world->waits) /* else the change goes on */
+        world->refused_size = 0;
+    world->waits = false;
     for (uint32_t pass = 0; pass < MAX_PASSES && !world->ended; pass++) {
         world->now_us += 1 + world_below(world, 30000);
         if (run_pass(world))

@@ -13,7 +13,7 @@ static bool lineup_is_whole(const struct world *world)
     for (uint32_t rank = 0; rank < world->lineup_size; rank++)
         if (!world->processes[world->lineup[rank]].alive)
             return false;
-    return world->lineup_size > 0;
+    return world->lineup_size > 0 && !world->waits;
 }
 
 /* An order that came: in time, just now, or too late. */
@@ -79,7 +79,7 @@ static void break_step(struct world *world)
     bool nobody = world_chance(world, 40);
     for (uint32_t rank = 0; rank < world->lineup_size; rank++) {
         struct process *process = &world->processes[world->lineup[rank]];
-        if (!process->alive || nobody)
+        if (!process->alive || process->program.is_missing || nobody)
             continue;
         if (world_chance(world, 50))
             complete_step(world, rank);
@@ -128,7 +128,7 @@ static void crash_some(struct world *world, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         uint32_t victim = random_alive(world);
-        if (victim != UINT32_MAX)
+        if (victim != UINT32_MAX && (world_chance(world, 20) || !relays_lose(world, victim)))
             world_crash(world, victim);
     }
 }
@@ -151,7 +151,7 @@ static void lose_somebody(struct world *world)
         crash_host(world, 1 + world_below(world, 1 + world->process_count / 4));
     else
         world_crash(world, world->controller);
-    if (world->change_due && world->lineup_size > 0 && !all_at_end(world))
+    if (world->change_due && world->lineup_size > 0 && !world->waits && !all_at_end(world))
         break_step(world);
 }
 
@@ -171,6 +171,10 @@ static void ask(struct world *world)
     else
         event.host = world->processes[who].host;
     world->accepted_stops += event.request == REQUEST_STOP; /* it may end here */
+    if (event.request == REQUEST_STOP && world_chance(world, 50)) {
+        event.request = REQUEST_HANDOVER;
+        world->hands_over = true;
+    }
     if (world_feed(world, event) == 0 && event.request == REQUEST_SCALE)
         world->max_workers = event.count;
 }
@@ -200,6 +204,8 @@ void rounds_run(struct world *world)
         return;
     if (!world->processes[world->controller].alive)
         return; /* nobody to deliver to */
+    relays_run(world);
+    world->now_us += world->waits ? IDLE_US : 0;
     if (!world->change_due && lineup_is_whole(world))
         work(world);
     bool all = world_chance(world, 50);

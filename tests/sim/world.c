@@ -129,6 +129,7 @@ struct world *world_create(uint64_t seed, uint32_t max_members, bool verbose)
     for (uint32_t i = 0; i < members; i++)
         world_add_process(world, 1 + i / 4);
     world->processes[0].dedicated = members > 1;
+    relays_begin(world);
     world->core = controller_create(&world->policy);
     world->change_due = true;
     world_say(world, "policy subtasks=%u steps=%lld min=%u max=%u spares=%u replace=%u sharded=%d",
@@ -297,6 +298,7 @@ static void carry_out(struct world *world, const struct controller_action *actio
         world->change_due = true;
         break;
     case ACTION_OPEN_EPOCH:
+    case ACTION_WAIT:
         world->opened = *action;
         break;
     case ACTION_NOTE:

@@ -17,7 +17,17 @@ struct blob {
     bool is_barred; /* as the core was that it holds */
 };
 
+/* What a relay knows of its program. */
+struct program {
+    bool is_missing;   /* there is none now */
+    bool was_missing;  /* there was none at the newest report */
+    bool has_died;     /* one died that the controller knew, and was not reported yet */
+    bool is_forsaken;  /* the relay knows that none will come */
+    uint32_t ready_in; /* rounds until the next one is ready; 0: none is starting */
+};
+
 struct process {
+    struct program program;
     uint32_t id; /* member ID; 0: not known to anybody yet */
     uint32_t host;
     bool alive, dedicated, slow;
@@ -34,6 +44,7 @@ struct process {
     uint32_t held_count;
     struct held_copy held[CONTROLLER_MAX_HELD];
     struct blob *blob;
+    uint32_t blob_id; /* its member ID in that opening */
 };
 
 struct message {
@@ -68,13 +79,18 @@ struct world {
     /* faults that are still to come, and how likely things are */
     uint32_t faults_left;
     bool disk_fails, spawn_fails, tears, loses_messages, unclean;
+    bool has_relays;
+    bool is_kept;          /* local copies hold the newest step */
+    bool hands_over;       /* a hand-over was asked for */
+    bool waits;            /* the newest pass ended without an epoch */
+    int64_t wait_begin_us; /* of the first such pass since the newest epoch; 0: none */
     /* what really happened, for the judge */
     int64_t best_step;        /* newest that any report said */
     int64_t known_step;       /* newest that a worker of the epoch, or who came to it, said */
     int64_t resumed_step;     /* of the newest opening */
     int64_t progress_step;    /* best_step at the opening before */
     uint32_t changes_stalled; /* changes since best_step grew */
-    uint32_t takeovers, commit_failures, events, accepted_stops;
+    uint32_t changes, takeovers, commit_failures, events, accepted_stops;
     uint32_t max_workers; /* the operator's newest wish */
     bool change_due, ended, finish_seen;
     struct controller_action opened; /* newest ACTION_OPEN_EPOCH that was not looked at */
@@ -116,6 +132,12 @@ void world_blob_drop(struct process *process);
 void rounds_run(struct world *world);
 void rounds_take_orders(struct world *world, struct process *process);
 
+/* relays.c: programs die and start. relays_lose returns false if the process has none to lose. */
+void relays_begin(struct world *world);
+bool relays_lose(struct world *world, uint32_t index);
+void relays_run(struct world *world);
+void relays_tell_losses(struct world *world); /* in a pass, once all are registered */
+
 /* passes.c: an epoch change, pass by pass, until all agree or the task ends. */
 void passes_run(struct world *world);
 /* Spawns outside of a change, and tells the core how many came. */
@@ -123,6 +145,7 @@ void passes_spawn(struct world *world, uint32_t count);
 
 /* judge.c: world_fail() when the core was wrong. */
 void judge_open(struct world *world, const struct controller_action *action);
+void judge_wait(struct world *world);
 void judge_commit(struct world *world, int64_t step);
 void judge_finish(struct world *world);
 void judge_end(struct world *world, const struct controller_action *action);

@@ -166,15 +166,17 @@ static bool is_told(const struct run_told *told, uint32_t member)
     return false;
 }
 
+/* `relay` is the report of the relay that has outlived this member, or NULL. */
 static void lose_member(struct onward *ow, const struct core_member *lost,
-                        const struct witnesses *witnesses, const struct departure *departure)
+                        const struct witnesses *witnesses, const struct change_report *relay)
 {
     /* If the change that gave an ID never completed, the ID may belong to another member by now. */
     bool is_known = seats_find(&ow->seats, lost->id) != NULL;
     if (!is_known || !is_told(&ow->control->told, lost->id))
-        tell_loss(ow, lost, witnesses, departure);
+        tell_loss(ow, lost, witnesses, relay ? &relay->relay.departure : NULL);
     control_note_cause(ow, "lost member %u", lost->id);
-    control_feed(ow, (struct controller_event){.type = departure ? EVENT_VACATED : EVENT_LOST,
+    control_feed(ow, (struct controller_event){.type = relay ? EVENT_VACATED : EVENT_LOST,
+                                               .step = relay ? relay->complete_step : 0,
                                                .member = lost->id});
 }
 
@@ -189,7 +191,7 @@ static void lose_programs(struct onward *ow, const struct change_report *reports
             continue;
         struct core_member lost = *member;
         seats[i].member = controller_next_member_id(core);
-        lose_member(ow, &lost, witnesses, &reports[i].relay.departure);
+        lose_member(ow, &lost, witnesses, &reports[i]);
     }
 }
 
