@@ -10,7 +10,7 @@
 #include "mpi/transport_internal.h"
 
 /* A wait spins at first, because the others are usually about to come. */
-enum { SPIN_NS = 2000000, NAP_NS = 500000 };
+enum { SPIN_NS = 2000000, NAP_NS = 500000, LONG_WAIT_NS = 1000000000 };
 
 void transport_cooperate(struct transport *transport)
 {
@@ -89,7 +89,7 @@ static int await_all(MPI_Request *requests, int count, double limit_s)
         if (limit_s > 0 && waited_ns > duration_ns(limit_s))
             return ONWARD_ERR_TIMEOUT;
         if (waited_ns > SPIN_NS)
-            sleep_ns(NAP_NS);
+            sleep_ns(waited_ns < LONG_WAIT_NS ? NAP_NS : 2 * NAP_NS);
     }
 }
 

@@ -22,6 +22,12 @@ int transport_max(struct transport *transport, int64_t *values, int count)
         MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_INT64_T, MPI_MAX, transport->team));
 }
 
+int transport_max_of_candidates(struct transport *transport, int64_t *values, int count)
+{
+    return code_of(MPI_Allreduce(MPI_IN_PLACE, values, count, MPI_INT64_T, MPI_MAX,
+                                 transport->candidate_team));
+}
+
 int transport_hand_out(struct transport *transport, int rank, void *bytes, size_t size)
 {
     int code = MPI_SUCCESS;

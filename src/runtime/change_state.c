@@ -154,6 +154,26 @@ static int load_held(struct onward *ow, struct pass *pass)
     return code;
 }
 
+/* Lets each worker load the copy on its own host, so that only checksums cross the network.
+ * *is_done stays false unless all workers have the step, with the same bits. The usual way then
+ * finds out which copy is wrong. */
+static int load_on_each_host(struct onward *ow, const struct pass *pass, bool *is_done)
+{
+    const struct opening *opening = &pass->opening;
+    if (opening->source != SOURCE_HELD || opening->move_to_all || opening->is_disputed ||
+        pass->lineup_rank < 0 || !slots_have_all(ow) ||
+        seats_count_workers(&pass->seats, ow->host) == opening->size)
+        return ONWARD_OK;
+    int64_t lacks = !holds_opened_step(ow, opening);
+    int code = transport_max_of_candidates(ow->transport, &lacks, 1);
+    if (code != ONWARD_OK || lacks)
+        return code;
+    int64_t sum = held_load_checked(ow), sums[] = {sum, -sum};
+    code = transport_max_of_candidates(ow->transport, sums, 2);
+    *is_done = sums[0] > 0 && sums[0] == -sums[1];
+    return code;
+}
+
 int change_bring_state(struct onward *ow, struct pass *pass)
 {
     if (pass->opening.source == SOURCE_CHECKPOINT) {
@@ -162,6 +182,10 @@ int change_bring_state(struct onward *ow, struct pass *pass)
     }
     if (pass->opening.source == SOURCE_HELD && pass->opening.copy.shard_count > 0)
         return bring_copies(ow, pass);
+    bool is_done = false;
+    int code = load_on_each_host(ow, pass, &is_done);
+    if (code != ONWARD_OK || is_done)
+        return code;
     /* A source that cannot load its copy still sends its buffers, because the receivers wait for
      * them. The source then reports the failure in the agreement. */
     if (pass->opening.source == SOURCE_HELD && is_source(pass)) {

@@ -41,6 +41,7 @@ mpi_tests += \
 	tests/mpi/respawn_pair.mpi \
 	tests/mpi/slow_state.mpi \
 	tests/mpi/spare.mpi \
+	tests/mpi/host_copies.mpi \
 	tests/mpi/host_requests.mpi \
 	tests/mpi/mpirun_crash.mpi \
 	tests/mpi/no_memory.mpi \

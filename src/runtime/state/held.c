@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "runtime/state/state.h"
+#include "store/io/hash.h"
 
 void unread_note(struct onward *ow, int code, const char *text)
 {
@@ -129,6 +130,20 @@ int held_load(struct onward *ow, unsigned *verdict)
         return error_set(&ow->error, ONWARD_ERR_NOT_FOUND, "no local copy of the state is held");
     find_incoming(ow, data);
     return local_load(ow->state->held.copy, data, verdict, &ow->error);
+}
+
+int64_t held_load_checked(struct onward *ow)
+{
+    void *data[ONWARD_MAX_ARRAYS];
+    unsigned verdict;
+    uint64_t sum = 0;
+    find_incoming(ow, data);
+    if (local_load(ow->state->held.copy, data, &verdict, NULL) != ONWARD_OK ||
+        (verdict & LOCAL_DIFFERS))
+        return 0;
+    for (uint32_t i = 0; i < ow->array_count; i++)
+        sum = XXH3_64bits_withSeed(data[i], state_array_bytes(ow, i), sum);
+    return (int64_t)(sum >> 1 | 1);
 }
 
 unsigned held_compare(struct onward *ow)

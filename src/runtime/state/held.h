@@ -24,6 +24,9 @@ bool held_is(const struct onward *ow, const struct held_id *id);
 /* Loads the held copy into slots_incoming(). A failure leaves the state after complete_step
  * intact. */
 int held_load(struct onward *ow, unsigned *verdict);
+/* Works like held_load, without a message. Returns a checksum above 0 of the loaded state, or 0 if
+ * the copy cannot be loaded or differs from another one on this host. */
+int64_t held_load_checked(struct onward *ow);
 /* Compares the held copy with the incoming state. Returns flags of enum local_verdict. */
 unsigned held_compare(struct onward *ow);
 void held_forget(struct onward *ow);
