@@ -47,6 +47,21 @@ START_TEST(reads_what_it_wrote)
 }
 END_TEST
 
+START_TEST(tells_of_the_program_of_a_relay)
+{
+    unsigned char bytes[BEAT_MOST_BYTES];
+    struct beat relay = sample, beat;
+    ck_assert_uint_eq(beat_encode_whole(&sample, bytes), BEAT_BYTES);
+    ck_assert(!beat_decode(bytes, BEAT_MOST_BYTES, &beat));
+    relay.program = 4712;
+    relay.is_stopped = true;
+    ck_assert(beat_decode(bytes, beat_encode_whole(&relay, bytes), &beat));
+    ck_assert(beat.pid == 4711 && beat.program == 4712 && beat.is_stopped);
+    bytes[BEAT_MOST_BYTES - 1] = 2;
+    ck_assert(!beat_decode(bytes, BEAT_MOST_BYTES, &beat));
+}
+END_TEST
+
 START_TEST(has_a_fixed_layout)
 {
     static const unsigned char head[] = {'O',  'W',  'B',  'T',  0,    2,    BEAT_STEP, 1,
@@ -192,6 +207,7 @@ int main(void)
     Suite *suite = suite_create("beat");
     TCase *test = tcase_create("all");
     tcase_add_test(test, reads_what_it_wrote);
+    tcase_add_test(test, tells_of_the_program_of_a_relay);
     tcase_add_test(test, has_a_fixed_layout);
     tcase_add_loop_test(test, refuses_damage, 0, sizeof damages / sizeof *damages);
     tcase_add_test(test, refuses_other_sizes);

@@ -33,6 +33,46 @@ START_TEST(finds_who_hangs)
 }
 END_TEST
 
+START_TEST(finds_the_program_of_a_relay_and_then_its_successor)
+{
+    beats_of[1].program = 501;
+    move(1, BEAT_STEP);
+    speak(61);
+    expect(BEATS_HANG, 501, "a");
+    beats_killed(beats, beats_find(beats, now_s).index, now_s);
+    beats_of[1].program = 502;
+    move(1, BEAT_STEP);
+    speak(60);
+    expect_nothing();
+    speak(1);
+    expect(BEATS_HANG, 502, "a");
+    ck_assert(!beats_find(beats, now_s).again);
+    beats_killed(beats, beats_find(beats, now_s).index, now_s);
+    speak(6); /* this one does not die */
+    expect(BEATS_SILENT, 502, "a");
+    ck_assert(beats_find(beats, now_s).again);
+}
+END_TEST
+
+START_TEST(tells_a_stopped_program_from_its_silent_relay)
+{
+    beats_of[1].program = 501;
+    speak(1);
+    beats_of[1].is_stopped = true;
+    speak(5);
+    expect_nothing();
+    speak(0.5);
+    expect(BEATS_SILENT, 501, "a");
+    beats_killed(beats, beats_find(beats, now_s).index, now_s);
+    expect_nothing();
+    now_s += 5.5;
+    take(0, "a");
+    take(2, "a");
+    expect(BEATS_SILENT, 101, "a");
+    ck_assert(!beats_find(beats, now_s).again);
+}
+END_TEST
+
 START_TEST(waits_from_when_the_others_do)
 {
     move(1, BEAT_STEP);
@@ -305,6 +345,8 @@ int main(void)
     TCase *test = tcase_create("all");
     tcase_add_checked_fixture(test, set_up, tear_down);
     tcase_add_test(test, finds_who_hangs);
+    tcase_add_test(test, finds_the_program_of_a_relay_and_then_its_successor);
+    tcase_add_test(test, tells_a_stopped_program_from_its_silent_relay);
     tcase_add_test(test, waits_from_when_the_others_do);
     tcase_add_test(test, finds_all_who_hang);
     tcase_add_test(test, grants_twenty_long_steps);
