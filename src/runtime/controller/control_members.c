@@ -148,13 +148,7 @@ static void tell_loss(struct onward *ow, const struct core_member *lost,
         json_object_set_new(extra, "subtask", json_integer(point.subtask));
     if (departure)
         add_departure(extra, &seat, departure);
-    /* For any other process the launcher logs this event. */
-    json_t *ended =
-        json_pack("{s:s, s:O, s:O}", "host", seat.host, "pid", json_object_get(extra, "pid"), "how",
-                  json_object_get(extra, "ended"));
     control_event_at(ow, "lost", step, extra);
-    if (ended)
-        control_event_at(ow, "ended", step, ended);
     ow->control->told.lost_ever++;
 }
 
