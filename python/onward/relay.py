@@ -21,6 +21,7 @@ _WIDTHS = {library.FLOAT: 4, library.DOUBLE: 8, library.INT32: 4, library.INT64:
 _SHORT_BYTES, _STAGE_BYTES, _LINE_BYTES = 1 << 18, 1 << 22, 64
 _MOST_METRICS, _METRIC_NAME_BYTES, _MOST_BUSY_S = 8, 32, 30 * 24 * 3600  # the library's limits
 _NOTICE_S = 60  # in which the launcher ends a program that needs MPI
+_LAST_WORDS_BYTES = 512  # are kept free in the declaration, for give_up()
 _PLACES = struct.Struct("=QQ")
 
 
@@ -71,7 +72,10 @@ class Relay(library.Calls):
 
     # ---- before the first step -------------------------------------------------------------------
     def _declare(self, *words: bytes) -> None:
-        self._declaration += b"".join(word.partition(b"\0")[0] + b"\0" for word in words)
+        entry = b"".join(word.partition(b"\0")[0] + b"\0" for word in words)
+        if len(self._declaration + entry) > wire.MOST_BYTES - _LAST_WORDS_BYTES and self._give_up is None:
+            raise library.Error("the task has too many arrays, or too long settings", library.ERR_LIMIT)
+        self._declaration += entry
 
     def open(self, settings: Dict[str, str], handle: library.Handle) -> None:
         if self._declaration:
@@ -95,8 +99,8 @@ class Relay(library.Calls):
             return self._refuse(library.ERR_ORDER, f"'{name.decode()}' comes after the first onward_next")
         size = _WIDTHS[kind] * math.prod(extents)
         window = self._initial.grow(size)
-        self._arrays.append(_Array(size, window, own))
         self._declare(b"array", name, " ".join(map(str, (window.place, size, kind, *extents))).encode())
+        self._arrays.append(_Array(size, window, own))
         return library.OK
 
     def alloc(self, handle: Any, name: bytes, kind: int, count: int, extents: Any, flags: int,
@@ -118,8 +122,8 @@ class Relay(library.Calls):
 
     def _get_ready(self) -> wire.Link:
         self._look_for_mpi()
-        if len(self._declaration) > wire.MOST_BYTES and self._give_up is None:
-            raise library.Error("the task has too many arrays, or too long options", library.ERR_LIMIT)
+        if self._give_up is not None:
+            self._declare(b"gave_up", b"", self._give_up)
         for each in self._arrays:
             if each.own is not None:
                 C.memmove(each.initial.address, each.own, each.size)
@@ -128,7 +132,7 @@ class Relay(library.Calls):
         except OSError:
             self._end_alone()
         head = wire.HEAD.pack(wire.READY, wire.VERSION, self._number, self._give_up is not None, 0)
-        keeper.send(head + self._declaration[:wire.MOST_BYTES], [self._exchange.fd, self._initial.fd])
+        keeper.send(head + self._declaration, [self._exchange.fd, self._initial.fd])
         self._initial.close()
         return keeper
 

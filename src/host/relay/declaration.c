@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "runtime/state/refusals.h"
+
 struct entry {
     const char *kind, *name, *value;
     size_t end; /* where the next entry begins */
@@ -69,6 +71,8 @@ int declaration_allocate(const struct declaration *declaration, struct onward *o
     for (struct entry entry = {0}; next_entry(declaration, &entry);) {
         if (strcmp(entry.kind, "states_only") == 0)
             onward_verify_states_only(ow);
+        if (strcmp(entry.kind, "gave_up") == 0)
+            refusals_note_end(ow, entry.value);
         if (!is_array(&entry))
             continue;
         struct array array = parse_array(&entry);

@@ -5,7 +5,8 @@
  *
  *     set          NAME   VALUE                          as for onward_set
  *     array        NAME   PLACE BYTES TYPE EXTENT...     PLACE is in the file of initial values
- *     states_only  (two empty words)                     onward_verify_states_only */
+ *     states_only  (two empty words)                     onward_verify_states_only
+ *     gave_up      (empty)  TEXT                         the program failed before its loop */
 #ifndef HOST_DECLARATION_H
 #define HOST_DECLARATION_H
 
@@ -22,7 +23,8 @@ void declaration_take(struct declaration *declaration, const struct wire_message
 /* After an error, onward_text(NULL) has the reason. */
 int declaration_set_options(const struct declaration *declaration, struct onward_options *options);
 
-/* Allocates the arrays, and returns their number. The library ends the task if it refuses one. */
+/* Allocates the arrays, and returns their number. The task ends before its first lineup if the
+ * library refuses an array, or if the program has given up. */
 int declaration_allocate(const struct declaration *declaration, struct onward *ow);
 
 /* Reads the initial values, unless the member has a state already. Returns false on failure. */

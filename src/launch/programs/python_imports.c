@@ -89,8 +89,8 @@ static void read_statement(struct search *search, char *statement)
  */
 static bool shows_mpi(const char *line)
 {
-    static const char *const words[] = {"mpi4py",  "horovod", "OMPI_",  "PMIX_",     "PMI_RANK",
-                                        "\"mpi\"", "'mpi'",   "libmpi", "libonward", NULL};
+    static const char *const words[] = {"mpi4py",   "horovod", "OMPI_",     "PMIX_",
+                                        "PMI_RANK", "libmpi",  "libonward", NULL};
     static const char member[] = ".comm";
     for (const char *at = line; (at = strstr(at, member)); at++) {
         char next = at[sizeof member - 1];
