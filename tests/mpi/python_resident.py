@@ -2,7 +2,9 @@
 
 Each process notes its start and its end in the file that the first argument names. The steps are slow until
 that name exists with `.hurry' at its end. With `.fail' or `.edit', a new process raises or has another array.
+A second argument names an attribute of the task that step 10 reads.
 """
+import contextlib
 import os
 import sys
 import time
@@ -29,6 +31,9 @@ x = task.array("x", 9 if os.path.exists(notes + ".edit") else 8)
 x[:] = np.arange(len(x))
 wave = np.sin(np.arange(50_000))
 for step in task:
+    if step == 10 and len(sys.argv) > 2:
+        with contextlib.suppress(ImportError):
+            getattr(task, sys.argv[2])
     x += 0.01 * task.sum(lambda part: np.cos(x * (part + 1) + step))
     if step % 4 == 0:
         x += 0.01 * task.sum(lambda part: wave * x[part])[-len(x):]
@@ -36,6 +41,6 @@ for step in task:
         time.sleep(0.03)
 with open("/proc/self/maps", encoding="utf-8") as maps:
     loaded = maps.read()
-note("mpi" if any(name in loaded for name in ("libmpi", "libhdf5", "libonward")) else "end")
+note("mpi" if any(f"/lib{name}" in loaded for name in ("mpi", "hdf5", "onward")) else "end")
 if task.rank == 0:
     print("result", x.tobytes().hex())

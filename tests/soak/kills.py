@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """kills.py - kills random processes of onward's tasks from outside, from their first moment on.
 
-    tests/soak/kills.py --build build [--kills 1000] [--seed 1] [--hosts 4] [--keep]
+    tests/soak/kills.py --build build [--kills 1000] [--seed 1] [--hosts 4] [--only resident] [--keep]
 
 Any process that belongs to a task may be killed: ranks that have not opened the task yet, the
-launcher, mpirun, its daemons, onward-host and other helpers. A task whose launcher was killed is
-resumed. Each task has to end complete, with the state of an undisturbed run; it may not stand still
+launcher, mpirun, its daemons, keepers, relays, resident programs and other helpers. A task whose
+launcher was killed is resumed.
+Each task has to end complete, with the state of an undisturbed run; it may not stand still
 for longer than --limit seconds; and afterwards nothing of it may be left: no process, and no file in
 the directories for temporary files and for copies of the state, which the soak makes for it.
 
@@ -36,8 +37,18 @@ class Fault(Exception):
     """What the soak is there to find."""
 
 
+def python_with_numpy():
+    for python in (sys.executable, "/usr/bin/python3"):
+        if shutil.which(python) and not subprocess.run([python, "-c", "import numpy"], check=False,
+                                                       stderr=subprocess.DEVNULL).returncode:
+            return python
+    return None
+
+
 def programs(build):
-    """What is run, by name: state in the library's memory, in the program's, sharded; and commands."""
+    """What is run, by name: state in the library's memory, in the program's, sharded; commands; Python."""
+    python = python_with_numpy()
+    resident = ["--", python, str(SOURCE / "tests/soak/resident.py")]
     trial = str(build / "trial")
     steps = ["--steps", "150", "--pause", "10000"]
     commands = ["sleep 0.05; echo {}", ":::", *map(str, range(60))]
@@ -48,6 +59,8 @@ def programs(build):
         "atomic": ["run", "--", trial, *steps],
         "plain": ["run", "--", trial, "--plain", "--finish", *steps],
         "spares": ["run", "--spares", "1", "--", trial, "--alloc", *steps],
+        **({"resident": ["run", *resident], "resident-restart": ["run", "--recovery", "restart", *resident]}
+           if python else {}),
     }
 
 
@@ -74,6 +87,8 @@ def processes():
 def kind_of(command):
     """What a process is, so that each kind is killed about as often."""
     words = [os.path.basename(word) for word in command.split()[:3]]
+    if words[:2] == ["onward-relay", "--wait"]:
+        return "waiting relay"
     for kind in ("onward-host", "onward", "prterun", "mpirun", "prted", "trial", "onward-train"):
         if kind in words[:1]:
             return kind
@@ -160,6 +175,7 @@ class Soak:
         self.temporary.mkdir()
         self.environment = {**os.environ, "ONWARD_DIR": str(self.runs), "TMPDIR": str(self.temporary),
                             "ONWARD_LOCAL_DIR": str(self.memory), "ONWARD_SOAK": self.work.name,
+                            "PYTHONPATH": str(SOURCE / "python"), "PYTHONDONTWRITEBYTECODE": "1",
                             "OMPI_MCA_rmaps_base_oversubscribe": "1",
                             "PRTE_MCA_rmaps_default_mapping_policy": ":oversubscribe"}
         self.kills, self.killed, self.longest_s = 0, {}, 0.0
@@ -275,8 +291,8 @@ class Soak:
             shutil.rmtree(self.work, ignore_errors=True)
 
 
-def soak_all(soak, most_kills):
-    kinds = programs(soak.build)
+def soak_all(soak, most_kills, only):
+    kinds = {kind: arguments for kind, arguments in programs(soak.build).items() if kind.startswith(only)}
     expected = {}
     for kind, arguments in kinds.items():
         task = Task(soak, f"reference-{kind}", arguments)
@@ -309,11 +325,12 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--hosts", type=int, default=0, help="of tests/lab; 0: this machine alone")
     parser.add_argument("--limit", type=float, default=30, help="seconds that a task may stand still")
+    parser.add_argument("--only", default="", help="run only the kinds of tasks whose names begin so")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a soak that failed")
     soak = Soak(options := parser.parse_args())
     passed = False
     try:
-        passed = soak_all(soak, options.kills)
+        passed = soak_all(soak, options.kills, options.only)
     finally:
         soak.end(options.keep and not passed)
     return 0 if passed else 1

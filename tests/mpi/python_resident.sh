@@ -1,0 +1,44 @@
+# python_resident.sh - what the scenarios of python_resident.py share, after python.sh.
+find_python numpy
+replace=spawn
+
+# field TASK ROLE KEY: the values of the members with that role, from members.json
+field() {
+    "$python" -c 'import json, sys
+for member in json.load(open(sys.argv[1]))["members"]:
+    if member["role"] == sys.argv[2]:
+        print(member[sys.argv[3]])' "$work/$1/members.json" "$2" "$3"
+}
+noted() { sed -n "s/^$2 //p" "$work/$1.notes" | sort -n | xargs; } # TASK start|end|mpi: the process IDs
+starts() { noted "$1" start | wc -w; }
+status_of() { grep -o "\"$2\": *[0-9]*" "$work/$1/status.json" | head -n 1 | grep -o '[0-9]*$'; } # TASK KEY
+has() { [ "$(status_of "$1" "$2")" = "$3" ]; }
+is_past() { [ "$(status_of "$1" "$2")" -gt "$3" ]; }
+
+# begin TASK WORKERS: starts a slow task in the background, and waits for its first steps
+begin() {
+    (run "$1" "$2" '' python_resident.py "$work/$1.notes" && exit "$status") &
+    running=$!
+    await 30 is_past "$1" step 0
+}
+# end TASK: lets the task hurry to its end, which has to have the bits of the task "whole"
+end() {
+    : >"$work/$1.notes.hurry"
+    wait "$running" || fail "$1 ended with $?"
+    completed "$1"; no_steps_lost "$1"; equal whole "$1"
+    [ "$(sort -u "$work/$1.out")" = "$(cat "$work/whole.out")" ] || fail "$1 printed: $(cat "$work/$1.out")"
+    for pid in $(noted "$1" start); do
+        [ ! -e "/proc/$pid" ] || fail "$1: process $pid is left"
+    done
+}
+# below NAME: the processes of that name below the running launcher
+below() {
+    for pid in $(tree_of "$running"); do
+        if grep -qsxE "$1" "/proc/$pid/comm"; then echo "$pid"; fi
+    done
+}
+
+: >"$work/whole.notes.hurry"
+(export ONWARD_RELAY=no; finish whole 1 '' python_resident.py "$work/whole.notes") || exit
+[ -n "$(noted whole mpi)" ] || fail "whole: ONWARD_RELAY=no made no MPI process"
+grep -q '^result ' "$work/whole.out" || fail "whole printed no result"
