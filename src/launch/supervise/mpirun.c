@@ -39,8 +39,9 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struc
     mpirun->begun_s = clock_now_s();
     mpirun->rank_count = allotment->rank_count;
     mpirun->session = allotment->session;
-    allotment->session.path[0] = '\0';
-    return child_start(&mpirun->child, allotment->argv, error);
+    int code = child_start(&mpirun->child, allotment->argv, error);
+    allotment->session.path[0] = '\0'; /* only now, because the command points to it */
+    return code;
 }
 
 bool mpirun_take_exit(struct mpirun *mpirun, pid_t pid, int status)
