@@ -31,6 +31,12 @@ echo '#include "launch/hosts/high.h"' >src/base/other.c
 refuses src/base/other.c 'includes "launch/hosts/high.h", whose room'
 echo '#include "low.h"' >src/base/other.c
 refuses src/base/other.c 'expected its room'
+mkdir src/base/process && echo 'int start(void) { return vfork(); }' >src/base/process/child.c
+echo src/base/process/child.c >>src/base/files.mk
+for call in fork vfork posix_spawn posix_spawnp popen system; do
+    echo "int start(void) { return child_fork() + $call(); }" >src/base/other.c
+    refuses src/base/other.c "calls $call: only src/base/process"
+done
 mkdir src/attic && touch src/attic/old.c
 refuses src/attic/old.c 'none of the rooms'
 seq 500 | sed 's/.*/int x&;/' >src/core/long.c
