@@ -16,8 +16,7 @@
  * receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
  *
  * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
- * the program leaves behind are not killed. The launcher can freeze such a program once its mpirun
- * is gone (supervise/freeze.h). */
+ * the program leaves behind are not killed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -49,7 +48,6 @@ struct program {
     char **arguments;
     const char *restart_command; /* NULL: none */
     bool is_elastic;             /* The program uses libonward. */
-    bool is_frozen;              /* The launcher has stopped the program for good. */
     double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
     int relay;              /* the connection to a relay that is no child (waiting.h); -1: none */
     struct rank_report report;
@@ -103,16 +101,14 @@ static bool start(const struct program *program, struct child *child)
     return error.code == ONWARD_ERR_NOT_FOUND;
 }
 
-/* Forwards signals to the program. Returns false if the outer process is gone. A daemon that has
- * lost mpirun sends SIGCONT, which must not wake a frozen program. */
-static bool hand_on(const struct program *program, int orders, pid_t pid)
+/* Forwards signals to the program. Returns false if the outer process is gone. */
+static bool hand_on(int orders, pid_t pid)
 {
     unsigned char numbers[64];
     ssize_t got;
     while ((got = read(orders, numbers, sizeof numbers)) > 0)
         for (ssize_t i = 0; i < got; i++)
-            if (numbers[i] != SIGCONT || !program->is_frozen)
-                kill(-pid, numbers[i]);
+            kill(-pid, numbers[i]);
     return got < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
@@ -148,23 +144,11 @@ static void end_stopped(const struct program *program, const struct child *child
     kill(child->pid, SIGKILL);
 }
 
-static void look_for_freeze(struct program *program, const struct pollfd *socket, pid_t pid)
-{
-    if (!socket->revents || !rank_report_take_order(&program->report, socket->fd))
-        return;
-    program->is_frozen = true;
-    kill(-pid, SIGSTOP);
-}
-
-static void await_end(struct program *program, struct child *child, int signals, int orders)
+static void await_end(const struct program *program, struct child *child, int signals, int orders)
 {
     struct signalfd_siginfo info;
     struct stop stop = {0};
-    struct pollfd fds[] = {{signals, POLLIN, 0},
-                           {orders, POLLIN, 0},
-                           {program->report.sender.fd, POLLIN, 0},
-                           {program->report.sender.fd6, POLLIN, 0},
-                           {program->relay, POLLIN, 0}};
+    struct pollfd fds[] = {{signals, POLLIN, 0}, {orders, POLLIN, 0}};
     while (!child->ended) {
         int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
         if (events < 0 && errno != EINTR)
@@ -173,9 +157,7 @@ static void await_end(struct program *program, struct child *child, int signals,
             end_stopped(program, child, &stop);
         while (read(signals, &info, sizeof info) > 0)
             ;
-        look_for_freeze(program, &fds[2], child->pid);
-        look_for_freeze(program, &fds[3], child->pid);
-        if (fds[1].revents && !hand_on(program, orders, child->pid))
+        if (fds[1].revents && !hand_on(orders, child->pid))
             kill_program(program, child);
         if (program->relay >= 0)
             waiting_reap(program->relay, child);

@@ -125,21 +125,6 @@ bool rank_report_begun(struct rank_report *report, pid_t pid)
                       ranks_begun_line((uint32_t)report->notice->rank, (int32_t)pid, line));
 }
 
-bool rank_report_take_order(const struct rank_report *report, int fd)
-{
-    unsigned char got[NOTICE_BYTES + 1], bytes[NOTICE_BYTES];
-    union beat_address from;
-    socklen_t length = sizeof from;
-    struct notice order = rank_freeze_order(*report->notice);
-    notice_encode(&order, bytes);
-    if (recvfrom(fd, got, sizeof got, MSG_DONTWAIT, &from.any, &length) != NOTICE_BYTES ||
-        memcmp(got, bytes, sizeof bytes) != 0)
-        return false;
-    notice_encode(report->notice, bytes);
-    sendto(fd, bytes, sizeof bytes, MSG_DONTWAIT, &from.any, length); /* A loss only costs time. */
-    return true;
-}
-
 static bool write_end(struct rank_report *report)
 {
     struct timespec now;

@@ -9,21 +9,12 @@
 #define LAUNCH_RANK_REPORT_H
 
 #include <limits.h>
-#include <signal.h>
+#include <sys/types.h>
 
 #include "base/beat_sender.h"
 
 /* The first argument of onward-rank for a program that uses libonward. */
 #define RANK_ELASTIC "--elastic"
-
-/* Returns the launcher's order to freeze the process of this notice. No real notice equals the
- * order, because SIGSTOP ends no process. */
-static inline struct notice rank_freeze_order(struct notice notice)
-{
-    notice.ended = true;
-    notice.signal = SIGSTOP;
-    return notice;
-}
 
 struct rank_report {
     /* The datagrams and the file both use this data. Processes forked later share it. */
@@ -38,9 +29,6 @@ int rank_report_open(struct rank_report *report, bool writes_file, struct error 
 
 /* Prints an error and returns false if the file cannot be written and no launcher listens. */
 bool rank_report_begun(struct rank_report *report, pid_t pid);
-/* Reads one datagram from fd, a socket of the sender. If the datagram is the order to freeze,
- * repeats the notice of the start as an answer, and returns true. */
-bool rank_report_take_order(const struct rank_report *report, int fd);
 /* Reports the status from waitpid, then closes the report. */
 bool rank_report_ended(struct rank_report *report, int status);
 
