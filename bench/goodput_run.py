@@ -63,9 +63,12 @@ class Run:
                 "--hosts", ",".join(HOSTS), "--agent", f"{self.options.lab} agent", "--max-restarts", "100",
                 "--detect", str(HEARTBEAT_LIMIT_S), "--", sys.executable, *self.program])
         elif self.options.system == "torchft":
+            # If a waiting worker's time runs out within a step, each quorum leaves out another worker.
+            quorum_s = self.options.quorum or max(0.1, 2 * self.options.step)
             self.keep_running("n0", "lighthouse", [
                 str(Path(sys.executable).with_name("torchft_lighthouse")), "--min_replicas=2",
-                "--join_timeout_ms=100", f"--heartbeat_timeout_ms={1000 * HEARTBEAT_LIMIT_S}"])
+                f"--join_timeout_ms={round(1000 * quorum_s)}",
+                f"--heartbeat_timeout_ms={1000 * HEARTBEAT_LIMIT_S}"])
         for host in HOSTS:
             self.start_peer(host)
 
@@ -76,7 +79,7 @@ class Run:
 
     def await_training(self) -> None:
         deadline = time.time() + 3 * self.options.start + 10 * self.options.step + 120
-        while sum(int(line[2]) == len(HOSTS) for line in self.lines("n0", "step")) < 5:
+        while any(len(self.lines(host, "step")) < 5 for host in HOSTS):
             if time.time() > deadline or any(child.poll() is not None for child in self.children):
                 sys.exit(f"goodput: {self.options.system} does not train on all hosts: see {self.directory}")
             time.sleep(0.2)
@@ -135,7 +138,7 @@ def main() -> None:
     parser.add_argument("--faults", nargs="+", choices=["kill", "crash", "power"], required=True)
     for name in "onward", "lab":
         parser.add_argument(f"--{name}", required=True, metavar="PATH")
-    for name in "step", "start", "duration", "interval", "down":
+    for name in "step", "start", "duration", "interval", "down", "quorum":
         parser.add_argument(f"--{name}", type=float, required=True, metavar="SECONDS")
     run = Run(parser.parse_args())
     try:
