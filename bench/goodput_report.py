@@ -14,6 +14,7 @@ from typing import Callable, Dict, List, NamedTuple, Set, Tuple
 
 HOSTS = 4
 JITTER_S = 0.025  # Shorter pauses do not count as lost time.
+LAG_S = 1  # Workers note the same step at most so much more than a step apart.
 NEAR = 3  # A fault or a join is blamed for the longest pause within so many steps.
 
 
@@ -44,19 +45,22 @@ class Run:
 
     def read_steps(self, directory: Path) -> List[Step]:
         """A step is complete when the first worker knows it. A step that is done again appears again."""
-        earliest: Dict[Tuple[int, int], Step] = {}
-        for path in directory.glob("*.steps"):
-            seen: "Counter[int]" = Counter()
-            for kind, when, *values in map(str.split, path.read_text().splitlines()):
-                if kind == "step":
-                    number, workers, batches = map(int, values)
-                    step = Step(float(when), number, workers, batches, seen[number] > 0)
-                    key = number, seen[number]
-                    earliest[key] = min(step, earliest.get(key, step))
-                    seen[number] += 1
-                self.starts[path.stem] += kind == "start" and float(when) <= self.end
-                self.drops += kind == "drop" and self.begin <= float(when) <= self.end
-        return sorted(earliest.values())
+        lines = sorted((float(when), path.stem, kind, values) for path in directory.glob("*.steps")
+                       for kind, when, *values in map(str.split, path.read_text().splitlines()))
+        steps: List[Step] = []
+        known: Dict[int, Tuple[float, Set[str]]] = {}  # when a step was complete, and which hosts said so
+        for when, host, kind, values in lines:
+            self.starts[host] += kind == "start" and when <= self.end
+            self.drops += kind == "drop" and self.begin <= when <= self.end
+            if kind != "step":
+                continue
+            number, workers, batches = map(int, values)
+            first, hosts = known.get(number, (when, {host}))
+            if host in hosts or (number != steps[-1].number and when > first + LAG_S + self.step_s):
+                steps.append(Step(when, number, workers, batches, number in known))
+                known[number] = when, {host}
+            hosts.add(host)
+        return steps
 
     def index_after(self, moment: float) -> int:
         return sum(step.time <= moment for step in self.steps)

@@ -12,11 +12,12 @@ steps() { # FIRST LAST LATE_S WORKERS: one a second
     seq "$1" "$2" | awk -v late="$3" -v workers="$4" '{ print "step", $1 + late, $1, workers, workers }'
 }
 # The worker of n1 is killed after step 10, and joins with step 21. After step 30 n1 crashes, and the
-# steps from 29 are done again. After step 40 it loses power, and no step follows.
+# steps from 29 are done again, by another host. After step 40 it loses power, and no step follows.
 {
     echo 'start 0 7'; steps 1 10 0 4; echo 'drop 11'; steps 11 20 2 3; steps 21 30 2.5 4
-    echo 'start 33 8'; steps 29 40 9.5 4
+    echo 'start 33 8'
 } >run/n0.steps
+steps 29 40 9.5 4 >run/n2.steps
 { echo 'start 0 7'; steps 1 10 0 4; echo 'start 11 8'; steps 21 30 2.6 4; echo 'start 34 9'; } >run/n1.steps
 cat >run/run.json <<END
 {"system": "any", "step_s": 1, "begin": 5.5, "end": 57.5, "faults": [
