@@ -220,6 +220,8 @@ static void watch(struct program *program, pid_t inner, int orders, pid_t daemon
             _exit(NOT_STARTED); /* The socket closes, so the inner process kills the program. */
         poll(fds, parent >= 0 ? 2 : 1, LOOK_MS);
     }
+    if (program->report.notice->pid == 0) /* the inner process died while it waited for a relay */
+        program->report.notice->pid = inner;
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
         rank_report_ended(&program->report, status);
     end_as(status);
