@@ -8,7 +8,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process.h"
 #include "base/say.h"
+#include "host/leftovers.h"
 #include "store/io/file.h"
 
 enum { TAIL_BYTES = 4096 };
@@ -59,10 +61,15 @@ void mpirun_pump(struct mpirun *mpirun)
     output_pump(&mpirun->error_output, &mpirun->child.error_output);
 }
 
-static bool is_standby(void *context, pid_t child)
+/* An orphan without an incarnation comes from an agent, and may carry a keeper's connection, as the
+ * master of ssh's ControlPersist does. A process that is exiting shows no variables at all. */
+static bool is_spared(void *context, pid_t child)
 {
     const struct mpirun *standby = context;
-    return child == standby->child.pid;
+    char text[8];
+    return child == standby->child.pid ||
+           (leftovers_incarnation(child) == 0 &&
+            process_read_file(child, "environ", text, sizeof text) > 0);
 }
 
 /* The launcher adopts all orphans, so every process of mpirun on this host is its descendant. The
@@ -70,7 +77,7 @@ static bool is_standby(void *context, pid_t child)
 bool mpirun_kill(struct mpirun *mpirun, const struct mpirun *standby)
 {
     bool is_alive = mpirun->child.pid > 0 && !child_await(&mpirun->child, 0);
-    bool are_gone = child_kill_below(is_standby, (void *)standby, kill_limit_s);
+    bool are_gone = child_kill_below(is_spared, (void *)standby, kill_limit_s);
     mpirun->was_killed = is_alive;
     if (is_alive)
         mpirun_take_exit(mpirun, mpirun->child.pid, SIGKILL);
