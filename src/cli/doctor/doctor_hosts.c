@@ -195,8 +195,8 @@ static void check_heartbeats(struct trip *trip, uint32_t usable)
     uint32_t unheard = 0;
     for (uint32_t i = 0; beats && i < places->count; i++) {
         const struct place *place = &places->list[i];
-        if (place->usable && !beats_heard(beats, place->host.name, 0) &&
-            !beats_heard(beats, place->own_name, 0))
+        if (place->usable && !beats_heard(beats, place->host.name) &&
+            !beats_heard(beats, place->own_name))
             words_add(&words, "%s%.63s", unheard++ == 0 ? ", but not from " : ", ",
                       place->host.name);
     }

@@ -273,12 +273,9 @@ void beats_lost(struct beats *beats, uint32_t member, const char *host, int64_t 
     }
 }
 
-bool beats_heard(const struct beats *beats, const char *host, double since_s)
+bool beats_heard(const struct beats *beats, const char *host)
 {
-    for (const struct entry *entry = NULL; (entry = next_of_host(beats, host, entry));)
-        if (entry->beat_s >= since_s)
-            return true;
-    return false;
+    return next_of_host(beats, host, NULL) != NULL;
 }
 
 void beats_forget(struct beats *beats, uint32_t index)

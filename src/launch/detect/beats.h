@@ -118,8 +118,8 @@ bool beats_have_left(const struct beats *beats);
 /* Returns the newest step that any member has completed, or -1. */
 int64_t beats_newest_step(const struct beats *beats);
 
-/* Returns true if a heartbeat came from the host at since_s or later. */
-bool beats_heard(const struct beats *beats, const char *host, double since_s);
+/* Returns true if a heartbeat came from the host. */
+bool beats_heard(const struct beats *beats, const char *host);
 /* Stops watching a process that is gone. */
 void beats_forget(struct beats *beats, uint32_t index);
 /* Gives another detect_s to a process with a reason for its silence, such as a debugger. */

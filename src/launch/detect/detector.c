@@ -21,9 +21,7 @@ static const double told_end_s = 0.2, end_look_s = 0.002;
 static void take_notice(void *context, const struct notice *notice)
 {
     struct detector *detector = context;
-    struct process_exit *process = exits_take(&detector->exits, notice, clock_now_s());
-    if (process)
-        process->parent = detector->listener.sender;
+    exits_take(&detector->exits, notice, clock_now_s());
 }
 
 enum kill_result { KILL_DONE, KILL_GONE, KILL_HELD, KILL_FAILED };
@@ -56,11 +54,6 @@ void detector_begin(struct detector *detector, int64_t incarnation)
     detector->heard_s = detector->unheard_s = 0;
     json_decref(detector->unheard);
     detector->unheard = json_object();
-}
-
-void detector_disown(struct detector *detector)
-{
-    listen_renew(&detector->listener);
 }
 
 /* Returns the time up to which all heartbeats have been read. */
@@ -251,7 +244,7 @@ static void expect_members(struct detector *detector, const struct run_members *
 {
     for (uint32_t i = 0; i < members->count; i++) {
         const struct run_member *member = &members->list[i];
-        if (beats_heard(detector->beats, member->host, 0))
+        if (beats_heard(detector->beats, member->host))
             beats_expect(detector->beats, member->host, (int32_t)process_of(member), members->epoch,
                          clock_now_s());
     }
@@ -433,13 +426,6 @@ const struct process_exit *detector_await_end(struct detector *detector, const c
 bool detector_lost_host(const struct detector *detector, const char *host)
 {
     return beats_are_lost(detector->beats, host) && exits_awaits_host(&detector->exits, host);
-}
-
-bool detector_heard(const struct detector *detector, const char *host, double then_s)
-{
-    /* Half of detect_s is four heartbeats. A host that lost power was silent for longer than that
-     * when mpirun went down. */
-    return beats_heard(detector->beats, host, then_s - detector->settings.detect_s / 2);
 }
 
 void detector_event(struct detector *detector, const json_t *event)

@@ -43,9 +43,6 @@ struct detector {
 int detector_open(struct detector *detector, const struct detector_settings *settings,
                   struct error *error);
 void detector_begin(struct detector *detector, int64_t incarnation);
-/* Ignores the processes of an abandoned start from now on. The next start has the same incarnation,
- * so their exits would otherwise count as its failures. */
-void detector_disown(struct detector *detector);
 
 /* Reads heartbeats and kills silent or hanging members. Returns true, and fills cause, if mpirun
  * must be killed. status supplies the epoch and step for the event log. */
@@ -68,8 +65,6 @@ const struct process_exit *detector_await_end(struct detector *detector, const c
  * the host died. */
 bool detector_lost_host(const struct detector *detector, const char *host);
 
-/* Returns true if the host's last heartbeat came no earlier than half of detect_s before then_s. */
-bool detector_heard(const struct detector *detector, const char *host, double then_s);
 /* Call this for each logged event, so that the detector learns of epochs and losses. */
 void detector_event(struct detector *detector, const json_t *event);
 

@@ -81,7 +81,6 @@ struct process_exit *exits_take(struct exits *exits, const struct notice *notice
     process->notice = *notice;
     process->notice.rank = rank; /* A process that reports its own exit omits the rank. */
     process->ended_s = notice->ended ? now_s : 0;
-    process->heard_s = now_s;
     return process;
 }
 

@@ -14,12 +14,10 @@ enum { EXITS_CHAINS = 4096 };
 
 struct process_exit {
     struct notice notice;
-    union beat_address parent; /* where the notices come from */
-    double heard_s;            /* when the newest notice came */
-    double ended_s;            /* when the launcher heard of the end; 0: the process runs */
-    bool is_settled;           /* The other members continue without this process. */
-    bool is_told;              /* The exit was already checked for a failed join. */
-    uint32_t next;             /* index + 1 of the next process in its chain; 0: the end */
+    double ended_s;  /* when the launcher heard of the end; 0: the process runs */
+    bool is_settled; /* The other members continue without this process. */
+    bool is_told;    /* The exit was already checked for a failed join. */
+    uint32_t next;   /* index + 1 of the next process in its chain; 0: the end */
 };
 
 struct exits {

@@ -125,31 +125,12 @@ int listen_open(struct listener *listener, bool is_local, struct error *error)
     return ONWARD_OK;
 }
 
-void listen_renew(struct listener *listener)
-{
-    char text[BEAT_TARGET_BYTES];
-    struct beat_target target;
-    const char *before = getenv("ONWARD_BEAT");
-    if (!before || !beat_target_parse(before, &target))
-        return;
-    target.token++;
-    beat_target_text(&target, text);
-    if (setenv("ONWARD_BEAT", text, 1) == 0)
-        listener->token = target.token;
-}
-
-static ssize_t receive(struct listener *listener, void *bytes, size_t size)
-{
-    socklen_t length = sizeof listener->sender;
-    return recvfrom(listener->fd, bytes, size, MSG_DONTWAIT, &listener->sender.any, &length);
-}
-
 bool listen_take(struct listener *listener, int *budget, struct beat *beat)
 {
     unsigned char bytes[BEAT_MOST_BYTES + 1];
     struct notice notice;
     ssize_t got;
-    while (*budget > 0 && (got = receive(listener, bytes, sizeof bytes)) >= 0) {
+    while (*budget > 0 && (got = recv(listener->fd, bytes, sizeof bytes, MSG_DONTWAIT)) >= 0) {
         --*budget;
         if (beat_decode(bytes, (size_t)got, beat) && beat->token == listener->token)
             return true;
@@ -158,15 +139,6 @@ bool listen_take(struct listener *listener, int *budget, struct beat *beat)
             listener->take_notice(listener->context, &notice);
     }
     return false;
-}
-
-bool listen_answer(const struct listener *listener, const union beat_address *to,
-                   const struct notice *notice)
-{
-    unsigned char bytes[NOTICE_BYTES];
-    socklen_t length = to->any.sa_family == AF_INET6 ? sizeof to->in6 : sizeof to->in;
-    notice_encode(notice, bytes);
-    return sendto(listener->fd, bytes, sizeof bytes, MSG_DONTWAIT, &to->any, length) >= 0;
 }
 
 void listen_close(struct listener *listener)

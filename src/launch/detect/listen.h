@@ -8,7 +8,6 @@
 struct listener {
     int fd; /* -1: closed */
     uint64_t token;
-    union beat_address sender; /* of the newest datagram */
     /* This callback receives each notice. If it is NULL, notices are ignored. */
     void (*take_notice)(void *context, const struct notice *notice);
     void *context;
@@ -18,17 +17,9 @@ struct listener {
  * is_local if all members run on this host, so that no other host needs to reach the socket. */
 int listen_open(struct listener *listener, bool is_local, struct error *error);
 
-/* Creates and exports a new token. Processes that were started earlier are ignored from then on. */
-void listen_renew(struct listener *listener);
-
 /* Reads one heartbeat. Returns false if none is pending or *budget is used up; any others stay
  * queued. */
 bool listen_take(struct listener *listener, int *budget, struct beat *beat);
-
-/* Sends a notice to a process, at the address that its own notice came from. Returns false if the
- * datagram cannot be sent at once. */
-bool listen_answer(const struct listener *listener, const union beat_address *to,
-                   const struct notice *notice);
 
 void listen_close(struct listener *listener);
 

@@ -12,7 +12,7 @@ uint32_t unheard_hosts(const struct run_members *members, const struct beats *be
     uint32_t count = 0;
     for (uint32_t i = 0; i < members->count; i++) {
         const char *host = members->list[i].host;
-        if (json_object_get(told, host) || beats_heard(beats, host, 0) ||
+        if (json_object_get(told, host) || beats_heard(beats, host) ||
             json_object_set_new(told, host, json_true()) != 0)
             continue;
         if (count < MAX_NAMED)

@@ -46,12 +46,6 @@ START_TEST(hears_its_own_token_alone)
     send_beat(fd, &to, target.token);
     ck_assert(listen_take(&listener, &budget, &beat));
     ck_assert_int_eq(beat.pid, 100);
-    send_beat(fd, &to, target.token);
-    listen_renew(&listener);
-    ck_assert(!listen_take(&listener, &budget, &beat));
-    ck_assert(beat_target_parse(getenv("ONWARD_BEAT"), &target));
-    send_beat(fd, &to, target.token);
-    ck_assert(listen_take(&listener, &budget, &beat));
     close(fd);
     listen_close(&listener);
 }
