@@ -265,6 +265,8 @@ int transport_candidate(struct transport *transport, bool first, int *rank, int 
             transport->candidate != MPI_COMM_NULL ? transport->candidate : transport->control;
         transport_interrupt(transport);
         transport->ever_changed = true;
+        if (transport->fault_tolerant && transport->sleeps_in_change && from == transport->control)
+            transport_await_survivors(transport);
         MPI_Comm shrunk = MPI_COMM_NULL;
         int code = transport->fault_tolerant ? ulfm_shrink(from, &shrunk)
                                              : gates_meet(transport, from, &shrunk);

@@ -43,7 +43,8 @@ void transport_finish(struct transport *transport);
 
 bool transport_has_fault_tolerance(const struct transport *transport);
 /* Lets the lineup change without ULFM, as long as no member dies. All members must call this before
- * the first change, and must not use the team but through the transport and the sums. */
+ * the first change, and must not use the team but through the transport and the sums.
+ * With or without ULFM, members then sleep while a change waits for the others' steps. */
 void transport_cooperate(struct transport *transport);
 bool transport_can_change(const struct transport *transport);
 /* Call this before any exchange among the workers outside of the transport. Returns ONWARD_ERR_LOST

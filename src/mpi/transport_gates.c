@@ -8,12 +8,14 @@
  * Members outside of an exchange learn of a change from an empty message on control. */
 #include "base/clock.h"
 #include "mpi/transport_internal.h"
+#include "mpi/ulfm.h"
 
 /* A wait spins at first, because the others are usually about to come. */
 enum { SPIN_NS = 2000000, NAP_NS = 500000, LONG_WAIT_NS = 1000000000 };
 
 void transport_cooperate(struct transport *transport)
 {
+    transport->sleeps_in_change = true;
     transport->gates.are_used = !transport->fault_tolerant;
 }
 
@@ -108,6 +110,15 @@ int gates_meet(struct transport *transport, MPI_Comm from, MPI_Comm *next)
     if (code != MPI_SUCCESS || await_all(requests, count, 0) != ONWARD_OK)
         return MPI_ERR_OTHER;
     return MPI_Comm_dup(from, next);
+}
+
+/* An agreement completes in spite of a revoke or a loss. Its error only repeats that news. */
+void transport_await_survivors(struct transport *transport)
+{
+    static int flag; /* MPI may hold on to it after an error */
+    MPI_Request request;
+    if (ulfm_begin_agree(transport->control, &flag, &request) == MPI_SUCCESS)
+        await_all(&request, 1, 0);
 }
 
 /* Rank 0 sends to each member directly, since every hop of a broadcast would cost a nap. */

@@ -34,10 +34,11 @@ struct transport {
     MPI_Errhandler handler;
     bool owns_mpi; /* transport_start initialised MPI */
     bool fault_tolerant;
-    bool loss_seen;    /* since the last adopt */
-    bool ever_changed; /* MPI_Finalize may hang from now on */
-    bool is_retired;   /* MPI is not to be called any more */
-    int rank, size;    /* in control */
+    bool sleeps_in_change; /* members sleep until all have come to a change */
+    bool loss_seen;        /* since the last adopt */
+    bool ever_changed;     /* MPI_Finalize may hang from now on */
+    bool is_retired;       /* MPI is not to be called any more */
+    int rank, size;        /* in control */
     struct gates gates;
     struct outbox outbox; /* pending messages on control */
 };
@@ -47,6 +48,8 @@ void transport_revoke(MPI_Comm comm);
 void transport_revoke_all(struct transport *transport);
 /* Sends an empty message on control to every other member, without waiting. */
 void transport_tell_all(const struct transport *transport, int tag);
+/* Sleeps until all living members have called this. ULFM's shrink would spin meanwhile. */
+void transport_await_survivors(struct transport *transport);
 /* These three do the work of ULFM's revoke, is_revoked and shrink. */
 void gates_call(struct transport *transport);
 bool gates_are_called(struct transport *transport);

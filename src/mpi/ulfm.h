@@ -87,6 +87,15 @@ static inline int ulfm_agree(MPI_Comm comm, int *flag)
 #endif
 }
 
+static inline int ulfm_begin_agree(MPI_Comm comm, int *flag, MPI_Request *request)
+{
+#if ULFM_PRESENT
+    return ULFM_CALL(iagree)(comm, flag, request);
+#else
+    return MPI_Iallreduce(MPI_IN_PLACE, flag, 1, MPI_INT, MPI_BAND, comm, request);
+#endif
+}
+
 /* How many members of comm this process knows to have failed. */
 static inline int ulfm_failed_count(MPI_Comm comm)
 {

@@ -51,7 +51,10 @@ static void tell_newcomer(struct onward *ow, const struct seat *seat)
 {
     if (controller_epoch(ow->control->core) == 0)
         return;
-    control_note_cause(ow, "spawned member %u", seat->member);
+    if (seat->program > 0)
+        control_note_cause(ow, "member %u is ready", seat->member);
+    else
+        control_note_cause(ow, "spawned member %u", seat->member);
     tell_seat(ow, "spawned", seat);
 }
 
