@@ -274,17 +274,21 @@ static void check_arrays(struct onward *ow, const struct change_report *reports,
                     "onward_protect with the same arguments in the same order");
 }
 
-/* Returns whether every member with the newest step has it in a local copy. Any of their hosts may
- * be the only one that the next incarnation uses. */
-static bool is_kept(const struct change_report *reports, int count)
+/* Returns whether a local copy holds the newest step on the host of every worker. Any of these
+ * hosts may be the only one that the next incarnation uses. */
+static bool is_kept(const struct onward *ow, const struct change_report *reports, int count,
+                    const struct seat *seats)
 {
     int64_t newest = 0;
     for (int i = 0; i < count; i++)
         newest = reports[i].complete_step > newest ? reports[i].complete_step : newest;
-    for (int i = 0; i < count; i++)
-        if (reports[i].complete_step == newest &&
-            (!reports[i].clean || reports[i].fate != FATE_KEPT))
+    for (int i = 0; i < count; i++) {
+        const struct core_member *member = controller_find(ow->control->core, seats[i].member);
+        bool has_it = reports[i].complete_step == newest;
+        if (has_it ? !reports[i].clean || reports[i].fate != FATE_KEPT
+                   : member && member->rank >= 0)
             return false;
+    }
     return true;
 }
 
@@ -307,7 +311,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     control->opened = (struct controller_action){0};
     if (!control_ends(ow))
         control_feed(ow, (struct controller_event){.type = EVENT_GATHERED,
-                                                   .clean = is_kept(reports, count)});
+                                                   .clean = is_kept(ow, reports, count, seats)});
     control_refuse_to_start_over(ow);
     *opening = (struct opening){.magic = OPENING_MAGIC,
                                 .source = control->opened.source,
