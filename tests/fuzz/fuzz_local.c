@@ -17,7 +17,7 @@ static char path[160];
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){scratch(), "fuzz", 1, 2, incarnation, ARRAYS, sizes};
+    return (struct local_id){scratch(), "fuzz", 1, 2, incarnation, ARRAYS, sizes, false};
 }
 
 static void remember_path(void)

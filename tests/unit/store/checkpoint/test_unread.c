@@ -147,7 +147,7 @@ static int load_slots(const struct local_id *id, int64_t *number)
 static int leave_and_load(const char *directory, const char *failing, int64_t *number)
 {
     uint64_t bytes = sizeof *number;
-    struct local_id id = {directory, "task-1", 9, 5, 1, 1, &bytes};
+    struct local_id id = {directory, "task-1", 9, 5, 1, 1, &bytes, false};
     struct local *local = NULL;
     ck_ok(local_create(&id, &local, &failure));
     *(int64_t *)local_next(local, 0) = 42;

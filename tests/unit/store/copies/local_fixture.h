@@ -13,7 +13,7 @@ static int warnings;
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){scratch, "task-1", RUN, 5, incarnation, ARRAYS, sizes};
+    return (struct local_id){scratch, "task-1", RUN, 5, incarnation, ARRAYS, sizes, false};
 }
 
 static const char *task_directory(void)

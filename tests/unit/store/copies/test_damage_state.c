@@ -25,7 +25,7 @@ static const struct state {
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){scratch, "task-1", RUN, 5, incarnation, SIZES, sizes};
+    return (struct local_id){scratch, "task-1", RUN, 5, incarnation, SIZES, sizes, false};
 }
 
 /* Of an array after a step. */

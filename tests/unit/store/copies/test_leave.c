@@ -40,7 +40,7 @@ START_TEST(what_is_left_takes_the_room_of_the_state)
     enum { LARGE_BYTES = 4 << 20, BLOCK_BYTES = 512 };
     uint64_t bytes[] = {LARGE_BYTES, 8};
     void *data[] = {calloc(1, LARGE_BYTES), &bytes};
-    struct local_id id = {scratch, "task-1", RUN, 5, 1, 2, bytes};
+    struct local_id id = {scratch, "task-1", RUN, 5, 1, 2, bytes, false};
     struct local *local;
     struct stat status;
     ck_assert_ptr_nonnull(data[0]);
