@@ -335,5 +335,5 @@ clean-local:
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
 	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/check scripts/quickstart scripts/check-format \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/mpi/run tests/mpi/lib.sh tests/mpi/copies.sh tests/mpi/farm.sh tests/mpi/leaks.supp tests/mpi/onnx_compare.py tests/mpi/top_terminal.py tests/mpi/ridge.sh tests/mpi/ridge_data.sh tests/fuzz/inputs $(mpi_tests) \
-	tests/soak/kills.py tests/soak/resident.py tests/lab/lab tests/lab/lib.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
+	tests/soak/kills.py tests/soak/resident.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
 	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)

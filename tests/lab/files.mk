@@ -10,6 +10,7 @@ lab_tests = \
 	tests/lab/mpirun.lab \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
+	tests/lab/resident.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/train.lab \
 	tests/lab/two_hosts.lab
@@ -46,6 +47,7 @@ lab_more_tests = \
 	tests/lab/processors.lab \
 	tests/lab/python_host.lab \
 	tests/lab/rack.lab \
+	tests/lab/resident_restart.lab \
 	tests/lab/respawn.lab \
 	tests/lab/returns.lab \
 	tests/lab/ridge.lab \

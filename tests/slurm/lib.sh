@@ -59,7 +59,7 @@ nothing_runs() {
         await 40 no_job_on "$host"
     done
 }
-no_job_on() { ! on "$1" "pgrep -a -x 'slurmstepd|prted|prterun|mpirun|trial|onward|onward-host|srun'" >"$work/still-$1.log"; }
+no_job_on() { ! on "$1" "pgrep -a -x 'slurmstepd|prted|prterun|mpirun|trial|onward|onward-host|onward-keeper|onward-relay|srun'" >"$work/still-$1.log"; }
 node_is() { [ "$(at_login sinfo -h -p main -n "$1" -o %T)" = "$2" ]; } # NODE STATE
 is_pending() { [ "$(record "$1" JobState)" = PENDING ]; }
 # at_once JOB: one that was put back into the queue starts in the next second; Slurm would hold it back for two

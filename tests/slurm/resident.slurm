@@ -1,0 +1,34 @@
+#!/bin/sh
+# A node loses power under a PyTorch training, and later another job lends a node. The programs on the other nodes
+# keep their process IDs, no restart of mpirun makes a job step on them, and the model has the bits of an undisturbed
+# run.
+# shellcheck source=tests/slurm/lib.sh
+. "${srcdir:-.}/tests/slurm/lib.sh"
+. "$srcdir/tests/lab/resident.sh"
+$python -c 'import torch' 2>/dev/null || { echo "skipped: $python has no torch"; exit 77; }
+start_slurm 4
+program=$srcdir/tests/mpi/python_train.py
+"$onward" run -q -n 1 --task reference -- $python "$program" >"$work/reference.log" 2>&1 || fail "the reference"
+
+submit power -N 3 --ntasks-per-node=1 --no-kill <<END
+export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 ONWARD_TEST_PAUSE_S=0.5
+exec onward run --task power --detect 3 -- $python '$program'
+END
+await 150 has_lineup power 3 1
+survivors() { echo "$(program_on power n0) $(program_on power n1), keeper $(on n1 pgrep -x onward-keeper)"; }
+first=$(survivors)
+before_loss power
+"$lab" kill n2
+relaunched power 2 2
+await 60 has_lineup power 2 2
+[ "$(survivors)" = "$first" ] || fail "after the loss: $(survivors), expected $first"
+
+at_login onward submit --join power -N 1 -w n3 --ntasks-per-node=1 -o "$work/lent.log" >"$work/submit.log"
+await 150 has_lineup power 3 3
+[ "$(survivors)" = "$first" ] || fail "after the join: $(survivors), expected $first"
+
+job_ends 200 "$job" COMPLETED 0:0
+lost_no_step power
+equal reference power
+nothing_runs n0 n1 n3
+clean_nodes n0 n1 n3
