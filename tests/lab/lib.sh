@@ -219,6 +219,9 @@ launch() {
     launcher=$!
 }
 
+# The launcher is below timeout. Its other children are agents.
+kill_mpirun() { pkill -KILL -x 'mpirun|prterun' -P "$(pgrep -P "$launcher")" || fail "mpirun is not there"; }
+
 # before_loss TASK: what no loss from now on may take away
 before_loss() { known=$(step_of "$1") lost_at=$(now_ms); }
 

@@ -133,7 +133,9 @@ enum task_ending conclusion_of_restart(struct supervisor *s)
     /* A failure to start mpirun does not show that the task is stuck. */
     if (s->run.outcome != OUTCOME_UNSTARTED)
         budget_account(&s->budget, after->step, after->checkpoint_step, after->ran_s);
-    s->next.not_before_s += budget_pause_s(&s->budget);
+    /* The pause spares the machines costly starts in a row. Resident programs do not start. */
+    if (!s->policy.is_resident || s->budget.stuck > 0)
+        s->next.not_before_s += budget_pause_s(&s->budget);
     enum task_ending refusal = find_refusal(s);
     if (refusal == ENDING_NONE)
         return ENDING_NONE;

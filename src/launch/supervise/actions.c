@@ -212,8 +212,8 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
     case DO_ASK_YIELD:
         requests_ask_yield(s, action->flag);
         break;
-    case DO_WITHDRAW_YIELD: /* If the withdrawal fails, the controller has just taken the request.
-                             */
+    case DO_WITHDRAW_YIELD:
+        /* If the withdrawal fails, the controller has just taken the request. */
         supervise_tell_type(s, requests_withdraw_yield(s) ? SUPERVISOR_YIELD_DROPPED
                                                           : SUPERVISOR_YIELD_TAKEN);
         break;
