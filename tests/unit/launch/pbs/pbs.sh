@@ -20,6 +20,10 @@ stand_in pbs_tmrsh <<END
 host=\$1
 shift
 "$agent" -x "\$host" true >/dev/null 2>&1 || exit 255
+case \${6:-} in *onward-keeper*) # The fake agent ends the keeper when its host dies.
+    export PBS_COMMAND="\$6"
+    set -- "\$1" "\$2" "\$3" "\$4" "\$5" "exec '$agent' -x \$host \"\\\$PBS_COMMAND\""
+esac
 exec "\$@" </dev/null >/dev/null 2>&1
 END
 stand_in qstat <<END
