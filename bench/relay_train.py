@@ -6,7 +6,7 @@ import time
 import onward
 
 name = sys.argv[1]
-task = onward.Task(steps={"empty": 5000, "small": 500, "large": 25}[name], parts=4)
+task = onward.Task(steps={"empty": 5000, "small": 300, "large": 15}[name], parts=4)
 ends = {}
 
 if name == "empty":
