@@ -2,6 +2,7 @@
 #include "host/keeper/channel.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,14 +61,30 @@ void channel_send(struct channel *channel, json_t *message)
     channel_flush(channel);
 }
 
+/* An agent may end at any time, and that must not kill a caller who has not ignored SIGPIPE. */
+static ssize_t write_without_signal(int fd, const char *bytes, size_t count)
+{
+    sigset_t broken_pipe, before;
+    sigemptyset(&broken_pipe);
+    sigaddset(&broken_pipe, SIGPIPE);
+    sigprocmask(SIG_BLOCK, &broken_pipe, &before);
+    ssize_t put = write(fd, bytes, count);
+    int reason = errno;
+    if (put < 0 && reason == EPIPE)
+        sigtimedwait(&broken_pipe, NULL, &(struct timespec){0});
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    errno = reason;
+    return put;
+}
+
 /* A peer that no longer reads may still have last words on their way, so only the end of the input
  * closes the channel. */
 size_t channel_flush(struct channel *channel)
 {
     struct channel_buffer *unsent = &channel->unsent;
     while (unsent->begin < unsent->end) {
-        ssize_t put =
-            write(channel->output, unsent->bytes + unsent->begin, unsent->end - unsent->begin);
+        ssize_t put = write_without_signal(channel->output, unsent->bytes + unsent->begin,
+                                           unsent->end - unsent->begin);
         if (put < 0 && (errno == EAGAIN || errno == EINTR))
             break;
         unsent->begin = put < 0 ? unsent->end : unsent->begin + (size_t)put;

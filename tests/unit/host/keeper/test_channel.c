@@ -69,6 +69,19 @@ START_TEST(skips_a_login_shell_and_keeps_its_last_line)
 }
 END_TEST
 
+START_TEST(outlives_a_peer_that_no_longer_reads)
+{
+    int unread[2];
+    ck_assert_int_eq(pipe2(unread, O_NONBLOCK), 0);
+    ck_assert_int_ge(dup2(unread[1], ends[1]), 0);
+    close(unread[0]);
+    close(unread[1]);
+    channel_send(&channel, json_object());
+    ck_assert_uint_eq(channel_flush(&channel), 0);
+    ck_assert(!channel.is_closed);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("channel");
@@ -77,6 +90,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, carries_every_byte_in_more_than_a_pipe_holds);
     tcase_add_test(tests, skips_a_login_shell_and_keeps_its_last_line);
+    tcase_add_test(tests, outlives_a_peer_that_no_longer_reads);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
