@@ -1,3 +1,4 @@
+# shellcheck shell=sh disable=SC2034 # the scenarios use what this file sets
 # vacancy.sh - what the scenarios around the relay stand_in share.
 # shellcheck source=tests/mpi/lib.sh
 . "$(dirname "$0")/lib.sh"
