@@ -1,5 +1,7 @@
 /* forks.c - the waiting process itself; see host/programs/waiting.h. */
 #include <fcntl.h>
+#include <limits.h>
+#include <link.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -7,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/grow.h"
@@ -44,11 +47,36 @@ static char **read_environment(int fd)
 /* Returns whether `other` has all the variables of `one` that libraries read while they load. */
 static bool loads_alike(char *const *one, char *const *other)
 {
-    static const char *const read_early[] = {"LD_", "UCX_", NULL};
+    static const char *const read_early[] = {"LD_PRELOAD=", "UCX_", NULL};
     for (; *one; one++)
         if (begins_with_any(*one, read_early) && !is_one_of(*one, (const char *const *)other))
             return false;
     return true;
+}
+
+/* Returns 1 if the list of folders leads to another file than this loaded library. */
+static int finds_other(struct dl_phdr_info *library, size_t size, void *folders)
+{
+    char path[PATH_MAX];
+    struct stat loaded, found;
+    const char *name = strrchr(library->dlpi_name, '/');
+    (void)size;
+    for (const char *folder = folders; name && *folder;) {
+        int length = (int)strcspn(folder, ":");
+        snprintf(path, sizeof path, "%.*s%s", length, folder, name);
+        if (stat(path, &found) == 0)
+            return stat(library->dlpi_name, &loaded) != 0 || loaded.st_ino != found.st_ino ||
+                   loaded.st_dev != found.st_dev;
+        folder += length + (folder[length] == ':');
+    }
+    return 0;
+}
+
+/* mpirun puts the folder of its own libraries in front of LD_LIBRARY_PATH. */
+static bool has_same_libraries(void)
+{
+    char *folders = getenv("LD_LIBRARY_PATH");
+    return !folders || dl_iterate_phdr(finds_other, folders) == 0;
 }
 
 /* The kernel kills this process as the peer closes the connection, however the peer ends. */
@@ -75,6 +103,8 @@ static bool take_over(int connection, pid_t asker, struct wire_message *request)
     if (!environment || !loads_alike(environment, environ) || !loads_alike(environ, environment))
         return false;
     environ = environment;
+    if (!has_same_libraries())
+        return false;
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
         if (dup2(request->fds[fd], fd) < 0)
             return false;
