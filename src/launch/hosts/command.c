@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/process/captured_command.h"
+#include "base/words.h"
 #include "host/rank/rank_report.h"
 
 enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
@@ -42,6 +43,15 @@ static const char *const fault_tolerant[] = {"--with-ft", "ulfm",
  * another host. With this parameter Open MPI looks up all addresses in MPI_Init, which opens no
  * connection. */
 static const char *const all_addresses[] = {"--mca", "mpi_add_procs_cutoff", "1000000"};
+
+/* Relays that use only TCP and shared memory need neither hwloc's plugins for finding devices, nor
+ * the memory that PMIx shares between ranks. Both slow the start of mpirun and of its daemons. */
+static const struct {
+    const char *name, *pair;
+} quick_start[] = {{"HWLOC_PLUGINS_PATH", "HWLOC_PLUGINS_PATH=/nonexistent"},
+                   {"PMIX_MCA_gds", "PMIX_MCA_gds=hash"}};
+
+enum { QUICK_START_COUNT = sizeof quick_start / sizeof *quick_start };
 
 /* The argv under construction, with a buffer for formatted arguments. */
 struct list {
@@ -153,15 +163,38 @@ static const char *escape_path(struct list *list, const char *path)
     return begin;
 }
 
-static void add_daemon(struct list *list, const struct command_hosts *over)
+/* Returns a NAME=VALUE of quick_start, or NULL if it does not apply or the user has set it. */
+static const char *quick_variable(const struct command_settings *settings, int index)
 {
-    char variables[VARIABLES_BYTES];
+    bool applies = settings->has_relays && command_recovers_in_place(settings);
+    return applies && !getenv(quick_start[index].name) ? quick_start[index].pair : NULL;
+}
+
+static void add_quick_start(struct list *list, const struct command_settings *settings)
+{
+    for (int i = 0; i < QUICK_START_COUNT; i++) {
+        const char *pair = quick_variable(settings, i);
+        if (pair && list->count == 0)
+            add(list, "env");
+        if (pair)
+            add(list, pair);
+    }
+}
+
+static void add_daemon(struct list *list, const struct command_settings *settings)
+{
+    const struct command_hosts *over = settings->over;
+    char variables[VARIABLES_BYTES], quick[128];
     const char *base = escape_path(list, over->base);
+    struct words words = words_start(quick, sizeof quick);
+    for (int i = 0; i < QUICK_START_COUNT; i++)
+        if (quick_variable(settings, i))
+            words_add(&words, " %s", quick_start[i].pair);
     list_variables(variables, sizeof variables);
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
-    add_text(list, "env ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s", over->task,
-             base, (long long)over->incarnation, variables, list->dialect->daemon);
+    add_text(list, "env ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s%s %s", over->task,
+             base, (long long)over->incarnation, variables, quick, list->dialect->daemon);
 }
 
 /* mpirun forwards a variable to other hosts only if -x names it. */
@@ -202,7 +235,7 @@ static void add_place(struct list *list, const struct command_settings *settings
     add_parameter(list, list->dialect->agent, over->agent);
     add_parameter(list, list->dialect->no_tree, "1");
     add_keepalive(list, over);
-    add_daemon(list, over);
+    add_daemon(list, settings);
     add_environment(list);
 }
 
@@ -306,6 +339,7 @@ int command_build(const struct command_settings *settings, char ***command, stru
     list.text = (char *)(list.items + room);
     if (list.dialect->is_hydra)
         add_hydra_environment(&list, settings->over);
+    add_quick_start(&list, settings);
     add(&list, settings->mpirun);
     add(&list, "-n");
     add_text(&list, "%u", settings->rank_count);

@@ -32,6 +32,7 @@ void residents_prepare(struct supervision *s, struct command_settings *command)
         return;
     command->program = &s->settings->relay;
     command->program_count = 1;
+    command->has_relays = true;
     setenv("ONWARD_NO_SPAWN", "1", 1);
     if (own)
         setenv(KEEPER_VARIABLE, own->token, 1);
