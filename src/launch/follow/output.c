@@ -25,7 +25,8 @@ static void end_line(struct output *output)
     output->line[output->line_bytes] = '\0';
     if (strspn(output->line, " -") < output->line_bytes)
         snprintf(output->last, sizeof output->last, "%.255s", output->line);
-    noise_lost_host(output->line, output->lost_host, sizeof output->lost_host);
+    if (!*output->lost_host) /* Later reports are about daemons that the restart has killed. */
+        noise_lost_host(output->line, output->lost_host, sizeof output->lost_host);
     noise_line(&output->noise, output->line, output->line_bytes, show, output);
     output->line_bytes = 0;
 }
