@@ -40,7 +40,7 @@ verb 0 status goes-on; says '^takes  *5\.[0-9] MB'
 # The hosts of a task are asked, and one that does not answer keeps nobody from removing it.
 printf '#!/bin/sh\necho "$2: $3" >>"%s/calls"\nexec "%s" "$@"\n' "$work" "$agent" >"$work/agent" && chmod +x "$work/agent"
 agent=$work/agent; over hosts:wide 0; rm "$work/calls"
-verb 0 rm wide; called '^n0: .*kill.*wide'; called '^n1: .*--clean.*wide'; silent_about answer; [ ! -e "$work/wide" ] || fail "wide is there still"
+verb 0 rm wide; called '^n0: .*=wide.*onward-keeper'; called '^n1: .*=wide.*onward-keeper'; silent_about answer; [ ! -e "$work/wide" ] || fail "wide is there still"
 over hosts:wide 0; host n1 dead
 verb 0 rm wide; says 'rm wide: no answer from n1'; [ ! -e "$work/wide" ] || fail "wide is there still"
 echo "$tests tests, $failures failed"

@@ -27,14 +27,13 @@ forks() { # WORKS_OR_FAILS...: as no_fork.c reads them, behind the one that asks
     unset LD_PRELOAD NO_FORK
 }
 if [ -e "$preload" ]; then
-    forks xx run complete:no-process 0; relaunches 2
+    forks xx run complete:no-keeper 0; relaunches 0
+    # The keeper is the first process, and mpirun the second.
+    forks .xx run complete:no-process 0; relaunches 2
     says 'mpirun cannot be started: Resource temporarily unavailable.*starting again'
-    forks .x run dies-twice:no-process-then 0; relaunches 2; says 'Resource temporarily unavailable'
-    forks xxxxxx run complete:no-process-ever 1 --max-restarts 2; relaunches 2; within 6; state failed
+    forks ..x run dies-twice:no-process-then 0; relaunches 2; says 'Resource temporarily unavailable'
+    forks .xxxxxx run complete:no-process-ever 1 --max-restarts 2; relaunches 2; within 6; state failed
     forks xxx over hosts:no-agents 0; used 1 n0:1,n1:1; relaunches 0
-    forks ....xx over host-dies:no-process-hosts 0; relaunches 1; used 2 n0:1; lost n1; healthy
-    # The hosts are swept all the same in the end.
-    forks ......x over host-dies:no-process-left 1 --max-restarts 1; relaunches 1; says 'no answer from n1'; healthy
 fi
 
 # start STORY: in the background, until its status is there
@@ -79,6 +78,10 @@ runs() { ps -o stat= -p "$1" | grep -q '^[^Z]'; } # one that nobody has waited f
 for _ in $(seq 50); do runs "$mpirun" || break; sleep 0.1; done
 runs "$mpirun" && fail "mortal: mpirun outlived its launcher"
 state interrupted
+for _ in $(seq 50); do [ -n "$(ls "$work/sessions")" ] || break; sleep 0.1; done
+sessions 0 # Its keeper has tidied up.
+rm -r "$work/mortal"
+start mortal; kill -STOP $launcher; pkill -KILL -P $launcher -x onward-keeper; kill -KILL $launcher; wait $launcher 2>/dev/null
 sessions 1; beside mortal-beside; sessions 0
 unset TMPDIR
 rm "$work/complete/complete.json"
