@@ -148,7 +148,7 @@ static void await_end(const struct program *program, struct child *child, int si
 {
     struct signalfd_siginfo info;
     struct stop stop = {0};
-    struct pollfd fds[] = {{signals, POLLIN, 0}, {orders, POLLIN, 0}};
+    struct pollfd fds[] = {{signals, POLLIN, 0}, {orders, POLLIN, 0}, {program->relay, POLLIN, 0}};
     while (!child->ended) {
         int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
         if (events < 0 && errno != EINTR)
