@@ -53,6 +53,8 @@ static const struct {
 
 enum { QUICK_START_COUNT = sizeof quick_start / sizeof *quick_start };
 
+static const char env_list[] = "OMPI_MCA_mca_base_env_list";
+
 /* The argv under construction, with a buffer for formatted arguments. */
 struct list {
     const struct dialect *dialect;
@@ -197,19 +199,31 @@ static void add_daemon(struct list *list, const struct command_settings *setting
              base, (long long)over->incarnation, variables, quick, list->dialect->daemon);
 }
 
-/* mpirun forwards a variable to other hosts only if -x names it. */
+/* mpirun forwards a variable to other hosts only if -x or mca_base_env_list names it. */
 static void add_environment(struct list *list)
 {
     static const char prefix[] = "ONWARD_";
+    const char *listed = list->dialect->has_one_list ? getenv(env_list) : NULL;
+    struct words names = words_start(list->text, list->text_bytes);
     int count = 0;
+    words_add(&names, "%s", listed ? listed : "");
     for (char **each = environ; *each && count < MAX_FORWARDED; each++) {
         const char *equals = strchr(*each, '=');
         if (!equals || strncmp(*each, prefix, sizeof prefix - 1) != 0)
             continue;
+        count++;
+        if (listed) {
+            words_add(&names, "%s%.*s", names.used ? ";" : "", (int)(equals - *each), *each);
+            continue;
+        }
         add(list, "-x");
         add_text(list, "%.*s", (int)(equals - *each), *each);
-        count++;
     }
+    if (!listed)
+        return;
+    add_parameter(list, "mca_base_env_list", list->text);
+    list->text += names.used + 1;
+    list->text_bytes -= names.used + 1;
 }
 
 static void add_place(struct list *list, const struct command_settings *settings)
@@ -246,6 +260,8 @@ static size_t text_room(const struct command_settings *settings)
         return bytes;
     for (char **each = environ; *each; each++)
         bytes += strcspn(*each, "=") + 1;
+    const char *listed = getenv(env_list);
+    bytes += listed ? strlen(listed) : 0;
     /* add_daemon() stores the escaped path twice. */
     bytes += 2 * ESCAPE_BYTES * strlen(settings->over->base);
     return bytes + strlen(settings->over->agent) + strlen(settings->over->subnets) +

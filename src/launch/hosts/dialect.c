@@ -22,6 +22,7 @@ const struct dialect dialect_prrte = {
 
 static const struct dialect orte = {
     .name = "Open MPI 4",
+    .has_one_list = true,
     .parameter = "--mca",
     .session = "orte_tmpdir_base",
     .ssh = "rsh",

@@ -157,6 +157,13 @@ START_TEST(speaks_as_other_versions_of_mpirun_expect)
     setenv("PATH", "/bin", 1);
     build(&settings, text, sizeof text);
     ck_assert_str_eq(text + strlen(path) + 1, other_versions[_i].command);
+    setenv("OMPI_MCA_mca_base_env_list", "PATH", 1);
+    setenv("ONWARD_A", "1", 1);
+    build(&settings, text, sizeof text);
+    if (strstr(other_versions[_i].version, "(Open MPI) 4")) {
+        ck_assert_ptr_nonnull(strstr(text, " --mca mca_base_env_list PATH;ONWARD_A --mca "));
+        ck_assert_ptr_null(strstr(text, " -x "));
+    }
     hosts_clear(&hosts);
     unlink(path);
 }
