@@ -116,13 +116,15 @@ void host_states_gather(struct supervisor *s)
             reach(s, host);
 }
 
+/* A host that an operator has just added gets all the time of a first contact. */
 bool host_states_await(struct supervisor *s)
 {
     bool is_short = !plan_has_enough(s), awaits = false;
     for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         if (is_short && !s->next.has_reached_all && host_states_is_eligible(host))
             reach(s, host);
-        bool has_chance = !s->policy.is_resident && s->now_s - host->since_s < lost_hosts_s;
+        bool has_chance =
+            !s->policy.is_resident && (host->is_wanted || s->now_s - host->since_s < lost_hosts_s);
         awaits |= host->state == HOST_SWEEPING ||
                   (host->state == HOST_REACHING && (is_short || host->is_local || has_chance));
     }
