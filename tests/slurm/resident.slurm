@@ -4,6 +4,7 @@
 # run.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+# shellcheck source=tests/lab/resident.sh
 . "$srcdir/tests/lab/resident.sh"
 $python -c 'import torch' 2>/dev/null || { echo "skipped: $python has no torch"; exit 77; }
 start_slurm 4
