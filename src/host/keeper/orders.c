@@ -139,10 +139,18 @@ static void tell_daemon_end(struct keeper *keeper, json_int_t caller, int exit_s
                  json_pack("{s:I, s:i}", "daemon", caller, "status", exit_status));
 }
 
+/* The shell may stay above the daemon. It gets the daemon's incarnation, by which a sweep spares
+ * the standby. */
 static void start_daemon(struct keeper *keeper, const json_t *order)
 {
+    static const char key[] = "' ONWARD_INCARNATION=";
+    char incarnation[64];
     char *command = channel_decode(json_object_get(order, "command"), NULL);
-    char *const arguments[] = {(char *)find_shell(), (char *)"-c", command, NULL};
+    const char *named = command ? strstr(command, key) : NULL;
+    snprintf(incarnation, sizeof incarnation, "ONWARD_INCARNATION=%lld",
+             named ? strtoll(named + sizeof key - 1, NULL, 10) : 0);
+    char *const arguments[] = {(char *)"env", incarnation, (char *)find_shell(),
+                               (char *)"-c",  command,     NULL};
     struct child_plan plan = {.arguments = arguments,
                               .input = CHILD_NULL,
                               .output = keeper->daemon_output[1],
