@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum { STAT_BYTES = 512, STATUS_BYTES = 16384 };
@@ -50,6 +51,20 @@ uint64_t process_stop_mark(pid_t pid)
     process_read_file(pid, "status", text, sizeof text);
     const char *line = strstr(text, key);
     return 1 + (line ? strtoull(line + strlen(key), NULL, 10) : 0);
+}
+
+int process_killed_status(pid_t pid)
+{
+    enum { EXITING = 0x4 }; /* the kernel's PF_EXITING */
+    char text[4 * STAT_BYTES];
+    unsigned flags;
+    process_read_file(pid, "stat", text, sizeof text);
+    const char *name_end = strrchr(text, ')'), *exit_code = strrchr(text, ' ');
+    if (!name_end || !exit_code ||
+        sscanf(name_end + 1, " %*c %*d %*d %*d %*d %*d %u", &flags) != 1 || !(flags & EXITING))
+        return 0;
+    int status = (int)strtol(exit_code, NULL, 10);
+    return WIFSIGNALED(status) ? status : 0;
 }
 
 bool process_is_called(pid_t pid, const char *program)

@@ -20,6 +20,10 @@ bool process_read(pid_t pid, struct process *process);
  */
 uint64_t process_stop_mark(pid_t pid);
 
+/* Returns the wait status of a process that a signal has killed, even while the kernel is still
+ * freeing its memory. Returns 0 for any other process. */
+int process_killed_status(pid_t pid);
+
 /* Returns whether the process runs `program`, a name of 1 to 15 bytes without a path. */
 bool process_is_called(pid_t pid, const char *program);
 

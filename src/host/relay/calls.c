@@ -12,8 +12,9 @@
 #include "host/relay/relay.h"
 #include "runtime/vacancy.h"
 
-/* In a longer step the relay reads its messages, since it may have become the controller. */
-enum { LONG_STEP_MS = 100 };
+/* In a longer step the relay reads its messages, since it may have become the controller, and looks
+ * whether its program was killed. */
+enum { LONG_STEP_MS = 10 };
 
 /* The program gets another relay, or the launcher tells why it cannot. */
 static __attribute__((noreturn)) void fail(const char *what)
@@ -239,8 +240,11 @@ static void await_call(struct relay *relay)
     int events = poll(fds, 2, LONG_STEP_MS);
     if (events < 0 && errno != EINTR)
         fail("poll");
-    if (events == 0)
+    if (events == 0) {
         vacancy_poll(relay->ow);
+        program_look_for_kill(relay);
+        return;
+    }
     if (fds[1].revents) {
         keeper_listen(relay, 0);
         return;

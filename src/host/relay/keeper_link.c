@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process.h"
 #include "base/say.h"
 #include "host/programs/programs.h"
 #include "host/relay/relay.h"
@@ -60,6 +61,16 @@ void program_lose(struct relay *relay)
         return;
     keeper_tell(relay, WIRE_DROP, "");
     vacate(relay, -1);
+}
+
+/* The kernel closes a socket only after it has freed the memory, which takes 0.2 s for PyTorch. */
+void program_look_for_kill(struct relay *relay)
+{
+    int status = relay->program.socket >= 0 ? process_killed_status(relay->program.pid) : 0;
+    if (status == 0)
+        return;
+    keeper_tell(relay, WIRE_DROP, "");
+    vacate(relay, status);
 }
 
 void program_enter(struct relay *relay)

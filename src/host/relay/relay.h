@@ -50,6 +50,9 @@ bool keeper_listen(struct relay *relay, int limit_ms);
 void program_enter(struct relay *relay);
 /* Vacates the place of a program whose socket has closed. */
 void program_lose(struct relay *relay);
+
+/* Vacates the relay if a signal has killed its program, whose socket may still be open. */
+void program_look_for_kill(struct relay *relay);
 void program_release(struct relay *relay);
 /* Ends this process as the program has ended. */
 void relay_end_as(int wait_status) __attribute__((noreturn));

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/process.h"
 #include "base/process/captured_command.h"
 #include "base/process/child.h"
 #include "run_suite.h"
@@ -208,6 +209,19 @@ START_TEST(fork_connects_both)
 }
 END_TEST
 
+START_TEST(a_kill_shows_before_the_child_is_reaped)
+{
+    siginfo_t info;
+    struct child killed = shell(piped, "read line"), ended = shell(piped, "exit 3");
+    ck_assert_int_eq(process_killed_status(killed.pid), 0);
+    kill(killed.pid, SIGKILL);
+    ck_assert_int_eq(waitid(P_PID, (id_t)killed.pid, &info, WEXITED | WNOWAIT), 0);
+    ck_assert_int_eq(waitid(P_PID, (id_t)ended.pid, &info, WEXITED | WNOWAIT), 0);
+    ck_assert_int_eq(process_killed_status(killed.pid), SIGKILL);
+    ck_assert_int_eq(process_killed_status(ended.pid), 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("child");
@@ -222,6 +236,7 @@ int main(void)
     tcase_add_test(tests, kill_spares_trees_and_statuses);
     tcase_add_test(tests, captured_command_ends_only_its_own);
     tcase_add_test(tests, fork_connects_both);
+    tcase_add_test(tests, a_kill_shows_before_the_child_is_reaped);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
