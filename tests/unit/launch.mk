@@ -5,6 +5,7 @@ unit_tests += \
 	tests/unit/cli/drill/test_drill_parts \
 	tests/unit/launch/detect/test_exits \
 	tests/unit/apps/farm/commands/test_commands \
+	tests/unit/apps/farm/commands/test_quoting \
 	tests/unit/launch/detect/test_hangs \
 	tests/unit/launch/hosts/test_command \
 	tests/unit/launch/hosts/test_hosts \
@@ -27,6 +28,8 @@ unit_tests += \
 	tests/unit/launch/detect/test_unheard
 tests_unit_apps_farm_commands_test_commands_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_apps_farm_commands_test_commands_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_apps_farm_commands_test_quoting_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_apps_farm_commands_test_quoting_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_view_test_answer_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_view_test_answer_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_drill_test_drill_SOURCES = tests/unit/cli/drill/test_drill.c tests/unit/store/rundir_fixture.h

@@ -105,13 +105,22 @@ static int read_quoted(struct farm_reader *reader, int *after, struct error *err
     }
 }
 
-/* Reads one value. *end receives its terminator: the separator, the line end, or EOF. */
+static bool is_padding(int c, char separator)
+{
+    return separator && c != separator && (c == ' ' || c == '\t');
+}
+
+/* Reads one value. *end receives its terminator: the separator, the line end, or EOF. In a table,
+ * blanks around a value belong to it only within its quotes. */
 static int read_value(struct farm_reader *reader, char separator, int *end, struct error *error)
 {
     size_t begin = reader->row.length;
     int code = ONWARD_OK, c = next_byte(reader);
+    while (is_padding(c, separator))
+        c = next_byte(reader);
     if (separator && c == '"')
         code = read_quoted(reader, &c, error);
+    size_t unquoted = reader->row.length;
     while (code == ONWARD_OK && c != reader->line_end && c != EOF &&
            !(separator && c == separator)) {
         if (c == '\0')
@@ -120,10 +129,13 @@ static int read_value(struct farm_reader *reader, char separator, int *end, stru
             code = add_byte(reader, c, error);
         c = code == ONWARD_OK ? next_byte(reader) : EOF;
     }
-    bool has_return = c == '\n' && c != separator && reader->row.length > begin &&
+    bool has_return = c == '\n' && c != separator && reader->row.length > unquoted &&
                       reader->row.bytes[reader->row.length - 1] == '\r';
     reader->has_returns |= has_return && reader->line == 1;
     if (code == ONWARD_OK && has_return && (separator || reader->has_returns))
+        reader->row.length--;
+    while (reader->row.length > unquoted &&
+           is_padding(reader->row.bytes[reader->row.length - 1], separator))
         reader->row.length--;
     *end = c;
     return code == ONWARD_OK ? end_column(reader, begin, error) : code;

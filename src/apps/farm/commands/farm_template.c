@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "apps/farm/commands/farm_place.h"
+#include "apps/farm/commands/shell_values.h"
 
 /* The kind of shell quotes that surround a placeholder. */
 enum quotes { QUOTES_NONE, QUOTES_SINGLE, QUOTES_DOUBLE };
@@ -158,48 +159,14 @@ void farm_template_destroy(struct farm_template *made)
     free(made);
 }
 
-static bool is_plain(const char *value, size_t length)
-{
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789_./:@%+,-=";
-    return length > 0 && strspn(value, plain) >= length;
-}
-
-/* Appends a value, in single quotes if the shell needs them. A quote in the value becomes '\''. */
-static int add_quoted(struct farm_text *command, const char *value, size_t length,
-                      struct error *error)
-{
-    if (is_plain(value, length))
-        return farm_text_add(command, value, length, error);
-    int code = farm_text_add(command, "'", 1, error);
-    for (size_t i = 0; i < length && code == ONWARD_OK; i++)
-        code = value[i] == '\'' ? farm_text_add(command, "'\\''", 4, error)
-                                : farm_text_add(command, value + i, 1, error);
-    return code == ONWARD_OK ? farm_text_add(command, "'", 1, error) : code;
-}
-
-static int add_value(struct farm_text *command, const struct piece *piece, const char *value,
-                     struct error *error)
+static void add_value(struct shell_command *command, const struct piece *piece, const char *value)
 {
     size_t length;
     const char *part = farm_place_part(piece->place.part, value, &length);
-    return add_quoted(command, part, length, error);
+    shell_command_add_value(command, part, length);
 }
 
-static int add_all(struct farm_text *command, const struct piece *piece, const struct farm_row *row,
-                   struct error *error)
-{
-    int code = ONWARD_OK;
-    for (uint32_t i = 0; i < row->count && code == ONWARD_OK; i++) {
-        if (i > 0)
-            code = farm_text_add(command, " ", 1, error);
-        if (code == ONWARD_OK)
-            code = add_value(command, piece, row->values[i], error);
-    }
-    return code;
-}
-
-static int add_column(struct farm_text *command, const struct piece *piece,
+static int add_column(struct shell_command *command, const struct piece *piece,
                       const struct farm_row *row, struct error *error)
 {
     int32_t column = piece->place.column;
@@ -210,32 +177,34 @@ static int add_column(struct farm_text *command, const struct piece *piece,
         return error_set(error, ONWARD_ERR_INPUT, "%s: %u column%s, expected at least %u, for {%d}",
                          row->where, row->count, row->count == 1 ? "" : "s", least,
                          column < 0 ? column : column + 1);
-    return add_value(command, piece,
-                     row->values[column < 0 ? (int32_t)row->count + column : column], error);
-}
-
-/* The slot is known only at run time, so the shell expands it from a variable. Single quotes must
- * be closed around that variable. */
-static int add_slot(struct farm_text *command, enum quotes quotes, struct error *error)
-{
-    const char *text = quotes == QUOTES_SINGLE ? "'\"$ONWARD_SLOT\"'" : "${ONWARD_SLOT}";
-    return farm_text_add(command, text, strlen(text), error);
+    add_value(command, piece, row->values[column < 0 ? (int32_t)row->count + column : column]);
+    return ONWARD_OK;
 }
 
 static int add_piece(const struct piece *piece, const struct farm_row *row,
-                     struct farm_text *command, struct error *error)
+                     struct shell_command *command, struct error *error)
 {
     char digits[24];
+    /* The slot is known only at run time, so the shell expands it from a variable. Single quotes
+     * must be closed around that variable. */
+    const char *slot = piece->quotes == QUOTES_SINGLE ? "'\"$ONWARD_SLOT\"'" : "${ONWARD_SLOT}";
     switch (piece->place.kind) {
     case PLACE_LITERAL:
-        return farm_text_add(command, piece->text, piece->length, error);
+        shell_command_add_code(command, piece->text, piece->length);
+        return ONWARD_OK;
     case PLACE_ALL:
-        return add_all(command, piece, row, error);
+        for (uint32_t i = 0; i < row->count; i++) {
+            shell_command_add_code(command, " ", i > 0);
+            add_value(command, piece, row->values[i]);
+        }
+        return ONWARD_OK;
     case PLACE_NUMBER:
         snprintf(digits, sizeof digits, "%llu", (unsigned long long)row->number);
-        return farm_text_add(command, digits, strlen(digits), error);
+        shell_command_add_code(command, digits, strlen(digits));
+        return ONWARD_OK;
     case PLACE_SLOT:
-        return add_slot(command, piece->quotes, error);
+        shell_command_add_code(command, slot, strlen(slot));
+        return ONWARD_OK;
     default:
         return add_column(command, piece, row, error);
     }
@@ -274,30 +243,35 @@ size_t farm_template_repeated_bytes(const struct farm_template *made)
     return bytes;
 }
 
-static int add_word(const struct word *word, const struct farm_row *row, struct farm_text *command,
-                    struct error *error)
+static int add_word(const struct word *word, const struct farm_row *row,
+                    struct shell_command *command, struct error *error)
 {
     bool repeats = word->repeats && row->repeats_words;
     int code = ONWARD_OK;
     for (uint32_t value = 0; value < (repeats ? row->count : 1) && code == ONWARD_OK; value++) {
-        if (value > 0)
-            code = farm_text_add(command, " ", 1, error);
+        shell_command_add_code(command, " ", value > 0);
         for (uint32_t i = 0; i < word->count && code == ONWARD_OK; i++)
-            code = repeats && word->pieces[i].place.kind == PLACE_ALL
-                       ? add_value(command, &word->pieces[i], row->values[value], error)
-                       : add_piece(&word->pieces[i], row, command, error);
+            if (repeats && word->pieces[i].place.kind == PLACE_ALL)
+                add_value(command, &word->pieces[i], row->values[value]);
+            else
+                code = add_piece(&word->pieces[i], row, command, error);
     }
     return code;
 }
 
+/* The values are quoted last, because a repeated word can change the quoting of what follows. */
 int farm_template_expand(const struct farm_template *made, const struct farm_row *row,
-                         struct farm_text *command, struct error *error)
+                         struct farm_text *text, struct error *error)
 {
+    struct shell_command command = {.units = NULL};
     int code = ONWARD_OK;
     for (uint32_t i = 0; i < made->count && code == ONWARD_OK;) {
         struct word word = word_at(made, i);
-        code = add_word(&word, row, command, error);
+        code = add_word(&word, row, &command, error);
         i += word.count;
     }
+    if (code == ONWARD_OK)
+        code = shell_command_write(&command, row->where, text, error);
+    shell_command_clear(&command);
     return code;
 }

@@ -8,7 +8,7 @@
  *
  * These placeholders follow GNU parallel. Any other {WORD} is refused, except ${WORD}, {{WORD}}
  * and statements of awk and sed. Other text in braces is left unchanged. A template without a
- * placeholder gets {} at its end. Values are shell-quoted as needed, so that each is one word. */
+ * placeholder gets {} at its end. Each value stays text, wherever it stands (shell_values.h). */
 #ifndef FARM_FARM_TEMPLATE_H
 #define FARM_FARM_TEMPLATE_H
 
@@ -47,8 +47,9 @@ struct farm_row {
 /* The bytes of literal text that repeats_words adds for each value. */
 size_t farm_template_repeated_bytes(const struct farm_template *farm_template);
 
-/* Appends the command for this row. ERR_INPUT when the row has no such column. */
+/* Appends the command for this row. ERR_INPUT when the row has no such column, or a value cannot
+ * be text in its place. */
 int farm_template_expand(const struct farm_template *farm_template, const struct farm_row *row,
-                         struct farm_text *command, struct error *error);
+                         struct farm_text *text, struct error *error);
 
 #endif

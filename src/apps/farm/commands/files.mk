@@ -11,4 +11,12 @@ libfarmfiles_la_SOURCES += \
 	src/apps/farm/commands/farm_rows.c \
 	src/apps/farm/commands/farm_rows.h \
 	src/apps/farm/commands/farm_template.c \
-	src/apps/farm/commands/farm_template.h
+	src/apps/farm/commands/farm_template.h \
+	src/apps/farm/commands/shell_cursor.h \
+	src/apps/farm/commands/shell_scan.c \
+	src/apps/farm/commands/shell_scan.h \
+	src/apps/farm/commands/shell_scripts.c \
+	src/apps/farm/commands/shell_scripts.h \
+	src/apps/farm/commands/shell_values.c \
+	src/apps/farm/commands/shell_values.h \
+	src/apps/farm/commands/shell_word.c

@@ -49,6 +49,9 @@ for table in 'n,v\ra,1\rb,2\r' 'sep=;\r\nn;v\r\na;1\r\nb;2\r\n' 'n,v\na,1\n  \nb
     makes 'f 1 a|f 2 b' --csv --header 'f {v} {n}' :::: table
 done
 
+printf 'lr, name\n0.1, one \n0.2 , " two, 2" \r\n' >table
+makes "f 0.1 one|f 0.2 ' two, 2'" --csv --header 'f {lr} {name}' :::: table
+
 makes 'f b' --will-cite --bar -r --dryrun --xapply -C , --halt-on-error now,fail=1 --timeout 1.5h 'f {2}' ::: a,b
 makes 'make -j 4 -r 1|make -j 4 -r 2' -j -d . make -j 4 -r
 refuses '-n 4' --retries 1 -j 4 f

@@ -228,7 +228,7 @@ START_TEST(columns_are_found_by_name)
     input.template = "f {nmae}";
     ck_assert_str_eq(
         expand(&input),
-        "{nmae}: is no column: expected one of the columns: Name,  Learning Rate , x, X");
+        "{nmae}: is no column: expected one of the columns: Name, Learning Rate, x, X");
     static const char twice[] = "Size,size \n1,2\n";
     input.file = put_file("twice", twice, sizeof twice - 1);
     input.template = "f {SIZE}";
