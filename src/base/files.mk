@@ -8,6 +8,8 @@ libbase_la_SOURCES = \
 	src/base/beat.h \
 	src/base/beat_sender.c \
 	src/base/beat_sender.h \
+	src/base/cell.c \
+	src/base/cell.h \
 	src/base/clock.c \
 	src/base/clock.h \
 	src/base/error.c \

@@ -132,7 +132,7 @@ static int put_rows(struct farm_table *table, FILE *file, struct error *error)
                             .exit_status = columns->exit_status[row],
                             .signal = columns->signal[row],
                             .command = text},
-                        JOURNAL_ESCAPED);
+                        JOURNAL_TABLE);
     }
     free(text);
     return code;

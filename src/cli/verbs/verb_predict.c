@@ -19,7 +19,7 @@
 #include "launch/programs/find.h"
 #include "store/io/file.h"
 
-enum { KEY_SPLIT = 1024, KEY_LEAVE_OUT, KEY_HEADER, KEY_DECIMAL, KEY_ENCODING };
+enum { KEY_SPLIT = 1024, KEY_LEAVE_OUT, KEY_HEADER, KEY_DECIMAL, KEY_ENCODING, KEY_VERBATIM };
 
 static const double prepare_limit_s = 86400;
 
@@ -44,6 +44,8 @@ static const struct argp_option option_table[] = {
     {"header", KEY_HEADER, "yes|no", 0, "whether the first line of a table names the columns", 0},
     {"decimal", KEY_DECIMAL, "point|comma", 0, "what stands before decimals", 0},
     {"encoding", KEY_ENCODING, "NAME", 0, "the encoding of a table, such as windows-1252", 0},
+    {"verbatim", KEY_VERBATIM, NULL, 0, "put no apostrophe before names that look like formulas",
+     0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 static void pass_on(struct predict_input *input, int key, char *text)
@@ -66,6 +68,9 @@ static error_t parse_predict(int key, char *text, struct argp_state *state)
         return 0;
     case 'f':
         input->replaces = true;
+        return 0;
+    case KEY_VERBATIM:
+        input->own[input->own_count++] = (char *)"--verbatim";
         return 0;
     case ARGP_KEY_ARG:
         if (input->data)

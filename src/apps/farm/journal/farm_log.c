@@ -79,7 +79,7 @@ void farm_log_take(struct farm_log *log, const struct journal_record *record)
     commands_text(log->commands, record->subtask, log->text, NULL);
     struct journal_row row = journal_row_of(record, &log->hosts, log->text);
     if (log->results)
-        journal_put_row(log->results, &row, JOURNAL_ESCAPED);
+        journal_put_row(log->results, &row, JOURNAL_TABLE);
     if (log->joblog)
         journal_put_row(log->joblog, &row, JOURNAL_PARALLEL);
 }

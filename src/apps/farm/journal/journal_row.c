@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cell.h"
+
 enum { MAX_HOSTS = 65536, KILLED = 9 };
 
 void journal_hosts_add(struct journal_hosts *hosts, uint32_t number, const char *name)
@@ -59,19 +61,12 @@ struct journal_row journal_row_of(const struct journal_record *record,
     return row;
 }
 
-static void put_escaped(FILE *file, const char *text)
-{
-    for (; *text; text++)
-        if (*text == '\t' || *text == '\n' || *text == '\\') {
-            putc('\\', file);
-            putc(*text == '\t' ? 't' : *text == '\n' ? 'n' : '\\', file);
-        } else {
-            putc(*text, file);
-        }
-}
-
+/* A blank in front means nothing to the shell that repeats the command. With it, the command is
+ * neither a formula nor the start of a quoted cell. */
 static void put_lines(FILE *file, const char *text)
 {
+    if (cell_is_formula(text) || *text == '"')
+        putc(' ', file);
     for (; *text; text++)
         putc(*text == '\n' ? '\0' : *text, file);
 }
@@ -81,12 +76,14 @@ void journal_put_title(FILE *file)
     fputs("Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\tSignal\tCommand\n", file);
 }
 
+/* GNU parallel refuses a row without a host. */
 void journal_put_row(FILE *file, const struct journal_row *row, enum journal_style style)
 {
-    fprintf(file, "%u\t%s\t%.3f\t%10.3f\t0\t%llu\t%d\t%d\t", row->number, row->host, row->start_s,
-            row->run_s, (unsigned long long)row->out_bytes, row->exit_status, row->signal);
-    if (style == JOURNAL_ESCAPED)
-        put_escaped(file, row->command);
+    fprintf(file, "%u\t%s\t%.3f\t%10.3f\t0\t%llu\t%d\t%d\t", row->number,
+            *row->host ? row->host : "-", row->start_s, row->run_s,
+            (unsigned long long)row->out_bytes, row->exit_status, row->signal);
+    if (style == JOURNAL_TABLE)
+        cell_write(file, '\t', cell_is_formula(row->command) ? "'" : "", row->command);
     else
         put_lines(file, row->command);
     putc('\n', file);

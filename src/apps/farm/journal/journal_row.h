@@ -34,7 +34,7 @@ struct journal_row journal_row_of(const struct journal_record *record,
 
 /* Selects how a row encodes the bytes of a command that would end a column or a line. */
 enum journal_style {
-    JOURNAL_ESCAPED, /* newline, tab and backslash as \n, \t and \\ */
+    JOURNAL_TABLE,   /* quoted as pandas and spreadsheets expect (base/cell.h) */
     JOURNAL_PARALLEL /* a newline as NUL, as GNU parallel writes and reads it */
 };
 void journal_put_title(FILE *file);

@@ -26,6 +26,7 @@ struct model {
     char target_name[READER_NAME_BYTES]; /* "": not known */
     double scale;                        /* factor applied to the stored training values */
     double *offsets, *units;             /* input is (value - offset) / unit; NULL: unchanged */
+    bool writes_verbatim;                /* see predict_find_formula */
 
     /* mlp */
     struct network_shape shape;

@@ -6,25 +6,27 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes prefix and text as one CSV field, quoted if text contains a separator, a quote or a line
- * break. */
-static void write_text(FILE *file, const char *prefix, const char *text)
+#include "base/cell.h"
+
+/* Only the start of a cell can make it a formula. */
+static void write_text(const struct model *model, FILE *file, const char *prefix, const char *text)
 {
-    bool is_plain = !text[strcspn(text, ",\"\r\n")];
-    fprintf(file, is_plain ? "%s" : "\"%s", prefix);
-    for (const char *c = text; *c; c++) {
-        if (*c == '"')
-            fputc('"', file);
-        fputc(*c, file);
-    }
-    if (!is_plain)
-        fputc('"', file);
+    bool is_marked = !*prefix && !model->writes_verbatim && cell_is_formula(text);
+    cell_write(file, ',', is_marked ? "'" : prefix, text);
+}
+
+const char *predict_find_formula(const struct model *model)
+{
+    for (uint32_t class = 0; model->class_names && class < model->outputs; class ++)
+        if (cell_is_formula(model->class_names + (size_t) class * READER_NAME_BYTES))
+            return model->class_names + (size_t) class * READER_NAME_BYTES;
+    return cell_is_formula(model->target_name) ? model->target_name : NULL;
 }
 
 static void write_class(const struct model *model, FILE *file, const char *prefix, uint32_t class)
 {
     if (model->class_names)
-        write_text(file, prefix, model->class_names + (size_t) class * READER_NAME_BYTES);
+        write_text(model, file, prefix, model->class_names + (size_t) class * READER_NAME_BYTES);
     else
         fprintf(file, "%s%" PRIu32, prefix, class);
 }
@@ -33,7 +35,7 @@ void predict_write_head(const struct model *model, FILE *file)
 {
     bool has_classes = model_has_classes(model);
     const char *otherwise = has_classes ? "class" : "value";
-    write_text(file, "", model->target_name[0] ? model->target_name : otherwise);
+    write_text(model, file, "", model->target_name[0] ? model->target_name : otherwise);
     for (uint32_t class = 0; has_classes && class < model->outputs; class ++) {
         fputc(',', file);
         write_class(model, file, "p_", class);

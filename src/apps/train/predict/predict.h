@@ -27,6 +27,9 @@ int predict_make_rows(const struct predict_data *data, const struct model *model
 int predict_open_rows(const struct predict_data *data, const struct model *model,
                       struct reader **reader, struct error *error);
 
+/* Returns a name in the output that a spreadsheet would compute, or NULL. Such names get an
+ * apostrophe in front, unless the model writes verbatim. */
+const char *predict_find_formula(const struct model *model);
 void predict_write_head(const struct model *model, FILE *file);
 /* Adds to *missing how many rows have no prediction. The caller must check the file for write
  * errors. */

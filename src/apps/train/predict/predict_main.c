@@ -25,6 +25,7 @@ enum {
     KEY_HEADER,
     KEY_DECIMAL,
     KEY_ENCODING,
+    KEY_VERBATIM,
     KEY_PREPARE,
     KEY_ONNX,
     KEY_MEMBERS
@@ -35,7 +36,7 @@ struct arguments {
     const char *model, *output, *onnx;
     struct predict_data data;
     const char *left_out[MAX_LEFT_OUT];
-    bool prepares, is_member, replaces;
+    bool prepares, is_member, replaces, is_verbatim;
 };
 
 static const struct argp_option option_table[] = {
@@ -46,6 +47,7 @@ static const struct argp_option option_table[] = {
     {"header", KEY_HEADER, "yes|no", 0, "whether the first line names the columns", 0},
     {"decimal", KEY_DECIMAL, "point|comma", 0, "what stands before decimals", 0},
     {"encoding", KEY_ENCODING, "NAME", 0, "the encoding of the text", 0},
+    {"verbatim", KEY_VERBATIM, NULL, 0, "write names that look like formulas as they are", 0},
     {"prepare", KEY_PREPARE, "ROWS", 0, "check everything, bring the rows to ROWS, and end", 0},
     {"onnx", KEY_ONNX, "FILE", 0, "write MODEL to FILE in the format ONNX, and end", 0},
     {"members", KEY_MEMBERS, "ROWS", 0, "take part in a task, with the rows of ROWS", 0},
@@ -93,6 +95,9 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
         return 0;
     case 'f':
         arguments->replaces = true;
+        return 0;
+    case KEY_VERBATIM:
+        arguments->is_verbatim = true;
         return 0;
     case KEY_SPLIT:
         arguments->data.split = value;
@@ -244,6 +249,17 @@ static int prepare(const struct arguments *arguments, const struct model *model,
     return code;
 }
 
+static void choose_spelling(const struct arguments *arguments, struct model *model)
+{
+    const char *formula = predict_find_formula(model);
+    model->writes_verbatim = arguments->is_verbatim;
+    if (formula && !arguments->is_verbatim && !arguments->onnx && !arguments->is_member)
+        fprintf(stderr,
+                "onward-predict: warning: %s is written as '%s, or a spreadsheet would compute it; "
+                "--verbatim keeps such names as they are\n",
+                formula, formula);
+}
+
 static int run(struct arguments *arguments, struct error *error)
 {
     struct model *model = NULL;
@@ -252,6 +268,8 @@ static int run(struct arguments *arguments, struct error *error)
         return error_set(error, ONWARD_ERR_INPUT, "%s: is there already: --force replaces it",
                          arguments->output);
     int code = model_open(arguments->model, &model, error);
+    if (code == ONWARD_OK)
+        choose_spelling(arguments, model);
     if (code == ONWARD_OK)
         code = arguments->onnx        ? write_file(model, NULL, arguments->onnx, error)
                : arguments->prepares  ? prepare(arguments, model, error)
