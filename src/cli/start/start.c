@@ -203,7 +203,8 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     ending_tell_faults(options, rundir, incarnation, &result);
     const struct batch_system *batch = batch_now();
     bool requeues = options->job.requeue && has_more_to_do(&result, exit_code);
-    if (requeues && batch && batch->deletes_by_signal && result.signal)
+    if (requeues && batch && batch->deletes_by_signal && result.signal &&
+        result.signal != batch->limit_signal)
         say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
             portable_signal_name(result.signal), batch_job());
     else if (requeues && batch)

@@ -14,7 +14,6 @@
 
 #include "base/match.h"
 #include "base/process/captured_command.h"
-#include "base/quote.h"
 #include "base/say.h"
 #include "cli/base/options.h"
 #include "cli/start/start.h"
@@ -113,25 +112,39 @@ static void read_input(int argc, char **argv, struct submit_input *input)
                        input->words[0]);
 }
 
-/* Writes a word, quoted if the shell needs that. */
+/* A batch system reads the script line by line, and knows nothing of the shell's quotes. So a
+ * newline in a word comes from a variable. */
+static const char newline_definition[] =
+    "onward_newline=$(printf '\\n.'); onward_newline=${onward_newline%.}\n";
+
+/* Writes a word on one line, quoted if the shell needs that. */
 static void write_word(FILE *script, const char *word)
 {
     static const char plain[] = "_-./:=,+@%";
     bool is_plain = *word != '\0';
     for (const char *c = word; *c; c++)
         is_plain = is_plain && (isalnum((unsigned char)*c) || strchr(plain, *c));
-    if (is_plain)
-        fputs(word, script);
-    else
-        quote_word(script, word);
+    fputs(is_plain ? "" : "'", script);
+    for (; *word; word++)
+        if (*word == '\'' || *word == '\n')
+            fputs(*word == '\'' ? "'\\''" : "'\"$onward_newline\"'", script);
+        else
+            putc(*word, script);
+    fputs(is_plain ? "" : "'", script);
 }
 
-/* Quotes an option for a batch directive, which knows both kinds of quotes but no escapes. */
-static void write_option(FILE *script, const char *option)
+/* Quotes an option for a batch directive. All systems know both kinds of quotes. */
+static void write_option(FILE *script, const struct batch_script *form, const char *option)
 {
     const char *quote =
-        strpbrk(option, " \t'\"#\\") || !*option ? (strchr(option, '\'') ? "\"" : "'") : "";
-    fprintf(script, "%s%s%s", quote, option, quote);
+        strpbrk(option, " \t\v\f'\"#\\") || !*option ? (strchr(option, '\'') ? "\"" : "'") : "";
+    fputs(quote, script);
+    for (; *option; option++) {
+        if (*option == '\\' && form->has_escapes)
+            putc('\\', script);
+        putc(*option, script);
+    }
+    fputs(quote, script);
 }
 
 /* Writes one directive per option. A value in a separate word stays on its option's line. */
@@ -142,31 +155,43 @@ static void write_options(FILE *script, const struct submit_input *input)
             fprintf(script, "%s%s ", i ? "\n" : "", input->system->script->directive);
         else
             putc(' ', script);
-        write_option(script, input->options[i]);
+        write_option(script, input->system->script, input->options[i]);
     }
     if (input->option_count)
         putc('\n', script);
 }
 
-/* Names the job after the config or program. */
+/* Returns the config, program or script that the job is named after. A farm's words are data. */
+static const char *find_subject(const struct submit_input *input)
+{
+    const char *verb = input->words[0], *last = verb;
+    for (int i = 1; i < input->word_count && strcmp(verb, "farm") != 0; i++) {
+        const char *word = input->words[i];
+        if (!strcmp(word, "--") && i + 1 < input->word_count)
+            return input->words[i + 1];
+        if (!strcmp(verb, "gang") && ends_with(word, ".py"))
+            return word;
+        if (word[0] != '-' && strcmp(verb, "run") != 0)
+            last = word;
+    }
+    return last;
+}
+
+/* PBS is the strictest system: a name begins with a letter, and has only letters, digits and -_+.
+ * For LSF, brackets would make the job an array. */
 static void make_name(const struct submit_input *input, char *name, size_t name_bytes)
 {
     if (input->join.task) {
         snprintf(name, name_bytes, "join-%.50s", input->join.task);
-        return;
+    } else {
+        const char *subject = find_subject(input), *slash = strrchr(subject, '/');
+        subject = slash ? slash + 1 : subject;
+        subject = isalpha((unsigned char)*subject) ? subject : input->words[0];
+        snprintf(name, name_bytes, "%.*s", (int)strcspn(subject, ". "), subject);
     }
-    const char *last = input->words[0];
-    for (int i = 1; i < input->word_count; i++)
-        if (!strcmp(input->words[i], "--") && i + 1 < input->word_count) {
-            last = input->words[i + 1];
-            break;
-        } else if (input->words[i][0] != '-' && strcmp(input->words[0], "run") != 0) {
-            last = input->words[i];
-        }
-    const char *slash = strrchr(last, '/');
-    snprintf(name, name_bytes, "%s", slash ? slash + 1 : last);
-    if (name[strcspn(name, ".")] && strcspn(name, ".") > 0)
-        name[strcspn(name, ".")] = '\0';
+    for (char *c = name; *c; c++)
+        if (!isalnum((unsigned char)*c) && !strchr("-_+.", *c))
+            *c = '-';
 }
 
 /* Writes a default --task. The user's own --task comes later on the line, and overrides it. */
@@ -180,6 +205,10 @@ static void write_task(FILE *script, const struct submit_input *input)
 
 static void write_command(FILE *script, const struct submit_input *input, const char *onward)
 {
+    bool has_newline = strchr(onward, '\n') || strchr(input->base, '\n');
+    for (int i = 0; i < input->word_count; i++)
+        has_newline |= strchr(input->words[i], '\n') != NULL;
+    fputs(has_newline ? newline_definition : "", script);
     fputs("exec ", script);
     write_word(script, onward);
     if (input->join.task) {
@@ -204,12 +233,11 @@ static void write_script(FILE *script, const struct submit_input *input, const c
     const struct batch_script *form = input->system->script;
     char name[64];
     make_name(input, name, sizeof name);
-    fprintf(script, "#!/bin/sh\n%s %s", form->directive, form->name_option);
-    write_option(script, name);
-    fprintf(script, "\n%s", input->join.task ? form->lending : form->settings);
+    fprintf(script, "#!/bin/sh\n%s %s%s\n%s", form->directive, form->name_option, name,
+            input->join.task ? form->lending : form->settings);
     if (input->used[0]) {
         fprintf(script, "%s %s", form->directive, form->exclude);
-        write_option(script, input->used);
+        write_option(script, form, input->used);
         putc('\n', script);
     }
     write_options(script, input);

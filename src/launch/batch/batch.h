@@ -44,6 +44,7 @@ struct batch_script {
     const char *lending; /* script lines for a job that lends its hosts; NULL if unsupported */
     const char *exclude; /* the option that keeps hosts out of the job */
     const char *begin;   /* shell lines that run before the command */
+    bool has_escapes;    /* In a directive a backslash escapes, even within quotes. */
     bool names_task;     /* The script must name the task, because its next job has another ID. */
 };
 
@@ -71,6 +72,7 @@ struct batch_system {
     void (*requeue)(void);
     /* Deleting a job sends it an ordinary signal, so a signalled job must not be requeued. */
     bool deletes_by_signal;
+    int limit_signal; /* This signal says that the job's time is over; 0 if there is none. */
     /* Runs one of this system's onward-host subcommands on a host of the job. Returns false if argv
      * names none. */
     bool (*run_helper)(int argc, char **argv, int *exit_code);

@@ -48,7 +48,7 @@ static bool find_job(struct batch_job *job)
 }
 
 /* Parses "2:30 L", the hours and minutes until LSF ends the job. Any letter but L marks an
- * estimate. One minute is subtracted because LSF may round up. Returns 0 if there is no limit. */
+ * estimate. One minute is subtracted because LSF may round up. Returns 0 if no limit is shown. */
 static double read_left_s(const char *text)
 {
     int hours, minutes, seconds = 0;
@@ -60,12 +60,34 @@ static double read_left_s(const char *text)
     return kind != 'L' ? 0 : left_s > 1 ? left_s : 1;
 }
 
+static bool ask_bjobs(const char *fields, struct captured_result *result)
+{
+    char *const command[] = {(char *)"bjobs", (char *)"-noheader", (char *)"-o",
+                             (char *)fields,  (char *)name_job(),  NULL};
+    return batch_ask(command, query_limit_s, result);
+}
+
+/* Parses "75 second(s) 120.0/host": the time used, and the limit in minutes. Returns 0 if there is
+ * no limit. */
+static double read_limit_s(const char *text)
+{
+    double used_s, minutes;
+    if (sscanf(text, "%lf second(s) %lf", &used_s, &minutes) != 2 || !(minutes > 0))
+        return 0;
+    return 60 * minutes - used_s > 1 ? 60 * minutes - used_s : 1;
+}
+
+/* time_left comes first, because it allows for the speed of the host. But it hides the limit of a
+ * job that also has an estimate. */
 static double end_time_s(void)
 {
     static struct captured_result result;
-    char *const command[] = {(char *)"bjobs",     (char *)"-noheader", (char *)"-o",
-                             (char *)"time_left", (char *)name_job(),  NULL};
-    double left_s = batch_ask(command, query_limit_s, &result) ? read_left_s(result.output) : 0;
+    double left_s = ask_bjobs("time_left", &result) ? read_left_s(result.output) : 0;
+    if (left_s <= 0 && ask_bjobs("run_time runtimelimit", &result))
+        left_s = read_limit_s(result.output);
+    else if (left_s <= 0)
+        say("warning: the job's time limit is unknown, and --end-time can give it: bjobs: %s",
+            result.error_line);
     return left_s > 0 ? (double)time(NULL) + left_s : 0;
 }
 
@@ -113,7 +135,8 @@ static const struct batch_script script = {
         "# The loss of the first host puts the job back into the queue, and that of another one\n"
         "# does not end it:\n"
         "#BSUB -r\n"
-        "#BSUB -env \"all, LSB_DJOB_COMMFAIL_ACTION=KILL_TASKS\"\n",
+        "#BSUB -env \"all, LSB_DJOB_COMMFAIL_ACTION=KILL_TASKS, "
+        "LSB_DJOB_RTASK_GONE_ACTION=IGNORE_TASKCRASH\"\n",
     .begin = ""};
 
 const struct batch_system lsf_batch = {.name = "LSF",
@@ -124,4 +147,5 @@ const struct batch_system lsf_batch = {.name = "LSF",
                                        .agent = "blaunch",
                                        .requeue = requeue,
                                        .deletes_by_signal = true,
+                                       .limit_signal = SIGUSR2,
                                        .script = &script};

@@ -104,8 +104,12 @@ static double end_time_s(void)
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script,
                              (char *)batch_variable("PBS_JOBID"), NULL};
     int hours, minutes, seconds;
-    if (!batch_ask(command, query_limit_s, &result))
+    if (!batch_ask(command, query_limit_s, &result)) {
+        if (*result.error_line) /* grep fails without a word if the job has no limit */
+            say("warning: the job's time limit is unknown, and --end-time can give it: %s",
+                result.error_line);
         return 0;
+    }
     const char *limit = find_value(result.output, "Resource_List.walltime");
     if (!limit || sscanf(limit, "%d:%d:%d", &hours, &minutes, &seconds) != 3)
         return 0;
@@ -124,6 +128,8 @@ static void requeue(void)
                    : "its script in ONWARD_JOB_SCRIPT, as `onward submit' writes it");
         return;
     }
+    for (const char *const *name = pbs_host_variables; *name; name++)
+        unsetenv(*name);      /* -V would carry them to the next job's hosts */
     signal(SIGTERM, SIG_IGN); /* the job's time may end now */
     if (!batch_ask(command, submit_limit_s, &result)) {
         say("qsub: %s", result.error_line);
@@ -153,7 +159,9 @@ static const struct batch_script script = {
     .directive = "#PBS",
     .name_option = "-N ",
     .settings = "# The loss of a host does not end the job:\n"
-                "#PBS -W tolerate_node_failures=all\n",
+                "#PBS -W tolerate_node_failures=all\n"
+                "# The job gets your environment, with its modules and its Python:\n"
+                "#PBS -V\n",
     .begin =
         "cd \"$PBS_O_WORKDIR\" || exit\n"
         "export ONWARD_JOB_SCRIPT=\"$0\"    # is submitted again when the time was too short\n",

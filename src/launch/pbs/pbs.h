@@ -2,6 +2,10 @@
 #ifndef LAUNCH_PBS_H
 #define LAUNCH_PBS_H
 
+/* The names of the variables, other than PBS_*, that PBS and its cgroup hook set for each host. The
+ * list ends with NULL. */
+extern const char *const pbs_host_variables[];
+
 /* `onward-host reach HOST COMMAND...': runs COMMAND by a shell on a host of the job, as a task of
  * PBS, and prints its output. */
 int pbs_reach(int argc, char **argv);

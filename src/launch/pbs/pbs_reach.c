@@ -18,11 +18,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/process/child.h"
 #include "base/say.h"
 #include "launch/pbs/pbs.h"
 
 extern char **environ;
+
+const char *const pbs_host_variables[] = {"CUDA_VISIBLE_DEVICES", "OFFLOAD_DEVICES", "NCPUS", NULL};
 
 enum { TOKEN_BYTES = 33, MAX_WORDS = 1024, NOT_EXECUTED = 127, TURN_MS = 100, STREAMS = 3 };
 
@@ -221,6 +224,7 @@ static int call(const char *host, const char *port)
     return fd;
 }
 
+/* The cgroup hook names each host's own GPUs by their UUIDs, so such a value must stay. */
 static void take_variables(int fd)
 {
     char *variable = NULL;
@@ -230,7 +234,7 @@ static void take_variables(int fd)
         char *equals = strchr(variable, '=');
         if (equals) {
             *equals = '\0';
-            setenv(variable, equals + 1, 1);
+            setenv(variable, equals + 1, !is_one_of(variable, pbs_host_variables));
         }
     }
     free(variable);

@@ -55,7 +55,8 @@ static const struct batch_script script = {
     "#SBATCH --open-mode=append     # one log for all starts\n" SIGNAL,
     .lending = NO_KILL SIGNAL,
     .exclude = "--exclude=",
-    .begin = ""};
+    .begin = "",
+    .has_escapes = true};
 
 const struct batch_system slurm_batch = {.name = "Slurm",
                                          .file_name = "slurm.json",

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/portable.h"
+#include "launch/batch/batch.h"
 #include "launch/supervise/supervision.h"
 
 /* A person does not press Ctrl-C twice within this time. */
@@ -14,12 +15,15 @@ static const double same_interrupt_s = 0.3;
 
 int signals_open(struct signals *signals, struct error *error)
 {
+    const struct batch_system *batch = batch_now();
     sigset_t caught;
     sigemptyset(&caught);
     sigaddset(&caught, SIGINT);
     sigaddset(&caught, SIGTERM);
     sigaddset(&caught, SIGHUP);
     sigaddset(&caught, SIGCHLD);
+    if (batch && batch->limit_signal)
+        sigaddset(&caught, batch->limit_signal);
     sigprocmask(SIG_BLOCK, &caught, &signals->before);
     signal(SIGPIPE, SIG_IGN);
     signals->fd = signalfd(-1, &caught, SFD_CLOEXEC | SFD_NONBLOCK);

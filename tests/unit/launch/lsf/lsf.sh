@@ -12,6 +12,7 @@ submitted -n 2 -R 'span[ptile=1]' -- gang -- python3 train.py
 says 'job 17 is submitted'
 script_has '^#BSUB -J python3$'
 script_has '^#BSUB -R span.ptile=1.$'
+script_has '^#BSUB -env .*LSB_DJOB_RTASK_GONE_ACTION=IGNORE_TASKCRASH'
 script_has 'gang --requeue -- python3 train.py$'
 
 stand_in blaunch <<END
@@ -26,5 +27,12 @@ run host-dies 0; relaunches 1; used 1 n0:1,n1:1; used 2 n0:1
 called 'blaunch n1 '
 "$onward" status 17 >"$work/out" 2>"$work/err" || fail "$story: the ID of the job does not lead to the task"
 says complete
+
+# The run limit brings SIGUSR2, which does not mean that the job is deleted.
+stand_in brequeue </dev/null
+export STORY_SIGNAL=USR2
+run signalled 75 --requeue
+says 'SIGUSR2: asked the task to stop'
+called 'brequeue 17'
 
 finish

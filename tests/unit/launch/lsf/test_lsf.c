@@ -77,6 +77,17 @@ START_TEST(reads_the_end_of_its_time)
 }
 END_TEST
 
+START_TEST(finds_the_limit_behind_an_estimate)
+{
+    begin_lsf("0", "n0 1");
+    stand_in(
+        "bjobs",
+        "if [ \"$3\" = time_left ]; then echo '0:10 E'; else echo '75 second(s) 120.0/n0'; fi");
+    ck_assert(fabs(lsf_batch.end_time_s() - (double)time(NULL) - 7125) < 30);
+    end_commands();
+}
+END_TEST
+
 START_TEST(goes_back_into_the_queue)
 {
     begin_lsf("3", "n0 1");
@@ -93,6 +104,7 @@ int main(void)
     tcase_add_loop_test(tests, knows_its_job, 0, 2);
     tcase_add_loop_test(tests, lists_its_hosts, 0, sizeof lists / sizeof *lists);
     tcase_add_loop_test(tests, reads_the_end_of_its_time, 0, sizeof answers / sizeof *answers);
+    tcase_add_test(tests, finds_the_limit_behind_an_estimate);
     tcase_add_test(tests, goes_back_into_the_queue);
     Suite *suite = suite_create("lsf");
     suite_add_tcase(suite, tests);

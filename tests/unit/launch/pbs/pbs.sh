@@ -14,11 +14,26 @@ says 'job 17.pbs01 is submitted'
 script_has '^#PBS -N mnist$'
 script_has '^#PBS -l select=2:mpiprocs=1$'
 script_has 'train --requeue --task mnist-[0-9-]* mnist.yaml$'
+script_has '^#PBS -V$'
+
+# Any word gives a name that PBS takes, and no word becomes a line of the script.
+for pair in 'farm|farm -a list gzip_-9_{}' 'train|train 2nd.yaml' 'a-1--b|train a[1];b.yaml' 'go|gang go.py --lr 0.1'; do
+    set -f
+    # shellcheck disable=SC2086
+    submitted -- ${pair#*|}
+    set +f
+    script_has "^#PBS -N ${pair%%|*}\$"
+done
+value=$(printf 'a\r\n#PBS -q b\n>ran '\''$(>ran)')
+submitted -- farm --dry-run 'printf %s {}' ::: "$value"
+! grep -q '^#PBS -q\|^>ran' "$work/script" || fail "$story: a value became a line: $(cat "$work/script")"
+[ "$(PBS_O_WORKDIR=$work sh "$work/script" | sh)" = "$value" ] || fail "$story: the value came back changed"
 
 # A task of PBS has no input, and its output goes into that of the job.
 stand_in pbs_tmrsh <<END
 host=\$1
 shift
+export CUDA_VISIBLE_DEVICES=GPU-\$host # as the cgroup hook does
 "$agent" -x "\$host" true >/dev/null 2>&1 || exit 255
 case \${6:-} in *onward-keeper*) # The fake agent ends the keeper when its host dies.
     export PBS_COMMAND="\$6"
@@ -48,6 +63,7 @@ WORD=job reach 'while read -r x; do echo "$x $WORD"; done; echo end >&2; exit 3'
 } >"$work/asked" <"$work/answered"
 wait $!; status=$?
 [ "$status $(cat "$work/err")" = '3 end' ] || fail "$story: exit status $status, expected 3 and a last word"
+[ "$(CUDA_VISIBLE_DEVICES=GPU-n0 reach 'echo $CUDA_VISIBLE_DEVICES' </dev/null)" = GPU-n1 ] || fail "$story: n1 lost its GPUs"
 [ "$(seq 500000 | reach cat | cksum)" = "$(seq 500000 | cksum)" ] || fail "$story: a long input came back changed"
 [ "$(yes | reach seq 100000 | cksum)" = "$(seq 100000 | cksum)" ] || fail "$story: unread input cost output"
 
