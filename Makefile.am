@@ -28,7 +28,7 @@ pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md \
 	doc/python.md doc/recovery.md doc/report.png doc/scale.md doc/slurm.md doc/start.md doc/sum.md \
-	doc/checkpoints.md doc/copies.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
+	doc/checkpoints.md doc/copies.md doc/inputs.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
 slurmdir = $(pkgdatadir)/slurm
@@ -296,7 +296,7 @@ check-format:
 	$(SHELL) $(srcdir)/scripts/check-format
 
 # What the fuzzers need of src/apps/train, which is otherwise built with MPI's flags.
-fuzzed_train_sources = src/apps/train/base/config_steps.c src/apps/train/base/config_yaml.c src/apps/train/base/train_config.c
+fuzzed_train_sources = src/apps/train/base/config_keys.c src/apps/train/base/config_steps.c src/apps/train/base/config_yaml.c src/apps/train/base/train_config.c
 
 fuzzed_runtime_sources = src/runtime/partner/partner_receive.c src/runtime/partner/partner_wire.c
 

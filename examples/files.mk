@@ -15,6 +15,7 @@ heat-fortran: examples/heat.f90 include/onward.f90 libonward.a
 endif
 MOSTLYCLEANFILES += kmeans heat-fortran fortran/onward.mod
 include_HEADERS += include/onward.f90
+nobase_dist_doc_DATA += examples/snakemake/Snakefile examples/snakemake/rings.csv examples/snakemake/rings.yaml
 # They are installed beside the pages that speak of them.
 nobase_dist_doc_DATA += examples/Makefile examples/fashion-mnist.yaml examples/fashion-ridge.yaml \
 	examples/fashion_cnn.py examples/heat.f90 examples/kmeans.cpp examples/orbits.c examples/power.c examples/power.h \

@@ -5,6 +5,7 @@ libstore_la_LIBADD = $(store_libs)
 libstore_la_SOURCES =
 include src/store/io/files.mk
 include src/store/rundir/files.mk
+include src/store/inputs/files.mk
 include src/store/copies/files.mk
 include src/store/checkpoint/files.mk
 include src/store/result/files.mk

@@ -130,7 +130,7 @@ start_mpirun() {
         --prtemca oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 2 \
         --mca btl_tcp_if_include "$network" --mca pml ob1 --mca coll ^han \
         --mca async_mpi_finalize 1 --prtemca state_base_recoverable 1 --mca mpi_yield_when_idle 1 \
-        -x ONWARD_TASK -x ONWARD_DIR -x ONWARD_INJECT "$trial" "$@"
+        -x ONWARD_TASK -x ONWARD_DIR -x ONWARD_INJECT -x ONWARD_IF_CHANGED=go-on "$trial" "$@"
 }
 
 # ended PID: what in_background started is over; its exit status is in $status then

@@ -9,6 +9,7 @@ mpi_tests += \
 	tests/mpi/end_time.mpi \
 	tests/mpi/end_without_room.mpi \
 	tests/mpi/in_use.mpi \
+	tests/mpi/inputs.mpi \
 	tests/mpi/example.mpi \
 	tests/mpi/localhost.mpi \
 	tests/mpi/left_copies.mpi \

@@ -61,12 +61,13 @@ found_nothing() {
 
 fail() { echo "FAIL: $*"; for f in "$work"/*.log; do echo "--- $f"; tail -n 40 "$f"; done; exit 1; }
 
-# launch TASK WORKERS FAULTS [trial's arguments]: mpirun as the launcher starts it
+# launch TASK WORKERS FAULTS [trial's arguments]: mpirun as the launcher starts it. A second start may have other
+# arguments, such as no pauses, unless the scenario sets if_changed.
 launch() {
     task=$1 workers=$2 faults=$3; shift 3
     root=; [ "$(id -u)" = 0 ] && root=--allow-run-as-root
     # shellcheck disable=SC2086
-    ONWARD_TASK=$task ONWARD_INJECT=$faults exec timeout -s KILL "$limit_s" \
+    ONWARD_TASK=$task ONWARD_INJECT=$faults ONWARD_IF_CHANGED=${if_changed:-go-on} exec timeout -s KILL "$limit_s" \
         mpirun $root --prtemca prte_local_tmpdir_base "$work" --with-ft ulfm -n $((workers + 1)) --map-by :OVERSUBSCRIBE --bind-to none \
         --mca pml ob1 --mca coll ^han --mca btl_tcp_if_include lo --mca async_mpi_finalize 1 \
         --prtemca state_base_recoverable 1 --mca mpi_yield_when_idle 1 "$trial" "$@" </dev/null >"$work/$task.log" 2>&1

@@ -6,6 +6,7 @@ mpi_tests += \
 	tests/mpi/ridge_kill.mpi \
 	tests/mpi/ridge_pairs.mpi \
 	tests/mpi/ridge_solve.mpi \
+	tests/mpi/snakemake.mpi \
 	tests/mpi/train_data.mpi
 grid_large_CPPFLAGS = $(libridge_la_CPPFLAGS)
 grid_large_LDADD = $(onward_train_LDADD)

@@ -9,6 +9,8 @@ libtrain_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -ffp-contract=off -fno-math-errn
 libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) $(CYAML_LIBS) -lm
 libtrain_la_SOURCES = \
 	src/apps/train/base/blas_core.h \
+	src/apps/train/base/config_keys.c \
+	src/apps/train/base/config_keys.h \
 	src/apps/train/base/config_steps.c \
 	src/apps/train/base/config_yaml.c \
 	src/apps/train/base/config_yaml.h \
@@ -35,11 +37,11 @@ libtrain_la_SOURCES = \
 	src/apps/train/base/product_shape.h \
 	src/apps/train/base/random.c \
 	src/apps/train/base/random.h \
-	src/apps/train/base/same_data.c \
-	src/apps/train/base/same_data.h \
 	src/apps/train/base/step_error.h \
 	src/apps/train/base/train_config.c \
 	src/apps/train/base/train_config.h \
+	src/apps/train/base/train_inputs.c \
+	src/apps/train/base/train_inputs.h \
 	src/apps/train/mlp/evaluate.c \
 	src/apps/train/mlp/evaluate.h \
 	src/apps/train/mlp/gradient_thread.c \

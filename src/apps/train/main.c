@@ -1,7 +1,7 @@
 /* main.c - onward-train CONFIG: trains the model a config describes, as one member of a task.
  *
  * Config and data are read and checked before MPI starts, on every member, so that bad input ends
- * in one line and exit status 2. The launcher calls it with --check first. One line on standard
+ * in one line and exit status 2. The launcher calls it with --inputs first. One line on standard
  * error says what went wrong, from one member alone where all of them know. */
 #include <argp.h>
 #include <cblas.h>
@@ -11,23 +11,21 @@
 #include <string.h>
 #include <time.h>
 
-#include "apps/train/base/same_data.h"
+#include "apps/train/base/train_inputs.h"
 #include "apps/train/mlp/mlp.h"
 #include "apps/train/ridge/ridge.h"
 #include "base/told.h"
-#include "store/io/file.h"
-#include "store/rundir/rundir.h"
+#include "store/inputs/inputs.h"
 #ifdef HAVE_CONFIG_H
 #include "config.h"
 #endif
 
 struct arguments {
     const char *config;
-    bool check;
-    const char *run_directory; /* the resumed task's directory; NULL: a new task */
+    bool check, prints_inputs;
 };
 
-enum { KEY_CHECK = 256, KEY_GOES_ON };
+enum { KEY_CHECK = 256, KEY_INPUTS };
 
 static const char description[] =
     "Train the model that CONFIG (YAML) describes on HDF5 data, as one member of an onward task. "
@@ -35,8 +33,7 @@ static const char description[] =
 
 static const struct argp_option option_table[] = {
     {"check", KEY_CHECK, NULL, 0, "Check the config and the data, then exit with 0 or 2", 0},
-    {"goes-on", KEY_GOES_ON, "RUN", 0,
-     "With --check: the task of this run directory goes on, so its data has to be the same", 0},
+    {"inputs", KEY_INPUTS, NULL, 0, "As --check, and print what the model is computed from", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 static error_t parse_option(int key, char *value, struct argp_state *state)
@@ -46,8 +43,8 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     case KEY_CHECK:
         arguments->check = true;
         return 0;
-    case KEY_GOES_ON:
-        arguments->run_directory = value;
+    case KEY_INPUTS:
+        arguments->check = arguments->prints_inputs = true;
         return 0;
     case ARGP_KEY_ARG:
         if (arguments->config)
@@ -98,41 +95,24 @@ static int train_ridge(struct onward *ow, const struct config *config,
 }
 #endif
 
-static int check_same(const struct config *config, const struct dataset *dataset,
-                      const char *run_directory, struct error *error)
-{
-    struct data_sums sums;
-    int code = same_data_sum(dataset, &sums, error);
-    return code == ONWARD_OK ? same_data_check(run_directory, config, &sums, error) : code;
-}
-
-/* Finds the run directory of this member's task. run is empty if the task has no name yet. */
-static int find_run(char *run, size_t run_bytes, struct error *error)
-{
-    char base[PATH_MAX];
-    const char *task = getenv("ONWARD_TASK");
-    run[0] = '\0';
-    if (!task || !*task)
-        return ONWARD_OK;
-    int code = rundir_base(NULL, base, sizeof base, error);
-    return code == ONWARD_OK ? file_join(run, run_bytes, base, task, error) : code;
-}
-
-/* Members under a launcher skip these checks, because the launcher ran them once before starting
- * the members. */
+/* Checks the data, and hands the task's inputs to whoever compares them: to the launcher by
+ * standard output, or else to the library. Members under a launcher skip this, because it was done
+ * once. */
 static int check_data(const struct arguments *arguments, const struct config *config,
                       const struct dataset *dataset, struct error *error)
 {
-    char found[PATH_MAX] = "";
-    const char *run = arguments->run_directory, *incarnation = getenv("ONWARD_INCARNATION");
+    char lines[TRAIN_INPUTS_BYTES];
+    const char *incarnation = getenv("ONWARD_INCARNATION");
     if (!arguments->check && incarnation && *incarnation)
         return ONWARD_OK;
     int code = dataset_check_values(config, dataset, error);
-    if (code == ONWARD_OK && !arguments->check)
-        code = find_run(found, sizeof found, error);
-    if (found[0])
-        run = found;
-    return code == ONWARD_OK && run ? check_same(config, dataset, run, error) : code;
+    if (code == ONWARD_OK)
+        code = train_inputs(config, dataset, lines, error);
+    if (code == ONWARD_OK && arguments->prints_inputs)
+        fputs(lines, stdout);
+    else if (code == ONWARD_OK && setenv(INPUTS_LINES_VARIABLE, lines, 1) != 0)
+        code = error_set(error, ONWARD_ERR_MEMORY, "no memory for the task's inputs");
+    return code;
 }
 
 /* A sequential build of OpenBLAS is not thread-safe. In an OpenMP build, each calling thread starts
@@ -207,20 +187,11 @@ static void print_end(const struct onward *ow, int code)
         printf("not complete: %s\n", onward_error_message(code));
 }
 
-/* The task can continue without the checksums, so a failure is only a warning. */
-static void keep_sums(struct onward *ow, const struct dataset *dataset)
-{
-    struct error error;
-    if (same_data_keep(onward_run_directory(ow), dataset, &error) != ONWARD_OK)
-        onward_warn(ow, error.text);
-}
-
 static int serve(struct onward *ow, const struct config *config, const struct dataset *dataset)
 {
     struct error error = {.code = ONWARD_OK};
     int code;
     if (onward_is_controller(ow)) {
-        keep_sums(ow, dataset);
         code = onward_control(ow);
         print_end(ow, code);
         if (code != ONWARD_OK && !end_is_told(code))

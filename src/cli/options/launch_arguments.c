@@ -15,10 +15,12 @@
 #include "launch/programs/find.h"
 #include "launch/slurm/end_time.h"
 #include "store/checkpoint/checkpoint.h"
+#include "store/inputs/inputs.h"
 #include "store/rundir/rundir.h"
 
 enum {
     KEY_TASK = 256,
+    KEY_IF_CHANGED,
     KEY_MIN,
     KEY_MAX,
     KEY_SPARES,
@@ -327,6 +329,11 @@ static error_t parse_launch(int key, char *text, struct argp_state *state)
     case KEY_TASK:
         options->task = check_task(text);
         return 0;
+    case KEY_IF_CHANGED:
+        if (!inputs_parse_rule(text, &(enum inputs_rule){INPUTS_REFUSE}))
+            options_refuse("--if-changed %s: expected %s", text, INPUTS_RULES);
+        options->inputs.if_changed = text;
+        return 0;
     case 'd':
         options->directory = text;
         return 0;
@@ -365,6 +372,8 @@ static error_t parse_launch(int key, char *text, struct argp_state *state)
 static const struct argp_option table[] = {
     {"workers", 'n', "N", 0, "number of workers (default: number of cores)", GROUP_HOSTS},
     {"task", KEY_TASK, "ID", 0, "task ID (default: from program, time and process)", GROUP_OUTPUT},
+    {"if-changed", KEY_IF_CHANGED, "refuse|afresh|go-on", 0,
+     "if the task was started with other inputs (default refuse)", GROUP_OUTPUT},
     {"dir", 'd', "DIR", 0, "where run directories are (default $ONWARD_DIR or ./onward-runs)",
      GROUP_OUTPUT},
     {"steps", KEY_STEPS, "N", 0, "the task is complete after N steps", GROUP_STEPS},

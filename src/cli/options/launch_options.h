@@ -43,6 +43,11 @@ struct launch_job {
     bool by_cpus;      /* Slots are counted by the job's CPUs, not by its tasks. */
 };
 
+struct launch_inputs {
+    const char *if_changed; /* a rule of inputs_parse_rule */
+    const char *lines;      /* a trainer's inputs, for inputs_add_lines */
+};
+
 /* A verb adds its own actions through these hooks. Each may be NULL. */
 struct launch_hooks {
     /* Puts what the task needs into its run directory before it starts. */
@@ -66,6 +71,7 @@ struct launch_options {
     struct launch_hosts hosts;
     struct launch_mpirun mpirun;
     struct launch_job job;
+    struct launch_inputs inputs;
     struct launch_hooks hooks;
     int max_restarts;
     double detect_s;

@@ -12,6 +12,7 @@
 #include "base/portable.h"
 #include "base/say.h"
 #include "cli/start/ending.h"
+#include "cli/start/same_inputs.h"
 #include "cli/start/settings.h"
 #include "cli/view/task_viewer.h"
 #include "host/keeper/facts.h"
@@ -37,29 +38,8 @@ struct start_paths {
     char relay[PATH_MAX];                    /* "" unless the program is resident */
     char *hosts, *agent;                     /* from the batch job, or NULL */
     uint32_t recorded_workers;               /* 0: as many as fit */
+    struct same_inputs same;
 };
-
-/* A second start may continue a task only with the same program, config and arguments. */
-static int check_same_start(const struct rundir *rundir, const struct task_record *record,
-                            int64_t *step_count, struct error *error)
-{
-    struct task_record there;
-    int code = rundir_read_task(rundir, &there, error);
-    if (code != ONWARD_OK)
-        return code;
-    bool same = !strcmp(there.program, record->program) && !strcmp(there.config, record->config) &&
-                there.argument_count == record->argument_count;
-    for (uint32_t i = 0; same && i < there.argument_count; i++)
-        same = !strcmp(there.arguments[i], record->arguments[i]);
-    *step_count = there.step_count;
-    task_record_clear(&there);
-    if (!same)
-        return error_set(error, ONWARD_ERR_OTHER_TASK,
-                         "%s: task %s was started with another program, config or arguments: "
-                         "expected another --task, or `onward resume %s'",
-                         rundir_path(rundir), record->task, record->task);
-    return ONWARD_OK;
-}
 
 /* Requests that nobody answered were meant for an earlier start. */
 static void drop_stale_requests(struct rundir *rundir)
@@ -215,18 +195,20 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
 }
 
 static int run_opened(const struct launch_options *options, struct rundir *rundir, const char *base,
-                      struct task_record *record, const struct start_paths *paths,
+                      struct task_record *record, struct start_paths *paths,
                       struct allotment *allotment)
 {
+    struct launch_options watching = *options;
     struct error error;
     int64_t incarnation;
     int exit_code;
     session_remove_strays(); /* Even this task may have left strays, if it outlived its launcher. */
     local_remove_strays(record->local_dir);
-    if (ending_is_there(options, rundir, record, &exit_code))
+    if (!paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code))
         return exit_code;
     rundir_name_start(rundir, 1);
-    if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK)
+    if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK ||
+        same_inputs_keep(&paths->same, rundir, record, &watching.hooks, &error) != ONWARD_OK)
         return say_error(&error);
     drop_stale_requests(rundir);
     batch_record_task(rundir);
@@ -239,7 +221,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     if (options->notify &&
         notify_open(options->notify, base, record->task, &notify, &error) != ONWARD_OK)
         return say_error(&error);
-    exit_code = supervise_claimed(options, rundir, incarnation, record, paths, allotment, notify);
+    exit_code = supervise_claimed(&watching, rundir, incarnation, record, paths, allotment, notify);
     notify_close(notify);
     return exit_code;
 }
@@ -247,34 +229,32 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
 /* Opens the run directory, and checks that an existing task matches the record. The batch job's
  * hosts and agent are not recorded, because the next job will have others. */
 static int open_task(const struct launch_options *options, struct task_record *record,
-                     const struct start_paths *paths, const char *base, bool again,
+                     struct start_paths *paths, const char *base, bool again,
                      struct rundir **rundir, struct error *error)
 {
-    int64_t step_count = -1;
+    int code = same_inputs_collect(&paths->same, options, base, record, &again, error);
+    if (code != ONWARD_OK)
+        return code;
     struct task_record kept = *record;
     kept.hosts = paths->hosts ? (char *)"" : kept.hosts;
     kept.workers = paths->hosts ? paths->recorded_workers : kept.workers;
     kept.agent = paths->agent ? (char *)"ssh" : kept.agent;
-    int code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
-    if (code == ONWARD_OK && !again)
-        code = check_same_start(*rundir, record, &step_count, error);
+    code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
+    if (code == ONWARD_OK)
+        code = same_inputs_admit(&paths->same, *rundir, record, again, error);
     if (code == ONWARD_OK && options->hooks.prepare)
         code = options->hooks.prepare(options->hooks.prepare_context, rundir_path(*rundir), error);
-    if (code == ONWARD_OK && record->step_count < 0)
-        record->step_count = step_count;
     return code;
 }
 
 /* A complete task is reported without claiming it. The task's launcher may still be printing the
  * result, or this user may have only read access to the run directory. */
 static bool is_complete(const struct launch_options *options, const struct task_record *record,
-                        const char *base, bool again, int *exit_code)
+                        const char *base, struct same_inputs *same, int *exit_code)
 {
     struct rundir *rundir = NULL;
-    struct error error;
-    int64_t step_count;
     bool complete = rundir_open(base, record->task, NULL, &rundir, NULL) == ONWARD_OK &&
-                    (again || check_same_start(rundir, record, &step_count, &error) == ONWARD_OK) &&
+                    same_inputs_hold(same, rundir) &&
                     ending_is_there(options, rundir, record, exit_code);
     rundir_close(rundir);
     return complete;
@@ -308,8 +288,9 @@ static int start_program(const struct launch_options *options, struct task_recor
     int exit_code = EXIT_USAGE;
     if (code == ONWARD_OK)
         exit_code = run_opened(options, rundir, base, record, paths, &allotment);
-    else if (!may_open || rundir || !is_complete(options, record, base, again, &exit_code))
+    else if (!may_open || rundir || !is_complete(options, record, base, &paths->same, &exit_code))
         exit_code = say_error(&error);
+    same_inputs_close(&paths->same);
     if (exit_code == EXIT_USAGE)
         rundir_discard(rundir);
     rundir_close(rundir);

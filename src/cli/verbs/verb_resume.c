@@ -16,7 +16,6 @@
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/verbs/verb_train.h"
-#include "store/io/file.h"
 
 enum { KEY_FAILED = 1024 };
 
@@ -73,17 +72,22 @@ static int read_record(const struct launch_options *options, char *base, size_t 
     return code;
 }
 
-/* Checks the training data before anything starts. A complete task needs no data. */
-static int check_training(const char *base, const struct task_record *record)
+static bool has_file(const char *base, const char *task, const char *name)
 {
-    char run[PATH_MAX], complete[PATH_MAX];
-    struct error error;
+    char path[2 * PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s/%s", base, task, name);
+    return access(path, F_OK) == 0;
+}
+
+/* Checks the training data before anything starts. A task that has its result needs no data. */
+static int check_training(struct launch_options *options, const char *base,
+                          const struct task_record *record)
+{
     if (strcmp(record->program, "train") != 0)
         return 0;
-    if (file_join(run, sizeof run, base, record->task, &error) != ONWARD_OK ||
-        file_join(complete, sizeof complete, run, "complete.json", &error) != ONWARD_OK)
-        return say_error(&error);
-    return access(complete, F_OK) == 0 ? 0 : train_check(record->config, run);
+    bool has_result =
+        has_file(base, record->task, "complete.json") && has_file(base, record->task, "result.h5");
+    return train_check(record->config, has_result && options->step_count < 0, options);
 }
 
 static int resume_recorded(struct launch_options *options, const char *base,
@@ -109,7 +113,7 @@ static int resume_recorded(struct launch_options *options, const char *base,
             strerror(errno), record->task);
         return EXIT_USAGE;
     }
-    int failed = check_training(base, record);
+    int failed = check_training(options, base, record);
     if (failed)
         return failed;
     start_override(options, &again);

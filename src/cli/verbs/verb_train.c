@@ -65,7 +65,7 @@ static void set_thread_defaults(void)
         setenv("ONWARD_THREADS", cores, 0);
 }
 
-int train_check(const char *config, const char *run_directory)
+int train_check(const char *config, bool is_optional, struct launch_options *options)
 {
     char train[PATH_MAX];
     static struct captured_result result;
@@ -73,12 +73,7 @@ int train_check(const char *config, const char *run_directory)
     set_thread_defaults();
     if (find_own("onward-train", "ONWARD_TRAIN", train, sizeof train, &error) != ONWARD_OK)
         return say_error(&error);
-    char *const command[] = {train,
-                             (char *)"--check",
-                             (char *)config,
-                             run_directory ? (char *)"--goes-on" : NULL,
-                             (char *)run_directory,
-                             NULL};
+    char *const command[] = {train, (char *)"--inputs", (char *)config, NULL};
     if (captured_run(command, check_limit_s, &result, &error) != ONWARD_OK)
         return say_error(&error);
     if (result.timed_out) {
@@ -86,6 +81,8 @@ int train_check(const char *config, const char *run_directory)
         return 1;
     }
     if (result.exit_status == 0)
+        options->inputs.lines = result.output;
+    if (result.exit_status == 0 || is_optional)
         return 0;
     fprintf(stderr, "%s\n",
             result.error_line[0] ? result.error_line : "onward: the check of the config failed");
@@ -98,7 +95,7 @@ static int train_main(int argc, char **argv)
     char config[PATH_MAX];
     launch_options_init(&input.launch);
     options_parse(&train_argp, "onward train", argc, argv, &input);
-    int failed = train_check(input.config, NULL);
+    int failed = train_check(input.config, false, &input.launch);
     if (failed)
         return failed;
     if (!realpath(input.config, config)) {

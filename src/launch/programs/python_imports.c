@@ -115,7 +115,22 @@ static void read_current(struct search *search)
     fclose(file);
 }
 
-struct python_signs python_read_imports(const char *path, bool is_module)
+/* A script is the first file, and is left out: it is a word of the command. */
+static void visit_files(const struct search *search, bool is_module,
+                        const struct python_visitor *visitor)
+{
+    char root[PATH_MAX];
+    size_t length = realpath(search->root, root) ? strlen(root) : 0;
+    for (int i = is_module ? 0 : 1; i < search->count; i++) {
+        const char *path = search->files[i];
+        bool is_below = length > 0 && begins_with(path, root) && path[length] == '/';
+        visitor->visit(visitor->context, is_below ? path + length + 1 : strrchr(path, '/') + 1,
+                       path);
+    }
+}
+
+struct python_signs python_read_imports(const char *path, bool is_module,
+                                        const struct python_visitor *visitor)
 {
     struct search search = {.root = "."};
     add_file(&search, path, "");
@@ -125,6 +140,8 @@ struct python_signs python_read_imports(const char *path, bool is_module)
     }
     for (; search.current < search.count; search.current++)
         read_current(&search);
+    if (visitor)
+        visit_files(&search, is_module, visitor);
     for (int i = 0; i < search.count; i++)
         free(search.files[i]);
     return search.signs;

@@ -20,7 +20,8 @@ static bool names_python(const char *first_line)
 }
 
 /* Returns whether the file is a Python program, and then sets *signs. */
-static bool look_at(const char *path, bool is_module, struct python_signs *signs)
+static bool look_at(const char *path, bool is_module, struct python_signs *signs,
+                    const struct python_visitor *visitor)
 {
     char line[MAX_LINE_BYTES];
     struct stat status;
@@ -31,12 +32,13 @@ static bool look_at(const char *path, bool is_module, struct python_signs *signs
         ends_with(path, ".py") || (fgets(line, sizeof line, file) && names_python(line));
     fclose(file);
     if (is_python)
-        *signs = python_read_imports(path, is_module);
+        *signs = python_read_imports(path, is_module, visitor);
     return is_python;
 }
 
 /* `-m tools.train` runs tools/train.py or tools/train/__main__.py. */
-static bool look_at_module(const char *module, struct python_signs *signs)
+static bool look_at_module(const char *module, struct python_signs *signs,
+                           const struct python_visitor *visitor)
 {
     static const char *const endings[] = {".py", "/__main__.py"};
     char path[PATH_MAX];
@@ -46,17 +48,19 @@ static bool look_at_module(const char *module, struct python_signs *signs)
             return false;
         for (char *dot = path; (dot = strchr(dot, '.')) && dot < path + strlen(module);)
             *dot = '/';
-        if (look_at(path, true, signs))
+        if (look_at(path, true, signs, visitor))
             return true;
     }
     return false;
 }
 
-static const char *find_script(char *const *words, uint32_t count, struct python_signs *signs)
+static const char *find_script(char *const *words, uint32_t count, struct python_signs *signs,
+                               const struct python_visitor *visitor)
 {
     for (uint32_t i = 0; i < count; i++) {
         bool is_module = i > 0 && strcmp(words[i - 1], "-m") == 0;
-        if (is_module ? look_at_module(words[i], signs) : look_at(words[i], false, signs))
+        if (is_module ? look_at_module(words[i], signs, visitor)
+                      : look_at(words[i], false, signs, visitor))
             return signs->imports_onward ? words[i] : NULL;
     }
     return NULL;
@@ -65,7 +69,15 @@ static const char *find_script(char *const *words, uint32_t count, struct python
 const char *python_program(char *const *words, uint32_t count)
 {
     struct python_signs signs;
-    return find_script(words, count, &signs);
+    return find_script(words, count, &signs, NULL);
+}
+
+void python_visit_modules(char *const *words, uint32_t count,
+                          void (*visit)(void *context, const char *name, const char *path),
+                          void *context)
+{
+    struct python_signs signs;
+    find_script(words, count, &signs, &(struct python_visitor){visit, context});
 }
 
 bool python_is_resident(char *const *words, uint32_t count)
@@ -75,7 +87,7 @@ bool python_is_resident(char *const *words, uint32_t count)
     for (uint32_t i = 0; i < count; i++)
         if (strcmp(words[i], "mpi4py") == 0) /* python3 -m mpi4py train.py */
             return false;
-    return !(relay && strcmp(relay, "no") == 0) && find_script(words, count, &signs) &&
+    return !(relay && strcmp(relay, "no") == 0) && find_script(words, count, &signs, NULL) &&
            !signs.uses_mpi;
 }
 

@@ -10,6 +10,11 @@
  * project's own modules. Otherwise returns NULL. */
 const char *python_program(char *const *words, uint32_t count);
 
+/* Calls visit for each of the project's own modules that the command's Python program imports. */
+void python_visit_modules(char *const *words, uint32_t count,
+                          void (*visit)(void *context, const char *name, const char *path),
+                          void *context);
+
 /* Returns whether the program can run behind relays: it imports onward, shows no use of MPI, and
  * ONWARD_RELAY is not "no". */
 bool python_is_resident(char *const *words, uint32_t count);

@@ -31,6 +31,7 @@ struct control_timers {
 struct control {
     struct controller *core;
     struct rundir *rundir;
+    struct inputs *inputs; /* of the first controller without a launcher; else NULL */
     struct checkpoint_array arrays[ONWARD_MAX_ARRAYS]; /* the program's protected arrays */
     uint32_t array_count;
     /* The previous incarnation's last status. before.task is "" if there is none. */
@@ -42,9 +43,11 @@ struct control {
     /* The newest warning from a worker. The workers of a host may all send the same one. */
     char worker_warning[WARNING_BYTES];
     struct control_timers timers;
-    json_t *host_index;     /* made by control_index_hosts() */
-    bool hosts_changed;     /* the hosts differ from the launcher's list */
-    bool had_several_hosts; /* an earlier host list had more than one host */
+    struct {                    /* the hosts */
+        json_t *host_index;     /* made by control_index_hosts() */
+        bool hosts_changed;     /* the hosts differ from the launcher's list */
+        bool had_several_hosts; /* an earlier host list had more than one host */
+    };
 
     struct control_status status;
     struct control_members members;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "runtime/controller/control.h"
+#include "runtime/controller/control_inputs.h"
 #include "runtime/member/options.h"
 
 enum { CLAIM_POLL_NS = 1000000 };
@@ -91,9 +92,15 @@ int control_create(struct onward *ow)
     const char *incarnation = getenv("ONWARD_INCARNATION"); /* set by the launcher */
     struct controller_policy policy = options_policy(&ow->options);
     policy.can_relaunch = incarnation && *incarnation;
-    int code = install_control(ow, controller_create(&policy), true);
-    if (code != ONWARD_OK)
+    struct inputs *inputs = NULL;
+    int code = policy.can_relaunch ? ONWARD_OK : control_admit_inputs(ow, &inputs);
+    if (code == ONWARD_OK)
+        code = install_control(ow, controller_create(&policy), true);
+    if (code != ONWARD_OK) {
+        inputs_destroy(inputs);
         return code;
+    }
+    ow->control->inputs = inputs;
     snprintf(ow->run.path, sizeof ow->run.path, "%s", rundir_path(ow->control->rundir));
     code = rundir_number(ow->control->rundir, &ow->run.number, &ow->error);
     if (code != ONWARD_OK)
@@ -105,6 +112,7 @@ int control_create(struct onward *ow)
     control_event(ow, "start",
                   json_pack("{s:s, s:i, s:s}", "program", ow->options.program, "members",
                             transport_size(ow->transport), "inject", ow->options.inject));
+    control_keep_inputs(ow);
     return ONWARD_OK;
 }
 
@@ -140,6 +148,8 @@ void control_destroy(struct onward *ow)
         return;
     control_release_commit(ow);
     control_forget_waits(ow);
+    inputs_watch(ow->control->inputs, ow->control->rundir, true);
+    inputs_destroy(ow->control->inputs);
     rundir_close(ow->control->rundir);
     controller_destroy(ow->control->core);
     control_release_copies(ow);

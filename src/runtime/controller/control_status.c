@@ -9,6 +9,7 @@
 #include "runtime/controller/control.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/options.h"
+#include "store/inputs/inputs.h"
 
 static const double max_end_s = 1e9; /* an end further away than this counts as no end */
 
@@ -116,6 +117,7 @@ void control_write_status(struct onward *ow, const char *state)
     snprintf(status->state, sizeof status->state, "%s", state);
     struct error error = {.errno_value = 0};
     int code = rundir_write_status(ow->control->rundir, status, &error);
+    inputs_watch(ow->control->inputs, ow->control->rundir, false);
     rundir_write_history(ow->control->rundir, status);
     if (code == ONWARD_OK)
         control_catch_up_members(ow);

@@ -14,6 +14,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control_end.h \
 	src/runtime/controller/control_hosts.c \
 	src/runtime/controller/control_hosts.h \
+	src/runtime/controller/control_inputs.c \
+	src/runtime/controller/control_inputs.h \
 	src/runtime/controller/control_members.c \
 	src/runtime/controller/control_members.h \
 	src/runtime/controller/control_open.c \

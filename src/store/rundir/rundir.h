@@ -54,7 +54,7 @@ struct task_record {
     char **arguments;
     uint32_t argument_count;
     char *config;    /* the absolute path of the trainer's config */
-    char *directory; /* the absolute working directory of the first start */
+    char *directory; /* the absolute working directory of the newest start */
     uint32_t workers, min_workers, max_workers, spares;
     uint32_t subtask_count; /* 0 until the program reports it */
     int64_t step_count;     /* -1 until the program reports it */
@@ -105,6 +105,10 @@ int rundir_number(const struct rundir *rundir, uint64_t *number, struct error *e
  * -1 keeps the stored value. */
 int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int64_t step_count,
                        struct error *error);
+/* Stores the program, arguments, config and directory of record in task.yaml, so that a resume
+ * goes on where the task was started last. */
+int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
+                          struct error *error);
 void task_record_clear(struct task_record *record);
 /* Returns an option's value from the arguments of onward-farm or onward-gang. The result is "" for
  * an option without a value, and NULL for an absent option. */

@@ -166,6 +166,38 @@ int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int6
     return code;
 }
 
+static bool has_same_command(const struct task_record *one, const struct task_record *other)
+{
+    bool same = !strcmp(one->program, other->program) && !strcmp(one->config, other->config) &&
+                !strcmp(one->directory, other->directory) &&
+                one->argument_count == other->argument_count;
+    for (uint32_t i = 0; same && i < one->argument_count; i++)
+        same = !strcmp(one->arguments[i], other->arguments[i]);
+    return same;
+}
+
+int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
+                          struct error *error)
+{
+    char path[PATH_MAX];
+    struct task_record there;
+    int code = file_join(path, sizeof path, rundir->path, "task.yaml", error);
+    if (code == ONWARD_OK)
+        code = rundir_load_task(path, &there, error);
+    if (code != ONWARD_OK)
+        return code;
+    struct task_record updated = there;
+    updated.program = record->program;
+    updated.arguments = record->arguments;
+    updated.argument_count = record->argument_count;
+    updated.config = record->config;
+    updated.directory = record->directory ? record->directory : there.directory;
+    if (!has_same_command(&there, &updated))
+        code = rundir_save_task(path, &updated, error);
+    task_record_clear(&there);
+    return code;
+}
+
 void task_record_clear(struct task_record *record)
 {
     for (uint32_t i = 0; i < record->argument_count; i++)

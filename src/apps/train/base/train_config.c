@@ -1,5 +1,4 @@
-/* train_config.c - the keys of the config: one table with kind, range, default and place of each,
- * and the checks that join several keys.
+/* train_config.c - reads the keys of config_keys.c, and makes the checks that join several keys.
  *
  * The text is read whole, parsed into strings (config_yaml.c), converted strictly here, and copied
  * to the caller when all of it is right. */
@@ -12,86 +11,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "apps/train/base/config_keys.h"
 #include "apps/train/base/config_yaml.h"
-
-enum kind { KIND_FILE, KIND_NAME, KIND_WHOLE, KIND_NUMBER, KIND_BOOL, KIND_CHOICE };
-
-/* Words of KIND_CHOICE in the order of the enum's values. */
-static const char *const trainers[] = {"mlp", "ridge", NULL};
-static const char *const optimizers[] = {"sgd", "adam", NULL};
-static const char *const features[] = {"raw", "fourier", NULL};
-static const char *const targets[] = {"class", "value", NULL};
-static const char *const one_scales[] = {"auto", "true", "false", NULL};
-static const char *const shuffles[] = {"rows", "blocks", NULL};
-static const char *const schedules[] = {"constant", "step", "cosine", NULL};
-
-struct key {
-    const char *path;
-    size_t from, to; /* offsets in struct config_yaml and struct config */
-    enum kind kind;
-    double least, most;         /* of KIND_WHOLE and KIND_NUMBER */
-    const char *otherwise;      /* text of the default; NULL: the key is required */
-    const char *const *choices; /* of KIND_CHOICE */
-    int trainer;                /* the trainer that has this key, or ANY_TRAINER */
-};
-enum { ANY_TRAINER = -1 };
-
-#define PLACE(from, to) offsetof(struct config_yaml, from), offsetof(struct config, to)
-#define OPTIMIZER(member) PLACE(train.optimizer.member, optimizer.member)
-
-static const struct key keys[] = {
-    {"trainer", PLACE(trainer, trainer), KIND_CHOICE, 0, 0, NULL, trainers, ANY_TRAINER},
-    {"data.file", PLACE(data.file, data.file), KIND_FILE, 0, 0, NULL, NULL, ANY_TRAINER},
-    {"data.train", PLACE(data.train, data.train_split), KIND_NAME, 0, 0, "train", NULL,
-     ANY_TRAINER},
-    {"data.test", PLACE(data.test, data.test_split), KIND_NAME, 0, 0, "test", NULL, ANY_TRAINER},
-    {"data.features", PLACE(data.features, data.features_name), KIND_NAME, 0, 0, "x", NULL,
-     ANY_TRAINER},
-    {"data.labels", PLACE(data.labels, data.labels_name), KIND_NAME, 0, 0, "y", NULL, ANY_TRAINER},
-    {"data.one_scale", PLACE(data.one_scale, data.one_scale), KIND_CHOICE, 0, 0, "auto", one_scales,
-     ANY_TRAINER},
-    {"data.shuffle", PLACE(data.shuffle, data.shuffle), KIND_CHOICE, 0, 0, "rows", shuffles,
-     TRAINER_MLP},
-    {"model.seed", PLACE(model.seed, seed), KIND_WHOLE, 0, 1e15, "1", NULL, ANY_TRAINER},
-    {"train.batch", PLACE(train.batch, batch), KIND_WHOLE, 1, 1 << 24, NULL, NULL, ANY_TRAINER},
-    {"train.epochs", PLACE(train.epochs, epochs), KIND_WHOLE, 1, 1e9, "0", NULL, TRAINER_MLP},
-    {"train.steps", PLACE(train.steps, steps), KIND_WHOLE, 1, 1e11, "0", NULL, TRAINER_MLP},
-    {"train.subtasks", PLACE(train.subtasks, subtasks), KIND_WHOLE, 1, 1 << 20, "16", NULL,
-     ANY_TRAINER},
-    {"train.evaluate_every", PLACE(train.evaluate_every, evaluate_every), KIND_WHOLE, 0, 1e15, "0",
-     NULL, TRAINER_MLP},
-    {"train.patience", PLACE(train.patience, patience), KIND_WHOLE, 0, 1e9, "0", NULL, TRAINER_MLP},
-    {"train.keep_best", PLACE(train.keep_best, keep_best), KIND_BOOL, 0, 0, "false", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.name", OPTIMIZER(name), KIND_CHOICE, 0, 0, "sgd", optimizers, TRAINER_MLP},
-    {"train.optimizer.learning_rate", OPTIMIZER(learning_rate), KIND_NUMBER, 1e-12, 1e6, NULL, NULL,
-     TRAINER_MLP},
-    {"train.optimizer.momentum", OPTIMIZER(momentum), KIND_NUMBER, 0, 0.999999, "0.9", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.beta1", OPTIMIZER(beta1), KIND_NUMBER, 0, 0.999999, "0.9", NULL, TRAINER_MLP},
-    {"train.optimizer.beta2", OPTIMIZER(beta2), KIND_NUMBER, 0, 0.999999999, "0.999", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.epsilon", OPTIMIZER(epsilon), KIND_NUMBER, 1e-30, 1, "1e-8", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.weight_decay", OPTIMIZER(weight_decay), KIND_NUMBER, 0, 1e3, "0", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.schedule", OPTIMIZER(schedule), KIND_CHOICE, 0, 0, "constant", schedules,
-     TRAINER_MLP},
-    {"train.optimizer.warmup_steps", OPTIMIZER(warmup_steps), KIND_WHOLE, 0, 1e15, "0", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.decay_steps", OPTIMIZER(decay_steps), KIND_WHOLE, 1, 1e15, "1000", NULL,
-     TRAINER_MLP},
-    {"train.optimizer.decay_factor", OPTIMIZER(decay_factor), KIND_NUMBER, 1e-9, 1, "0.1", NULL,
-     TRAINER_MLP},
-    {"model.features", PLACE(model.features, features), KIND_CHOICE, 0, 0, "fourier", features,
-     TRAINER_RIDGE},
-    {"model.width", PLACE(model.width, width), KIND_WHOLE, 1, 1 << 17, "0", NULL, TRAINER_RIDGE},
-    {"model.sigma", PLACE(model.sigma, sigma), KIND_NUMBER, 1e-12, 1e12, "0", NULL, TRAINER_RIDGE},
-    {"model.target", PLACE(model.target, target), KIND_CHOICE, 0, 0, "class", targets,
-     TRAINER_RIDGE},
-    {"train.held_out", PLACE(train.held_out, held_out), KIND_NUMBER, 0, 0.9, "-1", NULL,
-     ANY_TRAINER},
-};
 
 /* Each of these keys is valid only with one value of another key. */
 static const struct {
@@ -261,8 +182,8 @@ static int other_trainer(const struct source *source, const char *path, int trai
 {
     char where[256];
     return error_set(error, ONWARD_ERR_INPUT, "%s: is for trainer: %s, and that is %s",
-                     place(source, path, where, sizeof where), trainers[trainer],
-                     trainers[!trainer]);
+                     place(source, path, where, sizeof where), config_trainers[trainer],
+                     config_trainers[!trainer]);
 }
 
 static int convert_key(const struct source *source, const struct key *key,
@@ -337,7 +258,8 @@ static int check_companions(const struct source *source, const struct config_yam
     for (size_t i = 0; i < sizeof companions / sizeof companions[0]; i++) {
         bool given = *(char *const *)((const char *)yaml + companions[i].from) != NULL;
         int choice = *(const int *)((const char *)config + companions[i].beside_at);
-        const char *const *words = strstr(companions[i].beside, "name") ? optimizers : schedules;
+        const char *const *words =
+            strstr(companions[i].beside, "name") ? config_optimizers : config_schedules;
         if (given && choice != companions[i].choice)
             return error_set(error, ONWARD_ERR_INPUT, "%s: is for %s: %s, and that is %s",
                              place(source, companions[i].path, where, sizeof where),
@@ -406,8 +328,8 @@ static int check_together(const struct source *source, const struct config_yaml 
 /* A key with the value null counts as absent. */
 static void forget_nulls(struct config_yaml *yaml)
 {
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-        char **value = (char **)((char *)yaml + keys[i].from);
+    for (size_t i = 0; i < config_key_count; i++) {
+        char **value = (char **)((char *)yaml + config_keys[i].from);
         if (*value && strcmp(plain_word(*value), "null") == 0) {
             free(*value);
             *value = NULL;
@@ -418,8 +340,8 @@ static void forget_nulls(struct config_yaml *yaml)
 static int convert_all(const struct source *source, const struct config_yaml *yaml,
                        struct config *config, struct error *error)
 {
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-        if (convert_key(source, &keys[i], yaml, config, error) != ONWARD_OK)
+    for (size_t i = 0; i < config_key_count; i++)
+        if (convert_key(source, &config_keys[i], yaml, config, error) != ONWARD_OK)
             return ONWARD_ERR_INPUT;
     if (config->held_out < 0) /* not given */
         config->held_out = config->trainer == TRAINER_RIDGE ? 0.1 : 0;

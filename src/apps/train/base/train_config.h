@@ -1,6 +1,6 @@
 /* train_config.h - the YAML config of `onward-train`.
  *
- * One table in train_config.c gives each key's kind, range and default. A bad config gives
+ * One table in config_keys.c gives each key's kind, range and default. A bad config gives
  * ONWARD_ERR_INPUT, with a message that names the file, the line if known, the key and the expected
  * value. */
 #ifndef TRAIN_TRAIN_CONFIG_H
@@ -14,6 +14,7 @@
 #include "apps/train/base/network.h"
 #include "apps/train/base/optimizer.h"
 #include "base/error.h"
+#include "base/words.h"
 
 enum {
     CONFIG_NAME_BYTES = 64,
@@ -23,7 +24,7 @@ enum {
     CONFIG_MAX_LAMBDAS = 64
 };
 
-/* These enums must keep the order of the word lists in train_config.c. */
+/* These enums must keep the order of the word lists in config_keys.c. */
 enum config_trainer { TRAINER_MLP, TRAINER_RIDGE };
 /* This setting says whether features are brought to one scale. AUTO does so only for mlp, and only
  * if the data file says how. */
@@ -73,6 +74,9 @@ int config_load(const char *path, struct config *config, struct error *error);
 /* Parses a config from memory. `name` stands for the file in messages. */
 int config_parse(const char *text, size_t size, const char *name, struct config *config,
                  struct error *error);
+
+/* Adds a line KEY=VALUE for each key of the trainer, except those that say where the data is. */
+void config_list_values(const struct config *config, struct words *lines);
 
 /* Sets steps and held_rows from the number of training rows. For mlp, epochs are converted to
  * steps. ridge has one step per batch, one per lambda, and one for scoring. */

@@ -100,6 +100,7 @@ int reader_check_values(struct reader *reader, struct error *error);
 /* Computes a checksum of the stored features and classes. Above 1 GiB, it samples evenly spaced
  * pieces. */
 int reader_sum(struct reader *reader, char sum[READER_SUM_BYTES], struct error *error);
+bool reader_sum_is_sampled(const struct reader *reader);
 
 /* Returns `count` names of READER_NAME_BYTES each from a dataset such as "class_names", or NULL if
  * there are none. The caller frees them. */

@@ -96,12 +96,22 @@ int reader_check_values(struct reader *reader, struct error *error)
     return code;
 }
 
+static uint64_t sum_stride(const struct reader *reader)
+{
+    return reader->rows / (most_summed_bytes / reader->row_bytes + 1) + 1;
+}
+
+bool reader_sum_is_sampled(const struct reader *reader)
+{
+    return sum_stride(reader) > 1;
+}
+
 /* Adds every stride-th piece of rows. */
 static int sum_rows(const struct reader *reader, XXH3_state_t *state, uint64_t piece, void *room,
                     struct error *error)
 {
     uint64_t pieces = (reader->rows + piece - 1) / piece;
-    uint64_t stride = reader->rows / (most_summed_bytes / reader->row_bytes + 1) + 1;
+    uint64_t stride = sum_stride(reader);
     for (uint64_t i = 0; i < pieces; i += stride) {
         uint64_t first = i * piece;
         uint64_t count = reader->rows - first < piece ? reader->rows - first : piece;

@@ -134,11 +134,4 @@ const double *reader_units(const struct reader *reader)
     return NULL;
 }
 
-int reader_sum(struct reader *reader, char sum[READER_SUM_BYTES], struct error *error)
-{
-    (void)reader, (void)error;
-    sum[0] = '\0';
-    return ONWARD_OK;
-}
-
 #endif

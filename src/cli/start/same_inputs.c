@@ -1,0 +1,179 @@
+/* same_inputs.c - see same_inputs.h. */
+#include "cli/start/same_inputs.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <unistd.h>
+
+#include "base/match.h"
+#include "base/say.h"
+#include "launch/programs/find.h"
+#include "launch/programs/python_use.h"
+#include "store/rundir/rundir_completion.h"
+
+static bool is_kind(const struct task_record *record, const char *kind)
+{
+    return strcmp(record->program, kind) == 0;
+}
+
+static void add_module(void *inputs, const char *name, const char *path)
+{
+    inputs_add_module(inputs, name, path);
+}
+
+/* A farm's arguments are options of onward-farm. A gang's are, too, up to the first "--". */
+static void add_command(struct inputs *inputs, const struct task_record *record)
+{
+    char path[PATH_MAX];
+    bool in_command = !is_kind(record, "farm") && !is_kind(record, "gang"), is_program = true;
+    for (uint32_t i = 0; i < record->argument_count; i++) {
+        const char *word = record->arguments[i];
+        if (!in_command) {
+            inputs_add_text(inputs, word);
+            in_command = is_kind(record, "gang") && strcmp(word, "--") == 0;
+            continue;
+        }
+        if (is_program && find_program(word, path, sizeof path, NULL) == ONWARD_OK)
+            inputs_add_program(inputs, word, path);
+        else
+            inputs_add_argument(inputs, word);
+        is_program = strcmp(word, ":") == 0;
+    }
+    if (in_command)
+        python_visit_modules(record->arguments, record->argument_count, add_module, inputs);
+}
+
+static void collect(struct same_inputs *same, const struct launch_options *options,
+                    const struct task_record *record, bool again)
+{
+    inputs_destroy(same->inputs);
+    same->inputs = inputs_create(record->program, record->config);
+    add_command(same->inputs, record);
+    if (options->inputs.lines)
+        inputs_add_lines(same->inputs, options->inputs.lines);
+    if (!again && (is_kind(record, "run") || is_kind(record, "plain")))
+        inputs_add_standard_input(same->inputs);
+}
+
+/* A farm compares its commands itself, when it puts them into the run directory. */
+static bool has_other_commands(const struct launch_hooks *hooks, const struct rundir *rundir)
+{
+    struct error error;
+    return hooks->prepare && hooks->prepare(hooks->prepare_context, rundir_path(rundir), &error) ==
+                                 ONWARD_ERR_OTHER_TASK;
+}
+
+int same_inputs_collect(struct same_inputs *same, const struct launch_options *options,
+                        const char *base, struct task_record *record, bool *again,
+                        struct error *error)
+{
+    struct rundir *rundir;
+    struct inputs_verdict verdict;
+    const char *given = options->inputs.if_changed;
+    int code = given && inputs_parse_rule(given, &same->rule)
+                   ? ONWARD_OK
+                   : inputs_default_rule(&same->rule, error);
+    if (code != ONWARD_OK)
+        return code;
+    collect(same, options, record, *again);
+    if (same->rule != INPUTS_AFRESH ||
+        rundir_open_owned(base, record->task, NULL, &rundir, NULL) != ONWARD_OK)
+        return ONWARD_OK; /* The start meets the same obstacle, or makes a new task. */
+    code = inputs_judge(same->inputs, rundir, false, &verdict, error);
+    bool is_changed =
+        code == ONWARD_OK &&
+        (verdict.is_changed || (!*again && has_other_commands(&options->hooks, rundir)));
+    if (is_changed)
+        code = inputs_start_afresh(
+            rundir, verdict.is_changed ? verdict.changes : "it has other commands", error);
+    rundir_close(rundir);
+    if (!is_changed)
+        return code;
+    /* The comparison has copied what is known of the old task's files. */
+    collect(same, options, record, *again);
+    if (*again) {
+        record->created = NULL;
+        record->subtask_count = 0;
+    }
+    *again = false;
+    return code;
+}
+
+static bool lacks_result(const struct rundir *rundir, const struct task_record *record)
+{
+    char path[PATH_MAX];
+    return is_kind(record, "train") &&
+           file_join(path, sizeof path, rundir_path(rundir), "result.h5", NULL) == ONWARD_OK &&
+           access(path, F_OK) != 0;
+}
+
+int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
+                      struct task_record *record, bool again, struct error *error)
+{
+    struct task_record there;
+    struct run_completion completion;
+    struct inputs_verdict verdict;
+    bool is_complete = false;
+    int code = rundir_read_task(rundir, &there, error);
+    if (code != ONWARD_OK)
+        return code;
+    if (record->step_count < 0)
+        record->step_count = there.step_count;
+    task_record_clear(&there);
+    rundir_read_completion(rundir, &completion, &is_complete, NULL);
+    is_complete = is_complete && completion.step >= record->step_count;
+    code = inputs_admit(same->inputs, rundir, same->rule, is_complete, "--if-changed ", &verdict,
+                        error);
+    if (code != ONWARD_OK || !is_complete)
+        return code;
+    bool lacks_output = (verdict.lacks_output && !again) || lacks_result(rundir, record);
+    if (lacks_output)
+        say("task %s was complete, but a file that it wrote is missing: it writes that again",
+            record->task);
+    same->runs_again = lacks_output || verdict.is_changed;
+    return ONWARD_OK;
+}
+
+bool same_inputs_hold(struct same_inputs *same, const struct rundir *rundir)
+{
+    struct inputs_verdict verdict;
+    return inputs_judge(same->inputs, rundir, false, &verdict, NULL) == ONWARD_OK &&
+           !verdict.is_changed;
+}
+
+static void look(void *context, struct display *display)
+{
+    struct same_inputs *same = context;
+    inputs_watch(same->inputs, same->rundir, false);
+    if (same->hooks.look)
+        same->hooks.look(same->hooks.look_context, display);
+}
+
+/* The completion record goes first. It must never stand beside inputs that have no result. */
+int same_inputs_keep(struct same_inputs *same, const struct rundir *rundir,
+                     const struct task_record *record, struct launch_hooks *hooks,
+                     struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, rundir_path(rundir), "complete.json", error);
+    if (code == ONWARD_OK && same->runs_again && unlink(path) != 0)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    if (code == ONWARD_OK)
+        code = rundir_update_command(rundir, record, error);
+    if (code != ONWARD_OK)
+        return code;
+    inputs_keep(same->inputs, rundir, NULL); /* On a full disk, look() tries again. */
+    same->rundir = rundir;
+    same->hooks = *hooks;
+    hooks->look = look;
+    hooks->look_context = same;
+    return ONWARD_OK;
+}
+
+void same_inputs_close(struct same_inputs *same)
+{
+    if (same->rundir)
+        inputs_watch(same->inputs, same->rundir, true);
+    inputs_destroy(same->inputs);
+    *same = (struct same_inputs){.inputs = NULL};
+}

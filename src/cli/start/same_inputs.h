@@ -1,0 +1,39 @@
+/* same_inputs.h - a launcher's part in "a task is its inputs" (store/inputs/inputs.h). */
+#ifndef LAUNCH_SAME_INPUTS_H
+#define LAUNCH_SAME_INPUTS_H
+
+#include "cli/options/launch_options.h"
+#include "store/inputs/inputs.h"
+
+/* Starts as all zero. */
+struct same_inputs {
+    struct inputs *inputs;
+    enum inputs_rule rule;
+    bool runs_again; /* the task is complete, but has to write its outputs again */
+    const struct rundir *rundir;
+    struct launch_hooks hooks; /* the verb's own */
+};
+
+/* Collects the inputs of the record. With --if-changed afresh, removes a stored task of other
+ * inputs, and turns a resume (*again) into a first start. */
+int same_inputs_collect(struct same_inputs *same, const struct launch_options *options,
+                        const char *base, struct task_record *record, bool *again,
+                        struct error *error);
+
+/* Refuses a task of other inputs. Takes the record's number of steps from the task, if the record
+ * has none. */
+int same_inputs_admit(struct same_inputs *same, const struct rundir *rundir,
+                      struct task_record *record, bool again, struct error *error);
+
+/* Returns whether the stored task has these inputs, and says nothing. */
+bool same_inputs_hold(struct same_inputs *same, const struct rundir *rundir);
+
+/* Stores the inputs in the claimed task, and hooks into its supervision to notice its outputs. */
+int same_inputs_keep(struct same_inputs *same, const struct rundir *rundir,
+                     const struct task_record *record, struct launch_hooks *hooks,
+                     struct error *error);
+
+/* Call it before the run directory is closed. */
+void same_inputs_close(struct same_inputs *same);
+
+#endif

@@ -1,0 +1,234 @@
+/* inputs_compare.c - compares the inputs of a start with the stored ones, and words the result. */
+#include <stdlib.h>
+
+#include "base/match.h"
+#include "base/say.h"
+#include "base/words.h"
+#include "store/inputs/content.h"
+#include "store/inputs/inputs_internal.h"
+
+enum { MOST_NAMED = 3 };
+
+/* A list of differences, of which the first few are named. */
+struct differences {
+    struct words words;
+    uint32_t count;
+};
+
+struct comparison {
+    const char *was_in, *is_in; /* the working directories; was_in is "" without inputs.json */
+    bool may_edit, lacks_output;
+    struct differences changes, remarks;
+};
+
+__attribute__((format(printf, 2, 3))) static void note(struct differences *list, const char *format,
+                                                       ...)
+{
+    char text[256];
+    va_list arguments;
+    if (list->count++ >= MOST_NAMED)
+        return;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    words_add(&list->words, "%s%s", list->count > 1 ? "; " : "", text);
+}
+
+static void finish(struct differences *list)
+{
+    if (list->count > MOST_NAMED)
+        words_add(&list->words, "; and %u more", list->count - MOST_NAMED);
+}
+
+/* The end of a long path says more than its beginning. */
+static const char *shorten(const char *text, char brief[64])
+{
+    size_t length = strlen(text);
+    if (length < 64)
+        return text;
+    const char *end = text + length - 56;
+    while ((*end & 0xc0) == 0x80) /* inside a character of UTF-8 */
+        end++;
+    snprintf(brief, 64, "...%s", end);
+    return brief;
+}
+
+/* Returns the part of a word that may name a file, relative to the working directory. */
+static const char *relative(const json_t *entry, const char *directory)
+{
+    const char *text = entry_text(entry, "text"), *option = entry_text(entry, "option");
+    size_t length = strlen(directory);
+    if (begins_with(text, option))
+        text += strlen(option);
+    if (length > 1 && begins_with(text, directory) && (text[length] == '/' || !text[length]))
+        return text[length] ? text + length + 1 : ".";
+    return begins_with(text, "./") ? text + 2 : text;
+}
+
+static bool agree(const json_t *was, const json_t *is, const char *key)
+{
+    return strcmp(entry_text(was, key), entry_text(is, key)) == 0;
+}
+
+static bool is_same_text(const struct comparison *c, const json_t *was, const json_t *is)
+{
+    if (agree(was, is, "text") || (*entry_text(is, "interpreter") && agree(was, is, "interpreter")))
+        return true;
+    return json_object_get(is, "role") && agree(was, is, "option") &&
+           strcmp(relative(was, c->was_in), relative(is, c->is_in)) == 0;
+}
+
+static void note_other_text(struct comparison *c, const char *name, const json_t *was,
+                            const json_t *is)
+{
+    char one[64], other[64];
+    note(&c->changes, "%s was %s, is %s", name, shorten(entry_text(was, "text"), one),
+         shorten(entry_text(is, "text"), other));
+}
+
+static void compare_checksums(struct comparison *c, const char *name, const char *was,
+                              const char *is)
+{
+    size_t length = strcspn(was, " ");
+    if (length != strcspn(is, " ") || strncmp(was, is, length) != 0)
+        note(&c->changes, "%s has other contents", name);
+    else if (was[length] && strcmp(was, is) != 0)
+        note(&c->remarks, "%s was written again, and only samples of it were compared", name);
+}
+
+static void compare_contents(struct comparison *c, const char *name, const json_t *was,
+                             const json_t *is)
+{
+    char brief[64];
+    const char *file = json_object_get(is, "text") ? shorten(relative(is, c->is_in), brief) : name;
+    enum content_match match = content_compare(was, is);
+    if (match == CONTENT_UNSURE)
+        note(&c->remarks, "%s was written again, and only samples of it were compared", file);
+    else if (match == CONTENT_OTHER && !is_same_text(c, was, is))
+        note_other_text(c, name, was, is);
+    else if (match == CONTENT_OTHER && entry_has_role(was, "script"))
+        note(c->may_edit ? &c->remarks : &c->changes, "%s was edited", file);
+    else if (match == CONTENT_OTHER)
+        note(&c->changes, "%s%s has other contents",
+             entry_has_role(is, "program") ? "the program " : "", file);
+}
+
+/* An output stays one in all later starts. */
+static void inherit_output(struct comparison *c, const json_t *was, json_t *is)
+{
+    char brief[64];
+    c->lacks_output |= !content_is_known(is);
+    content_forget(is);
+    json_object_set_new(is, "role", json_string("output"));
+    if (!json_is_true(json_object_get(was, "existed")))
+        return;
+    json_object_set_new(is, "existed", json_true());
+    note(&c->remarks, "%s changed while the task ran, and counts as its output",
+         shorten(relative(is, c->is_in), brief));
+}
+
+static bool has_bytes(const json_t *entry)
+{
+    return json_integer_value(json_object_get(entry, "size")) > 0;
+}
+
+/* A file that is gone is no change: if the program still needs it, the program says so. A file that
+ * was absent or empty is probably an output that was written in the task's last moment. */
+static void compare_entry(struct comparison *c, const char *name, const json_t *was, json_t *is)
+{
+    char brief[64];
+    bool are_files = has_bytes(was) && content_is_known(is) && agree(was, is, "option");
+    if (!json_object_get(is, "word") && !json_object_get(is, "role") && ends_with(name, "data"))
+        compare_checksums(c, name, entry_text(was, "text"), entry_text(is, "text"));
+    else if (are_files)
+        compare_contents(c, name, was, is);
+    else if (!is_same_text(c, was, is))
+        note_other_text(c, name, was, is);
+    else if (entry_has_role(was, "output"))
+        inherit_output(c, was, is);
+    else if (content_is_known(was) && !content_is_known(is))
+        json_object_update(is, (json_t *)was); /* The file may come back. */
+    else if (json_object_get(was, "role") && json_object_get(is, "word") && has_bytes(is))
+        note(&c->remarks, "%s is new", shorten(relative(is, c->is_in), brief));
+}
+
+/* Values and modules that only one side knows are passed over: another release may have other keys,
+ * and only a launcher follows imports. The words of a command must all be there. */
+static void compare_all(struct comparison *c, json_t *stored, json_t *entries)
+{
+    static const char kind[] = KIND_NAME;
+    char brief[64];
+    const char *name;
+    json_t *entry;
+    if (!agree(json_object_get(stored, kind), json_object_get(entries, kind), "text")) {
+        note_other_text(c, kind, json_object_get(stored, kind), json_object_get(entries, kind));
+        return;
+    }
+    json_object_foreach(entries, name, entry)
+    {
+        const json_t *was = json_object_get(stored, name);
+        if (*c->was_in && strcmp(name, CONFIG_NAME) == 0)
+            continue; /* The path counts only where an earlier release stored no values. */
+        if (was)
+            compare_entry(c, name, was, entry);
+        else if (json_object_get(entry, "word"))
+            note(&c->changes, "%s, %s, is new", name, shorten(entry_text(entry, "text"), brief));
+    }
+    json_object_foreach(stored, name, entry)
+    {
+        if (json_object_get(entries, name))
+            continue;
+        if (json_object_get(entry, "word"))
+            note(&c->changes, "%s, %s, is gone", name, shorten(entry_text(entry, "text"), brief));
+        else if (entry_has_role(entry, "data")) /* A resume has no standard input of its own. */
+            json_object_set(entries, name, entry);
+    }
+}
+
+int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_edit,
+                 struct inputs_verdict *verdict, struct error *error)
+{
+    json_t *stored = NULL;
+    *verdict = (struct inputs_verdict){.is_changed = false};
+    if (!inputs || inputs->has_failed)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory to compare the task's inputs");
+    inputs->is_stored = false;
+    int code =
+        inputs_load(rundir, json_object_get(inputs->entries, CONFIG_NAME) != NULL, &stored, error);
+    if (!stored)
+        return code;
+    struct comparison c = {.was_in = entry_text(stored, "directory"),
+                           .is_in = entry_text(inputs->root, "directory"),
+                           .may_edit = may_edit,
+                           .changes.words = words_start(verdict->changes, sizeof verdict->changes),
+                           .remarks.words = words_start(verdict->remarks, sizeof verdict->remarks)};
+    compare_all(&c, json_object_get(stored, "inputs"), inputs->entries);
+    finish(&c.changes);
+    finish(&c.remarks);
+    verdict->is_changed = c.changes.count > 0;
+    verdict->lacks_output = c.lacks_output;
+    inputs->is_stored = json_equal(stored, inputs->root);
+    json_decref(stored);
+    return ONWARD_OK;
+}
+
+int inputs_admit(struct inputs *inputs, const struct rundir *rundir, enum inputs_rule rule,
+                 bool is_finished, const char *option, struct inputs_verdict *verdict,
+                 struct error *error)
+{
+    const char *task = strrchr(rundir_path(rundir), '/') + 1;
+    int code = inputs_judge(inputs, rundir, !is_finished && rule != INPUTS_AFRESH, verdict, error);
+    if (code != ONWARD_OK)
+        return code;
+    if (verdict->is_changed && rule != INPUTS_GO_ON)
+        return error_set(error, ONWARD_ERR_OTHER_TASK,
+                         "task %s was %s with other inputs: %s. Expected the same inputs, another "
+                         "task ID, %safresh (removes the stored state), or %sgo-on (keeps it)",
+                         task, is_finished ? "completed" : "started", verdict->changes, option,
+                         option);
+    if (verdict->is_changed)
+        say("task %s goes on with other inputs: %s", task, verdict->changes);
+    if (*verdict->remarks)
+        say("task %s%s: %s", task, is_finished ? "" : " goes on", verdict->remarks);
+    return ONWARD_OK;
+}
