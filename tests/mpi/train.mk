@@ -1,5 +1,6 @@
 mpi_tests += \
 	tests/mpi/grid_large.mpi \
+	tests/mpi/missing_values.mpi \
 	tests/mpi/onnx.mpi \
 	tests/mpi/predict.mpi \
 	tests/mpi/ridge.mpi \

@@ -42,6 +42,8 @@ libtrain_la_SOURCES = \
 	src/apps/train/base/train_config.h \
 	src/apps/train/base/train_inputs.c \
 	src/apps/train/base/train_inputs.h \
+	src/apps/train/base/train_size.c \
+	src/apps/train/base/train_size.h \
 	src/apps/train/mlp/evaluate.c \
 	src/apps/train/mlp/evaluate.h \
 	src/apps/train/mlp/gradient_thread.c \

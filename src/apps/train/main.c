@@ -12,8 +12,10 @@
 #include <time.h>
 
 #include "apps/train/base/train_inputs.h"
+#include "apps/train/base/train_size.h"
 #include "apps/train/mlp/mlp.h"
 #include "apps/train/ridge/ridge.h"
+#include "base/memory.h"
 #include "base/told.h"
 #include "store/inputs/inputs.h"
 #ifdef HAVE_CONFIG_H
@@ -105,7 +107,9 @@ static int check_data(const struct arguments *arguments, const struct config *co
     const char *incarnation = getenv("ONWARD_INCARNATION");
     if (!arguments->check && incarnation && *incarnation)
         return ONWARD_OK;
-    int code = dataset_check_values(config, dataset, error);
+    int code = train_check_size(config, dataset, memory_available_bytes(""), error);
+    if (code == ONWARD_OK)
+        code = dataset_check_values(config, dataset, error);
     if (code == ONWARD_OK)
         code = train_inputs(config, dataset, lines, error);
     if (code == ONWARD_OK && arguments->prints_inputs)

@@ -21,6 +21,7 @@ enum {
     KEY_FRACTION,
     KEY_HEADER,
     KEY_MISSING,
+    KEY_NOT_MISSING,
     KEY_LEAVE_OUT,
     KEY_TEXT,
     KEY_TARGET,
@@ -40,7 +41,7 @@ struct import_input {
     /* These count the positional arguments among `files`, and index the last one. */
     uint32_t argument_count, last_argument;
     struct import_options options;
-    const char *left_out[MAX_COLUMNS], *texts[MAX_COLUMNS];
+    const char *left_out[MAX_COLUMNS], *texts[MAX_COLUMNS], *names[MAX_COLUMNS];
     bool quiet, json;
     const char *output;
 };
@@ -167,6 +168,12 @@ static error_t parse_csv(int key, const char *text, struct import_input *input)
         options->missing =
             choose("missing", text, "drop|mean") ? IMPORT_MISSING_MEAN : IMPORT_MISSING_DROP;
         return 0;
+    case KEY_NOT_MISSING:
+        if (!*text)
+            options_refuse("import: --not-missing: expected a word, such as NA");
+        options->names = input->names;
+        add_column(input->names, &options->name_count, text);
+        return 0;
     case KEY_TARGET:
         options->target =
             choose("target", text, "class|value") ? IMPORT_TARGET_VALUE : IMPORT_TARGET_CLASS;
@@ -246,6 +253,8 @@ static const struct argp_option table[] = {
     {"header", KEY_HEADER, "yes|no", 0, "csv: whether the first line names the columns", 0},
     {"missing", KEY_MISSING, "drop|mean", 0,
      "csv: leave out samples in which a value is missing, or fill in the mean of its column", 0},
+    {"not-missing", KEY_NOT_MISSING, "WORD", 0,
+     "csv: a word such as NA that is a class or a text, and no missing value; may be repeated", 0},
     {"target", KEY_TARGET, "class|value", 0,
      "csv: whether classes are to be learned, or values to predict", 0},
     {"one-scale", KEY_SCALING, "yes|no", 0,

@@ -185,7 +185,9 @@ int dataset_check_values(const struct config *config, const struct dataset *data
                          struct error *error)
 {
     struct error reason;
-    int code = reader_check_values(dataset->train, &reason);
+    int code = reader_check_packing(dataset->train, dataset->test, &reason);
+    if (code == ONWARD_OK)
+        code = reader_check_values(dataset->train, &reason);
     if (code == ONWARD_OK)
         code = reader_check_values(dataset->test, &reason);
     return code == ONWARD_OK

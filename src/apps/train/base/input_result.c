@@ -37,6 +37,12 @@ int result_put_input(struct result *result, const struct dataset *dataset, struc
             result_put_number(result, "input_scale", (double)reader_scale(dataset->train), error);
     if (code == ONWARD_OK)
         code = put_all_names(result, dataset, error);
+    if (code == ONWARD_OK && reader_fills(dataset->train))
+        code = result_put_array(
+            result,
+            &(struct result_array){"inputs/fill", ONWARD_DOUBLE, 1, dims, dim_names, "1",
+                                   "stands in for a missing value", reader_fills(dataset->train)},
+            error);
     if (code != ONWARD_OK || !reader_units(dataset->train))
         return code;
     code =

@@ -47,6 +47,8 @@ static uint64_t hash_description(const struct dataset *dataset)
     hash = XXH64(scales, sizeof scales, hash);
     if (reader_units(train))
         hash = XXH64(reader_units(train), bytes, XXH64(reader_offsets(train), bytes, hash));
+    if (reader_fills(train))
+        hash = XXH64(reader_fills(train), bytes, hash);
     hash = hash_names(train, "class_names", dataset->classes, hash);
     return hash_names(train, "feature_names", dataset->features, hash);
 }

@@ -10,6 +10,8 @@ libimport_la_SOURCES += \
 	src/apps/train/data/reader_direct.c \
 	src/apps/train/data/reader_direct.h \
 	src/apps/train/data/reader_internal.h \
+	src/apps/train/data/reader_marks.c \
+	src/apps/train/data/reader_marks.h \
 	src/apps/train/data/reader_open.c \
 	src/apps/train/data/reader_scale.c \
 	src/apps/train/data/reader_streams.c \

@@ -7,6 +7,7 @@
 #include "apps/train/data/reader_internal.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -98,6 +99,11 @@ const double *reader_units(const struct reader *reader)
     return reader->uses_units ? reader->units : NULL;
 }
 
+const double *reader_fills(const struct reader *reader)
+{
+    return reader->missing.fills;
+}
+
 static bool has_memory(uint64_t bytes)
 {
     void *room = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -174,6 +180,20 @@ static int read_slab(const struct reader *reader, const struct dataset_view *vie
     return ONWARD_OK;
 }
 
+static void replace_missing(const struct reader *reader, float *x, uint64_t count)
+{
+    const struct missing *missing = &reader->missing;
+    if (!missing->filled && !marks_exist(&missing->x))
+        return;
+    for (uint64_t i = 0; i < count; i++) {
+        if (isfinite(x[i]) && !marks_find(&missing->x, x[i]))
+            continue;
+        x[i] = missing->filled ? (float)missing->fills[i % reader->features] : NAN;
+        if (missing->filled)
+            ++*missing->filled;
+    }
+}
+
 int reader_read_x(const struct reader *reader, uint64_t first, uint64_t count, void *buffer,
                   struct error *error)
 {
@@ -181,7 +201,10 @@ int reader_read_x(const struct reader *reader, uint64_t first, uint64_t count, v
                                       reader->x_type,    reader->x_ndims,
                                       reader->x_extents, reader->row_bytes,
                                       reader->uncached.x};
-    return read_slab(reader, &view, first, count, buffer, error);
+    int code = read_slab(reader, &view, first, count, buffer, error);
+    if (code == ONWARD_OK && reader->missing.is_replaced && reader->x_type == ONWARD_FLOAT)
+        replace_missing(reader, buffer, count * reader->features);
+    return code;
 }
 
 int reader_read_y(const struct reader *reader, uint64_t first, uint64_t count, int type,

@@ -8,9 +8,9 @@
  *     scale    float64; value = x * scale in float32; the default is 1/255 for uint8, else 1
  *     shape    uint64 list; the extents of one sample
  * The file may also hold the texts class_names and feature_names. The optional float64 datasets
- * feature_offset and feature_unit bring the features to one scale.
- * Datasets may have any layout.
- * Instead of groups the file may hold x_train, y_train, x_test and y_test. */
+ * feature_offset and feature_unit bring the features to one scale. feature_fill holds what the
+ * import filled in for missing values. Datasets may have any layout. Instead of groups the file may
+ * hold x_train, y_train, x_test and y_test. */
 #ifndef STORE_READER_H
 #define STORE_READER_H
 
@@ -62,6 +62,10 @@ int reader_copy_units(struct reader *reader, const struct reader *from, struct e
 /* Sets the offsets and units of an existing model. They apply after reader_use_units. */
 int reader_set_units(struct reader *reader, const double *offsets, const double *units,
                      struct error *error);
+/* Makes a split for prediction read `fills` in place of missing values, and count those in *filled.
+ * Without this call they read as NaN. */
+int reader_fill_in(struct reader *reader, const double *fills, uint64_t *filled,
+                   struct error *error);
 /* Whether the first rows have features so large that a network learns little from them. */
 bool reader_lacks_scale(struct reader *reader);
 
@@ -93,9 +97,14 @@ int reader_rows_range(struct reader *reader, uint64_t first, uint64_t count, flo
 int reader_values(struct reader *reader, uint64_t first, uint64_t count, double *values,
                   struct error *error);
 
-/* Returns ONWARD_ERR_INPUT, naming row and feature, if a value is not finite or is so large that it
- * must mean missing data. Only the first 4 GiB of a split are checked. */
+/* Returns ONWARD_ERR_INPUT, naming row and feature, if a value is not finite, is marked as missing
+ * (reader_marks.h), or is so large that it must mean missing data. Only the first 4 GiB of a split
+ * are checked. */
 int reader_check_values(struct reader *reader, struct error *error);
+/* Returns ONWARD_ERR_INPUT if the two splits hold packed numbers (scale_factor, add_offset) that
+ * cannot be learned as they are stored. */
+int reader_check_packing(const struct reader *train, const struct reader *test,
+                         struct error *error);
 
 /* Computes a checksum of the stored features and classes. Above 1 GiB, it samples evenly spaced
  * pieces. */
@@ -112,5 +121,7 @@ float reader_scale(const struct reader *reader);
 /* These return the features' offsets and units, or NULL if they are absent or not in use. */
 const double *reader_offsets(const struct reader *reader);
 const double *reader_units(const struct reader *reader);
+/* Returns the features' fills, or NULL if the file has none. */
+const double *reader_fills(const struct reader *reader);
 
 #endif

@@ -47,9 +47,20 @@ static bool dwarfs_others(const struct reader *reader, const float *x, uint64_t 
     return false;
 }
 
-/* Returns the index of the piece's first value that is unfit for training, or `count`. */
-static uint64_t find_bad(const struct reader *reader, const float *x, uint64_t count)
+static float value_at(const struct reader *reader, const void *x, uint64_t at)
 {
+    return reader->x_type == ONWARD_BYTE ? ((const uint8_t *)x)[at] : ((const float *)x)[at];
+}
+
+/* Returns the index of the piece's first value that is unfit for training, or `count`. */
+static uint64_t find_bad(const struct reader *reader, const void *stored, uint64_t count)
+{
+    for (uint64_t at = 0; at < count && marks_exist(&reader->missing.x); at++)
+        if (marks_find(&reader->missing.x, value_at(reader, stored, at)))
+            return at;
+    if (reader->x_type == ONWARD_BYTE)
+        return count;
+    const float *x = stored;
     uint64_t at = find_large(x, 0, count);
     while (at < count && isfinite(x[at]) && !dwarfs_others(reader, x, at, count))
         at = find_large(x, at + 1, count);
@@ -64,6 +75,13 @@ static int refuse_value(const struct reader *reader, uint64_t at, float value, s
     if (names && names[feature * READER_NAME_BYTES])
         snprintf(name, sizeof name, " (%s)", names + feature * READER_NAME_BYTES);
     free(names);
+    const char *mark = marks_find(&reader->missing.x, value);
+    if (mark)
+        return error_set(
+            error, ONWARD_ERR_INPUT,
+            "%s: row %" PRIu64 ", feature %" PRIu64 "%s is %g, which is missing by %s, "
+            "expected a number: leave such rows out or fill them in; rows are counted from 0",
+            reader->where, row, feature, name, (double)value, mark);
     return error_set(error, ONWARD_ERR_INPUT,
                      "%s: row %" PRIu64 ", feature %" PRIu64 "%s is %g%s; rows are counted from 0",
                      reader->where, row, feature, name, (double)value,
@@ -76,24 +94,44 @@ int reader_check_values(struct reader *reader, struct error *error)
     H5_QUIET;
     uint64_t rows = reader->rows, piece = PIECE_BYTES / reader->row_bytes + 1;
     int code = ONWARD_OK;
-    if (reader->x_type != ONWARD_FLOAT)
+    if (reader->x_type != ONWARD_FLOAT && !marks_exist(&reader->missing.x))
         return ONWARD_OK;
     if (rows > most_checked_bytes / reader->row_bytes)
         rows = most_checked_bytes / reader->row_bytes;
-    float *room = malloc(piece * reader->row_bytes);
+    void *room = malloc(piece * reader->row_bytes);
     if (!room)
         return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", reader->where);
     for (uint64_t first = 0; first < rows && code == ONWARD_OK; first += piece) {
         uint64_t count = rows - first < piece ? rows - first : piece;
-        const float *x = get_rows(reader, first, count, room, error);
+        const void *x = get_rows(reader, first, count, room, error);
         uint64_t bad = x ? find_bad(reader, x, count * reader->features) : 0;
         if (!x)
             code = error ? error->code : ONWARD_ERR_IO;
         else if (bad < count * reader->features)
-            code = refuse_value(reader, first * reader->features + bad, x[bad], error);
+            code = refuse_value(reader, first * reader->features + bad, value_at(reader, x, bad),
+                                error);
     }
     free(room);
     return code;
+}
+
+static bool are_packed_alike(const struct marks *one, const struct marks *other)
+{
+    return one->scale_factor == other->scale_factor && one->add_offset == other->add_offset;
+}
+
+/* Features may stay packed if both splits have one packing: a model learns any linear scale. */
+int reader_check_packing(const struct reader *train, const struct reader *test, struct error *error)
+{
+    static const struct marks unpacked = {.scale_factor = 1};
+    bool has_packed_y = !are_packed_alike(&train->missing.y, &unpacked) ||
+                        !are_packed_alike(&test->missing.y, &unpacked);
+    if (!has_packed_y && are_packed_alike(&train->missing.x, &test->missing.x))
+        return ONWARD_OK;
+    return error_set(
+        error, ONWARD_ERR_INPUT,
+        "%s: %s, expected unpacked numbers: store value * scale_factor + add_offset", train->where,
+        has_packed_y ? "y is packed" : "x is packed in another way than in the test split");
 }
 
 static uint64_t sum_stride(const struct reader *reader)

@@ -4,6 +4,7 @@
 
 #include "apps/train/data/reader.h"
 #include "apps/train/data/reader_direct.h"
+#include "apps/train/data/reader_marks.h"
 #include "store/io/h5.h"
 
 enum { PIECE_BYTES = 1 << 20, READER_MAX_DIMS = 6 };
@@ -20,6 +21,14 @@ struct uncached {
     struct ahead *ahead;  /* NULL until rows are announced */
 };
 
+/* How missing values are recognized, and what becomes of them. */
+struct missing {
+    struct marks x, y;
+    bool is_replaced; /* in rows for prediction: by their fill, or else by NaN */
+    double *fills;    /* one value per feature, or NULL */
+    uint64_t *filled; /* counts the values that were filled in; borrowed */
+};
+
 struct reader {
     hid_t file, x, y;
     bool is_flat; /* x and y are datasets such as x_train and y_train, not in a group */
@@ -32,6 +41,7 @@ struct reader {
     float scale;
     double *offsets, *units; /* one value per feature, or NULL */
     bool uses_units;
+    struct missing missing;
     void *x_cache; /* NULL if the split is not cached */
     int32_t *y_cache;
     struct uncached uncached;

@@ -1,8 +1,10 @@
 /* reader_open.c - opening a split: its datasets, their types and extents, its classes. */
 #include "apps/train/data/reader_internal.h"
 
+#include <float.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -206,6 +208,13 @@ static int look_at_labels(const struct reader *reader, uint64_t first, const dou
 {
     uint32_t classes = reader->classes;
     for (uint64_t i = 0; i < count; i++) {
+        const char *mark = fabs(y[i]) <= FLT_MAX ? marks_find(&reader->missing.y, (float)y[i]) : "";
+        if (mark)
+            return error_set(error, ONWARD_ERR_INPUT,
+                             "%s: row %" PRIu64 " of y is %g%s%s, expected a class or a value: "
+                             "leave such rows out",
+                             reader->where, first + i, y[i], *mark ? ", which is missing by " : "",
+                             mark);
         bool is_class = y[i] >= 0 && y[i] < INT32_MAX && y[i] == (double)(int32_t)y[i];
         if (classes > 0 && !(is_class && y[i] < classes))
             return error_set(error, ONWARD_ERR_INPUT,
@@ -216,6 +225,36 @@ static int look_at_labels(const struct reader *reader, uint64_t first, const dou
             labels->most = y[i];
     }
     return ONWARD_OK;
+}
+
+/* A few bytes of a file can declare more rows than could ever be read. No compression of labels
+ * reaches MOST_RATIO. A virtual dataset has its bytes in other files. */
+static int check_written(const struct reader *reader, struct error *error)
+{
+    enum { FEW_ROWS = 1 << 24, MOST_RATIO = 100000 };
+    if (reader->rows <= FEW_ROWS)
+        return ONWARD_OK;
+    hid_t dataset = reader->y >= 0 ? reader->y : reader->x;
+    H5_AUTO hid_t creation = H5Dget_create_plist(dataset);
+    uint64_t bytes = H5Dget_storage_size(dataset);
+    if (H5Pget_layout(creation) == H5D_VIRTUAL || bytes >= reader->rows / MOST_RATIO)
+        return ONWARD_OK;
+    return error_set(error, ONWARD_ERR_INPUT,
+                     "%s: dataset %s has %" PRIu64 " rows in %" PRIu64
+                     " bytes, expected rows that were written",
+                     reader->where, reader->y >= 0 ? "y" : "x", reader->rows, bytes);
+}
+
+/* Rows for prediction are floats if they have marks, since a byte cannot be NaN. */
+static void read_marks(struct reader *reader, const struct reader_place *place)
+{
+    marks_read(&reader->missing.x, reader->x);
+    marks_read(&reader->missing.y, reader->y);
+    reader->missing.is_replaced = place->has_no_y;
+    if (place->has_no_y && marks_exist(&reader->missing.x)) {
+        reader->x_type = ONWARD_FLOAT;
+        reader->row_bytes = reader->features * sizeof(float);
+    }
 }
 
 /* Checks the class of each row, or finds out how many classes there are. */
@@ -265,6 +304,8 @@ static int read_units(struct reader *reader, struct error *error)
     int code = read_features(reader, "feature_offset", &reader->offsets, error);
     if (code == ONWARD_OK)
         code = read_features(reader, "feature_unit", &reader->units, error);
+    if (code == ONWARD_OK)
+        code = read_features(reader, "feature_fill", &reader->missing.fills, error);
     for (uint64_t i = 0; code == ONWARD_OK && reader->units && i < reader->features; i++)
         if (!(reader->units[i] > 0))
             return error_set(error, ONWARD_ERR_INPUT,
@@ -311,6 +352,10 @@ int reader_open_place(const struct reader_place *place, size_t cache_bytes, stru
         code = check_shapes(opened, error);
     if (code == ONWARD_OK)
         code = read_attributes(opened, place->split, error);
+    if (code == ONWARD_OK) {
+        read_marks(opened, place);
+        code = check_written(opened, error);
+    }
     if (code == ONWARD_OK && opened->y >= 0)
         code = check_labels(opened, error);
     if (code == ONWARD_OK)
@@ -349,5 +394,6 @@ void reader_close(struct reader *reader)
     free(reader->uncached.piece);
     free(reader->offsets);
     free(reader->units);
+    free(reader->missing.fills);
     free(reader);
 }

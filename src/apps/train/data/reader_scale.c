@@ -100,6 +100,19 @@ int reader_set_units(struct reader *reader, const double *offsets, const double 
     return ONWARD_OK;
 }
 
+int reader_fill_in(struct reader *reader, const double *fills, uint64_t *filled,
+                   struct error *error)
+{
+    size_t bytes = reader->features * sizeof *fills;
+    free(reader->missing.fills);
+    reader->missing.fills = malloc(bytes);
+    if (!reader->missing.fills)
+        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", reader->where);
+    memcpy(reader->missing.fills, fills, bytes);
+    reader->missing.filled = filled;
+    return ONWARD_OK;
+}
+
 bool reader_lacks_scale(struct reader *reader)
 {
     double *means = NULL, *deviations = NULL;

@@ -148,6 +148,9 @@ static int add_features(struct image *image, const struct import_content *conten
     if (code == ONWARD_OK && content->units)
         code = image_array(image, "feature_unit", ONWARD_DOUBLE, 1, &features, content->units, NULL,
                            NULL, error);
+    if (code == ONWARD_OK && content->fills)
+        code = image_array(image, "feature_fill", ONWARD_DOUBLE, 1, &features, content->fills, NULL,
+                           NULL, error);
     return code;
 }
 

@@ -56,6 +56,8 @@ struct import_options {
     uint32_t left_out_count;
     const char *const *texts; /* the columns to read as text, given like `left_out` */
     uint32_t text_count;
+    const char *const *names; /* words such as NA that are classes or texts, and not missing */
+    uint32_t name_count;
     const char *encoding; /* an iconv name; NULL detects it, defaulting to UTF-8 */
     char decimal;         /* '.', ',' or 0 */
     enum import_header header;

@@ -128,7 +128,8 @@ int classes_note(struct classes *classes, const struct field_style *style,
         *expected = "either classes or numbers with decimals in all rows";
     if (*expected || classes->has_decimals)
         return ONWARD_OK;
-    if (classes->other_count > IMPORT_MAX_LABEL)
+    if (classes->used + classes->other_count > IMPORT_MAX_LABEL &&
+        !tfind(&other, &classes->others, compare))
         *expected = "at most 65536 classes; --target value is for numbers to predict";
     return *expected ? ONWARD_OK : add_other(classes, &other);
 }

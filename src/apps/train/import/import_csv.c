@@ -33,7 +33,7 @@ struct csv_import {
     struct classes classes;
     struct texts texts;
     struct feature *features; /* statistics on the columns of the first split */
-    double *offsets, *units;
+    double *offsets, *units, *fills;
     char *feature_names;
     struct import_content content;
 };
@@ -112,6 +112,14 @@ static void tell_passed_over(const struct csv_import *import, const struct rows 
     if (rows->missing_count > 0)
         import_tell(import->options, false, "%s: %" PRIu64 " rows are left out: a value is missing",
                     rows->table->path, rows->missing_count);
+    if (rows->missing_word[0] && !import->options->wanted &&
+        (rows->missing_column != rows->table->label || import->classes.has_text))
+        import_tell(import->options, true,
+                    "%s: \"%s\" in %s is taken for a missing value: if it is a name, add "
+                    "--not-missing '%s'",
+                    rows->table->path, rows->missing_word,
+                    table_column(rows->table, rows->missing_column, column, sizeof column),
+                    rows->missing_word);
     if (rows->header_count > 0)
         import_tell(import->options, false,
                     "%s: the header stands between rows too, and is passed over there (%" PRIu64
@@ -184,11 +192,15 @@ static int settle(struct csv_import *import, struct error *error)
         code = features_scale(import->features, first, import->options, &import->offsets,
                               &import->units, error);
     if (code == ONWARD_OK)
+        code = features_fill(import->features, first, import->options, &import->fills, error);
+    if (code == ONWARD_OK)
         code = texts_settle(&import->texts, first, import->layouts[0].rows, import->options, error);
     if (code == ONWARD_OK)
         code = texts_spread_numbers(&import->texts, &import->offsets, 0, error);
     if (code == ONWARD_OK)
         code = texts_spread_numbers(&import->texts, &import->units, 1, error);
+    if (code == ONWARD_OK)
+        code = texts_spread_numbers(&import->texts, &import->fills, 0, error);
     return code == ONWARD_OK ? texts_name(&import->texts, first, &import->feature_names, error)
                              : code;
 }
@@ -208,7 +220,8 @@ static void fill_content(struct csv_import *import)
         .feature_names = import->feature_names,
         .target_name = has_y && first->names ? first->names[first->label] : NULL,
         .offsets = import->offsets,
-        .units = import->units};
+        .units = import->units,
+        .fills = import->fills};
     for (uint32_t i = 0; i < import->content.layout_count; i++) {
         struct import_layout *layout = &import->layouts[i];
         layout->x_type = ONWARD_FLOAT;
@@ -450,6 +463,7 @@ static void release(struct csv_import *import)
     free(import->features);
     free(import->offsets);
     free(import->units);
+    free(import->fills);
     free(import->feature_names);
     free(import);
 }

@@ -38,7 +38,7 @@ struct import_content {
     double scale;
     const char *class_names, *feature_names; /* texts of FIELD_NAME_BYTES each; NULL: none */
     const char *target_name;                 /* the name of y's column, or NULL */
-    const double *offsets, *units;           /* one value per feature, or NULL */
+    const double *offsets, *units, *fills;   /* one value per feature, or NULL */
 };
 
 /* The two layouts that receive a source's rows when a test fraction is split off. */

@@ -50,10 +50,17 @@ static const char *advise(const struct rows *rows, uint64_t column, const struct
     const struct table *table = rows->table;
     char name[FIELD_NAME_BYTES + 2];
     advice[0] = '\0';
-    if (field_is_missing(field))
-        return rows->options->wanted
-                   ? ""
-                   : "; --missing drop leaves such rows out, --missing mean fills in the mean";
+    if (field_is_missing(field) && rows->options->wanted)
+        return "";
+    if (field_is_missing(field)) {
+        bool may_be_name = field->begin != field->end &&
+                           (table->places[column] < 0 || rows->texts->of[table->places[column]]);
+        snprintf(advice, advice_bytes, "; --missing drop leaves such rows out, %s%s%s",
+                 may_be_name ? "--not-missing '" : "--missing mean fills in the mean",
+                 may_be_name ? field_text(field, name, sizeof name) : "",
+                 may_be_name ? "' takes it for a name" : "");
+        return advice;
+    }
     if (table->places[column] < 0 || rows->options->wanted ||
         rows->texts->of[table->places[column]])
         return advice;
@@ -101,6 +108,21 @@ static bool is_header_again(const struct table *table, const char *line, const c
     return table->names != NULL;
 }
 
+/* Returns whether the field of a class or text column is missing. "none" is a name there. */
+static bool lacks_name(struct rows *rows, uint64_t column, const struct field *field)
+{
+    if (!field_is_missing(field) || field_is(field, "none"))
+        return false;
+    for (uint32_t i = 0; i < rows->options->name_count; i++)
+        if (field_is(field, rows->options->names[i]))
+            return false;
+    if (!rows->missing_word[0]) {
+        rows->missing_column = column;
+        field_shown(field, rows->missing_word);
+    }
+    return true;
+}
+
 /* Handles a field that is not a plain number. */
 static enum outcome take_field(struct rows *rows, uint64_t column, const struct field *field,
                                double *value, struct error *error)
@@ -111,7 +133,7 @@ static enum outcome take_field(struct rows *rows, uint64_t column, const struct 
         return ROW_TAKEN;
     if (table->places[column] == PLACE_LABEL) {
         rows->label = *field;
-        if (!field_is_missing(field) || field_is(field, "none")) /* "none" may be a class */
+        if (!lacks_name(rows, column, field))
             return ROW_TAKEN;
         if (may_miss)
             return ROW_PASSED_OVER;
@@ -135,8 +157,10 @@ static enum outcome take_text(struct rows *rows, uint64_t column, const struct f
     const struct field_style *style = &rows->table->style;
     struct classes *texts = rows->texts->of[rows->table->places[column]];
     const char *expected = NULL;
+    if (rows->options->wanted && classes_find(texts, style, field, value))
+        return ROW_TAKEN; /* The model may know a text such as NA. */
     *value = NAN;
-    if (field_is_missing(field) && !field_is(field, "none")) {
+    if (lacks_name(rows, column, field)) {
         if (rows->options->missing != IMPORT_MISSING_REFUSE)
             return rows->options->missing == IMPORT_MISSING_DROP ? ROW_PASSED_OVER : ROW_TAKEN;
         expected = "a text";

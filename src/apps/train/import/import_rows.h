@@ -15,7 +15,10 @@ struct rows {
     struct field label;     /* the row's class field, which points into `line` */
     uint64_t empty_line;    /* a line of only separators since the last row, or 0 */
     uint64_t missing_count; /* rows skipped because a value is missing */
-    uint64_t header_count;  /* how often the header was repeated between rows */
+    /* The first word such as NA that was taken for a missing class or text, or "". */
+    char missing_word[FIELD_SHOWN_BYTES + 4];
+    uint64_t missing_column;
+    uint64_t header_count; /* how often the header was repeated between rows */
     /* Counts texts absent from the training samples. The next two fields describe the first one. */
     uint64_t unknown_count;
     uint64_t unknown_column;

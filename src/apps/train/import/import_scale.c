@@ -132,6 +132,21 @@ static void fill_scales(const struct feature *features, uint64_t count, double *
     }
 }
 
+int features_fill(const struct feature *features, const struct table *table,
+                  const struct import_options *options, double **fills, struct error *error)
+{
+    *fills = NULL;
+    if (options->missing != IMPORT_MISSING_MEAN)
+        return ONWARD_OK;
+    *fills = calloc(table->features, sizeof **fills);
+    if (!*fills)
+        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory for the means of features",
+                         table->path);
+    for (uint64_t i = 0; i < table->features; i++)
+        (*fills)[i] = feature_mean(&features[i]);
+    return ONWARD_OK;
+}
+
 int features_scale(const struct feature *features, const struct table *table,
                    const struct import_options *options, double **offsets, double **units,
                    struct error *error)

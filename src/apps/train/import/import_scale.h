@@ -29,6 +29,11 @@ double feature_mean(const struct feature *feature);
 int features_check(const struct feature *features, const struct table *table,
                    const struct import_options *options, struct error *error);
 
+/* Gives the means that --missing mean fills in, which the caller frees; NULL without that option.
+ */
+int features_fill(const struct feature *features, const struct table *table,
+                  const struct import_options *options, double **fills, struct error *error);
+
 /* Computes offsets and units, which the caller frees. Both are NULL if no scaling is needed. */
 int features_scale(const struct feature *features, const struct table *table,
                    const struct import_options *options, double **offsets, double **units,

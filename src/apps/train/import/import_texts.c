@@ -8,8 +8,9 @@
 #include <string.h>
 
 enum {
-    MOST_TEXTS = 1000, /* the most distinct texts in one column */
-    FEW_TEXTS = 30,    /* this many texts are accepted however few rows there are */
+    MOST_TEXTS = 1000,   /* the most distinct texts in one column */
+    MOST_OF_ALL = 65536, /* the most in all columns together; each is a number in every row */
+    FEW_TEXTS = 30,      /* this many texts are accepted however few rows there are */
 };
 
 static int lacks_memory(struct error *error)
@@ -80,6 +81,15 @@ int texts_settle(struct texts *texts, const struct table *table, uint64_t rows,
                  const struct import_options *options, struct error *error)
 {
     int code = ONWARD_OK;
+    uint64_t all = 0;
+    for (uint64_t i = 0; i < texts->columns; i++)
+        all += texts->of[i] ? texts->of[i]->used + texts->of[i]->other_count : 0;
+    if (all > MOST_OF_ALL)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s: its columns have %" PRIu64
+                         " different texts, each of which would be a "
+                         "feature, expected at most %d: --leave-out leaves a column out",
+                         table->path, all, MOST_OF_ALL);
     for (uint64_t i = 0; i < table->columns && code == ONWARD_OK; i++) {
         struct classes *column = table->places[i] < 0 ? NULL : texts->of[table->places[i]];
         if (!column)

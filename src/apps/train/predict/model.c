@@ -13,6 +13,14 @@
 #include "store/io/file.h"
 #include "store/rundir/rundir.h"
 
+const char *model_no_class(const struct model *model)
+{
+    for (size_t i = 0; model->class_names && i < model->outputs; i++)
+        if (strcmp(model->class_names + i * READER_NAME_BYTES, "NA") == 0)
+            return "";
+    return "NA";
+}
+
 bool model_has_classes(const struct model *model)
 {
     return model->config.trainer == TRAINER_MLP || model->config.target == TARGET_CLASS;
@@ -123,6 +131,7 @@ void model_close(struct model *model)
     free(model->class_names);
     free(model->offsets);
     free(model->units);
+    free(model->fills);
     free(model->parameters);
     free(model->weights);
     free(model->terms);

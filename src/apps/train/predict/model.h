@@ -26,7 +26,9 @@ struct model {
     char target_name[READER_NAME_BYTES]; /* "": not known */
     double scale;                        /* factor applied to the stored training values */
     double *offsets, *units;             /* input is (value - offset) / unit; NULL: unchanged */
-    bool writes_verbatim;                /* see predict_find_formula */
+    double *fills; /* what stands in for missing values; NULL: such a row has no prediction */
+    uint64_t filled_count; /* how many values were filled in */
+    bool writes_verbatim;  /* see predict_find_formula */
 
     /* mlp */
     struct network_shape shape;
@@ -44,6 +46,9 @@ void model_close(struct model *model); /* NULL is allowed */
 
 /* Returns true for a classifier, and false for a model that predicts one value. */
 bool model_has_classes(const struct model *model);
+
+/* Returns the class of a row without a prediction: NA, or "" if a class is called NA. */
+const char *model_no_class(const struct model *model);
 
 /* x holds at most MODEL_CHUNK rows, scaled as the model expects. outputs [rows, model->outputs]
  * receives each class's probability, or the value. For `ridge`, probabilities are its outputs

@@ -163,10 +163,23 @@ static int read_weights(struct model *model, const struct stored_result *result,
     return code == ONWARD_OK ? make_map(model, dims[1], error) : code;
 }
 
+/* Reads an optional array with a number for each feature. */
+static int read_numbers(const struct model *model, const struct stored_result *result,
+                        const char *name, double **numbers, struct error *error)
+{
+    uint64_t count = 0;
+    if (!stored_result_has(result, name))
+        return ONWARD_OK;
+    int code = stored_result_array(result, name, ONWARD_DOUBLE, 1, &count, (void **)numbers, error);
+    if (code == ONWARD_OK && count != model->features)
+        code = error_set(error, ONWARD_ERR_CORRUPT, "%s: %s: expected %u numbers", model->where,
+                         name, model->features);
+    return code;
+}
+
 /* Reads the names and scales of the training data from the result file. */
 static int read_inputs(struct model *model, const struct stored_result *result, struct error *error)
 {
-    uint64_t count = 0, unit_count = 0;
     if (stored_result_number(result, "input_scale", &model->scale, NULL) != ONWARD_OK)
         model->scale = 1; /* older versions of onward did not store the scale */
     model->feature_names =
@@ -176,17 +189,14 @@ static int read_inputs(struct model *model, const struct stored_result *result, 
     if (stored_result_text(result, "target_name", model->target_name, sizeof model->target_name,
                            NULL) != ONWARD_OK)
         model->target_name[0] = '\0';
-    if (!stored_result_has(result, "inputs/unit"))
-        return ONWARD_OK;
-    int code = stored_result_array(result, "inputs/offset", ONWARD_DOUBLE, 1, &count,
-                                   (void **)&model->offsets, error);
+    int code = read_numbers(model, result, "inputs/offset", &model->offsets, error);
     if (code == ONWARD_OK)
-        code = stored_result_array(result, "inputs/unit", ONWARD_DOUBLE, 1, &unit_count,
-                                   (void **)&model->units, error);
-    if (code == ONWARD_OK && (count != model->features || unit_count != count))
-        code = error_set(error, ONWARD_ERR_CORRUPT, "%s: inputs: expected %u offsets and units",
-                         model->where, model->features);
-    return code;
+        code = read_numbers(model, result, "inputs/unit", &model->units, error);
+    if (code == ONWARD_OK && model->units && !model->offsets)
+        code = error_set(error, ONWARD_ERR_CORRUPT, "%s: inputs: expected offsets beside the units",
+                         model->where);
+    return code == ONWARD_OK ? read_numbers(model, result, "inputs/fill", &model->fills, error)
+                             : code;
 }
 
 int model_read_result(struct model *model, const char *path, struct error *error)
@@ -261,7 +271,9 @@ static int take_inputs(struct model *model, struct error *error)
     reader_target(dataset.train, model->target_name, sizeof model->target_name);
     model->offsets = copy_numbers(reader_offsets(dataset.train), model->features);
     model->units = copy_numbers(reader_units(dataset.train), model->features);
-    if (reader_units(dataset.train) && (!model->offsets || !model->units))
+    model->fills = copy_numbers(reader_fills(dataset.train), model->features);
+    if ((reader_units(dataset.train) && (!model->offsets || !model->units)) ||
+        (reader_fills(dataset.train) && !model->fills))
         code = error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", model->where);
     dataset_close(&dataset);
     return code;

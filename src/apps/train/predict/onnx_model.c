@@ -98,6 +98,16 @@ static const char *scale(struct onnx_graph *graph, const struct model *model, co
     return cast(graph, x, ONNX_FLOAT);
 }
 
+/* An infinite value is missing too, and times 0 it is NaN. */
+static const char *fill_in(struct onnx_graph *graph, const struct model *model, const char *x)
+{
+    const uint64_t dims[] = {model->features};
+    const char *fills =
+        cast(graph, onnx_array(graph, ONNX_DOUBLE, 1, dims, model->fills), ONNX_FLOAT);
+    const char *gaps = ONNX_NODE(graph, "Mul", x, onnx_number(graph, ONNX_FLOAT, 0));
+    return ONNX_NODE(graph, "Where", ONNX_NODE(graph, "IsNaN", gaps), fills, x);
+}
+
 /* The second axis, which ReduceSum and Squeeze take as a list. */
 static const char *columns_axis(struct onnx_graph *graph)
 {
@@ -170,7 +180,7 @@ static const char *add_regression(struct onnx_graph *graph, const struct model *
     return model_has_classes(model) ? make_probabilities(graph, x) : x;
 }
 
-/* Adds a constant with the class names, followed by NA. */
+/* Adds a constant with the class names, followed by that of a row without a prediction. */
 static const char *add_class_names(struct onnx_graph *graph, const struct model *model)
 {
     const char **names = calloc((size_t)model->outputs + 1, sizeof *names), *added;
@@ -178,7 +188,7 @@ static const char *add_class_names(struct onnx_graph *graph, const struct model 
         return NULL;
     for (uint32_t i = 0; i < model->outputs; i++)
         names[i] = model->class_names + (size_t)i * READER_NAME_BYTES;
-    names[model->outputs] = "NA";
+    names[model->outputs] = model_no_class(model);
     added = onnx_texts(graph, names, model->outputs + 1);
     free(names);
     return added;
@@ -224,6 +234,8 @@ static int build(struct onnx_graph *graph, const struct model *model)
                                      : onnx_input(graph, "x", ONNX_FLOAT, model->features);
     if (!x)
         return ONWARD_ERR_MEMORY;
+    if (model->fills)
+        x = fill_in(graph, model, x);
     const char *gaps = add_gaps(graph, x);
     const bool is_network = model->config.trainer == TRAINER_MLP;
     x = scale(graph, model, x);

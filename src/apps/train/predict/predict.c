@@ -57,7 +57,7 @@ static void write_row(const struct model *model, const double *outputs, bool is_
     for (uint32_t class = 1; class < shown; class ++)
         best = outputs[class] > outputs[best] ? class : best;
     if (!is_known)
-        fputs("NA", file);
+        fputs(model_no_class(model), file);
     else if (shown)
         write_class(model, file, "", best);
     else

@@ -1,7 +1,8 @@
 /* predict.h - predictions for rows, as CSV.
  *
  * The first column is named after the target and holds the predicted class or value. For classes, a
- * column p_NAME follows with each class's probability. A row in which a value is missing has NA. */
+ * column p_NAME follows with each class's probability. A row in which a value is missing has NA,
+ * unless the model fills such values in. */
 #ifndef TRAIN_PREDICT_H
 #define TRAIN_PREDICT_H
 
@@ -24,8 +25,8 @@ int predict_make_rows(const struct predict_data *data, const struct model *model
                       struct error *error);
 /* Opens the rows, scaled as the model expects. If the input needs conversion, data->rows must
  * already exist. */
-int predict_open_rows(const struct predict_data *data, const struct model *model,
-                      struct reader **reader, struct error *error);
+int predict_open_rows(const struct predict_data *data, struct model *model, struct reader **reader,
+                      struct error *error);
 
 /* Returns a name in the output that a spreadsheet would compute, or NULL. Such names get an
  * apostrophe in front, unless the model writes verbatim. */

@@ -60,14 +60,15 @@ static int check_names(const struct reader *reader, const struct model *model, c
     return code;
 }
 
-static int fit(struct reader *reader, const struct model *model, const char *path,
-               struct error *error)
+static int fit(struct reader *reader, struct model *model, const char *path, struct error *error)
 {
     if (reader_features(reader) != model->features)
         return error_set(error, ONWARD_ERR_INPUT,
                          "%s: has %" PRIu64 " features, expected the %" PRIu32 " of the model",
                          path, reader_features(reader), model->features);
     int code = check_names(reader, model, path, error);
+    if (code == ONWARD_OK && model->fills)
+        code = reader_fill_in(reader, model->fills, &model->filled_count, error);
     if (code != ONWARD_OK || !model->units)
         return code;
     code = reader_set_units(reader, model->offsets, model->units, error);
@@ -75,8 +76,8 @@ static int fit(struct reader *reader, const struct model *model, const char *pat
     return code;
 }
 
-int predict_open_rows(const struct predict_data *data, const struct model *model,
-                      struct reader **reader, struct error *error)
+int predict_open_rows(const struct predict_data *data, struct model *model, struct reader **reader,
+                      struct error *error)
 {
     bool has_rows = predict_needs_rows(data);
     const char *const splits[] = {"test", ".", "train"}; /* ".": datasets at the top of the file */

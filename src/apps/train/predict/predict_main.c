@@ -151,8 +151,8 @@ static int make_temporary_rows(char *path, struct error *error)
     return ONWARD_OK;
 }
 
-static int open_alone(struct arguments *arguments, const struct model *model,
-                      struct reader **reader, struct error *error)
+static int open_alone(struct arguments *arguments, struct model *model, struct reader **reader,
+                      struct error *error)
 {
     char rows[PATH_MAX];
     if (!predict_needs_rows(&arguments->data))
@@ -201,6 +201,10 @@ static int write_all(struct model *model, struct reader *reader, FILE *file, con
             "onward-predict: warning: %llu rows in which a value is missing have NA in place of "
             "a prediction\n",
             (unsigned long long)missing);
+    if (code == ONWARD_OK && model->filled_count > 0)
+        fprintf(stderr,
+                "onward-predict: missing values were filled in as in the training (%llu x)\n",
+                (unsigned long long)model->filled_count);
     return code;
 }
 
@@ -236,8 +240,7 @@ static int take_part(const struct arguments *arguments, struct model *model, str
 }
 
 /* Converts the input unless it is already a data file, and opens the rows once to check them. */
-static int prepare(const struct arguments *arguments, const struct model *model,
-                   struct error *error)
+static int prepare(const struct arguments *arguments, struct model *model, struct error *error)
 {
     struct reader *reader = NULL;
     int code = predict_needs_rows(&arguments->data)

@@ -128,6 +128,18 @@ const double *reader_offsets(const struct reader *reader)
     return NULL;
 }
 
+const double *reader_fills(const struct reader *reader)
+{
+    (void)reader;
+    return NULL;
+}
+
+int reader_check_packing(const struct reader *train, const struct reader *test, struct error *error)
+{
+    (void)train, (void)test, (void)error;
+    return ONWARD_OK;
+}
+
 const double *reader_units(const struct reader *reader)
 {
     (void)reader;
