@@ -151,7 +151,6 @@ static void kill_mpirun(struct supervision *s)
         supervise_say(s, "onward: some processes of the task could not be killed");
     observe_files(s);
     watch_end(&s->watch);
-    requests_withdraw_yield(s);
     joins_look(s, true);
     supervise_tell(
         s, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = cause_weigh(s)});

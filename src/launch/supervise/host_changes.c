@@ -15,7 +15,7 @@
 
 enum { SLOTS_BYTES = 16 }; /* room for a slot count, its separators and the final NUL */
 
-static const char of_file[] = "--hostfile";
+static const char of_file[] = "--hostfile", for_file[] = "onward, because the host file changed";
 
 /* Sends NAME:SLOTS,... to the controller's table of hosts. The field `by` distinguishes this
  * request from an operator's. */
@@ -125,7 +125,7 @@ static void add_hosts(struct supervision *s, const struct hosts *list)
         if (was_listed && !has_more_slots(s, there, host->slots))
             continue;
         if (there && !was_listed)
-            requests_put_host(s, "undrain", host->name);
+            requests_put_host(s, "undrain", host->name, for_file);
         host_changes_want(s, host);
         if (words.used + strlen(host->name) + SLOTS_BYTES > words.room)
             put_words(s, &words);
@@ -209,7 +209,7 @@ static void ask_to_leave(struct supervision *s)
     for (uint32_t i = 0; i < s->places->count; i++) {
         const struct place *place = &s->places->list[i];
         if (standing_of(s, place) == STANDING_UNLISTED && is_used(s, place))
-            requests_put_host(s, "drain", place->host.name);
+            requests_put_host(s, "drain", place->host.name, for_file);
     }
 }
 

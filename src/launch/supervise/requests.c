@@ -51,9 +51,10 @@ void requests_put(struct supervision *s, struct run_request *request)
         supervise_warn(s, error.text);
 }
 
-void requests_put_host(struct supervision *s, const char *verb, const char *host)
+void requests_put_host(struct supervision *s, const char *verb, const char *host, const char *by)
 {
     struct run_request request = {.count = 0};
+    snprintf(request.by, sizeof request.by, "%s", by);
     snprintf(request.request, sizeof request.request, "%s", verb);
     snprintf(request.host, sizeof request.host, "%s", host);
     requests_put(s, &request);
@@ -63,13 +64,15 @@ void requests_begin(struct supervision *s)
 {
     s->requests.yield = (struct yield){.is_told = false};
     if (s->requests.owes_checkpoint && !s->supervisor.stop.is_asked)
-        requests_put_host(s, "checkpoint", "");
+        requests_put_host(s, "checkpoint", "", "onward, since a restart cut the last one short");
 }
 
 void requests_ask_stop(struct supervision *s)
 {
     struct run_request request = {.request = "stop"};
     struct error error;
+    snprintf(request.by, sizeof request.by, "onward, after %s",
+             s->signals.number ? "a signal" : "an earlier request");
     if (rundir_put_request(s->settings->rundir, &request, &error) == ONWARD_OK)
         return;
     supervise_say(s, "onward: the task cannot be asked to stop: %s", error.text);
@@ -130,6 +133,7 @@ void requests_ask_yield(struct supervision *s, bool keeps_copies)
     snprintf(request.request, sizeof request.request, "%s",
              keeps_copies && has_staying_worker(s) ? "handover" : "restart");
     describe_change(s, yield->cause, sizeof yield->cause);
+    snprintf(request.by, sizeof request.by, "onward, because %.255s", yield->cause);
     if (rundir_put_request(s->settings->rundir, &request, &error) == ONWARD_OK) {
         snprintf(yield->request, sizeof yield->request, "%s", request.name);
         return;
@@ -275,5 +279,5 @@ void requests_look_at_batch(struct supervision *s)
         if (item.signal)
             signals_take(s, item.signal);
         else
-            requests_put_host(s, item.drains ? "drain" : "undrain", item.host);
+            requests_put_host(s, item.drains ? "drain" : "undrain", item.host, batch_now()->name);
 }

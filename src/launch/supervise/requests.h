@@ -37,7 +37,7 @@ bool requests_take(struct supervision *s, struct run_request *request);
 /* Sends a request to the controller. Does nothing while the task waits for hosts, because no
  * controller runs then. */
 void requests_put(struct supervision *s, struct run_request *request);
-void requests_put_host(struct supervision *s, const char *verb, const char *host);
+void requests_put_host(struct supervision *s, const char *verb, const char *host, const char *by);
 /* Call this at each start. It repeats a checkpoint that the incarnation before did not finish. */
 void requests_begin(struct supervision *s);
 
