@@ -26,7 +26,7 @@ lib_LTLIBRARIES = libonward.la
 include_HEADERS = include/onward.h
 pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
-	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md \
+	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md doc/mpirun.md \
 	doc/python.md doc/recovery.md doc/report.png doc/scale.md doc/slurm.md doc/start.md doc/sum.md \
 	doc/checkpoints.md doc/copies.md doc/inputs.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
 
@@ -206,7 +206,7 @@ power_plain_CPPFLAGS = $(MPI_CFLAGS)
 power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
-check_PROGRAMS = trial astray heat journal orbits parts power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
+check_PROGRAMS = trial astray heat journal orbits parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += grid_large ridge_check

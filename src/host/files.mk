@@ -10,6 +10,7 @@ libhost_la_SOURCES = \
 	src/host/segments.h \
 	src/host/session.c \
 	src/host/session.h
+include src/host/setup/files.mk
 include src/host/rank/files.mk
 include src/host/runner/files.mk
 include src/host/programs/files.mk

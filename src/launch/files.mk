@@ -8,6 +8,7 @@ liblaunch_la_SOURCES =
 include src/launch/programs/files.mk
 include src/launch/follow/files.mk
 include src/launch/hosts/files.mk
+include src/launch/mpirun/files.mk
 include src/launch/batch/files.mk
 include src/launch/slurm/files.mk
 include src/launch/pbs/files.mk

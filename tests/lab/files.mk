@@ -17,6 +17,7 @@ lab_tests = \
 lab_more_tests = \
 	tests/lab/added_host.lab \
 	tests/lab/agent.lab \
+	tests/lab/as_mpirun.lab \
 	tests/lab/below_min.lab \
 	tests/lab/changed_copy.lab \
 	tests/lab/crash.lab \

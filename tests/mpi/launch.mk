@@ -1,4 +1,8 @@
 mpi_tests += \
+	tests/mpi/as_mpirun.mpi \
+	tests/mpi/cores.mpi \
+	tests/mpi/input.mpi \
+	tests/mpi/python_as_mpirun.mpi \
 	tests/mpi/bad_start.mpi \
 	tests/mpi/dies_early.mpi \
 	tests/mpi/docs.mpi \
@@ -33,3 +37,10 @@ mpi_tests += \
 	tests/mpi/stopped_early.mpi \
 	tests/mpi/stories.mpi \
 	tests/mpi/stuck.mpi
+placed_CPPFLAGS = -D_GNU_SOURCE $(MPI_CFLAGS)
+placed_LDADD = $(MPI_LIBS)
+placed_SOURCES = tests/mpi/placed.c
+placed_elastic_CPPFLAGS = -D_GNU_SOURCE -DWITH_ONWARD $(trial_CPPFLAGS)
+placed_elastic_LDADD = $(trial_LDADD)
+placed_elastic_SOURCES = tests/mpi/placed.c
+EXTRA_DIST += tests/mpi/as_mpirun.sh

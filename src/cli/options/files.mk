@@ -2,4 +2,6 @@
 libcli_la_SOURCES += \
 	src/cli/options/launch_arguments.c \
 	src/cli/options/launch_arguments.h \
-	src/cli/options/launch_options.h
+	src/cli/options/launch_options.h \
+	src/cli/options/mpirun_arguments.c \
+	src/cli/options/mpirun_arguments.h

@@ -157,15 +157,15 @@ static const char *check_task(const char *text)
     return text;
 }
 
-static void read_hosts(struct launch_options *options, const char *option, const char *text)
+void launch_read_hosts(struct launch_options *options, const char *option, const char *text)
 {
     struct hosts hosts = {.list = NULL};
     struct error error;
     if (options->hosts.option && strcmp(options->hosts.option, option) != 0)
-        options_refuse("--hosts with --hostfile: expected one of them");
+        options_refuse("%s with %s: expected one of them", options->hosts.option, option);
     options->hosts.option = option;
-    int code = !strcmp(option, "--hosts") ? hosts_parse_list(text, option, &hosts, &error)
-                                          : hosts_read_file(text, &hosts, &error);
+    int code = strcmp(option, "--hostfile") ? hosts_parse_list(text, option, &hosts, &error)
+                                            : hosts_read_file(text, &hosts, &error);
     if (code != ONWARD_OK)
         options_refuse("%s", error.text);
     free(options->hosts.file);
@@ -198,10 +198,10 @@ static bool parse_place(int key, const char *text, struct launch_options *option
 {
     switch (key) {
     case KEY_HOSTS:
-        read_hosts(options, "--hosts", text);
+        launch_read_hosts(options, "--hosts", text);
         return true;
     case KEY_HOSTFILE:
-        read_hosts(options, "--hostfile", text);
+        launch_read_hosts(options, "--hostfile", text);
         return true;
     case KEY_AGENT:
         options->hosts.agent = launch_check_agent(text);

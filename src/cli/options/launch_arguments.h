@@ -12,6 +12,9 @@ void launch_options_clear(struct launch_options *options);
 /* This argp child parser reads the shared options into a struct launch_options. */
 extern const struct argp launch_argp;
 
+/* Takes the value of --hosts, --host or --hostfile, or exits with a usage error. */
+void launch_read_hosts(struct launch_options *options, const char *option, const char *text);
+
 /* Returns the command of --agent, or exits with a usage error if it is invalid. */
 const char *launch_check_agent(const char *text);
 

@@ -24,7 +24,7 @@ struct launch_checkpoints {
 struct launch_hosts {
     char *list;         /* the hosts from --hosts or --hostfile, as NAME[:SLOTS],... */
     char *file;         /* the absolute path of the host file, or NULL */
-    const char *option; /* whichever of --hosts and --hostfile was given, or NULL */
+    const char *option; /* --hosts, --host or --hostfile, whichever was given, or NULL */
     const char *agent;
     double wait_s; /* -1: not given */
 };

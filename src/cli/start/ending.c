@@ -87,7 +87,11 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     char path[PATH_MAX + 16], text[2 * PROGRESS_LINE_BYTES + PATH_MAX];
     const char *place = result_place(rundir, path, sizeof path);
     bool is_farm = !strcmp(record->program, "farm");
+    bool is_resumable = result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW;
     result->exit_code = conclude(options, result->exit_code);
+    if (result->program_status &&
+        (!strcmp(record->program, "run") || !strcmp(record->program, "plain")))
+        result->exit_code = result->program_status;
     if (is_farm && strcmp(result->state, "complete") != 0)
         correct_step(rundir, record, &result->status);
     if (options->json)
@@ -105,7 +109,7 @@ int ending_report(const struct launch_options *options, struct supervise_result 
     progress_end_line(&end, text, sizeof text);
     if (result->exit_code != 0) {
         say("%s", text);
-        if (result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW)
+        if (is_resumable)
             say("`onward resume %s' goes on with it", task);
         return result->exit_code;
     }

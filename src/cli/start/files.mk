@@ -10,4 +10,6 @@ libcli_la_SOURCES += \
 	src/cli/start/settings.h \
 	src/cli/start/start.c \
 	src/cli/start/start.h \
+	src/cli/start/start_line.c \
+	src/cli/start/start_line.h \
 	src/cli/start/start_record.c

@@ -33,6 +33,11 @@ static void add_command(struct inputs *inputs, const struct task_record *record)
             in_command = is_kind(record, "gang") && strcmp(word, "--") == 0;
             continue;
         }
+        if (is_program && word[0] == '-' && i + 1 < record->argument_count) {
+            inputs_add_text(inputs, word); /* an option of a program behind a colon */
+            inputs_add_text(inputs, record->arguments[++i]);
+            continue;
+        }
         if (is_program && find_program(word, path, sizeof path, NULL) == ONWARD_OK)
             inputs_add_program(inputs, word, path);
         else

@@ -8,15 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/match.h"
 #include "base/portable.h"
 #include "base/say.h"
 #include "cli/start/ending.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/settings.h"
+#include "cli/start/start_line.h"
 #include "cli/view/task_viewer.h"
 #include "host/keeper/facts.h"
 #include "host/session.h"
+#include "host/setup/core_sets.h"
 #include "launch/batch/batch.h"
 #include "launch/hosts/allot.h"
 #include "launch/hosts/mpi_probe.h"
@@ -39,6 +40,9 @@ struct start_paths {
     char *hosts, *agent;                     /* from the batch job, or NULL */
     uint32_t recorded_workers;               /* 0: as many as fit */
     struct same_inputs same;
+    struct command_settings command; /* which mpirun runs the task, and how */
+    struct mpirun_line line;
+    bool again; /* The task is resumed. */
 };
 
 /* Requests that nobody answered were meant for an earlier start. */
@@ -81,27 +85,15 @@ static int open_allotment(const struct launch_options *options, const struct tas
                           struct allotment *allotment, struct error *error)
 {
     *allotment = (struct allotment){
-        .command = {.mpirun = paths->mpirun,
-                    .dialect = dialect_ask(paths->mpirun),
-                    .is_root = geteuid() == 0,
-                    .is_plain = !strcmp(record->program, "plain"),
-                    .restarts = record->recovery && !strcmp(record->recovery, "restart"),
-                    .in_allocation = batch_now() != NULL,
-                    .mpirun_arguments = options->mpirun.arguments,
-                    .mpirun_argument_count = options->mpirun.argument_count},
+        .command = paths->command,
         .member_count = record->workers + record->spares,
         .spare_count = record->spares,
         .most_members =
             (record->max_workers ? record->max_workers : LAUNCH_MAX_WORKERS) + record->spares,
         .min_workers = record->min_workers,
-        .core_count = facts_core_count(),
+        .core_count = core_sets_count_cores(),
         .detect_s = options->detect_s,
     };
-    if (allotment->command.dialect->is_hydra && !allotment->command.is_plain)
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "%s is of MPICH, and onward's own programs need Open MPI: name its mpirun "
-                         "with --mpirun",
-                         paths->mpirun);
     if (*record->hosts)
         command_keepalive_prefix(paths->mpirun, allotment->keepalive, sizeof allotment->keepalive);
     int code = start_open_places(&allotment->places, record, base, paths->keeper, error);
@@ -115,6 +107,8 @@ static bool has_more_to_do(const struct supervise_result *result, int exit_code)
 {
     if (result->signal)
         return exit_code != 0;
+    if (result->program_status == exit_code)
+        return false;
     return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
 }
 
@@ -153,6 +147,8 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     task_viewer_init(&viewer, options->quiet);
     viewer.look = options->hooks.look;
     viewer.look_context = options->hooks.look_context;
+    if (!strcmp(record->program, "run") || !strcmp(record->program, "plain"))
+        viewer.viewer.bytes = task_viewer_show_bytes;
     supervise_defaults(&settings);
     settings.detect_s = options->detect_s;
     settings.wait_s = record->wait_s;
@@ -168,9 +164,12 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.grace_s = settings_export_grace(record);
     settings.give_back = options->job.give_back;
     settings.relay = *paths->relay ? paths->relay : NULL;
+    settings.variables = paths->line.variables.words;
+    settings.variable_count = paths->line.variables.count;
     struct plain_settings plain = {.restart_command = record->plain.restart_command,
                                    .restart_file = record->plain.restart_file,
                                    .done_file = record->plain.done_file,
+                                   .final_statuses = record->plain.final_statuses,
                                    .end_time_s = options->job.end_time_s};
     if (allotment->command.is_plain)
         settings.plain = &plain;
@@ -217,6 +216,8 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         return say_error(&error);
     settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
     settings_export(options, base, record);
+    if (start_line_keep_input(&paths->line, record, rundir, paths->again, &error) != ONWARD_OK)
+        return say_error(&error);
     struct notify *notify = NULL;
     if (options->notify &&
         notify_open(options->notify, base, record->task, &notify, &error) != ONWARD_OK)
@@ -268,9 +269,7 @@ static int start_program(const struct launch_options *options, struct task_recor
     struct rundir *rundir = NULL;
     struct allotment allotment = {.argv = NULL};
     struct error error;
-    int code = find_mpirun(options->mpirun.path, paths->mpirun, sizeof paths->mpirun, &error);
-    if (code == ONWARD_OK)
-        code = find_program(program[0], path, sizeof path, &error);
+    int code = find_program(program[0], path, sizeof path, &error);
     if (code == ONWARD_OK)
         code = rundir_base(options->directory, base, sizeof base, &error);
     if (code == ONWARD_OK)
@@ -282,6 +281,8 @@ static int start_program(const struct launch_options *options, struct task_recor
     }
     allotment.command.program = program;
     allotment.command.program_count = program_count;
+    if (code == ONWARD_OK)
+        code = start_line_apply(&paths->line, options, record, &allotment, &error);
     bool may_open = code == ONWARD_OK;
     if (may_open)
         code = open_task(options, record, paths, base, again, &rundir, &error);
@@ -301,11 +302,14 @@ static int start_program(const struct launch_options *options, struct task_recor
 /* Defaults to one worker per slot, less the spares. Without hosts, uses one worker per core. */
 static int default_workers(struct task_record *record, struct error *error)
 {
-    uint32_t slots = facts_core_count();
+    /* mpirun counts the hardware threads of a core once. */
+    uint32_t cores =
+        strcmp(record->program, "plain") ? facts_core_count() : core_sets_count_cores();
+    uint32_t slots = cores;
     if (record->workers)
         return ONWARD_OK;
     if (*record->hosts) {
-        int code = hosts_text_slots(record->hosts, facts_core_count(), &slots, error);
+        int code = hosts_text_slots(record->hosts, cores, &slots, error);
         if (code != ONWARD_OK)
             return code;
         slots = slots > record->spares ? slots - record->spares : 1;
@@ -354,6 +358,27 @@ static int take_allocation(struct launch_options *options, struct task_record *r
     return code;
 }
 
+static int choose_mpirun(const struct launch_options *options, const struct task_record *record,
+                         struct start_paths *paths, struct error *error)
+{
+    int code = find_mpirun(options->mpirun.path, paths->mpirun, sizeof paths->mpirun, error);
+    if (code != ONWARD_OK)
+        return code;
+    paths->command = (struct command_settings){.mpirun = paths->mpirun,
+                                               .dialect = dialect_ask(paths->mpirun),
+                                               .is_root = geteuid() == 0,
+                                               .is_plain = !strcmp(record->program, "plain"),
+                                               .restarts = record->recovery &&
+                                                           !strcmp(record->recovery, "restart"),
+                                               .in_allocation = batch_now() != NULL};
+    if (paths->command.dialect->is_hydra && !paths->command.is_plain)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s is of MPICH, and onward's own programs need Open MPI: name its mpirun "
+                         "with --mpirun",
+                         paths->mpirun);
+    return ONWARD_OK;
+}
+
 /* Determines the task's hosts and its number of workers. */
 static int find_place(struct launch_options *options, struct task_record *record,
                       struct start_paths *paths, struct error *error)
@@ -365,17 +390,11 @@ static int find_place(struct launch_options *options, struct task_record *record
         code = find_own("onward-host", "ONWARD_HOST", paths->helper, sizeof paths->helper, error);
     if (code == ONWARD_OK)
         code = take_allocation(options, record, paths, error);
+    if (code == ONWARD_OK)
+        code = choose_mpirun(options, record, paths, error);
+    if (code == ONWARD_OK)
+        code = start_line_read(&paths->line, options, &paths->command, record, error);
     return code == ONWARD_OK ? default_workers(record, error) : code;
-}
-
-/* Options of mpirun other than its parameters are meant for the program's own process. */
-static bool is_resident(const struct launch_options *options, const struct task_record *record)
-{
-    const struct launch_mpirun *mpirun = &options->mpirun;
-    for (uint32_t i = 0; i < mpirun->argument_count; i += 3)
-        if (!ends_with(mpirun->arguments[i], "mca"))
-            return false;
-    return python_is_resident(record->arguments, record->argument_count);
 }
 
 static int start_placed(const struct launch_options *options, struct task_record *record,
@@ -395,7 +414,8 @@ static int start_placed(const struct launch_options *options, struct task_record
         return start_own(options, record, again, paths, "onward-gang", "ONWARD_GANG");
     if (!strcmp(record->program, "plain"))
         return start_own(options, record, again, paths, "onward-rank", "ONWARD_RANK_PROGRAM");
-    if (is_resident(options, record) &&
+    if (start_line_allows_resident(&paths->line) &&
+        python_is_resident(record->arguments, record->argument_count) &&
         find_own("onward-relay", "ONWARD_RELAY_PROGRAM", paths->relay, sizeof paths->relay,
                  &error) != ONWARD_OK)
         return say_error(&error);
@@ -405,13 +425,14 @@ static int start_placed(const struct launch_options *options, struct task_record
 
 int start_task(const struct launch_options *options, struct task_record *record, bool again)
 {
-    struct start_paths paths = {.hosts = NULL};
+    struct start_paths paths = {.again = again};
     struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
     struct task_record placed = *record;
     struct error error;
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
     int exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
+    line_clear(&paths.line);
     free(paths.hosts);
     free(paths.agent);
     return exit_code;

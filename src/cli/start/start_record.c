@@ -69,6 +69,7 @@ void start_override(const struct launch_options *options, struct task_record *re
     override_text(&record->plain.restart_command, NULL, "");
     override_text(&record->plain.restart_file, NULL, "");
     override_text(&record->plain.done_file, NULL, "");
+    override_text(&record->plain.final_statuses, NULL, "");
     if (options->hosts.wait_s >= 0)
         record->wait_s = options->hosts.wait_s;
 }

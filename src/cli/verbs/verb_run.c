@@ -1,11 +1,16 @@
-/* verb_run.c - onward run: supervises a program until its task is complete. Without --plain or
+/* verb_run.c - onward run: takes the place of mpirun, and supervises a program until its task is
+ * complete. Without --plain or
  * --elastic, the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/options/launch_arguments.h"
+#include "cli/options/mpirun_arguments.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
@@ -13,14 +18,20 @@
 #include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
 
-enum { KEY_PLAIN = 1024, KEY_ELASTIC, KEY_RESTART_COMMAND, KEY_RESTART_FILE, KEY_DONE_FILE };
+enum {
+    KEY_PLAIN = 1024,
+    KEY_ELASTIC,
+    KEY_RESTART_COMMAND,
+    KEY_RESTART_FILE,
+    KEY_DONE_FILE,
+    KEY_NO_RESTART_ON
+};
 
 struct run_input {
     struct launch_options launch;
     bool is_plain, is_elastic; /* find_kind decides if neither option was given */
     struct task_plain plain;   /* an option that was not given is "" */
-    char **program;
-    uint32_t program_count;
+    struct mpirun_line line;
 };
 
 static char *check_not_empty(const char *option, char *text)
@@ -28,6 +39,19 @@ static char *check_not_empty(const char *option, char *text)
     if (!*text)
         options_refuse("run: %s: expected a text that is not empty", option);
     return text;
+}
+
+static char *check_statuses(char *text)
+{
+    for (char *end, *next = text;; next = end + 1) {
+        long status = strtol(next, &end, 10);
+        if (!strcmp(text, "any") || (status >= 1 && status <= 255 && !*end))
+            return text;
+        if (status < 1 || status > 255 || *end != ',')
+            options_refuse("run: --no-restart-on %s: expected any, or exit statuses from 1 to 255 "
+                           "with commas between them",
+                           text);
+    }
 }
 
 static error_t parse_run(int key, char *text, struct argp_state *state)
@@ -52,12 +76,9 @@ static error_t parse_run(int key, char *text, struct argp_state *state)
     case KEY_DONE_FILE:
         input->plain.done_file = check_not_empty("--done-file", text);
         return 0;
-    case ARGP_KEY_ARGS: /* the program and all words after it */
-        input->program = state->argv + state->next;
-        input->program_count = (uint32_t)(state->argc - state->next);
+    case KEY_NO_RESTART_ON:
+        input->plain.final_statuses = check_statuses(text);
         return 0;
-    case ARGP_KEY_NO_ARGS:
-        options_refuse("run: expected a program, as in `onward run -n 4 -- PROGRAM ARGUMENTS'");
     default:
         return ARGP_ERR_UNKNOWN;
     }
@@ -74,12 +95,15 @@ static const struct argp_option option_table[] = {
      "plain: what PROGRAM restarts from; --restart-cmd is run only where such a file is", 0},
     {"done-file", KEY_DONE_FILE, "FILE", 0,
      "plain: the task is complete when FILE is there (default: when all ranks ended with 0)", 0},
+    {"no-restart-on", KEY_NO_RESTART_ON, "STATUS,...|any", 0,
+     "plain: these exit statuses of PROGRAM end the task at once", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
-static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
+static const struct argp_child children[] = {
+    {.argp = &launch_argp}, {.argp = &mpirun_argp}, {.argp = NULL}};
 static const struct argp run_argp = {
     .options = option_table,
     .parser = parse_run,
-    .args_doc = "PROGRAM [ARGUMENT...]",
+    .args_doc = "PROGRAM [ARGUMENT...] [: -n N PROGRAM [ARGUMENT...]]...",
     .doc = "Runs PROGRAM under mpirun, and keeps it going until its task is complete: one that "
            "uses libonward from the newest step, any other (plain) from its own restart files.",
     .children = children,
@@ -113,43 +137,107 @@ static void check_elastic(const struct run_input *input)
     refuse_one(*input->plain.restart_command, "--restart-cmd", why);
     refuse_one(*input->plain.restart_file, "--restart-file", why);
     refuse_one(*input->plain.done_file, "--done-file", why);
+    refuse_one(*input->plain.final_statuses, "--no-restart-on", why);
+    refuse_one(input->line.program_count > 1, "several programs", why);
+    refuse_one(input->line.input &&
+                   strspn(input->line.input, "0123456789") > strspn(input->line.input, "0"),
+               "--stdin", "ranks change in a program with libonward: expected all or none");
 }
 
-/* Decides whether the program is plain or elastic, and refuses the options of the other kind. */
-static int find_kind(struct run_input *input, struct error *error)
+/* As mpirun does, looks in the program's own directory after PATH, and takes a relative path from
+ * there. Changes *word if that alone would not find the program. */
+static int find_as_mpirun(struct mpirun_line *line, char **word, const char *directory,
+                          char path[PATH_MAX], struct error *error)
+{
+    char whole[PATH_MAX];
+    bool has_slash = strchr(*word, '/') != NULL;
+    bool is_moved = directory && has_slash && **word != '/';
+    const char *there = line_format(line, "%s/%s", directory ? directory : ".", *word);
+    int code = find_program(is_moved ? there : *word, path, PATH_MAX, error);
+    if (code != ONWARD_OK && !has_slash && find_program(there, path, PATH_MAX, NULL) == ONWARD_OK)
+        *word = line_format(line, "./%s", *word);
+    else if (code != ONWARD_OK && is_moved &&
+             find_program(*word, path, PATH_MAX, NULL) == ONWARD_OK && realpath(path, whole))
+        *word = line_format(line, "%s", whole);
+    else
+        return code;
+    return line_check_memory(line, error);
+}
+
+/* Finds all programs, and tells whether one is linked with libonward, unless is_linked is NULL. */
+static int find_programs(struct mpirun_line *line, bool *is_linked, struct error *error)
 {
     char path[PATH_MAX];
-    int code = find_program(input->program[0], path, sizeof path, error);
+    const char *directory = line->directory;
+    uint32_t at = 0;
+    do {
+        if (directory && access(line_format(line, "%s/.", directory), X_OK) != 0)
+            options_refuse("run: --wdir %s: %m", directory);
+        int code = find_as_mpirun(line, &line->programs.words[at], directory, path, error);
+        if (code != ONWARD_OK)
+            return code;
+        if (is_linked)
+            *is_linked |= library_is_used(path);
+    } while ((at = line_next_program(line, at, &directory)) > 0);
+    return ONWARD_OK;
+}
+
+static void change_directory(const char *directory)
+{
+    if (directory && chdir(directory) != 0)
+        options_refuse("run: %s: %m", directory);
+}
+
+/* Decides whether the program is plain or elastic, and refuses the options of the other kind.
+ * Keepers and spawns know nothing of --wdir, so the launcher of an elastic program moves there. */
+static int find_kind(struct run_input *input, struct error *error)
+{
+    static char here[PATH_MAX], base[PATH_MAX];
+    struct mpirun_line *line = &input->line;
+    bool is_linked = false;
+    int code = find_programs(line, input->is_plain || input->is_elastic ? NULL : &is_linked, error);
+    if (code == ONWARD_OK && line->directory) {
+        code = rundir_base(input->launch.directory, base, sizeof base, error);
+        input->launch.directory = base;
+    }
     if (code != ONWARD_OK)
         return code;
     refuse_one(input->is_plain && input->is_elastic, "--plain with --elastic",
                "expected one of them");
-    if (!input->is_elastic)
-        input->is_plain =
-            input->is_plain ||
-            !(library_is_used(path) || python_program(input->program, input->program_count));
-    if (input->is_plain)
+    const char *back = line->directory ? getcwd(here, sizeof here) : NULL;
+    change_directory(line->directory);
+    if (!input->is_elastic && !input->is_plain)
+        input->is_plain = !is_linked && !python_program(line->programs.words, line->programs.count);
+    if (input->is_plain) {
+        change_directory(back);
         check_plain(input);
-    else
+    } else {
         check_elastic(input);
+    }
     return ONWARD_OK;
+}
+
+static int start(struct run_input *input)
+{
+    const struct word_list *programs = &input->line.programs;
+    const char *script = python_program(programs->words, programs->count);
+    struct task_record record = new_task(&input->launch, input->is_plain ? "plain" : "run",
+                                         script ? script : programs->words[0]);
+    record.arguments = programs->words;
+    record.argument_count = programs->count;
+    record.mpirun = (struct task_mpirun){input->line.recorded.words, input->line.recorded.count};
+    record.plain = input->plain;
+    return start_task(&input->launch, &record, false);
 }
 
 static int run_main(int argc, char **argv)
 {
-    struct run_input input = {.plain = {(char *)"", (char *)"", (char *)""}};
+    struct run_input input = {.plain = {(char *)"", (char *)"", (char *)"", (char *)""}};
     struct error error;
     launch_options_init(&input.launch);
-    options_parse(&run_argp, "onward run", argc, argv, &input);
-    if (find_kind(&input, &error) != ONWARD_OK)
-        return say_error(&error);
-    const char *script = python_program(input.program, input.program_count);
-    struct task_record record = new_task(&input.launch, input.is_plain ? "plain" : "run",
-                                         script ? script : input.program[0]);
-    record.arguments = input.program;
-    record.argument_count = input.program_count;
-    record.plain = input.plain;
-    int exit_code = start_task(&input.launch, &record, false);
+    mpirun_arguments_parse(&run_argp, argc, argv, &input, &input.launch, &input.line);
+    int exit_code = find_kind(&input, &error) == ONWARD_OK ? start(&input) : say_error(&error);
+    line_clear(&input.line);
     launch_options_clear(&input.launch);
     return exit_code;
 }

@@ -60,7 +60,7 @@ void display_status(struct display *display, const char *text)
 {
     double now_s = clock_now_s();
     bool same = !strcmp(text, display->shown) && (display->live || !display->terminal);
-    if (display->quiet || now_s < display->next_s || same)
+    if (display->quiet || now_s < display->next_s || same || display->is_in_line)
         return;
     display->next_s = now_s + (display->terminal ? live_interval_s : line_interval_s);
     snprintf(display->shown, sizeof display->shown, "%s", text);
@@ -83,7 +83,14 @@ void display_warning(struct display *display, const char *text)
 
 void display_output(struct display *display, int fd, const char *text, size_t bytes)
 {
+    display_bytes(display, fd, text, bytes);
+    display_bytes(display, fd, "\n", 1);
+}
+
+void display_bytes(struct display *display, int fd, const char *bytes, size_t size)
+{
     display_clear(display);
-    write_all(fd, text, bytes);
-    write_all(fd, "\n", 1);
+    write_all(fd, bytes, size);
+    if (size > 0)
+        display->is_in_line = bytes[size - 1] != '\n' && display->terminal && isatty(fd);
 }

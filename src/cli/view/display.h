@@ -9,10 +9,11 @@
 #include "cli/view/progress.h"
 
 struct display {
-    bool quiet;    /* Only warnings and the program's output are shown. */
-    bool terminal; /* standard error is a terminal */
-    bool live;     /* the live line is on the screen */
-    double next_s; /* the earliest time for the next status */
+    bool quiet;      /* Only warnings and the program's output are shown. */
+    bool terminal;   /* standard error is a terminal */
+    bool live;       /* the live line is on the screen */
+    bool is_in_line; /* The program's last line is unfinished, and the live line would erase it. */
+    double next_s;   /* the earliest time for the next status */
     char shown[PROGRESS_LINE_BYTES];
 };
 
@@ -25,6 +26,9 @@ void display_line(struct display *display, const char *text);
 void display_warning(struct display *display, const char *text);
 /* Writes a line of the program's output to fd. */
 void display_output(struct display *display, int fd, const char *text, size_t bytes);
+/* Writes the program's output as it is. */
+void display_bytes(struct display *display, int fd, const char *bytes, size_t size);
+
 /* Takes the live line away. */
 void display_clear(struct display *display);
 

@@ -2,6 +2,7 @@
 #include "cli/view/task_viewer.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "launch/follow/event.h"
 
@@ -34,6 +35,11 @@ static void show_output(void *context, int fd, const char *text, size_t bytes)
     display_output(&((struct task_viewer *)context)->display, fd, text, bytes);
 }
 
+void task_viewer_show_bytes(void *context, const char *bytes, size_t size)
+{
+    display_bytes(&((struct task_viewer *)context)->display, STDOUT_FILENO, bytes, size);
+}
+
 static void turn(void *context)
 {
     struct task_viewer *viewer = context;
@@ -44,6 +50,6 @@ static void turn(void *context)
 void task_viewer_init(struct task_viewer *viewer, bool quiet)
 {
     *viewer = (struct task_viewer){
-        .viewer = {viewer, show_event, show_status, show_warning, show_output, turn}};
+        .viewer = {viewer, show_event, show_status, show_warning, show_output, turn, NULL}};
     display_init(&viewer->display, quiet);
 }

@@ -17,4 +17,7 @@ struct task_viewer {
 /* Leaves `look` NULL. The struct must not move afterwards. */
 void task_viewer_init(struct task_viewer *viewer, bool quiet);
 
+/* A value for viewer.bytes, which is NULL at first. */
+void task_viewer_show_bytes(void *context, const char *bytes, size_t size);
+
 #endif

@@ -138,7 +138,7 @@ struct culprit {
 struct aftermath {
     bool is_complete, is_poisoned;
     bool is_unrecorded;   /* see ENDING_UNRECORDED */
-    bool is_bad_input;    /* The program refused its input before it opened the task. */
+    bool is_bad_input;    /* The program refused its input, and would do so again. */
     bool were_stuck;      /* No worker came back from its step. */
     bool has_crashes;     /* The program itself caused losses at the newest step. */
     bool may_be_accident; /* A signal or a host may have caused the end. */

@@ -13,6 +13,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "host/setup/core_sets.h"
+
 enum { ADDRESSES_BYTES = 512 };
 
 uint32_t facts_core_count(void)
@@ -79,7 +81,7 @@ json_t *facts_gather(const char *run_directory)
     list_addresses(addresses, sizeof addresses);
     bool visible = access(run_directory, R_OK | X_OK) == 0;
     return json_pack("{s:s, s:i, s:s, s:b, s:b, s:b}", "host", host, "cores",
-                     (int)facts_core_count(), "addresses", addresses, "visible", visible,
+                     (int)core_sets_count_cores(), "addresses", addresses, "visible", visible,
                      "writable", visible && is_writable(run_directory), "locked",
                      sees_lock(run_directory));
 }

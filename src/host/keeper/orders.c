@@ -267,6 +267,20 @@ static void run_programs(struct keeper *keeper, const json_t *order)
     unsetenv(KEEPER_VARIABLE);
 }
 
+/* The first order brings the user's environment, which all children of the keeper inherit. */
+static void take_variables(struct keeper *keeper, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        char *name = channel_decode(json_array_get(list, i), NULL);
+        char *value = name ? strchr(name, '=') : NULL;
+        if (value)
+            *value++ = '\0';
+        if (!value || setenv(name, value, 1) != 0)
+            send_warning(keeper, "a variable of the environment could not be set on a host");
+        free(name);
+    }
+}
+
 void orders_obey(struct keeper *keeper, const json_t *order)
 {
     static const struct {
@@ -278,6 +292,7 @@ void orders_obey(struct keeper *keeper, const json_t *order)
                   {"daemon", start_daemon},
                   {"programs", run_programs}};
     const char *name = json_string_value(json_object_get(order, "order"));
+    take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)
         if (!strcmp(name, orders[i].name))
             orders[i].run(keeper, order);

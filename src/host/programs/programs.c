@@ -20,6 +20,8 @@
 #include "base/spawned.h"
 #include "host/programs/programs_internal.h"
 #include "host/programs/waiting.h"
+#include "host/setup/core_sets.h"
+#include "host/setup/stored_input.h"
 
 enum { MAX_FAILURES = 5, ADDED_VARIABLES = 3, NOT_EXECUTED = 127 << 8, CLOSE_LOOK_MS = 2 };
 
@@ -113,9 +115,27 @@ static void end_program(struct programs *programs, struct slot *slot, int status
         programs->needs_mpi = true;
     close_stream(programs, &slot->streams[0]);
     close_stream(programs, &slot->streams[1]);
+    wire_close(&slot->cores);
     pairing_end(programs, slot, status);
     plan_successor(programs, slot, status);
     slot->pid = 0;
+}
+
+/* A child inherits the cores of the keeper, which therefore moves to them for a moment. */
+static int launch_bound(const struct programs *programs, struct slot *slot,
+                        const struct child_plan *plan, struct error *error)
+{
+    cpu_set_t own, cpus;
+    struct child child;
+    slot->cores =
+        core_sets_take(variable(programs, CORE_SETS_VARIABLE, NULL), CORE_SETS_ANY, &cpus);
+    bool is_bound = slot->cores >= 0 && sched_getaffinity(0, sizeof own, &own) == 0 &&
+                    sched_setaffinity(0, sizeof cpus, &cpus) == 0;
+    int code = child_launch(&child, plan, error);
+    if (is_bound)
+        sched_setaffinity(0, sizeof own, &own);
+    slot->pid = child.pid;
+    return code;
 }
 
 /* A successor is told that it is one, and then takes no care of its initial values. So that
@@ -125,7 +145,10 @@ static int launch(const struct programs *programs, struct slot *slot, const int 
 {
     char keeper[32 + WIRE_ADDRESS_BYTES], number[64], spawned[] = SPAWNED_VARIABLE "=1";
     char **added = (char **)programs->settings.environment;
-    struct child child;
+    const char *path = variable(programs, INPUT_VARIABLE, NULL);
+    int input = path ? stored_input_open(path) : -1;
+    if (path && input < 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     snprintf(keeper, sizeof keeper, KEEPER_VARIABLE "=%s", programs->address);
     snprintf(number, sizeof number, PROGRAM_VARIABLE "=%lld", (long long)slot->number);
     while (*added)
@@ -136,12 +159,12 @@ static int launch(const struct programs *programs, struct slot *slot, const int 
     struct child_plan plan = {.arguments = programs->settings.arguments,
                               .environment = programs->settings.environment,
                               .directory = programs->settings.directory,
-                              .input = CHILD_NULL,
+                              .input = path ? input : CHILD_NULL,
                               .output = streams[0],
                               .error_output = streams[1]};
-    int code = child_launch(&child, &plan, error);
+    int code = launch_bound(programs, slot, &plan, error);
     added[0] = added[1] = added[2] = NULL;
-    slot->pid = child.pid;
+    wire_close(&input);
     return code;
 }
 
@@ -261,7 +284,7 @@ void programs_fill(struct programs *programs, uint32_t count)
             programs_warn(programs, "no memory to start a program");
             return;
         }
-        **link = (struct slot){.next = (*link)->next, .exchange = -1};
+        **link = (struct slot){.next = (*link)->next, .exchange = -1, .cores = -1};
         start_program(programs, *link);
     }
 }

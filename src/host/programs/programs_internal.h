@@ -36,6 +36,7 @@ struct slot {
     bool is_proven;    /* The program has completed a step. */
     int64_t rank;      /* of the program's latest relay; 0: it has had none */
     int exchange;      /* the memory that the program shares with its relays */
+    int cores;         /* holds the program's cores (core_sets.h); -1: it is not bound */
     struct declared declared;
     struct peer *link, *relay; /* the connections of the program and of its relay, or NULL */
     uint64_t stop_mark;

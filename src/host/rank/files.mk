@@ -2,6 +2,8 @@
 libhost_la_SOURCES += \
 	src/host/rank/rank_report.c \
 	src/host/rank/rank_report.h \
+	src/host/rank/rank_setup.c \
+	src/host/rank/rank_setup.h \
 	src/host/rank/ranks.c \
 	src/host/rank/ranks.h
 # onward-rank is started once a rank, so it links no more than it needs.

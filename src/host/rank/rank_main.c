@@ -31,6 +31,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/portable.h"
 #include "base/process.h"
 #include "base/process/child.h"
@@ -38,6 +39,7 @@
 #include "base/spawned.h"
 #include "host/programs/waiting.h"
 #include "host/rank/rank_report.h"
+#include "host/rank/rank_setup.h"
 
 enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
 
@@ -51,6 +53,7 @@ struct program {
     double stopped_limit_s; /* An elastic program may stay stopped this long; 0 means for ever. */
     int relay;              /* the connection to a relay that is no child (waiting.h); -1: none */
     struct rank_report report;
+    struct rank_setup setup;
 };
 
 static int open_signals(void)
@@ -88,7 +91,7 @@ static bool start(const struct program *program, struct child *child)
     const struct child_plan plan = {.file = program->file,
                                     .arguments =
                                         program->restart_command ? shell : program->arguments,
-                                    .input = CHILD_INHERIT,
+                                    .input = program->setup.input,
                                     .output = CHILD_INHERIT,
                                     .error_output = CHILD_INHERIT,
                                     .keeps_ignored_signals = true};
@@ -144,7 +147,7 @@ static void end_stopped(const struct program *program, const struct child *child
     kill(child->pid, SIGKILL);
 }
 
-static void await_end(const struct program *program, struct child *child, int signals, int orders)
+static void await_end(struct program *program, struct child *child, int signals, int orders)
 {
     struct signalfd_siginfo info;
     struct stop stop = {0};
@@ -153,6 +156,8 @@ static void await_end(const struct program *program, struct child *child, int si
         int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
         if (events < 0 && errno != EINTR)
             sleep_s(LOOK_MS / 1e3);
+        if (events == 0)
+            rank_setup_look(&program->setup);
         if (events == 0 && program->is_elastic)
             end_stopped(program, child, &stop);
         while (read(signals, &info, sizeof info) > 0)
@@ -167,7 +172,7 @@ static void await_end(const struct program *program, struct child *child, int si
 }
 
 /* Never returns. */
-static void keep(struct program *program, int orders)
+static void keep(struct program *program, int orders, pid_t daemon)
 {
     struct error error;
     struct child child;
@@ -175,9 +180,16 @@ static void keep(struct program *program, int orders)
     int signals = open_signals();
     if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
         _exit(NOT_STARTED);
+    /* The keeper sets a resident program up, and its relay needs nothing. */
+    if (!ends_with(program->arguments[0], "/" RELAY_PROGRAM) &&
+        !rank_setup_begin(&program->setup, program->report.notice->rank, program->is_elastic,
+                          daemon))
+        _exit(NOT_STARTED);
     program->relay = program->is_elastic ? waiting_ask(program->arguments[0], &child) : -1;
     if (program->relay < 0 && !start(program, &child))
         _exit(NOT_STARTED);
+    if (program->setup.input >= 0)
+        close(program->setup.input);
     if (!rank_report_begun(&program->report, child.ended ? getpid() : child.pid)) {
         kill_program(program, &child);
         _exit(NOT_STARTED);
@@ -235,6 +247,7 @@ static bool read_arguments(int argc, char **argv, struct program *program)
     const char *detect = getenv("ONWARD_DETECT_S");
     *program = (struct program){.arguments = argv + 1,
                                 .is_elastic = is_spawned,
+                                .setup.input = CHILD_NULL,
                                 .stopped_limit_s = detect ? 2 * strtod(detect, NULL) : 0};
     if (is_spawned) {
         program->file = argv[2];
@@ -269,7 +282,7 @@ int main(int argc, char **argv)
     }
     fcntl(orders, F_SETFL, O_NONBLOCK);
     if (inner == 0)
-        keep(&program, orders);
+        keep(&program, orders, daemon);
     watch(&program, inner, orders, daemon);
     return NOT_STARTED; /* watch() never returns. */
 }

@@ -11,8 +11,6 @@
 
 #include "base/match.h"
 
-enum { DASHES = 74 };
-
 static const char *const block_words[] = {"prterun", "mpirun",   "PRTE",         "PRRTE",   "PMIx",
                                           "PMIX",    "Open MPI", "MPI_ABORT",    "MPI job", "prted",
                                           "orterun", "orted",    "Primary job ", NULL};
@@ -47,7 +45,7 @@ static const char *const line_beginnings[] = {"PRTE has lost communication",
 
 static bool is_dashed(const char *line, size_t bytes)
 {
-    return bytes == DASHES && strspn(line, "-") >= DASHES;
+    return bytes == NOISE_DASHES && strspn(line, "-") >= NOISE_DASHES;
 }
 
 /* line ends with a NUL. */
@@ -55,6 +53,9 @@ static bool is_noise(const char *line)
 {
     if (begins_with_any(line, line_beginnings))
         return true;
+    /* With --output-filename, PMIx 5.0.7 drops the program's output, and says only this. */
+    if (strstr(line, "PMIX_ERR_EXISTS") && strstr(line, "pmix_iof.c"))
+        return false;
     /* Open MPI 6 prints this message without the [host:pid] prefix. */
     if (strstr(line, " sent help message help-"))
         return true;

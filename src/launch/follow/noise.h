@@ -8,6 +8,8 @@
 enum { NOISE_BLOCK_BYTES = 8192 };
 
 /* The filter of one stream. A block between two dashed lines is held back until it is closed. */
+enum { NOISE_DASHES = 74 }; /* the line before and after a help message */
+
 struct noise {
     char block[NOISE_BLOCK_BYTES];
     size_t block_bytes; /* 0: outside of a block */

@@ -1,5 +1,5 @@
 /* output.c - what mpirun writes, cut into lines. A line longer than the buffer is passed on in
- * pieces. */
+ * pieces. mpirun itself writes to standard error, so a viewer may take standard output verbatim. */
 #include "launch/follow/output.h"
 
 #include <errno.h>
@@ -20,14 +20,26 @@ static void show(void *context, const char *text, size_t bytes)
     output->viewer->output(output->viewer->context, output->target, text, bytes);
 }
 
+static bool is_verbatim(const struct output *output)
+{
+    return output->target == STDOUT_FILENO && output->viewer->bytes;
+}
+
 static void end_line(struct output *output)
 {
     output->line[output->line_bytes] = '\0';
+    /* A help message of mpirun gives its reason first, so it counts as one line. */
+    size_t kept = output->noise.block_bytes > NOISE_DASHES + 1 ? strlen(output->last) : 0;
+    const char *words = output->line + strspn(output->line, " ");
     if (strspn(output->line, " -") < output->line_bytes)
-        snprintf(output->last, sizeof output->last, "%.255s", output->line);
+        snprintf(output->last + kept, sizeof output->last - kept, "%s%.255s", kept ? " " : "",
+                 words);
+    output->has_abort |=
+        strstr(words, "MPI_ABORT was invoked") || strstr(words, "called MPI_Abort(");
     if (!*output->lost_host) /* Later reports are about daemons that the restart has killed. */
         noise_lost_host(output->line, output->lost_host, sizeof output->lost_host);
-    noise_line(&output->noise, output->line, output->line_bytes, show, output);
+    if (!is_verbatim(output))
+        noise_line(&output->noise, output->line, output->line_bytes, show, output);
     output->line_bytes = 0;
 }
 
@@ -38,6 +50,8 @@ void output_take(struct output *output, const char *bytes, size_t size)
     /* A log on a full disk must not stop the training. */
     ssize_t logged = output->log >= 0 ? write(output->log, bytes, size) : 0;
     (void)logged;
+    if (is_verbatim(output))
+        output->viewer->bytes(output->viewer->context, bytes, size);
     for (size_t i = 0; i < size; i++) {
         if (bytes[i] != '\n')
             output->line[output->line_bytes++] = bytes[i];

@@ -16,6 +16,7 @@ struct output {
     size_t line_bytes;
     char last[256];      /* the newest line that is not empty, for messages */
     char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
+    bool has_abort;      /* The program has called MPI_Abort. */
 };
 
 void output_init(struct output *output, const struct viewer *viewer, int target, int log);

@@ -5,12 +5,13 @@
 #include <stdlib.h>
 
 /* Returns whether any host has more ranks than cores. The controller counts on the first host. */
-static bool is_crowded(const struct places *places, bool has_controller)
+static bool is_crowded(const struct places *places, uint32_t members, bool has_controller)
 {
     bool first = has_controller;
     for (uint32_t i = 0; i < places->count; i++) {
         const struct place *place = &places->list[i];
-        if (place->share > 0 && place->share + (first ? 1 : 0) > place->cores)
+        uint32_t ranks = place->share < members ? place->share : members;
+        if (ranks > 0 && ranks + (first ? 1 : 0) > place->cores)
             return true;
         first = first && place->share == 0;
     }
@@ -90,7 +91,7 @@ static int build(struct allotment *allotment, const struct hosts *hosts, int64_t
     settings.core_count = allotment->core_count;
     if (!places->is_alone) {
         settings.over = &over;
-        settings.core_count = is_crowded(places, !settings.is_plain) ? 0 : members + 1;
+        settings.core_count = is_crowded(places, members, !settings.is_plain) ? 0 : members + 1;
     }
     settings.rank_count = allotment->rank_count = members + (settings.is_plain ? 0 : 1);
     int code = set_spares(allotment, members, error);
@@ -117,6 +118,8 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
 void allot_clear(struct allotment *allotment)
 {
     session_remove(&allotment->session);
+    json_decref(allotment->places.environment);
+    allotment->places.environment = NULL;
     places_close(&allotment->places);
     free(allotment->argv);
     allotment->argv = NULL;

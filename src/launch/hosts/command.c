@@ -1,7 +1,8 @@
 /* command.c - the command line of mpirun, on one host or over several.
  *
  * Fault tolerance has to be asked for. Only the point-to-point layer ob1 has it. Of the collective
- * components hcoll, cuda and portals4 have none, and han can deadlock after a loss.
+ * components hcoll, portals4 and cuda (accelerator in Open MPI 6) have none, and han can deadlock
+ * after a loss.
  *
  * Waiting ranks yield their core, even if each has its own. Otherwise hidden competition (another
  * task, a container's limit, threads) would cost a scheduler tick per message, or 0.2 s per start.
@@ -13,8 +14,9 @@
  *
  * mpirun reaches each host directly through the agent, because a tree of daemons would hang on one
  * dead host. TCP keepalive reveals a silent host. The daemons get the variables by which
- * leftovers.h finds them. They also get the OpenBLAS variables, because a host with other settings
- * would compute different bits. */
+ * leftovers.h finds them. They inherit the user's environment from their keepers.
+ *
+ * mpirun refuses a parameter that is given twice, so a parameter of the user replaces onward's. */
 #include "launch/hosts/command.h"
 
 #include <stdarg.h>
@@ -27,22 +29,10 @@
 #include "base/words.h"
 #include "host/rank/rank_report.h"
 
-enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, VARIABLES_BYTES = 1024, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
-
-static const char *const fault_tolerant[] = {"--with-ft", "ulfm",
-                                             "--mca",     "pml",
-                                             "ob1",       "--mca",
-                                             "coll",      "^han,hcoll,cuda,portals4",
-                                             "--mca",     "async_mpi_finalize",
-                                             "1"};
-
-/* Open MPI looks a peer's address up at the first message to it, and hangs if the peer has died on
- * another host. With this parameter Open MPI looks up all addresses in MPI_Init, which opens no
- * connection. */
-static const char *const all_addresses[] = {"--mca", "mpi_add_procs_cutoff", "1000000"};
 
 /* Relays that use only TCP and shared memory need neither hwloc's plugins for finding devices, nor
  * the memory that PMIx shares between ranks. Both slow the start of mpirun and of its daemons. */
@@ -57,6 +47,7 @@ static const char env_list[] = "OMPI_MCA_mca_base_env_list";
 
 /* The argv under construction, with a buffer for formatted arguments. */
 struct list {
+    const struct command_settings *settings;
     const struct dialect *dialect;
     char **items;
     size_t count;
@@ -89,11 +80,26 @@ __attribute__((format(printf, 2, 3))) static void add_text(struct list *list, co
     list->text_bytes -= used;
 }
 
+static bool has_argument(const struct command_settings *settings, const char *argument)
+{
+    for (uint32_t i = 0; i < settings->mpirun_argument_count; i++)
+        if (!strcmp(settings->mpirun_arguments[i], argument))
+            return true;
+    return false;
+}
+
+static void add_default(struct list *list, const char *option, const char *name, const char *value)
+{
+    if (has_argument(list->settings, name))
+        return;
+    add(list, option);
+    add(list, name);
+    add_text(list, "%s", value); /* copied, because argv may outlive the string */
+}
+
 static void add_parameter(struct list *list, const char *name, const char *value)
 {
-    add(list, list->dialect->parameter);
-    add(list, name);
-    add(list, value);
+    add_default(list, list->dialect->parameter, name, value);
 }
 
 /* Adds NAME:SLOTS,... With a controller, the first host gets one extra slot. */
@@ -126,24 +132,6 @@ static void add_keepalive(struct list *list, const struct command_hosts *over)
         add(list, list->dialect->parameter);
         add_text(list, "%s_keepalive_%s", prefix, names[i]);
         add_text(list, "%d", values[i]);
-    }
-}
-
-/* Lists the OpenBLAS and OpenMP variables as " NAME=VALUE". The libraries read them on loading,
- * before the program could set them. Every process inherits them from its host's daemon, even if
- * spawned later. Variables with shell metacharacters are skipped. */
-static void list_variables(char *text, size_t text_bytes)
-{
-    static const char plain[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_=.,:-";
-    size_t used = 0;
-    text[0] = '\0';
-    for (char **each = environ; *each; each++) {
-        size_t length = strlen(*each);
-        bool is_meant = !strncmp(*each, "OPENBLAS_", 9) || !strncmp(*each, "OMP_", 4);
-        if (!is_meant || (*each)[strspn(*each, plain)] || used + length + 2 > text_bytes)
-            continue;
-        used += (size_t)snprintf(text + used, text_bytes - used, " %s", *each);
     }
 }
 
@@ -186,17 +174,16 @@ static void add_quick_start(struct list *list, const struct command_settings *se
 static void add_daemon(struct list *list, const struct command_settings *settings)
 {
     const struct command_hosts *over = settings->over;
-    char variables[VARIABLES_BYTES], quick[128];
+    char quick[128];
     const char *base = escape_path(list, over->base);
     struct words words = words_start(quick, sizeof quick);
     for (int i = 0; i < QUICK_START_COUNT; i++)
         if (quick_variable(settings, i))
             words_add(&words, " %s", quick_start[i].pair);
-    list_variables(variables, sizeof variables);
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
-    add_text(list, "env ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s%s %s", over->task,
-             base, (long long)over->incarnation, variables, quick, list->dialect->daemon);
+    add_text(list, "env ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s", over->task,
+             base, (long long)over->incarnation, quick, list->dialect->daemon);
 }
 
 /* mpirun forwards a variable to other hosts only if -x or mca_base_env_list names it. */
@@ -221,30 +208,51 @@ static void add_environment(struct list *list)
     }
     if (!listed)
         return;
-    add_parameter(list, "mca_base_env_list", list->text);
+    add_all(list, (const char *const[]){"--mca", "mca_base_env_list", list->text}, 3);
     list->text += names.used + 1;
     list->text_bytes -= names.used + 1;
+}
+
+/* Open MPI refuses a choice of interfaces beside the user's exclusion. */
+static void add_interfaces(struct list *list, const char *interfaces)
+{
+    if (*interfaces && !has_argument(list->settings, "btl_tcp_if_exclude") &&
+        !getenv("OMPI_MCA_btl_tcp_if_exclude"))
+        add_default(list, "--mca", "btl_tcp_if_include", interfaces);
+}
+
+/* mpirun binds no rank by default once it may oversubscribe, so slots are given by --host. */
+static void add_mapping(struct list *list, const struct command_settings *settings)
+{
+    const struct command_hosts *over = settings->over;
+    bool is_crowded = settings->rank_count > settings->core_count;
+    bool binds = settings->binding == BINDING_AS_GIVEN ||
+                 (settings->binding == BINDING_DEFAULT && !is_crowded);
+    if (!binds)
+        add_all(list, (const char *const[]){"--bind-to", "none"}, 2);
+    if (over && !has_argument(settings, "--host"))
+        add_hosts(list, "--host", over->hosts, !settings->is_plain);
+    if (!binds)
+        add_all(list,
+                (const char *const[]){"--map-by", over ? "slot:OVERSUBSCRIBE" : ":OVERSUBSCRIBE"},
+                2);
+    if (binds && !over && is_crowded) {
+        add(list, "--host");
+        add_text(list, "localhost:%u", settings->rank_count);
+    }
 }
 
 static void add_place(struct list *list, const struct command_settings *settings)
 {
     const struct command_hosts *over = settings->over;
-    if (!over) {
-        static const char *const alone[] = {"--map-by", ":OVERSUBSCRIBE", "--mca",
-                                            "btl_tcp_if_include", "lo"};
-        add_all(list, alone, 5);
+    add_mapping(list, settings);
+    add_interfaces(list, over ? over->subnets : "lo");
+    if (!over)
         return;
-    }
-    add_hosts(list, "--host", over->hosts, !settings->is_plain);
-    add(list, "--map-by");
-    add(list, "slot:OVERSUBSCRIBE");
-    if (*over->subnets) {
-        add(list, "--mca");
-        add(list, "btl_tcp_if_include");
-        add_text(list, "%s", over->subnets); /* copied, because argv outlives the string */
-    }
+    /* Open MPI looks a peer's address up at the first message to it, and hangs if the peer has died
+     * on another host. With this parameter MPI_Init looks up all addresses. */
     if (command_recovers_in_place(settings))
-        add_all(list, all_addresses, 3);
+        add_default(list, "--mca", "mpi_add_procs_cutoff", "1000000");
     add_parameter(list, "plm", list->dialect->ssh);
     add_parameter(list, list->dialect->agent, over->agent);
     add_parameter(list, list->dialect->no_tree, "1");
@@ -255,7 +263,7 @@ static void add_place(struct list *list, const struct command_settings *settings
 
 static size_t text_room(const struct command_settings *settings)
 {
-    size_t bytes = TEXT_BYTES;
+    size_t bytes = TEXT_BYTES + (settings->session ? strlen(settings->session) : 0);
     if (!settings->over)
         return bytes;
     for (char **each = environ; *each; each++)
@@ -266,22 +274,6 @@ static size_t text_room(const struct command_settings *settings)
     bytes += 2 * ESCAPE_BYTES * strlen(settings->over->base);
     return bytes + strlen(settings->over->agent) + strlen(settings->over->subnets) +
            settings->over->hosts->count * (HOSTS_NAME_BYTES + 16);
-}
-
-/* An option that the user gave must not be added again: mpirun would refuse the duplicate, or pick
- * either value. */
-static bool has_argument(const struct command_settings *settings, const char *argument)
-{
-    for (uint32_t i = 0; i < settings->mpirun_argument_count; i++)
-        if (!strcmp(settings->mpirun_arguments[i], argument))
-            return true;
-    return false;
-}
-
-static bool yields(const struct command_settings *settings)
-{
-    bool is_crowded = settings->rank_count > settings->core_count;
-    return (!settings->is_plain || is_crowded) && !has_argument(settings, "mpi_yield_when_idle");
 }
 
 bool command_recovers_in_place(const struct command_settings *settings)
@@ -298,21 +290,20 @@ bool command_may_outlive_hosts(const struct command_settings *settings)
 
 static void add_open_mpi(struct list *list, const struct command_settings *settings)
 {
-    static const char *const yielding[] = {"--mca", "mpi_yield_when_idle", "1"};
-    static const char *const unbound[] = {"--bind-to", "none"};
     if (command_recovers_in_place(settings)) {
-        add_all(list, fault_tolerant, sizeof fault_tolerant / sizeof *fault_tolerant);
+        add_all(list, (const char *const[]){"--with-ft", "ulfm"}, 2);
+        add_default(list, "--mca", "pml", "ob1");
+        add_default(list, "--mca", "coll", COMMAND_SAFE_COLLECTIVES);
+        add_default(list, "--mca", "async_mpi_finalize", "1");
         add_parameter(list, "state_base_recoverable", "1");
     }
-    if (!has_argument(settings, "--bind-to"))
-        add_all(list, unbound, 2);
     if (settings->session)
         add_parameter(list, list->dialect->session, settings->session);
     if (settings->in_allocation)
         add_parameter(list, "ras", "^slurm,pbs,tm,lsf");
     add_place(list, settings);
-    if (yields(settings))
-        add_all(list, yielding, 3);
+    if (!settings->is_plain || settings->rank_count > settings->core_count)
+        add_default(list, "--mca", "mpi_yield_when_idle", "1");
     if (settings->is_root)
         add(list, "--allow-run-as-root");
 }
@@ -347,7 +338,8 @@ int command_build(const struct command_settings *settings, char ***command, stru
     size_t room = FIXED_ARGUMENTS + 2 * MAX_FORWARDED + (size_t)settings->mpirun_argument_count +
                   settings->program_count;
     size_t text_bytes = text_room(settings);
-    struct list list = {.dialect = settings->dialect ? settings->dialect : &dialect_prrte,
+    struct list list = {.settings = settings,
+                        .dialect = settings->dialect ? settings->dialect : &dialect_prrte,
                         .items = malloc(room * sizeof(char *) + text_bytes),
                         .text_bytes = text_bytes};
     if (!list.items)
@@ -357,8 +349,10 @@ int command_build(const struct command_settings *settings, char ***command, stru
         add_hydra_environment(&list, settings->over);
     add_quick_start(&list, settings);
     add(&list, settings->mpirun);
-    add(&list, "-n");
-    add_text(&list, "%u", settings->rank_count);
+    if (settings->rank_count > 0) {
+        add(&list, "-n");
+        add_text(&list, "%u", settings->rank_count - settings->later_ranks);
+    }
     (list.dialect->is_hydra ? add_hydra : add_open_mpi)(&list, settings);
     add_all(&list, settings->mpirun_arguments, settings->mpirun_argument_count);
     if (settings->parent) {

@@ -11,6 +11,15 @@
 
 enum { COMMAND_PREFIX_BYTES = 64 };
 
+/* The collective components that survive a loss. */
+#define COMMAND_SAFE_COLLECTIVES "^han,hcoll,cuda,accelerator,portals4"
+
+enum binding {
+    BINDING_NONE,    /* mpirun binds no rank; onward-rank may. */
+    BINDING_DEFAULT, /* mpirun binds as it does by default, unless the cores are too few. */
+    BINDING_AS_GIVEN /* mpirun_arguments say how. */
+};
+
 /* The settings for a run with a host list. */
 struct command_hosts {
     const struct hosts *hosts; /* The slot counts exclude the controller. */
@@ -26,7 +35,9 @@ struct command_hosts {
 struct command_settings {
     const char *mpirun;
     const struct dialect *dialect; /* NULL stands for Open MPI 5. */
-    uint32_t rank_count;           /* workers, spares and the controller */
+    uint32_t rank_count;           /* workers, spares and the controller; 0: mpirun decides */
+    uint32_t later_ranks; /* Of these, so many belong to programs behind a colon in `program`. */
+    enum binding binding;
     uint32_t core_count; /* With more ranks than this, even a plain program yields its core. */
     bool is_root;
     bool is_plain; /* the program does not use libonward: no controller, no fault tolerance */

@@ -104,6 +104,8 @@ static void ask(struct keepers *keepers, uint32_t host, json_t *order, int64_t i
     }
     link->is_parting = json_object_get(order, "copies") != NULL;
     json_object_set_new(order, "serial", json_integer(++link->serial));
+    if (is_new && keepers->places->environment && !keepers->places->list[host].is_local)
+        json_object_set(order, "variables", keepers->places->environment);
     link_send(link, order);
     if (is_new)
         start(keepers, host);

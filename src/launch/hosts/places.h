@@ -47,7 +47,8 @@ struct places {
     const char *agent;
     const char *program, *keeper; /* the paths of onward-host and onward-keeper */
     const char *task, *base, *local_directory;
-    bool is_alone; /* No hosts were named, and the only place is this machine. */
+    json_t *environment; /* NAME=VALUE for the keepers of other hosts, or NULL */
+    bool is_alone;       /* No hosts were named, and the only place is this machine. */
     struct place *list;
     uint32_t count;
     struct place_index index; /* of list, by both names */

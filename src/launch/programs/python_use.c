@@ -106,26 +106,10 @@ static void add_module(void)
         setenv("PYTHONPATH", list, 1);
 }
 
-/* mpirun reads this list, and gives the variables to the processes on all hosts. mpirun refuses a
- * variable that is not set. */
-static void hand_on_environment(void)
-{
-    static const char *const names[] = {
-        "PATH",         "PYTHONPATH",      "PYTHONHOME",         "VIRTUAL_ENV",
-        "CONDA_PREFIX", "LD_LIBRARY_PATH", "GLOO_SOCKET_IFNAME", "NCCL_SOCKET_IFNAME"};
-    char list[256] = "";
-    for (int i = 0; i < (int)(sizeof names / sizeof *names); i++)
-        if (getenv(names[i]))
-            snprintf(list + strlen(list), sizeof list - strlen(list), "%s%s", *list ? ";" : "",
-                     names[i]);
-    setenv("OMPI_MCA_mca_base_env_list", list, 0);
-}
-
 void python_prepare(char *const *words, uint32_t count)
 {
     if (!python_program(words, count))
         return;
     setenv("OMP_NUM_THREADS", "1", 0);
     add_module();
-    hand_on_environment();
 }

@@ -19,8 +19,7 @@ void python_visit_modules(char *const *words, uint32_t count,
  * ONWARD_RELAY is not "no". */
 bool python_is_resident(char *const *words, uint32_t count);
 
-/* Prepares the environment if the command is a Python program that imports onward. Every host then
- * uses the user's virtual or conda environment.
+/* Prepares the environment if the command is a Python program that imports onward.
  *
  * Each worker gets one thread, unless the user chose a number. PyTorch and NumPy would otherwise
  * use every core in each worker. One thread also gives the same bits on any host. */

@@ -141,13 +141,17 @@ struct aftermath cause_weigh(struct supervision *s)
     struct aftermath aftermath = {.is_complete = s->watch.complete,
                                   .is_poisoned = *s->losses.poison != '\0',
                                   .is_unrecorded = disk_full_find_end(s, text, sizeof text) >= 0,
-                                  .is_bad_input = s->cause.is_bad_input,
+                                  .is_bad_input = s->cause.is_bad_input || s->plain.is_final,
                                   .were_stuck = s->detector.is_stuck,
                                   .has_crashes = s->losses.crashes > 0,
                                   .may_be_accident = may_be_accident(s, outcome, culprit),
                                   .step = s->watch.seen ? step : -1,
                                   .checkpoint_step = status->checkpoint_step,
                                   .ran_s = timing_ran_s(&s->timing)};
+    s->cause.program_status = has_lost_host(s)    ? 0
+                              : s->plain.settings ? plain_failure(s)
+                              : culprit           ? culprit->notice.exit_status
+                                                  : 0;
     if (culprit)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};

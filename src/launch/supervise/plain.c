@@ -353,6 +353,26 @@ bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes
     return true;
 }
 
+int plain_failure(const struct supervision *s)
+{
+    const struct ranks *ranks = &s->plain.ranks;
+    int status = s->mpirun.child.status;
+    if (s->mpirun.child.ended && WIFEXITED(status) && WEXITSTATUS(status) != 0)
+        return WEXITSTATUS(status);
+    const struct rank *rank = ranks->first_bad >= 0 ? &ranks->list[ranks->first_bad] : NULL;
+    return !rank ? 0 : rank->signal ? 128 + rank->signal : rank->exit_status;
+}
+
+/* "any" leaves the statuses of signals out, which may come from outside of the program. */
+static bool is_listed(int status, const char *list)
+{
+    for (char *end; *list; list = end + (*end == ',')) {
+        if (strtol(list, &end, 10) == status || end == list)
+            return status > 0 && (end > list || status < 128);
+    }
+    return false;
+}
+
 int64_t plain_account(struct supervision *s, bool has_lost_host)
 {
     struct plain *plain = &s->plain;
@@ -361,6 +381,10 @@ int64_t plain_account(struct supervision *s, bool has_lost_host)
     bool is_new = newest_ns > plain->newest_ns;
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))
         plain->gained_s += seconds < 1 ? 1 : (int64_t)seconds;
+    /* From the same files, a program that calls MPI_Abort would do so again. */
+    plain->is_final =
+        !has_lost_host && ((s->mpirun.error_output.has_abort && !is_new) ||
+                           is_listed(plain_failure(s), plain->settings->final_statuses));
     if (is_new)
         plain->stale = 0;
     else if (!has_lost_host && plain->ranks.first_bad >= 0)

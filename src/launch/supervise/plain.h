@@ -18,6 +18,7 @@ struct plain_settings {
     const char *restart_command; /* replaces the program at a restart, or "" */
     const char *restart_file;    /* pattern of the files that restart_command needs, or "" */
     const char *done_file;       /* This file marks completion. With "", the exit status decides. */
+    const char *final_statuses;  /* N,... or "any": the program is not started again after these */
     double end_time_s;           /* seconds since 1970; 0: not known */
 };
 
@@ -31,6 +32,7 @@ struct plain {
     bool opened;              /* all ranks have begun */
     bool stops;               /* the program was asked to stop */
     bool members_unwritten;   /* members.json still describes an older incarnation */
+    bool is_final;            /* the program has failed on purpose, and is not started again */
     bool no_room;             /* the completion record could not be written yet */
     double look_s, opened_s, stop_deadline_s;
     double ended_s;    /* when all ranks had ended, or mpirun had; 0: not yet */
@@ -59,6 +61,9 @@ bool plain_waits(const struct supervision *s);
 /* Returns true if all ranks succeeded but the run directory has no room to record that. The reason
  * then goes into text. */
 bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes);
+
+/* Returns the status with which mpirun alone would have failed, or 0 if there is none. */
+int plain_failure(const struct supervision *s);
 
 /* Call this once after each incarnation. Returns the total run time that counts as progress. */
 int64_t plain_account(struct supervision *s, bool has_lost_host);

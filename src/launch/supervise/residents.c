@@ -43,28 +43,17 @@ static void add(json_t *list, const char *text)
     json_array_append_new(list, channel_encode(text, strlen(text)));
 }
 
-/* Returns whether mpirun would hand this NAME=VALUE to a process on another host. */
-static bool is_forwarded(const char *pair)
-{
-    static const char *const prefixes[] = {"ONWARD_", "OMP_", "OPENBLAS_", NULL};
-    const char *names = getenv("OMPI_MCA_mca_base_env_list");
-    size_t length = strcspn(pair, "=");
-    for (const char *name = names; name; name = strchr(name, ';')) {
-        name += *name == ';';
-        if (strcspn(name, ";=") == length && !strncmp(name, pair, length))
-            return true;
-    }
-    return begins_with_any(pair, prefixes);
-}
-
-/* A program that starts for a changeover belongs to the mpirun that will follow. */
+/* A program that starts for a changeover belongs to the mpirun that will follow. The keeper
+ * has the user's other variables. Of two entries with one name the first counts. */
 static json_t *list_environment(const struct supervision *s, uint32_t host)
 {
     char text[PATH_MAX];
     const struct place *place = &s->places->list[host];
     json_t *list = json_array();
+    for (uint32_t i = s->settings->variable_count; i > 0; i--)
+        add(list, s->settings->variables[i - 1]);
     for (char **each = environ; *each; each++)
-        if (!begins_with(*each, "ONWARD_START=") && (place->is_local || is_forwarded(*each)))
+        if (begins_with(*each, "ONWARD_") && !begins_with(*each, "ONWARD_START="))
             add(list, *each);
     snprintf(text, sizeof text, "ONWARD_START=%lld",
              (long long)s->starts.count + (s->supervisor.state == TASK_WARMING));

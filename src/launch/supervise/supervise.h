@@ -30,6 +30,8 @@ struct supervise_settings {
     bool has_commands;       /* A restart loses running commands, so refills need a request. */
     bool give_back;          /* hosts that are drained go back to Slurm */
     const char *relay;       /* the path of onward-relay if the program is resident, or NULL */
+    char *const *variables;  /* NAME=VALUE from -x, for resident programs */
+    uint32_t variable_count;
     const struct plain_settings *plain; /* NULL if the program uses libonward */
     const struct viewer *viewer;
     struct notify *notify; /* NULL without --notify */
@@ -37,6 +39,7 @@ struct supervise_settings {
 
 struct supervise_result {
     int exit_code;
+    int program_status;       /* the status with which the program itself failed, or 0 */
     char state[16];           /* "complete", "stopped" or "failed" */
     char text[512];           /* the reason, if the task is not complete */
     struct run_status status; /* the task's last status */

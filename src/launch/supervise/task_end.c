@@ -62,6 +62,7 @@ static void fail(struct supervision *s, const char *cause, const char *why)
     snprintf(text, sizeof text, "%s: %s; see %s%s%s", cause, why, s->mpirun.log,
              *last ? ", which ends with: " : "", last);
     end_result(s, s->cause.is_bad_input ? EXIT_USAGE : 1, "failed", text);
+    s->result->program_status = s->cause.program_status;
     record_end(s);
 }
 

@@ -44,6 +44,13 @@ struct task_keep {
 /* The options for a "plain" program, which does not use libonward. */
 struct task_plain {
     char *restart_command, *restart_file, *done_file;
+    char *final_statuses; /* N,...: a program that ends with one of them is not started again */
+};
+
+/* The options of mpirun that `onward run` was given. */
+struct task_mpirun {
+    char **words;
+    uint32_t count;
 };
 
 /* task.yaml: all that `onward resume` needs to start the task again. An unset text is "" or NULL.
@@ -68,6 +75,7 @@ struct task_record {
     char *verify;    /* auto (the default), off or N */
     double wait_s;   /* how long to wait for hosts when there are too few */
     struct task_plain plain;
+    struct task_mpirun mpirun;
     char *created; /* RFC 3339 */
     char *version; /* onward's version */
 };
@@ -105,8 +113,8 @@ int rundir_number(const struct rundir *rundir, uint64_t *number, struct error *e
  * -1 keeps the stored value. */
 int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int64_t step_count,
                        struct error *error);
-/* Stores the program, arguments, config and directory of record in task.yaml, so that a resume
- * goes on where the task was started last. */
+/* Stores the program, arguments, options of mpirun, config and directory of record in task.yaml, so
+ * that a resume goes on where the task was started last. */
 int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
                           struct error *error);
 void task_record_clear(struct task_record *record);

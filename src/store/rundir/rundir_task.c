@@ -48,6 +48,10 @@ static const cyaml_schema_field_t record_fields[] = {
     OPTIONAL_TEXT("restart_command", plain.restart_command),
     OPTIONAL_TEXT("restart_file", plain.restart_file),
     OPTIONAL_TEXT("done_file", plain.done_file),
+    OPTIONAL_TEXT("no_restart_on", plain.final_statuses),
+    CYAML_FIELD_SEQUENCE_COUNT("mpirun_options", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL,
+                               struct task_record, mpirun.words, mpirun.count, &argument_schema, 0,
+                               MAX_ARGUMENTS),
     TEXT(created),
     TEXT(version),
     CYAML_FIELD_END};
@@ -176,6 +180,15 @@ static bool has_same_command(const struct task_record *one, const struct task_re
     return same;
 }
 
+static bool has_same_options(const struct task_mpirun *one, const struct task_mpirun *other)
+{
+    uint32_t same = 0;
+    while (same < one->count && same < other->count &&
+           !strcmp(one->words[same], other->words[same]))
+        same++;
+    return same == one->count && same == other->count;
+}
+
 int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
                           struct error *error)
 {
@@ -190,9 +203,10 @@ int rundir_update_command(const struct rundir *rundir, const struct task_record 
     updated.program = record->program;
     updated.arguments = record->arguments;
     updated.argument_count = record->argument_count;
+    updated.mpirun = record->mpirun;
     updated.config = record->config;
     updated.directory = record->directory ? record->directory : there.directory;
-    if (!has_same_command(&there, &updated))
+    if (!has_same_command(&there, &updated) || !has_same_options(&there.mpirun, &updated.mpirun))
         code = rundir_save_task(path, &updated, error);
     task_record_clear(&there);
     return code;
@@ -203,6 +217,9 @@ void task_record_clear(struct task_record *record)
     for (uint32_t i = 0; i < record->argument_count; i++)
         free(record->arguments[i]);
     free(record->arguments);
+    for (uint32_t i = 0; i < record->mpirun.count; i++)
+        free(record->mpirun.words[i]);
+    free(record->mpirun.words);
     for (const cyaml_schema_field_t *field = record_fields; field->key; field++)
         if (field->value.type == CYAML_STRING)
             free(*text_of(record, field));

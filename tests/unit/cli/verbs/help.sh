@@ -28,7 +28,7 @@ done
 answers 2 'the nearest is `onward status'"'" statsu t
 answers 2 'onward --help' helicopter
 answers 2 'run: --chekpoint: no such option; the nearest is --checkpoint' run --chekpoint 5 true
-answers 2 'run: --host: expected one of --hosts --hostfile' run --host n1 true
+answers 2 'run: --hos: expected one of --hosts --host --hostfile' run --hos n1 true
 answers 2 'run: --task: expected ID behind it' run --task
 answers 2 'run: -n: expected N behind it' run -qn
 answers 2 'status: -x: no such option' status -jx t

@@ -22,7 +22,8 @@ static void build(const struct command_settings *settings, char *text, size_t te
 }
 
 #define COMMON                                                                                     \
-    "--with-ft ulfm --mca pml ob1 --mca coll ^han,hcoll,cuda,portals4 --mca async_mpi_finalize 1 " \
+    "--with-ft ulfm --mca pml ob1 --mca coll ^han,hcoll,cuda,accelerator,portals4 --mca "          \
+    "async_mpi_finalize 1 "                                                                        \
     "--prtemca state_base_recoverable 1 --bind-to none "                                           \
     "--map-by :OVERSUBSCRIBE --mca btl_tcp_if_include lo"
 
@@ -66,6 +67,33 @@ START_TEST(a_program_without_the_library_yields_on_too_few_cores)
 }
 END_TEST
 
+START_TEST(leaves_to_the_user_what_the_user_has_given)
+{
+    const char *program[] = {"a", ":", "-n", "1", "b"};
+    const char *given[] = {"--map-by", "node", "--mca", "btl_tcp_if_exclude", "ib0"};
+    char text[1024];
+    struct command_settings settings = {.mpirun = "/m",
+                                        .rank_count = 3,
+                                        .later_ranks = 1,
+                                        .core_count = 4,
+                                        .is_plain = true,
+                                        .binding = BINDING_DEFAULT,
+                                        .program = program,
+                                        .program_count = 5};
+    build(&settings, text, sizeof text);
+    ck_assert_str_eq(text, "/m -n 2 --mca btl_tcp_if_include lo a : -n 1 b");
+    settings.core_count = 2;
+    build(&settings, text, sizeof text);
+    ck_assert_ptr_nonnull(strstr(text, " --bind-to none --map-by :OVERSUBSCRIBE "));
+    settings.binding = BINDING_AS_GIVEN;
+    settings.mpirun_arguments = given;
+    settings.mpirun_argument_count = 5;
+    build(&settings, text, sizeof text);
+    ck_assert_str_eq(text, "/m -n 2 --host localhost:3 --mca mpi_yield_when_idle 1 --map-by node "
+                           "--mca btl_tcp_if_exclude ib0 a : -n 1 b");
+}
+END_TEST
+
 START_TEST(builds_the_command_over_hosts)
 {
     const char *program[] = {"prog", NULL};
@@ -91,7 +119,8 @@ START_TEST(builds_the_command_over_hosts)
     setenv("PATH", "/bin", 1);
     build(&settings, text, sizeof text);
     ck_assert_str_eq(
-        text, "/m -n 5 --with-ft ulfm --mca pml ob1 --mca coll ^han,hcoll,cuda,portals4 --mca "
+        text, "/m -n 5 --with-ft ulfm --mca pml ob1 --mca coll "
+              "^han,hcoll,cuda,accelerator,portals4 --mca "
               "async_mpi_finalize 1 "
               "--prtemca state_base_recoverable 1 "
               "--bind-to none --host n0:4,n1:1 --map-by slot:OVERSUBSCRIBE --mca "
@@ -273,6 +302,7 @@ int main(void)
     TCase *tests = tcase_create("command");
     tcase_add_test(tests, builds_the_command);
     tcase_add_test(tests, a_program_without_the_library_yields_on_too_few_cores);
+    tcase_add_test(tests, leaves_to_the_user_what_the_user_has_given);
     tcase_add_test(tests, builds_the_command_over_hosts);
     tcase_add_loop_test(tests, speaks_as_other_versions_of_mpirun_expect, 0,
                         sizeof other_versions / sizeof *other_versions);

@@ -19,12 +19,13 @@ healthy
 # No process is to be had for a while: mpirun is started when there is one, within the budget; a host
 # is not lost for that.
 preload=$(cd "${builddir:-.}" && pwd)/tests/unit/.libs/no_fork.so
-forks() { # WORKS_OR_FAILS...: as no_fork.c reads them, behind the one that asks mpirun for its version
-    pattern=.$1; shift
+forks() { # WORKS_OR_FAILS...: as no_fork.c reads them, behind those that ask mpirun for its version and cores
+    pattern=..$1; shift
     printf %s "$pattern" >"$work/forks"
     LD_PRELOAD=$preload NO_FORK=$work/forks; export LD_PRELOAD NO_FORK
+    export OMP_PROC_BIND=true # With this, the cores are asked for on a machine of any size.
     "$@"
-    unset LD_PRELOAD NO_FORK
+    unset LD_PRELOAD NO_FORK OMP_PROC_BIND
 }
 if [ -e "$preload" ]; then
     forks xx run complete:no-keeper 0; relaunches 0

@@ -1,0 +1,66 @@
+/* rank_setup.c - see rank_setup.h. The descriptor of a set of cores stays open until the process
+ * ends. */
+#include "host/rank/rank_setup.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/say.h"
+#include "host/setup/core_sets.h"
+#include "host/setup/stored_input.h"
+
+static long number_in(const char *variable, long otherwise)
+{
+    const char *text = getenv(variable);
+    return text && *text ? strtol(text, NULL, 10) : otherwise;
+}
+
+/* The controller is rank 0, on the first host. Only there are local ranks the same as ranks. */
+static void take_cores(struct rank_setup *setup, int32_t rank, bool is_elastic)
+{
+    cpu_set_t cpus;
+    const char *sets = getenv(CORE_SETS_VARIABLE);
+    long local = number_in("OMPI_COMM_WORLD_LOCAL_RANK", 0);
+    int index = rank < 0 ? CORE_SETS_ANY : (int)local - (is_elastic && local == rank);
+    if (!sets || (is_elastic && rank == 0))
+        return;
+    setup->lacks_cores = core_sets_take(sets, index, &cpus) < 0;
+    if (!setup->lacks_cores && sched_setaffinity(0, sizeof cpus, &cpus) != 0)
+        say("warning: rank %d cannot be bound to its cores: %m", rank);
+}
+
+/* By default mpirun may bind a rank to one core, which silently slows a program with threads. */
+static void warn_of_threads(pid_t daemon)
+{
+    cpu_set_t own, all;
+    long threads = number_in("OMP_NUM_THREADS", 1);
+    if (sched_getaffinity(0, sizeof own, &own) == 0 &&
+        sched_getaffinity(daemon, sizeof all, &all) == 0 && CPU_COUNT(&own) < threads &&
+        CPU_COUNT(&own) < CPU_COUNT(&all))
+        say("warning: a rank has %ld threads on %d CPU%s, as under mpirun: --map-by slot:PE=%ld "
+            "gives it more",
+            threads, CPU_COUNT(&own), CPU_COUNT(&own) == 1 ? "" : "s", threads);
+}
+
+bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon)
+{
+    const char *path = getenv(INPUT_VARIABLE);
+    take_cores(setup, rank, is_elastic);
+    if (rank == (is_elastic ? 1 : 0) && number_in("ONWARD_START", 1) == 1)
+        warn_of_threads(daemon);
+    if (!path || number_in(INPUT_RANK_VARIABLE, rank) != rank)
+        return true;
+    setup->input = stored_input_open(path);
+    if (setup->input < 0)
+        say("onward-rank: %s: %m", path);
+    return setup->input >= 0;
+}
+
+void rank_setup_look(struct rank_setup *setup)
+{
+    cpu_set_t cpus;
+    if (!setup->lacks_cores || core_sets_take(getenv(CORE_SETS_VARIABLE), CORE_SETS_ANY, &cpus) < 0)
+        return;
+    setup->lacks_cores = false;
+    core_sets_bind_descendants(&cpus);
+}

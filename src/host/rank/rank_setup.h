@@ -1,0 +1,22 @@
+/* rank_setup.h - gives the program of a rank its standard input and its cores. */
+#ifndef HOST_RANK_SETUP_H
+#define HOST_RANK_SETUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct rank_setup {
+    int input;        /* the program's standard input, if the task has one for this rank */
+    bool lacks_cores; /* The rank waits for the cores of a worker that is lost. */
+};
+
+/* Call this in the program's parent, before it starts the program. A spawned process has the rank
+ * -1. `daemon` is the process that started the rank. Prints an error and returns false if the input
+ * cannot be opened. */
+bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon);
+
+/* Gives a spare the cores that have become free. Call this now and then while the program runs. */
+void rank_setup_look(struct rank_setup *setup);
+
+#endif
