@@ -1,11 +1,12 @@
 """Builds what pip installs (PEP 517), with Python's own library alone."""
 import base64
 import hashlib
+import io
 import pathlib
 import re
 import tarfile
 import zipfile
-from typing import Any, Dict, Optional
+from typing import Any, Dict, List, Optional
 
 HERE = pathlib.Path(__file__).resolve().parent
 Settings = Optional[Dict[str, Any]]
@@ -20,9 +21,13 @@ def _field(name: str) -> str:
 
 
 def _metadata() -> str:
-    return (f"Metadata-Version: 2.1\nName: {_field('name')}\nVersion: {_field('version')}\n"
+    return (f"Metadata-Version: 2.2\nName: {_field('name')}\nVersion: {_field('version')}\n"
             f"Summary: {_field('description')}\nRequires-Python: {_field('requires-python')}\n"
             "License: BSD-3-Clause\n")
+
+
+def _module_files() -> List[pathlib.Path]:
+    return [path for path in sorted((HERE / "onward").rglob("*")) if path.suffix in (".py", ".typed")]
 
 
 def _write_wheel(directory: str, files: Dict[str, bytes]) -> str:
@@ -46,9 +51,8 @@ def _write_wheel(directory: str, files: Dict[str, bytes]) -> str:
 def build_wheel(wheel_directory: str, config_settings: Settings = None,
                 metadata_directory: Optional[str] = None) -> str:
     """The module as pip installs it."""
-    module = HERE / "onward"
-    files = [path for path in sorted(module.iterdir()) if path.suffix in (".py", ".typed")]
-    return _write_wheel(wheel_directory, {f"onward/{path.name}": path.read_bytes() for path in files})
+    files = {path.relative_to(HERE).as_posix(): path.read_bytes() for path in _module_files()}
+    return _write_wheel(wheel_directory, files)
 
 
 def build_editable(wheel_directory: str, config_settings: Settings = None,
@@ -58,11 +62,13 @@ def build_editable(wheel_directory: str, config_settings: Settings = None,
 
 
 def build_sdist(sdist_directory: str, config_settings: Settings = None) -> str:
-    """The sources of the module alone."""
+    """The sources of the module alone, and the PKG-INFO that indexes and installers read."""
     top = f"{_field('name')}-{_field('version')}"
+    metadata = _metadata().encode()
+    info = tarfile.TarInfo(f"{top}/PKG-INFO")
+    info.size, info.mtime = len(metadata), int((HERE / "pyproject.toml").stat().st_mtime)
     with tarfile.open(pathlib.Path(sdist_directory, f"{top}.tar.gz"), "w:gz") as archive:
-        module = HERE / "onward"
-        for path in [HERE / "pyproject.toml", HERE / "build_module.py", module / "py.typed",
-                     *sorted(module.glob("*.py"))]:
+        archive.addfile(info, io.BytesIO(metadata))
+        for path in [HERE / "pyproject.toml", HERE / "build_module.py", *_module_files()]:
             archive.add(path, f"{top}/{path.relative_to(HERE)}")
     return f"{top}.tar.gz"
