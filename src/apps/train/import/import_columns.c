@@ -10,18 +10,42 @@
 #include "apps/train/import/import_internal.h"
 #include "apps/train/import/import_table.h"
 
+/* Returns the first place in table->sorted whose name is not below this one. */
+static uint64_t find_sorted(const struct table *table, const char *name)
+{
+    uint64_t low = 0, high = table->columns;
+    while (low < high) {
+        uint64_t middle = low + (high - low) / 2;
+        if (strcasecmp(*table->sorted[middle], name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 int64_t table_find_name(const struct table *table, const char *name, uint64_t from,
                         const int32_t *taken)
 {
-    static int (*const compare[])(const char *, const char *) = {strcmp, strcasecmp};
-    for (int way = 0; way < 2; way++)
-        for (uint64_t i = 0; table->names && i < table->columns; i++) {
-            uint64_t column = (from + i) % table->columns;
-            if (compare[way](table->names[column], name) == 0 &&
-                (!taken || taken[column] == PLACE_LEFT_OUT))
-                return (int64_t)column;
+    if (!table->names)
+        return NO_COLUMN;
+    uint64_t count = table->columns, least = UINT64_MAX;
+    int64_t found = NO_COLUMN;
+    from %= count;
+    if (strcmp(table->names[from], name) == 0 && (!taken || taken[from] == PLACE_LEFT_OUT))
+        return (int64_t)
+            from; /* Many columns of one name are then matched in order, without a search. */
+    for (uint64_t at = find_sorted(table, name);
+         at < count && strcasecmp(*table->sorted[at], name) == 0; at++) {
+        uint64_t column = (uint64_t)(table->sorted[at] - table->names);
+        uint64_t distance =
+            (column + count - from) % count + (strcmp(table->names[column], name) ? count : 0);
+        if (distance < least && (!taken || taken[column] == PLACE_LEFT_OUT)) {
+            least = distance;
+            found = (int64_t)column;
         }
-    return NO_COLUMN;
+    }
+    return found;
 }
 
 /* The user gives a column by name or by number. Numbers count from 0, or from the end if

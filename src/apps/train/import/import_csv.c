@@ -170,8 +170,10 @@ static int survey(struct csv_import *import, uint32_t source, struct error *erro
         import_report(import->options, import->files[source].name, surveyed->rows, 0, &reported_us);
     }
     if (code == ONWARD_OK && surveyed->rows == 0)
-        code = error_set(error, ONWARD_ERR_INPUT, "%s: has no rows, expected one or more",
-                         surveyed->table.path);
+        code = error_set(error, ONWARD_ERR_INPUT, "%s: has no rows%s, expected one or more",
+                         surveyed->table.path,
+                         rows.missing_count > 0 ? " beside those whose class or value is missing"
+                                                : "");
     if (code == ONWARD_OK)
         tell_passed_over(import, &rows);
     if (code == ONWARD_OK && !surveyed->table.has_header && !import->options->wanted)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 const char *table_column(const struct table *table, uint64_t column, char *text, size_t text_bytes)
 {
@@ -52,6 +53,22 @@ static uint32_t skip_titles(const struct table *table, const struct sample *samp
 
 /* Takes the column names from a header. A column of row names, and columns beyond the header's end,
  * get an empty name. */
+static int compare_names(const void *one, const void *other)
+{
+    return strcasecmp(**(char **const *)one, **(char **const *)other);
+}
+
+static bool sort_names(struct table *table)
+{
+    table->sorted = calloc(table->columns, sizeof *table->sorted);
+    if (!table->sorted)
+        return false;
+    for (uint64_t column = 0; column < table->columns; column++)
+        table->sorted[column] = &table->names[column];
+    qsort(table->sorted, table->columns, sizeof *table->sorted, compare_names);
+    return true;
+}
+
 static int take_names(struct table *table, const struct sample_line *line, struct error *error)
 {
     char text[FIELD_NAME_BYTES];
@@ -70,7 +87,7 @@ static int take_names(struct table *table, const struct sample_line *line, struc
         table->names[column] = strdup(field_text(&field, text, sizeof text));
         complete = table->names[column] != NULL;
     }
-    return complete
+    return complete && sort_names(table)
                ? ONWARD_OK
                : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory to read it", table->path);
 }
@@ -257,6 +274,8 @@ void table_close(struct table *table)
     for (uint64_t i = 0; table->names && i < table->columns; i++)
         free(table->names[i]);
     free(table->names);
+    free(table->sorted);
+    table->sorted = NULL;
     free(table->places);
     free(table->are_texts);
     table->are_texts = NULL;

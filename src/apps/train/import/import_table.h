@@ -23,6 +23,7 @@ struct table {
     uint64_t columns;
     uint64_t empty_columns; /* trailing columns that are empty because lines end with separators */
     char **names;           /* the column names; NULL without a header */
+    char ***sorted;         /* the entries of `names`, in the order of strcasecmp */
     int32_t *places;        /* each column's feature index from 0, or a PLACE_ constant */
     bool *are_texts;        /* for each column, whether the first lines hold only text */
     uint64_t features;

@@ -8,9 +8,10 @@
 #include <string.h>
 
 enum {
-    MOST_TEXTS = 1000,   /* the most distinct texts in one column */
-    MOST_OF_ALL = 65536, /* the most in all columns together; each is a number in every row */
-    FEW_TEXTS = 30,      /* this many texts are accepted however few rows there are */
+    MOST_TEXTS = 1000,    /* the most distinct texts in one column */
+    MOST_OF_ALL = 65536,  /* the most in all columns together; each is a number in every row */
+    MOST_COLUMNS = 10000, /* the most text columns; each takes tables of its own */
+    FEW_TEXTS = 30,       /* this many texts are accepted however few rows there are */
 };
 
 static int lacks_memory(struct error *error)
@@ -21,6 +22,13 @@ static int lacks_memory(struct error *error)
 int texts_open(struct texts *texts, const struct table *table, struct error *error)
 {
     *texts = (struct texts){.columns = table->features, .features = table->features};
+    uint64_t count = 0;
+    for (uint64_t i = 0; i < table->columns; i++)
+        count += table->places[i] >= 0 && table->are_texts[i];
+    if (count > MOST_COLUMNS)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s: has %" PRIu64 " columns of texts, expected at most %d", table->path,
+                         count, MOST_COLUMNS);
     texts->of = calloc(table->features, sizeof(struct classes *));
     if (!texts->of)
         return lacks_memory(error);
@@ -74,6 +82,11 @@ static int settle_column(struct classes *column, const struct table *table, uint
                                  column->names[i]);
     import_tell(options, false, "%s: each text is a feature, %" PRIu32 " in all%s%s", name,
                 column->count, used ? list : "", used >= sizeof list ? "..." : "");
+    uint32_t one, other;
+    if (classes_find_alike(column, &one, &other))
+        import_tell(options, true,
+                    "%s: \"%s\" and \"%s\" are two texts: if they are one, write it in one way",
+                    name, column->names[one], column->names[other]);
     return ONWARD_OK;
 }
 
