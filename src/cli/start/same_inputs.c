@@ -7,6 +7,7 @@
 
 #include "base/match.h"
 #include "base/say.h"
+#include "base/words.h"
 #include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
 #include "store/rundir/rundir_completion.h"
@@ -48,12 +49,33 @@ static void add_command(struct inputs *inputs, const struct task_record *record)
         python_visit_modules(record->arguments, record->argument_count, add_module, inputs);
 }
 
+/* Variables that say how a program runs, such as its threads or network, may change as its hosts
+ * may. */
+static void add_variables(struct inputs *inputs, const struct task_mpirun *mpirun)
+{
+    static const char *const of_the_machine[] = {
+        "PATH=", "LD_",   "OMP_",    "KMP_",        "GOMP_",   "MKL_", "OPENBLAS_",
+        "CUDA_", "NCCL_", "GLOO_",   "UCX_",        "FI_",     "PSM",  "OMPI_",
+        "PMIX_", "PRTE_", "ONWARD_", "PYTHONPATH=", "TMPDIR=", NULL};
+    char text[PATH_MAX];
+    struct words variables = words_start(text, sizeof text);
+    for (uint32_t i = 1; i < mpirun->count; i++) {
+        const char *option = mpirun->words[i - 1], *word = mpirun->words[i];
+        if ((!strcmp(option, "-x") || !strcmp(option, "--x")) && strchr(word, '=') &&
+            !begins_with_any(word, of_the_machine))
+            words_add(&variables, "%s%s", variables.used > 0 ? " " : "", word);
+    }
+    inputs_add_value(inputs, "-x", variables.used > 0 ? text : "not given");
+}
+
 static void collect(struct same_inputs *same, const struct launch_options *options,
                     const struct task_record *record, bool again)
 {
     inputs_destroy(same->inputs);
     same->inputs = inputs_create(record->program, record->config);
     add_command(same->inputs, record);
+    if (is_kind(record, "run") || is_kind(record, "plain"))
+        add_variables(same->inputs, &record->mpirun);
     if (options->inputs.lines)
         inputs_add_lines(same->inputs, options->inputs.lines);
     if (!again && (is_kind(record, "run") || is_kind(record, "plain")))

@@ -94,6 +94,11 @@ void inputs_destroy(struct inputs *inputs)
     free(inputs);
 }
 
+void inputs_add_value(struct inputs *inputs, const char *name, const char *value)
+{
+    add(inputs, name, value);
+}
+
 void inputs_add_lines(struct inputs *inputs, const char *lines)
 {
     char *copy = strdup(lines), *rest = NULL;
@@ -201,6 +206,8 @@ void inputs_add_module(struct inputs *inputs, const char *name, const char *path
 /* A batch system may feed the job's script to the shell. The shell has then read a part of it. */
 void inputs_add_standard_input(struct inputs *inputs)
 {
+    if (inputs)
+        inputs->has_standard_input = true;
     json_t *entry = lseek(0, 0, SEEK_CUR) == 0 ? add(inputs, "standard input", NULL) : NULL;
     if (entry)
         describe(inputs, entry, "data", "/dev/stdin");

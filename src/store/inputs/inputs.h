@@ -28,6 +28,7 @@ struct inputs;
 struct inputs *inputs_create(const char *kind, const char *config);
 void inputs_destroy(struct inputs *inputs); /* NULL is allowed */
 
+void inputs_add_value(struct inputs *inputs, const char *name, const char *value);
 /* Adds lines NAME=VALUE. A NAME that ends in "data" has a checksum for its value. If such a
  * checksum is of samples only, it is followed by a blank and the file's time of change. */
 void inputs_add_lines(struct inputs *inputs, const char *lines);
@@ -38,7 +39,7 @@ void inputs_add_argument(struct inputs *inputs, const char *word);
 void inputs_add_text(struct inputs *inputs, const char *word);
 /* Adds a Python file that the program imports. */
 void inputs_add_module(struct inputs *inputs, const char *name, const char *path);
-/* Adds standard input, if it is a file that nobody has begun to read. */
+/* Adds standard input, if it is a pipe, or a file that nobody has begun to read. */
 void inputs_add_standard_input(struct inputs *inputs);
 
 struct inputs_verdict {

@@ -6,6 +6,7 @@
 #include "base/words.h"
 #include "store/inputs/content.h"
 #include "store/inputs/inputs_internal.h"
+#include "store/inputs/standard_input.h"
 
 enum { MOST_NAMED = 3 };
 
@@ -203,6 +204,9 @@ int inputs_judge(struct inputs *inputs, const struct rundir *rundir, bool may_ed
                            .changes.words = words_start(verdict->changes, sizeof verdict->changes),
                            .remarks.words = words_start(verdict->remarks, sizeof verdict->remarks)};
     compare_all(&c, json_object_get(stored, "inputs"), inputs->entries);
+    if (c.changes.count == 0 && inputs->has_standard_input &&
+        standard_input_differs(rundir_path(rundir)))
+        note(&c.changes, "standard input has other contents");
     finish(&c.changes);
     finish(&c.remarks);
     verdict->is_changed = c.changes.count > 0;

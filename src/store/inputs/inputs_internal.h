@@ -25,6 +25,7 @@ struct inputs {
     json_t *files;          /* [[ENTRY, PATH]]: where the files of role data and output are now */
     uint32_t word_count;
     uint64_t summed_bytes;
+    bool has_standard_input;
     bool has_failed; /* memory ran out */
     bool is_stored;  /* inputs.json equals root */
     size_t next_file;
