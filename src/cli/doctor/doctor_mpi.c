@@ -42,7 +42,11 @@ bool doctor_check_mpirun(struct doctor *doctor)
                  doctor->mpirun, works ? version : "which does not say its version");
     if (!doctor->dialect->has_fault_tolerance)
         return !doctor->dialect->is_hydra;
-    works = version_of("prterun", version, sizeof version);
+    char beside[PATH_MAX + 16]; /* An Open MPI outside of the system brings its own prterun. */
+    const char *slash = strrchr(doctor->mpirun, '/');
+    snprintf(beside, sizeof beside, "%.*sprterun", slash ? (int)(slash + 1 - doctor->mpirun) : 0,
+             doctor->mpirun);
+    works = version_of(access(beside, X_OK) == 0 ? beside : "prterun", version, sizeof version);
     doctor_check(doctor, "prrte", false, works, "put prterun in PATH to see its version", "%s",
                  works ? version : "prterun does not say its version");
     return true;

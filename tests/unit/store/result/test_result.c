@@ -31,7 +31,7 @@ static void check_labels(hid_t dataset, int count, const char *const *expected)
     ck_assert_int_ge(H5Aread(attribute, type, labels), 0);
     for (int i = 0; i < count; i++)
         ck_assert_str_eq(labels[i], expected[i]);
-    H5Treclaim(type, space, H5P_DEFAULT, labels);
+    H5Dvlen_reclaim(type, space, H5P_DEFAULT, labels);
     H5Sclose(space);
     H5Tclose(type);
     H5Aclose(attribute);
