@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/say.h"
@@ -296,6 +297,25 @@ static void do_chores(struct supervision *s)
     s->chores.metrics_s = clock_now_s() + (is_written ? metrics_s : no_metrics_s);
 }
 
+static bool has_backlog(const struct mpirun *mpirun)
+{
+    int output = 0, errors = 0;
+    ioctl(mpirun->child.output, FIONREAD, &output);
+    ioctl(mpirun->child.error_output, FIONREAD, &errors);
+    return output >= PIPE_BUF || errors >= PIPE_BUF;
+}
+
+/* mpirun holds the output that a slow reader has not taken yet, so it must not be ended before. */
+static void pump_output(struct supervision *s)
+{
+    static const double backlog_s = 2;
+    bool was_behind = has_backlog(&s->mpirun);
+    mpirun_pump(&s->mpirun);
+    if ((was_behind || has_backlog(&s->mpirun)) &&
+        s->timing.leaves_until_s < clock_now_s() + backlog_s)
+        s->timing.leaves_until_s = clock_now_s() + backlog_s;
+}
+
 /* The keepers' beats wake the launcher often, so the files are read only once in a turn. */
 void observe(struct supervision *s)
 {
@@ -311,7 +331,7 @@ void observe(struct supervision *s)
     keepers_wait(&s->keepers, fds, sizeof fds / sizeof *fds, turn_ms);
     signals_look(s);
     reap(s);
-    mpirun_pump(&s->mpirun);
+    pump_output(s);
     mpirun_pump(&s->standby);
     requests_look_at_batch(s);
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
