@@ -1,7 +1,7 @@
 # pytorch-ddp.py - training in PyTorch's DistributedDataParallel with gloo, which goes on from its
 # own checkpoint when it is started again with another number of ranks. Runs unchanged under
 #     torchrun --nproc-per-node 2 pytorch-ddp.py
-#     onward gang -n 2 -- python3 pytorch-ddp.py
+#     onward gang --nproc-per-node 2 --max-restarts 3 pytorch-ddp.py
 import os
 import sys
 

@@ -28,6 +28,7 @@ lab_more_tests = \
 	tests/lab/farm_member.lab \
 	tests/lab/frozen_disk.lab \
 	tests/lab/gang_host.lab \
+	tests/lab/gang_nodes.lab \
 	tests/lab/grow.lab \
 	tests/lab/in_place.lab \
 	tests/lab/kill.lab \

@@ -11,4 +11,5 @@ mpi_tests += \
 	tests/mpi/farm_strays.mpi \
 	tests/mpi/farm_together.mpi \
 	tests/mpi/gang.mpi \
+	tests/mpi/gang_lines.mpi \
 	tests/mpi/gang_torch.mpi

@@ -15,4 +15,5 @@ slurm_tests = \
 	tests/slurm/streams.slurm \
 	tests/slurm/submit.slurm \
 	tests/slurm/templates.slurm \
-	tests/slurm/time_limit.slurm
+	tests/slurm/time_limit.slurm \
+	tests/slurm/torchrun.slurm

@@ -6,6 +6,9 @@ onward_gang_SOURCES = \
 	src/apps/gang/gang_command.c \
 	src/apps/gang/gang_command.h \
 	src/apps/gang/gang_control.c \
+	src/apps/gang/gang_logs.c \
+	src/apps/gang/gang_logs.h \
+	src/apps/gang/gang_streams.h \
 	src/apps/gang/gang_tee.c \
 	src/apps/gang/gang_tee.h \
 	src/apps/gang/gang_worker.c \

@@ -24,8 +24,20 @@ struct gang_settings {
     uint32_t per_worker;
     uint32_t max_restarts; /* counts failed ranks, not changes of the lineup */
     double grace_s;
-    bool tee;
     char *const *command;
+    const char *task, *role;
+    const char *run_id; /* NULL: the task */
+    bool by_node;       /* The line is torchrun's: only one worker of each host gets ranks. */
+    bool has_virtual_ranks;
+
+    /* If `nodes` is not 0, this task is only one of them, and other launchers start the rest. */
+    uint32_t nodes, node_rank;
+    const char *address; /* of rank 0; NULL: not given */
+    uint32_t port;       /* 0: not given */
+
+    /* The output; see gang_logs.h. A text is NULL if it was not given. */
+    bool tags_lines;
+    const char *log_directory, *redirects, *tees, *shown_ranks, *prefix;
 };
 
 /* The runner's order for one rank. */
@@ -52,6 +64,7 @@ struct gang_standing {
     uint32_t port; /* a free port, in case this worker gets rank 0 */
     bool failed;   /* if set, the fields below describe this generation's first failure */
     uint32_t failed_rank;
+    int64_t failed_us; /* since 1970 */
     uint8_t exit_status, signal;
 };
 

@@ -2,30 +2,41 @@
  * code runs in the runner. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "apps/gang/gang.h"
 #include "apps/gang/gang_command.h"
+#include "apps/gang/gang_logs.h"
 
-enum { VARIABLES = 18, RUN_BYTES = 4000, VARIABLE_BYTES = RUN_BYTES + 64 };
+enum { VARIABLES = 21, RUN_BYTES = 4000, VARIABLE_BYTES = RUNNER_PATH_BYTES + 64 };
 
 static char one_thread[] = "OMP_NUM_THREADS=1";
 static char handles_errors[] = "TORCH_NCCL_ASYNC_ERROR_HANDLING=1";
 
 struct gang_command {
-    char *const *arguments;
+    const struct gang_settings *settings;
+    char **arguments; /* the command, with ${local_rank} filled in */
     char **environment;
     /* The environment's last entry, for OMP_NUM_THREADS; NULL if the user has set that variable. */
     char **threads;
-    const char *task;
     char run[RUN_BYTES];
     char variables[VARIABLES][VARIABLE_BYTES];
-    char output[RUNNER_PATH_BYTES], error_output[RUNNER_PATH_BYTES];
+    char logs[GANG_LOG_ERROR_FILE + 1][RUNNER_PATH_BYTES];
 };
+
+static void free_words(char **words)
+{
+    for (char **word = words; word && *word; word++)
+        free(*word);
+    free(words);
+}
 
 void gang_command_destroy(struct gang_command *command)
 {
     if (!command)
         return;
+    free_words(command->arguments);
     free(command->environment);
     free(command);
 }
@@ -36,25 +47,41 @@ void gang_command_setup(void *context, const void *run, size_t size)
     snprintf(command->run, sizeof command->run, "%.*s", (int)size, (const char *)run);
 }
 
-void gang_log_path(const char *run, uint32_t rank, const char *kind, char *path, size_t path_bytes)
-{
-    snprintf(path, path_bytes, "%s/logs/rank-%u.%s", run, rank, kind);
-}
-
 static void set_text(struct gang_command *command, int place, const char *name, const char *value)
 {
     snprintf(command->variables[place], VARIABLE_BYTES, "%s=%s", name, value);
 }
 
-/* Sets torchrun's variables, with one role for all ranks, and then onward's own. */
-static void set_variables(struct gang_command *command, const struct gang_order *order)
+/* Leaves a rank only its own GPU of those that are visible. Returns the next free place. */
+static int set_device(struct gang_command *command, int place, uint32_t local_rank)
 {
+    const char *hip = getenv("HIP_VISIBLE_DEVICES");
+    bool is_hip = hip && *hip;
+    const char *list = is_hip ? hip : getenv("CUDA_VISIBLE_DEVICES");
+    char device[GANG_TEXT_BYTES];
+    snprintf(device, sizeof device, "%u", local_rank);
+    for (uint32_t i = 0; list && i <= local_rank; i++) {
+        size_t length = strcspn(list, ",");
+        snprintf(device, sizeof device, "%.*s", (int)length, list);
+        list += length + (list[length] == ',');
+    }
+    set_text(command, place++, "CUDA_VISIBLE_DEVICES", device);
+    if (is_hip)
+        set_text(command, place++, "HIP_VISIBLE_DEVICES", device);
+    return place;
+}
+
+/* Sets torchrun's variables, with one role for all ranks, and then onward's own. Returns their
+ * number, which is the same for each order. */
+static int set_variables(struct gang_command *command, const struct gang_order *order)
+{
+    const struct gang_settings *settings = command->settings;
     const struct {
         const char *name;
         uint32_t value;
     } numbers[] = {{"RANK", order->name.id},
                    {"WORLD_SIZE", order->world_size},
-                   {"LOCAL_RANK", order->local_rank},
+                   {"LOCAL_RANK", settings->has_virtual_ranks ? 0 : order->local_rank},
                    {"LOCAL_WORLD_SIZE", order->local_world_size},
                    {"GROUP_RANK", order->group_rank},
                    {"GROUP_WORLD_SIZE", order->group_world_size},
@@ -70,15 +97,18 @@ static void set_variables(struct gang_command *command, const struct gang_order 
         snprintf(command->variables[count], VARIABLE_BYTES, "%s=%u", numbers[count].name,
                  numbers[count].value);
     set_text(command, count++, "MASTER_ADDR", order->address);
-    set_text(command, count++, "ROLE_NAME", "default");
-    set_text(command, count++, "TORCHELASTIC_RUN_ID", command->task);
+    set_text(command, count++, "ROLE_NAME", settings->role);
+    set_text(command, count++, "TORCHELASTIC_RUN_ID",
+             settings->run_id ? settings->run_id : settings->task);
+    set_text(command, count++, "TORCHELASTIC_ERROR_FILE", command->logs[GANG_LOG_ERROR_FILE]);
     set_text(command, count++, "TORCHELASTIC_USE_AGENT_STORE", "False");
-    snprintf(command->variables[count], VARIABLE_BYTES, "ONWARD_RESTART_DIR=%s/restart",
+    snprintf(command->variables[count++], VARIABLE_BYTES, "ONWARD_RESTART_DIR=%s/restart",
              command->run);
+    return settings->has_virtual_ranks ? set_device(command, count, order->local_rank) : count;
 }
 
 /* The user's OMP_NUM_THREADS and NCCL settings win over the defaults, as under torchrun. */
-struct gang_command *gang_command_create(const struct gang_settings *settings, const char *task)
+struct gang_command *gang_command_create(const struct gang_settings *settings)
 {
     const struct gang_order nobody = {.port = 0};
     char *own[VARIABLES + 2];
@@ -86,10 +116,9 @@ struct gang_command *gang_command_create(const struct gang_settings *settings, c
     struct gang_command *command = calloc(1, sizeof *command);
     if (!command)
         return NULL;
-    command->arguments = settings->command;
-    command->task = task;
-    set_variables(command, &nobody); /* the names are needed to filter out inherited variables */
-    for (; count < VARIABLES; count++)
+    command->settings = settings;
+    /* The names are needed to filter out inherited variables. */
+    for (size_t named = (size_t)set_variables(command, &nobody); count < named; count++)
         own[count] = command->variables[count];
     if (!getenv("TORCH_NCCL_ASYNC_ERROR_HANDLING"))
         own[count++] = handles_errors;
@@ -106,22 +135,43 @@ struct gang_command *gang_command_create(const struct gang_settings *settings, c
     return command;
 }
 
+/* A number is shorter than ${local_rank}, so no word grows. */
+static bool fill_arguments(struct gang_command *command, const struct gang_order *order)
+{
+    char *const *words = command->settings->command;
+    size_t count = 0;
+    while (words[count])
+        count++;
+    free_words(command->arguments);
+    command->arguments = calloc(count + 1, sizeof *command->arguments);
+    for (size_t i = 0; command->arguments && i < count; i++) {
+        if (!(command->arguments[i] = strdup(words[i])))
+            return false;
+        if (command->settings->by_node)
+            gang_fill_names(command->settings, order, words[i], false, command->arguments[i],
+                            strlen(words[i]) + 1);
+    }
+    return command->arguments != NULL;
+}
+
 int gang_command_prepare(void *context, const void *bytes, struct runner_launch *launch,
                          struct error *error)
 {
     struct gang_command *command = context;
     const struct gang_order *order = bytes;
-    (void)error;
+    for (enum gang_log log = GANG_LOG_OUT; log <= GANG_LOG_ERROR_FILE; log++)
+        gang_log_path(command->settings, command->run, order, log, command->logs[log],
+                      RUNNER_PATH_BYTES);
+    unlink(command->logs[GANG_LOG_ERROR_FILE]); /* it would tell of an earlier generation */
     set_variables(command, order);
     if (command->threads) /* several processes on a host share its cores */
         *command->threads = order->local_world_size > 1 ? one_thread : NULL;
-    gang_log_path(command->run, order->name.id, "out", command->output, sizeof command->output);
-    gang_log_path(command->run, order->name.id, "err", command->error_output,
-                  sizeof command->error_output);
-    launch->arguments = command->arguments;
     launch->environment = command->environment;
-    launch->output = command->output;
-    launch->error_output = command->error_output;
+    launch->output = command->logs[GANG_LOG_OUT];
+    launch->error_output = command->logs[GANG_LOG_ERR];
     launch->appends = true;
+    if (!fill_arguments(command, order))
+        return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
+    launch->arguments = command->arguments;
     return ONWARD_OK;
 }

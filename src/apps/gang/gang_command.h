@@ -5,12 +5,10 @@
 #include "apps/gang/gang.h"
 
 struct gang_command;
-struct gang_command *gang_command_create(const struct gang_settings *settings, const char *task);
+struct gang_command *gang_command_create(const struct gang_settings *settings);
 void gang_command_destroy(struct gang_command *command);
 void gang_command_setup(void *gang_command, const void *run, size_t size);
 int gang_command_prepare(void *gang_command, const void *order, struct runner_launch *launch,
                          struct error *error);
-/* RUN/logs/rank-R.KIND */
-void gang_log_path(const char *run, uint32_t rank, const char *kind, char *path, size_t path_bytes);
 
 #endif

@@ -10,12 +10,17 @@
 
 #include "apps/farm/member.h"
 #include "apps/gang/gang.h"
+#include "apps/gang/gang_logs.h"
 #include "base/clock.h"
 #include "core/place.h"
+#include "runtime/controller/awaited.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir.h"
 
-enum { SAY_NS = 100000000, PATH_BYTES = 4096 };
+enum { SAY_NS = 100000000, PATH_BYTES = 4096, TORCHRUN_PORT = 29500 };
+
+/* The longest wait for the replacement of a lost worker. */
+static const double replacement_s = 20;
 
 struct gang_member {
     uint32_t member;
@@ -33,8 +38,10 @@ struct gang_control {
     bool runs; /* the ranks of the newest generation should be running */
     bool complete;
     uint32_t generation, restarts;
-    uint64_t sequence; /* see struct gang_wish */
-    int64_t say_ns;    /* when the wishes are sent again */
+    uint32_t world_size; /* of the newest generation, or 0 */
+    int64_t changed_ns;  /* when the members last changed */
+    uint64_t sequence;   /* see struct gang_wish */
+    int64_t say_ns;      /* when the wishes are sent again */
     /* A gang's steps are seconds: base_s under earlier controllers, plus the time since begun_s. */
     int64_t begun_s, base_s;
     struct error error;
@@ -71,17 +78,32 @@ static int64_t steps(const struct gang_control *control)
     return control->base_s + (control->begun_s ? ran_s : 0);
 }
 
-static int save(struct gang_control *control, const struct gang_standing *failed)
+static void add_failure(const struct gang_control *control, const struct gang_member *member,
+                        json_t *gang)
 {
-    json_t *gang = json_pack("{s:I, s:I, s:I, s:b}", "generation", (json_int_t)control->generation,
-                             "restarts", (json_int_t)control->restarts, "seconds",
-                             (json_int_t)(control->complete ? 0 : steps(control)), "complete",
-                             control->complete);
-    if (failed) {
-        json_object_set_new(gang, "rank", json_integer(failed->failed_rank));
-        json_object_set_new(gang, "exit_status", json_integer(failed->exit_status));
-        json_object_set_new(gang, "signal", json_integer(failed->signal));
-    }
+    const char *run = onward_run_directory(control->ow);
+    struct gang_order order = member->wish.first;
+    char path[PATH_BYTES];
+    order.local_rank += member->standing.failed_rank - order.name.id;
+    order.name.id = member->standing.failed_rank;
+    json_object_set_new(gang, "rank", json_integer(order.name.id));
+    json_object_set_new(gang, "host", json_string(member->host));
+    json_object_set_new(gang, "exit_status", json_integer(member->standing.exit_status));
+    json_object_set_new(gang, "signal", json_integer(member->standing.signal));
+    gang_log_path(&control->settings, run, &order, GANG_LOG_ERR, path, sizeof path);
+    json_object_set_new(gang, "log", json_string(path));
+    gang_log_path(&control->settings, run, &order, GANG_LOG_ERROR_FILE, path, sizeof path);
+    json_object_set_new(gang, "error_file", json_string(path));
+}
+
+static int save(struct gang_control *control, const struct gang_member *failed)
+{
+    json_t *gang = json_pack(
+        "{s:I, s:I, s:I, s:I, s:b}", "world_size", (json_int_t)control->world_size, "generation",
+        (json_int_t)control->generation, "restarts", (json_int_t)control->restarts, "seconds",
+        (json_int_t)(control->complete ? 0 : steps(control)), "complete", control->complete);
+    if (failed)
+        add_failure(control, failed, gang);
     return run_file_save(onward_run_directory(control->ow), "gang.json", gang, &control->error);
 }
 
@@ -93,6 +115,7 @@ int64_t gang_lead(void *context)
     json_t *gang = run_file_load(run, "gang.json"); /* a missing file gives zeros */
     control->generation = (uint32_t)json_integer_value(json_object_get(gang, "generation"));
     control->restarts = (uint32_t)json_integer_value(json_object_get(gang, "restarts"));
+    control->world_size = (uint32_t)json_integer_value(json_object_get(gang, "world_size"));
     control->base_s = json_integer_value(json_object_get(gang, "seconds"));
     control->complete = json_is_true(json_object_get(gang, "complete"));
     /* A gang that is resumed after failing gets all its restarts again. */
@@ -143,6 +166,8 @@ void gang_members(void *context, const struct onward_member *members, uint32_t c
         struct gang_member member = {.member = members[i].member, .works = members[i].works};
         snprintf(member.host, sizeof member.host, "%s", members[i].host);
         uint32_t place = place_of(list, i, member.host);
+        for (uint32_t k = 0; k < i && control->settings.by_node; k++)
+            member.works &= !list[k].works || strcmp(list[k].host, member.host) != 0;
         memmove(&list[place + 1], &list[place], (i - place) * sizeof *list);
         list[place] = member;
         control->worker_count += member.works;
@@ -150,6 +175,7 @@ void gang_members(void *context, const struct onward_member *members, uint32_t c
     free(control->members);
     control->members = list;
     control->member_count = count;
+    control->changed_ns = clock_ns();
     want(control, false); /* all commands must restart with new ranks */
 }
 
@@ -208,10 +234,12 @@ static void find_address(const char *host, bool is_only, char *address)
 /* Assigns ranks in the order of the members. Rank 0 supplies MASTER_ADDR and MASTER_PORT. */
 static void give_ranks(struct gang_control *control)
 {
-    uint32_t per_worker = control->settings.per_worker, hosts = count_hosts(control);
-    struct gang_order order = {.name = {0, control->generation},
-                               .world_size = control->worker_count * per_worker,
-                               .group_world_size = hosts,
+    const struct gang_settings *settings = &control->settings;
+    uint32_t per_worker = settings->per_worker, hosts = count_hosts(control);
+    struct gang_order order = {.name = {settings->node_rank * per_worker, control->generation},
+                               .world_size = control->world_size,
+                               .group_rank = settings->node_rank,
+                               .group_world_size = settings->nodes ? settings->nodes : hosts,
                                .restarts = control->generation - 1,
                                .max_restarts = control->settings.max_restarts};
     const struct gang_member *before = NULL;
@@ -221,7 +249,11 @@ static void give_ranks(struct gang_control *control)
             continue;
         if (!before) {
             find_address(member->host, hosts == 1, order.address);
-            order.port = member->standing.port;
+            if (settings->address)
+                snprintf(order.address, sizeof order.address, "%s", settings->address);
+            order.port = settings->port    ? settings->port
+                         : settings->nodes ? TORCHRUN_PORT
+                                           : member->standing.port;
         } else if (strcmp(before->host, member->host) != 0) {
             order.group_rank++;
             order.local_rank = 0;
@@ -234,8 +266,24 @@ static void give_ranks(struct gang_control *control)
     }
 }
 
+/* A quick script would train with a smaller batch, only to be ended when the replacement comes. */
+static bool awaits_replacement(const struct gang_control *control)
+{
+    return control_awaits_workers(control->ow) &&
+           clock_ns() - control->changed_ns < duration_ns(replacement_s);
+}
+
 static void begin(struct gang_control *control)
 {
+    const struct gang_settings *settings = &control->settings;
+    char text[GANG_TEXT_BYTES];
+    uint32_t size =
+        (settings->nodes ? settings->nodes : control->worker_count) * settings->per_worker;
+    snprintf(text, sizeof text, "the ranks start again with WORLD_SIZE=%u instead of %u", size,
+             control->world_size);
+    if (control->world_size && control->world_size != size)
+        onward_warn(control->ow, text);
+    control->world_size = size;
     control->generation++;
     if (save(control, NULL) != ONWARD_OK) {
         onward_give_up(control->ow, ONWARD_ERR_STOPPED, control->error.text);
@@ -258,14 +306,15 @@ static void describe(const struct gang_standing *standing, char *text, size_t te
 }
 
 /* Logs a failed rank and ends all ranks. The task fails if no restart is left. */
-static void fail(struct gang_control *control, const struct gang_standing *standing)
+static void fail(struct gang_control *control, const struct gang_member *member)
 {
     char text[GANG_TEXT_BYTES], what[GANG_TEXT_BYTES / 2];
-    describe(standing, what, sizeof what);
+    describe(&member->standing, what, sizeof what);
     want(control, false);
     if (control->restarts >= control->settings.max_restarts) {
-        snprintf(text, sizeof text, "%s, and no restart is left (--gang-restarts)", what);
-        save(control, standing);
+        snprintf(text, sizeof text, "%s, and no restart is left (%s)", what,
+                 control->settings.by_node ? "--max-restarts" : "--gang-restarts");
+        save(control, member);
         onward_give_up(control->ow, ONWARD_ERR_GAVE_UP, text);
         return;
     }
@@ -277,17 +326,19 @@ static void fail(struct gang_control *control, const struct gang_standing *stand
 
 static void judge(struct gang_control *control)
 {
+    const struct gang_member *first = NULL; /* the first to fail */
     uint32_t succeeded = 0;
     for (uint32_t i = 0; i < control->member_count; i++) {
         const struct gang_member *member = &control->members[i];
         if (!member->works || member->standing.generation != control->generation)
             continue;
-        if (member->standing.failed) {
-            fail(control, &member->standing);
-            return;
-        }
+        if (member->standing.failed &&
+            (!first || member->standing.failed_us < first->standing.failed_us))
+            first = member;
         succeeded += member->standing.succeeded;
     }
+    if (first)
+        fail(control, first);
     if (succeeded < control->worker_count * control->settings.per_worker)
         return;
     control->complete = true;
@@ -316,7 +367,7 @@ int64_t gang_serve(void *context)
         return RUNDIR_ENDLESS_STEPS;
     if (control->runs)
         judge(control);
-    else if (all_have_ended(control))
+    else if (all_have_ended(control) && !awaits_replacement(control))
         begin(control);
     say(control);
     return steps(control);

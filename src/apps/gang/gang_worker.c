@@ -2,6 +2,7 @@
  * state. */
 #include <netinet/in.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -9,9 +10,10 @@
 
 #include "apps/farm/member.h"
 #include "apps/gang/gang.h"
-#include "apps/gang/gang_command.h"
+#include "apps/gang/gang_logs.h"
 #include "apps/gang/gang_tee.h"
 #include "base/clock.h"
+#include "store/io/file.h"
 
 /* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
@@ -73,16 +75,24 @@ static uint32_t free_port(void)
     return found ? ntohs(address.sin_port) : 0;
 }
 
-static void follow(struct gang_worker *worker, uint32_t i, uint32_t rank)
+/* The directory of the error file is that of all the rank's files under --log-dir. */
+static void follow(struct gang_worker *worker, uint32_t i, const struct gang_order *order)
 {
     const char *run = onward_run_directory(worker->ow);
-    char path[RUNNER_PATH_BYTES];
-    if (!worker->settings->tee)
-        return;
-    gang_log_path(run, rank, "out", path, sizeof path);
-    gang_tee_begin(&worker->tees[2 * i], path, rank, STDOUT_FILENO);
-    gang_log_path(run, rank, "err", path, sizeof path);
-    gang_tee_begin(&worker->tees[2 * i + 1], path, rank, STDERR_FILENO);
+    char path[RUNNER_PATH_BYTES], directory[RUNNER_PATH_BYTES], prefix[GANG_PREFIX_BYTES];
+    struct error error;
+    gang_log_path(worker->settings, run, order, GANG_LOG_ERROR_FILE, path, sizeof path);
+    if (worker->settings->log_directory &&
+        (file_parent(directory, sizeof directory, path, &error) != ONWARD_OK ||
+         file_make_directories(directory, &error) != ONWARD_OK))
+        fprintf(stderr, "onward-gang: --log-dir: %s\n", error.text);
+    for (enum gang_log log = GANG_LOG_OUT; log <= GANG_LOG_ERR; log++) {
+        struct gang_tee *tee = &worker->tees[2 * i + log];
+        gang_tee_close(tee);
+        gang_log_path(worker->settings, run, order, log, path, sizeof path);
+        if (gang_log_is_shown(worker->settings, order, log, prefix, sizeof prefix))
+            gang_tee_begin(tee, path, prefix, log == GANG_LOG_OUT ? STDOUT_FILENO : STDERR_FILENO);
+    }
 }
 
 static void begin(struct gang_worker *worker, const struct gang_order *first)
@@ -94,7 +104,7 @@ static void begin(struct gang_worker *worker, const struct gang_order *first)
         struct gang_order order = *first;
         order.name.id += i;
         order.local_rank += i;
-        follow(worker, i, order.name.id);
+        follow(worker, i, &order);
         if (!runner_give(worker->runners[i], &order, 1))
             _exit(GONE_EXIT);
         worker->standing.running++;
@@ -135,8 +145,10 @@ static void take_result(struct gang_worker *worker, const struct runner_result *
     bool good = result->exit_status == 0 && result->signal == 0 && !result->ended;
     standing->running--;
     standing->succeeded += good;
-    if (good || result->ended || standing->failed)
+    int64_t ended_us = result->start_us + result->run_us;
+    if (good || result->ended || (standing->failed && standing->failed_us <= ended_us))
         return;
+    standing->failed_us = ended_us;
     standing->failed = true;
     standing->failed_rank = result->name.id;
     standing->exit_status = result->exit_status;

@@ -13,4 +13,10 @@ libcli_la_SOURCES += \
 	src/cli/farm/farm_stream.c \
 	src/cli/farm/farm_stream.h \
 	src/cli/farm/gang_conclude.c \
-	src/cli/farm/gang_conclude.h
+	src/cli/farm/gang_conclude.h \
+	src/cli/farm/torchrun_nodes.c \
+	src/cli/farm/torchrun_nodes.h \
+	src/cli/farm/torchrun_options.c \
+	src/cli/farm/torchrun_options.h \
+	src/cli/farm/torchrun_script.c \
+	src/cli/farm/torchrun_script.h

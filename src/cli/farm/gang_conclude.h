@@ -5,8 +5,8 @@
 #include "cli/options/launch_options.h"
 #include "store/rundir/rundir.h"
 
-/* If a failed rank ended the task, returns that rank's exit status. Otherwise returns exit_code,
- * the result of start_task. */
+/* If a failed rank ended the task, shows its error file and returns its exit status, or 1 for a
+ * line of torchrun. Otherwise returns exit_code, the result of start_task. */
 int gang_conclude(const struct launch_options *options, const struct task_record *record,
                   int exit_code);
 

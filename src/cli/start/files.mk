@@ -4,6 +4,8 @@ libcli_la_SOURCES += \
 	src/cli/start/ending.h \
 	src/cli/start/farm_environment.c \
 	src/cli/start/farm_environment.h \
+	src/cli/start/gang_hosts.c \
+	src/cli/start/gang_hosts.h \
 	src/cli/start/same_inputs.c \
 	src/cli/start/same_inputs.h \
 	src/cli/start/settings.c \

@@ -11,6 +11,7 @@
 #include "base/portable.h"
 #include "base/say.h"
 #include "cli/start/ending.h"
+#include "cli/start/gang_hosts.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/settings.h"
 #include "cli/start/start_line.h"
@@ -38,6 +39,7 @@ struct start_paths {
     char parent[PATH_MAX], keeper[PATH_MAX]; /* parent is onward-rank */
     char relay[PATH_MAX];                    /* "" unless the program is resident */
     char *hosts, *agent;                     /* from the batch job, or NULL */
+    char *gang_hosts;                        /* see gang_hosts.h */
     uint32_t recorded_workers;               /* 0: as many as fit */
     struct same_inputs same;
     struct command_settings command; /* which mpirun runs the task, and how */
@@ -147,9 +149,12 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     task_viewer_init(&viewer, options->quiet);
     viewer.look = options->hooks.look;
     viewer.look_context = options->hooks.look_context;
-    if (!strcmp(record->program, "run") || !strcmp(record->program, "plain"))
+    viewer.is_gang = !strcmp(record->program, "gang");
+    viewer.keeps_stdout = options->json;
+    if (viewer.is_gang || !strcmp(record->program, "run") || !strcmp(record->program, "plain"))
         viewer.viewer.bytes = task_viewer_show_bytes;
     supervise_defaults(&settings);
+    settings.waits_for_members = viewer.is_gang;
     settings.detect_s = options->detect_s;
     settings.wait_s = record->wait_s;
     settings.hang_s = options->hang_s;
@@ -391,6 +396,8 @@ static int find_place(struct launch_options *options, struct task_record *record
     if (code == ONWARD_OK)
         code = take_allocation(options, record, paths, error);
     if (code == ONWARD_OK)
+        code = gang_hosts_fit(record, &paths->gang_hosts, error);
+    if (code == ONWARD_OK)
         code = choose_mpirun(options, record, paths, error);
     if (code == ONWARD_OK)
         code = start_line_read(&paths->line, options, &paths->command, record, error);
@@ -434,6 +441,7 @@ int start_task(const struct launch_options *options, struct task_record *record,
     int exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
     line_clear(&paths.line);
     free(paths.hosts);
+    free(paths.gang_hosts);
     free(paths.agent);
     return exit_code;
 }

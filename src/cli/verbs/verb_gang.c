@@ -1,59 +1,76 @@
-/* verb_gang.c - onward gang: one command a rank, with the environment of torchrun. */
-#include <jansson.h>
+/* verb_gang.c - onward gang: one command a rank, with the environment of torchrun.
+ *
+ * A line with a bare script or an option of torchrun means what it means to torchrun. With -n or
+ * --nproc-per-worker it counts workers instead of nodes, and keeps onward's defaults. */
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
+#include "apps/gang/gang_streams.h"
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/farm/gang_conclude.h"
+#include "cli/farm/torchrun_nodes.h"
+#include "cli/farm/torchrun_script.h"
 #include "cli/options/launch_arguments.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
+#include "launch/batch/batch.h"
 #include "launch/programs/find.h"
+#include "store/io/file.h"
 
-enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, KEY_TEE, MAX_PER_WORKER = 256 };
-enum { MAX_GANG_RESTARTS = 1000000 };
+enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, MAX_PER_WORKER = 256 };
+enum { MAX_GANG_RESTARTS = 1000000, NUMBER_BYTES = 16 };
 
 static const double max_seconds = 1e6;
 
 struct gang_options {
     struct launch_options launch;
+    struct torchrun_options torchrun;
     struct passed_options passed; /* to onward-gang */
-    char **command;
-    uint32_t command_count;
+    int command_at;               /* the index of the command in argv */
+    bool has_per_worker, has_restarts, has_grace;
 };
 
 static error_t parse_gang(int key, char *text, struct argp_state *state)
 {
     struct gang_options *options = state->input;
+    /* The stored arguments keep the order in which they were given. */
+    if (options->torchrun.tags_lines)
+        options_pass(&options->passed, "--tee", NULL);
+    options->torchrun.tags_lines = false;
     switch (key) {
     case ARGP_KEY_INIT:
-        state->child_inputs[0] = &options->launch;
+        state->child_inputs[0] = &options->torchrun;
+        state->child_inputs[1] = &options->launch;
         return 0;
     case KEY_PER_WORKER:
         options_number("--nproc-per-worker", text, 1, MAX_PER_WORKER);
         options_pass(&options->passed, "--nproc-per-worker", text);
+        options->has_per_worker = true;
         return 0;
     case KEY_RESTARTS:
         options_number("--gang-restarts", text, 0, MAX_GANG_RESTARTS);
         options_pass(&options->passed, "--gang-restarts", text);
+        options->has_restarts = true;
         return 0;
     case KEY_GRACE:
         options_seconds("--grace", text, max_seconds);
         options_pass(&options->passed, "--grace", text);
-        return 0;
-    case KEY_TEE:
-        options_pass(&options->passed, "--tee", NULL);
+        options->has_grace = true;
         return 0;
     case ARGP_KEY_ARGS:
-        options->command = state->argv + state->next;
-        options->command_count = (uint32_t)(state->argc - state->next);
+        options->command_at = state->next;
         return 0;
     case ARGP_KEY_NO_ARGS:
-        options_refuse("gang: expected a command, as in `onward gang -n 2 -- python3 train.py'");
+        options_refuse(
+            "gang: expected a script or a command, as in `onward gang --nproc-per-node 2 "
+            "train.py'");
     case ARGP_KEY_SUCCESS:
         if (options->launch.step_count >= 0)
             options_refuse("gang: --steps: a gang runs until its command ends");
@@ -64,23 +81,163 @@ static error_t parse_gang(int key, char *text, struct argp_state *state)
 }
 
 static const struct argp_option option_table[] = {
-    OPTIONS_FIRST("workers nproc-per-worker hosts task gang-restarts tee"),
-    OPTIONS_WITHOUT("steps checkpoint keep keep-every keep-best verify"),
+    OPTIONS_FIRST("nproc-per-node nnodes hosts module workers task"),
+    OPTIONS_WITHOUT("steps checkpoint keep keep-every keep-best verify " TORCHRUN_UNLISTED),
     {"nproc-per-worker", KEY_PER_WORKER, "K", 0, "run K ranks at each worker (default 1)", 0},
     {"gang-restarts", KEY_RESTARTS, "N", 0,
-     "start all again when a rank failed, at most N times (default 3)", 0},
+     "start all again when a rank failed, at most N times (default 3); in a line of torchrun this "
+     "is --max-restarts (default 0)",
+     0},
     {"grace", KEY_GRACE, "SECONDS", 0, "between SIGTERM and SIGKILL (default 10)", 0},
-    {"tee", KEY_TEE, NULL, 0, "show the outputs too, each line with its rank", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
-static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
+static const struct argp_child children[] = {
+    {.argp = &torchrun_argp}, {.argp = &launch_argp}, {.argp = NULL}};
 static const struct argp gang_argp = {
     .options = option_table,
     .parser = parse_gang,
-    .args_doc = "COMMAND [ARGUMENT...]",
-    .doc = "Runs COMMAND once a rank, with the environment of torchrun, and starts all again under "
-           "new ranks when one fails or the lineup changes.",
+    .args_doc = "SCRIPT [ARGUMENT...]\n-n N -- COMMAND [ARGUMENT...]",
+    .doc = "Takes the place of torchrun, with its options. Runs SCRIPT or COMMAND once a rank, and "
+           "starts all again under new ranks when one fails or the lineup changes.",
     .children = children,
 };
+
+/* A copy of argv is parsed, because the command's own options must keep their underscores. */
+static void parse(struct gang_options *options, int argc, char **argv)
+{
+    static char **respelled;
+    respelled = calloc((size_t)argc + 1, sizeof *respelled);
+    if (!respelled)
+        options_refuse("gang: out of memory");
+    for (int i = 0; i < argc; i++)
+        respelled[i] = torchrun_respell(argv[i]);
+    options_parse(&gang_argp, "onward gang", argc, respelled, options);
+}
+
+static void pass_streams(struct gang_options *options, enum torchrun_option option,
+                         const char *name, const char *passed_name)
+{
+    char *text = options->torchrun.values[option];
+    if (text && gang_streams_of(text, 0) < 0)
+        options_refuse("gang: %s %s: expected 0, 1, 2 or 3, or these by local rank as in 0:1,1:2",
+                       name, text);
+    if (text)
+        options_pass(&options->passed, passed_name, text);
+}
+
+static void pass_output(struct gang_options *options)
+{
+    char *const *values = options->torchrun.values;
+    char *directory = values[TORCHRUN_LOG_DIR], *filter = values[TORCHRUN_FILTER];
+    char *prefix = values[TORCHRUN_PREFIX] ? values[TORCHRUN_PREFIX]
+                                           : getenv("TORCHELASTIC_LOG_LINE_PREFIX_TEMPLATE");
+    pass_streams(options, TORCHRUN_REDIRECTS, "--redirects", "--redirects");
+    pass_streams(options, TORCHRUN_TEE, "--tee", "--tees");
+    if (filter && filter[strspn(filter, "0123456789, ")])
+        options_refuse("gang: --local-ranks-filter %s: expected numbers, as in 0,1", filter);
+    if (filter && *filter)
+        options_pass(&options->passed, "--shown-ranks", filter);
+    if (prefix && *prefix)
+        options_pass(&options->passed, "--prefix", prefix);
+    if (!directory || !*directory || !strcmp(directory, "/dev/null"))
+        return;
+    struct error error;
+    if (file_make_directories(directory, &error) != ONWARD_OK)
+        options_refuse("gang: --log-dir: %s", error.text);
+    options_pass(&options->passed, "--log-dir", directory);
+}
+
+/* --max-restarts counts failed ranks for torchrun, and starts of mpirun for onward. */
+static void pass_limits(struct gang_options *options, bool by_node)
+{
+    static char restarts[NUMBER_BYTES], torchrun_grace[] = "30";
+    const char *inherited = getenv("PET_MAX_RESTARTS");
+    char *grace = options->torchrun.values[TORCHRUN_SHUTDOWN];
+    int given = options->launch.max_restarts;
+    if (given < 0 && inherited && *inherited)
+        given = (int)options_number("$PET_MAX_RESTARTS", inherited, 0, MAX_GANG_RESTARTS);
+    snprintf(restarts, sizeof restarts, "%d", given < 0 ? 0 : given);
+    if (!options->has_restarts && (by_node || given >= 0)) {
+        options_pass(&options->passed, "--gang-restarts", restarts);
+        options->launch.max_restarts = -1;
+    }
+    grace = grace ? grace : getenv("TORCH_ELASTIC_SHUTDOWN_TIMEOUT");
+    if (grace && strcmp(grace, "0") != 0)
+        options_seconds("--shutdown-timeout", grace, max_seconds);
+    if (!options->has_grace && (grace || by_node))
+        options_pass(&options->passed, "--grace", grace ? grace : torchrun_grace);
+}
+
+/* Returns false if another copy of onward runs the ranks. */
+static bool take_torchrun(struct gang_options *options)
+{
+    static char ranks[NUMBER_BYTES];
+    struct torchrun_options *torchrun = &options->torchrun;
+    bool by_node = !options->launch.workers && !options->has_per_worker;
+    if (!by_node && (torchrun->values[TORCHRUN_NNODES] || torchrun->values[TORCHRUN_NPROC]))
+        options_refuse("gang: expected either --nnodes and --nproc-per-node, or -n and "
+                       "--nproc-per-worker");
+    torchrun_read_environment(torchrun);
+    if (by_node && !torchrun_place(torchrun, &options->launch, &options->passed))
+        return false;
+    if (by_node && torchrun->values[TORCHRUN_NPROC]) {
+        snprintf(ranks, sizeof ranks, "%u",
+                 torchrun_count_ranks(torchrun->values[TORCHRUN_NPROC], MAX_PER_WORKER));
+        options_pass(&options->passed, "--nproc-per-worker", ranks);
+    }
+    if (torchrun->values[TORCHRUN_ROLE])
+        options_pass(&options->passed, "--role", torchrun->values[TORCHRUN_ROLE]);
+    if (torchrun->values[TORCHRUN_VIRTUAL_RANK])
+        options_pass(&options->passed, "--virtual-local-rank", NULL);
+    torchrun_pass_rendezvous(torchrun, &options->launch, &options->passed);
+    pass_output(options);
+    pass_limits(options, by_node);
+    return true;
+}
+
+/* A job script may have several lines of torchrun with one script, and srun may start several
+ * copies of a line. Each needs a task of its own, whose name a requeued job finds again. */
+static void name_in_job(struct task_record *record)
+{
+    static char task[RUNDIR_TASK_BYTES];
+    const char *copy = getenv("SLURM_PROCID");
+    uint32_t sum = copy ? (uint32_t)atol(copy) : 0;
+    for (uint32_t i = 0; i < record->argument_count; i++)
+        for (size_t k = 0; k == 0 || record->arguments[i][k - 1]; k++)
+            sum = (sum ^ (unsigned char)record->arguments[i][k]) * 16777619u;
+    snprintf(task, sizeof task, "%.*s-%08x", RUNDIR_TASK_BYTES - 10, record->task, sum);
+    record->task = task;
+}
+
+static void warn_of_input(void)
+{
+    int waiting = 0;
+    if (!isatty(STDIN_FILENO) && ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0)
+        say("warning: the ranks get no standard input: name a file in their arguments");
+}
+
+static int start_gang(struct gang_options *options, bool is_torchrun, char **command,
+                      uint32_t command_count)
+{
+    uint32_t count = options->passed.count;
+    char **arguments = calloc(count + 1 + TORCHRUN_PYTHON_WORDS + command_count, sizeof *arguments);
+    if (!arguments)
+        options_refuse("gang: out of memory");
+    memcpy(arguments, options->passed.words, count * sizeof *arguments);
+    arguments[count++] = (char *)"--";
+    if (is_torchrun)
+        count += torchrun_python_words(&options->torchrun, command[0], arguments + count);
+    memcpy(arguments + count, command, command_count * sizeof *arguments);
+    struct task_record record = new_task(&options->launch, "gang", command[0]);
+    record.arguments = arguments;
+    record.argument_count = count + command_count;
+    if (is_torchrun && !options->launch.task && batch_now())
+        name_in_job(&record);
+    warn_of_input();
+    int exit_code = start_task(&options->launch, &record, false);
+    exit_code = gang_conclude(&options->launch, &record, exit_code);
+    free(arguments);
+    return exit_code;
+}
 
 static int gang_main(int argc, char **argv)
 {
@@ -88,24 +245,20 @@ static int gang_main(int argc, char **argv)
     char path[PATH_MAX];
     struct error error;
     launch_options_init(&options.launch);
-    options_parse(&gang_argp, "onward gang", argc, argv, &options);
-    if (find_program(options.command[0], path, sizeof path, &error) != ONWARD_OK)
-        return say_error(&error);
-    uint32_t count = options.passed.count + 1 + options.command_count;
-    char **arguments = calloc(count, sizeof *arguments);
-    if (!arguments)
-        options_refuse("gang: out of memory");
-    memcpy(arguments, options.passed.words, options.passed.count * sizeof *arguments);
-    arguments[options.passed.count] = (char *)"--";
-    memcpy(arguments + options.passed.count + 1, options.command,
-           options.command_count * sizeof *arguments);
-    struct task_record record = new_task(&options.launch, "gang", options.command[0]);
-    record.arguments = arguments;
-    record.argument_count = count;
-    int exit_code = start_task(&options.launch, &record, false);
-    exit_code = gang_conclude(&options.launch, &record, exit_code);
+    int default_restarts = options.launch.max_restarts;
+    options.launch.max_restarts = -1;
+    parse(&options, argc, argv);
+    char **command = argv + options.command_at;
+    bool is_torchrun = options.torchrun.is_given || torchrun_is_script(command[0]);
+    if (!is_torchrun && find_program(command[0], path, sizeof path, &error) != ONWARD_OK)
+        options_refuse("%s", error.text);
+    bool starts = !is_torchrun || take_torchrun(&options);
+    if (options.launch.max_restarts < 0)
+        options.launch.max_restarts = default_restarts;
+    int exit_code =
+        starts ? start_gang(&options, is_torchrun, command, (uint32_t)(argc - options.command_at))
+               : 0;
     launch_options_clear(&options.launch);
-    free(arguments);
     return exit_code;
 }
 

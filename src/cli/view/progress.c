@@ -170,8 +170,7 @@ static void describe_epoch(struct progress_events *events, const json_t *event, 
     else if (!first)
         words_add(words, "%s: going on with ", event_text(event, "cause"));
     words_add(words, "%lld worker%s", workers, plural((uint64_t)workers));
-    if (!events->in_seconds)
-        words_add(words, " from step %lld", resume_step_of(event));
+    words_add(words, " from step %lld", resume_step_of(event));
     double stall_s = json_number_value(json_object_get(event, "stall_s"));
     if (first && events->restart_s > 0) {
         char pause[32];
@@ -185,6 +184,22 @@ static void describe_epoch(struct progress_events *events, const json_t *event, 
         progress_duration(stall_s, stall, sizeof stall);
         words_add(words, ", %lld step%s lost, %s", lost, plural((uint64_t)lost), stall);
     }
+    events->losses[0] = '\0';
+}
+
+/* onward cannot know from where the script of a gang goes on. The number of workers is not final
+ * while a replacement is on its way. */
+static void describe_gang_epoch(struct progress_events *events, const json_t *event,
+                                struct words *words)
+{
+    long long workers = event_number(event, "workers");
+    bool is_first = !strcmp(event_text(event, "cause"), "start") && events->restart_s <= 0;
+    if (events->losses[0])
+        words_add(words, "lost %s: all ranks start again", events->losses);
+    else
+        words_add(words, "%lld worker%s%s", workers, plural((uint64_t)workers),
+                  is_first ? "" : ": all ranks start again");
+    events->restart_s = 0;
     events->losses[0] = '\0';
 }
 
@@ -223,6 +238,8 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
         remember_loss(events, event);
     else if (!strcmp(what, "epoch") && *event_text(event, "runs"))
         describe_program(events, event, &words);
+    else if (!strcmp(what, "epoch") && events->in_seconds)
+        describe_gang_epoch(events, event, &words);
     else if (!strcmp(what, "epoch"))
         describe_epoch(events, event, &words);
     else if (!strcmp(what, "restore"))

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "apps/gang/gang_streams.h"
 #include "launch/follow/event.h"
 
 static void show_event(void *context, const json_t *event, bool in_seconds, double restart_s)
@@ -11,7 +12,7 @@ static void show_event(void *context, const json_t *event, bool in_seconds, doub
     struct task_viewer *viewer = context;
     char text[PROGRESS_LINE_BYTES];
     bool is_warning = !strcmp(event_text(event, "event"), "warning");
-    viewer->events.in_seconds = in_seconds;
+    viewer->events.in_seconds = in_seconds || viewer->is_gang;
     viewer->events.restart_s = restart_s;
     if (progress_event(&viewer->events, event, text, sizeof text))
         (is_warning ? display_warning : display_line)(&viewer->display, text);
@@ -21,6 +22,8 @@ static void show_status(void *context, const struct run_status *status)
 {
     struct task_viewer *viewer = context;
     char text[PROGRESS_LINE_BYTES];
+    if (viewer->is_gang) /* its status is only a clock, which would disturb the ranks' output */
+        return;
     progress_status(status, text, sizeof text);
     display_status(&viewer->display, text);
 }
@@ -30,14 +33,39 @@ static void show_warning(void *context, const char *text)
     display_warning(&((struct task_viewer *)context)->display, text);
 }
 
+/* Undoes the escapes of gang_streams.h. An escape may be split between two calls. */
+static void show_ranks(struct task_viewer *viewer, int fd, const char *text, size_t bytes)
+{
+    bool *is_escaped = &viewer->is_escaped[fd == STDOUT_FILENO];
+    fd = viewer->keeps_stdout ? STDERR_FILENO : fd;
+    for (const char *end = text + bytes; text < end;) {
+        const char *from = text + (*is_escaped && *text == '\n');
+        text += *is_escaped;
+        const char *escape = memchr(text, GANG_ESCAPE, (size_t)(end - text));
+        display_bytes(&viewer->display, fd, from, (size_t)((escape ? escape : end) - from));
+        *is_escaped = escape != NULL;
+        text = escape ? escape + 1 : end;
+    }
+}
+
 static void show_output(void *context, int fd, const char *text, size_t bytes)
 {
-    display_output(&((struct task_viewer *)context)->display, fd, text, bytes);
+    struct task_viewer *viewer = context;
+    if (viewer->is_gang) {
+        show_ranks(viewer, fd, text, bytes);
+        show_ranks(viewer, fd, "\n", 1);
+    } else {
+        display_output(&viewer->display, fd, text, bytes);
+    }
 }
 
 void task_viewer_show_bytes(void *context, const char *bytes, size_t size)
 {
-    display_bytes(&((struct task_viewer *)context)->display, STDOUT_FILENO, bytes, size);
+    struct task_viewer *viewer = context;
+    if (viewer->is_gang)
+        show_ranks(viewer, STDOUT_FILENO, bytes, size);
+    else
+        display_bytes(&viewer->display, STDOUT_FILENO, bytes, size);
 }
 
 static void turn(void *context)

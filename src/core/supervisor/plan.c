@@ -7,6 +7,8 @@
  * (refill.h). */
 #include "core/supervisor/internal.h"
 
+enum { SOONER = 10 }; /* how much less a task waits that cannot work meanwhile */
+
 static uint32_t smaller(uint32_t a, uint32_t b)
 {
     return a < b ? a : b;
@@ -139,8 +141,8 @@ static bool is_refill_due(struct supervisor *s, uint32_t missing, double wait_s)
     if (refill->since_s == 0)
         refill->since_s = s->now_s;
     uint32_t asked = supervisor_fitting_members(s);
-    return refill->is_asked || s->policy.is_resident ||
-           s->now_s - refill->since_s > refill_wait_for_s(wait_s, missing, asked);
+    wait_s = s->policy.refills_soon ? wait_s / SOONER : refill_wait_for_s(wait_s, missing, asked);
+    return refill->is_asked || s->policy.is_resident || s->now_s - refill->since_s > wait_s;
 }
 
 enum change plan_find_change(struct supervisor *s)

@@ -109,6 +109,7 @@ struct supervisor_policy {
     bool is_plain;       /* The program does not use libonward. */
     bool is_resident;    /* The keepers run the programs, and mpirun runs relays. */
     bool refills;        /* A restart may replace missing members without a request. */
+    bool refills_soon;   /* The task does no work while members are missing. */
     bool takes_back;     /* A restart may take a returning host back without a request. */
     bool has_host_file;  /* More hosts may be named while the task waits. */
     bool by_batch;       /* Each attempt to reach a host costs the batch system a job step. */

@@ -80,7 +80,8 @@ struct runner_settings {
     size_t order_bytes;
     double timeout_s; /* 0: none */
     double grace_s;
-    void *context; /* the callbacks get the runner's forked copy */
+    double background_s; /* how long to wait for background processes; 0: to their end */
+    void *context;       /* the callbacks get the runner's forked copy */
     /* Both callbacks run in the runner. `setup` receives the bytes of runner_setup, and `prepare`
      * turns an order into a command. If `prepare` fails, the order ends with status 126 and the
      * error's text on standard error. */

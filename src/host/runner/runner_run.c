@@ -98,6 +98,10 @@ static bool is_over(struct run *run)
     if (!run->has_ended)
         return false;
     run->ended_us = run->ended_us ? run->ended_us : runner_clock_us(CLOCK_MONOTONIC);
+    double background_s = run->serving->settings->background_s;
+    if (background_s > 0 && run->kill_us < 0 &&
+        run->now_us > run->ended_us + (int64_t)(background_s * 1e6))
+        return true;
     return run->was_killed || run->serving->orphaned || (run->status != 0 && run->kill_us < 0) ||
            !runner_has_background();
 }

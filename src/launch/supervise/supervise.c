@@ -102,6 +102,7 @@ static void open_supervisor(struct supervision *s)
         .is_plain = settings->plain != NULL,
         .is_resident = settings->relay != NULL,
         .refills = settings->respawns && !settings->has_commands,
+        .refills_soon = settings->waits_for_members,
         .takes_back = !settings->has_commands,
         .has_host_file = settings->hostfile != NULL,
         .by_batch = batch_reaches(s->places->agent),

@@ -28,6 +28,7 @@ struct supervise_settings {
     const char *begins;      /* a line to print once the hosts have answered, or NULL */
     bool respawns;           /* Lost members are replaced. */
     bool has_commands;       /* A restart loses running commands, so refills need a request. */
+    bool waits_for_members;  /* The task does no work while members are missing. */
     bool give_back;          /* hosts that are drained go back to Slurm */
     const char *relay;       /* the path of onward-relay if the program is resident, or NULL */
     char *const *variables;  /* NAME=VALUE from -x, for resident programs */

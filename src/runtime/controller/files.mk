@@ -1,5 +1,6 @@
 # src/runtime/controller: a member that leads: carries out what the core says.
 libruntime_la_SOURCES += \
+	src/runtime/controller/awaited.h \
 	src/runtime/controller/change_messages.h \
 	src/runtime/controller/control.c \
 	src/runtime/controller/control.h \

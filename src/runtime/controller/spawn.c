@@ -20,6 +20,7 @@
 #include "base/process.h"
 #include "base/spawned.h"
 #include "core/place.h"
+#include "runtime/controller/awaited.h"
 #include "runtime/controller/control.h"
 #include "runtime/controller/newcomer.h"
 #include "runtime/member/fault.h"
@@ -357,6 +358,14 @@ bool control_is_barred(const struct onward *ow)
 {
     return !controller_get_policy(ow->control->core)->can_spawn ||
            ow->control->spawns.refusals >= MAX_REFUSALS || is_far_alone(ow);
+}
+
+bool control_awaits_workers(const struct onward *ow)
+{
+    const struct controller *core = ow->control->core;
+    return controller_get_policy(core)->replace == REPLACE_SPAWN &&
+           controller_worker_count(core) < controller_desired_count(core) &&
+           has_free_slot(ow, ANY_HOST);
 }
 
 /* A spawn blocks the controller. Outside a change it is therefore put off until a worker of the new

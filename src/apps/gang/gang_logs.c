@@ -1,0 +1,71 @@
+/* gang_logs.c - see gang_logs.h. */
+#include "apps/gang/gang_logs.h"
+
+#include <unistd.h>
+
+#include "apps/gang/gang_streams.h"
+#include "base/match.h"
+#include "base/words.h"
+
+static bool is_chosen(const char *streams, const struct gang_order *order, enum gang_log log)
+{
+    return gang_streams_of(streams, order->local_rank) &
+           (log == GANG_LOG_OUT ? GANG_OUT : GANG_ERR);
+}
+
+void gang_log_path(const struct gang_settings *settings, const char *run,
+                   const struct gang_order *order, enum gang_log log, char *path, size_t path_bytes)
+{
+    static const char *const ours[] = {"out", "err", "error.json"};
+    static const char *const theirs[] = {"stdout.log", "stderr.log", "error.json"};
+    bool is_redirected = log == GANG_LOG_ERROR_FILE || is_chosen(settings->redirects, order, log) ||
+                         is_chosen(settings->tees, order, log);
+    if (settings->log_directory && is_redirected)
+        snprintf(path, path_bytes, "%s/%s_%s-%u/attempt_%u/%u/%s", settings->log_directory,
+                 settings->run_id ? settings->run_id : "none", settings->task, order->group_rank,
+                 order->restarts, order->local_rank, theirs[log]);
+    else
+        snprintf(path, path_bytes, "%s/logs/rank-%u.%s", run, order->name.id, ours[log]);
+}
+
+void gang_fill_names(const struct gang_settings *settings, const struct gang_order *order,
+                     const char *template, bool all, char *text, size_t text_bytes)
+{
+    char host[GANG_ADDRESS_BYTES] = "";
+    struct words words = words_start(text, text_bytes);
+    gethostname(host, sizeof host - 1);
+    for (const char *at = template; *at; at++) {
+        if (begins_with(at, "${local_rank}")) {
+            words_add(&words, "%u", order->local_rank);
+        } else if (all && begins_with(at, "${rank}")) {
+            words_add(&words, "%u", order->name.id);
+        } else if (all && (begins_with(at, "${role_name}") || begins_with(at, "${hostname}"))) {
+            words_add(&words, "%s", at[2] == 'r' ? settings->role : host);
+        } else {
+            words_add(&words, "%c", *at);
+            continue;
+        }
+        at = strchr(at, '}');
+    }
+}
+
+static bool is_listed(const char *list, uint32_t number)
+{
+    for (; list; list = strchr(list, ','), list += list != NULL)
+        if (strtoul(list, NULL, 10) == number)
+            return true;
+    return false;
+}
+
+bool gang_log_is_shown(const struct gang_settings *settings, const struct gang_order *order,
+                       enum gang_log log, char *prefix, size_t prefix_bytes)
+{
+    bool is_teed = is_chosen(settings->tees, order, log);
+    const char *template = settings->tags_lines ? "[${rank}] "
+                           : !is_teed           ? ""
+                           : settings->prefix   ? settings->prefix
+                                                : "[${role_name}${local_rank}]:";
+    gang_fill_names(settings, order, template, true, prefix, prefix_bytes);
+    return (is_teed || !is_chosen(settings->redirects, order, log)) &&
+           (!settings->shown_ranks || is_listed(settings->shown_ranks, order->local_rank));
+}
