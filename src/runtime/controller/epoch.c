@@ -130,6 +130,8 @@ void control_report_epoch(struct onward *ow, double stall_s)
                   "hosts", workers_of_hosts(ow), "cause", story->cause, "stall_s", stall_s,
                   "steps_lost", (json_int_t)opened->steps_lost, "resume_step",
                   (json_int_t)opened->step, "source", control_source_name(opened->source));
+    if (ow->options.service && ow->options.step_count >= RUNDIR_ENDLESS_STEPS)
+        json_object_del(extra, "steps_lost"); /* only the script of a gang knows them */
     if (story->is_of_copies)
         control_tell_copies(ow, extra);
     else if (opened->source == SOURCE_HELD || opened->source == SOURCE_MEMBER)
