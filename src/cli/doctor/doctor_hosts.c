@@ -148,6 +148,11 @@ static double start_probe(struct trip *trip, struct captured_result *result, str
     trip->program[0] = trip->doctor->probe;
     trip->program[1] = "start";
     trip->allotment.command.program_count = 2;
+    /* No keeper starts these daemons, so mpirun must bring the address for the heartbeats. */
+    static const char *const beat[] = {"-x", "ONWARD_BEAT"};
+    trip->allotment.command.mpirun_arguments = beat;
+    trip->allotment.command.mpirun_argument_count =
+        getenv(beat[1]) && !trip->doctor->dialect->is_hydra ? 2 : 0;
     result->output[0] = '\0';
     if (allot_command(&trip->allotment, 1, error) == ONWARD_OK)
         mpi_probe_run(trip->allotment.argv, start_limit_s, result, error);

@@ -14,6 +14,7 @@
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
+#include "launch/mpirun/exit_status.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
@@ -43,15 +44,11 @@ static char *check_not_empty(const char *option, char *text)
 
 static char *check_statuses(char *text)
 {
-    for (char *end, *next = text;; next = end + 1) {
-        long status = strtol(next, &end, 10);
-        if (!strcmp(text, "any") || (status >= 1 && status <= 255 && !*end))
-            return text;
-        if (status < 1 || status > 255 || *end != ',')
-            options_refuse("run: --no-restart-on %s: expected any, or exit statuses from 1 to 255 "
-                           "with commas between them",
-                           text);
-    }
+    if (!exit_status_is_list(text))
+        options_refuse("run: --no-restart-on %s: expected any, or exit statuses from 1 to 255 "
+                       "with commas between them",
+                       text);
+    return text;
 }
 
 static error_t parse_run(int key, char *text, struct argp_state *state)

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/match.h"
+
 enum { READ_BYTES = 65536, READS_AT_ONCE = 16, MAX_BUFFER_BYTES = 64 << 20 };
 
 void channel_open(struct channel *channel, int input, int output)
@@ -157,4 +159,13 @@ char *channel_decode(const json_t *text, size_t *size)
     if (size)
         *size = used;
     return bytes;
+}
+
+json_t *channel_list_variables(void)
+{
+    json_t *list = json_array();
+    for (char **each = environ; *each; each++)
+        if (begins_with(*each, "ONWARD_"))
+            json_array_append_new(list, channel_encode(*each, strlen(*each)));
+    return list;
 }

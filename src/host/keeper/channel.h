@@ -40,4 +40,8 @@ json_t *channel_take(struct channel *channel, char *stray, size_t stray_bytes);
 json_t *channel_encode(const char *bytes, size_t size);
 char *channel_decode(const json_t *text, size_t *size);
 
+/* Lists this process's ONWARD_ variables, each an encoded NAME=VALUE. Every start of mpirun and of
+ * resident programs brings them anew; mpirun's -x would hold for only one of several programs. */
+json_t *channel_list_variables(void);
+
 #endif

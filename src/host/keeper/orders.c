@@ -126,6 +126,51 @@ static void kill_one(struct keeper *keeper, const json_t *order)
                  json_pack("{s:i, s:b}", "killed", (int)choice.pid, "clean", left == 0));
 }
 
+static void free_words(char **words)
+{
+    for (char **each = words; each && *each; each++)
+        free(*each);
+    free(words);
+}
+
+/* Returns a NULL-terminated list for free_words, or NULL. */
+static char **decode_words(const json_t *list)
+{
+    char **words = calloc(json_array_size(list) + 1, sizeof *words);
+    for (size_t i = 0; words && i < json_array_size(list); i++) {
+        if ((words[i] = channel_decode(json_array_get(list, i), NULL)) != NULL)
+            continue;
+        free_words(words);
+        return NULL;
+    }
+    return words;
+}
+
+/* Returns the keeper's variables and then the launcher's, with only the last of each name. */
+static char **merge_environment(const json_t *given)
+{
+    size_t own = 0, count = 0;
+    while (environ[own])
+        own++;
+    size_t all = own + json_array_size(given);
+    char **merged = calloc(all + 1, sizeof *merged);
+    for (size_t i = 0; merged && i < all; i++) {
+        char *pair =
+            i < own ? strdup(environ[i]) : channel_decode(json_array_get(given, i - own), NULL);
+        if (!pair) {
+            free_words(merged);
+            return NULL;
+        }
+        size_t at = i < own ? count : 0, name_bytes = strcspn(pair, "=") + 1;
+        while (at < count && strncmp(merged[at], pair, name_bytes) != 0)
+            at++;
+        count += at == count;
+        free(merged[at]);
+        merged[at] = pair;
+    }
+    return merged;
+}
+
 /* mpirun writes its command for the user's login shell, and knows only two families of them. */
 static const char *find_shell(void)
 {
@@ -151,7 +196,9 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
              named ? strtoll(named + sizeof key - 1, NULL, 10) : 0);
     char *const arguments[] = {(char *)"env", incarnation, (char *)find_shell(),
                                (char *)"-c",  command,     NULL};
+    char **environment = merge_environment(json_object_get(order, "environment"));
     struct child_plan plan = {.arguments = arguments,
+                              .environment = environment,
                               .input = CHILD_NULL,
                               .output = keeper->daemon_output[1],
                               .error_output = CHILD_TO_OUTPUT,
@@ -159,7 +206,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
     struct error error = {.text = "out of memory"};
     struct child child;
     json_int_t caller = number(order, "caller");
-    if (command && child_launch(&child, &plan, &error) == ONWARD_OK) {
+    if (command && environment && child_launch(&child, &plan, &error) == ONWARD_OK) {
         keeper->daemons[caller % KEEPER_DAEMONS].pid = child.pid;
         keeper->daemons[caller % KEEPER_DAEMONS].caller = caller;
     } else {
@@ -167,6 +214,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
         tell_daemon_end(keeper, caller, NOT_EXECUTED);
     }
     free(command);
+    free_words(environment);
 }
 
 void orders_reap(struct keeper *keeper)
@@ -192,46 +240,9 @@ static void send_warning(void *context, const char *text)
                  json_pack("{s:o}", "warning", channel_encode(text, strlen(text))));
 }
 
-static void free_words(char **words)
-{
-    for (char **each = words; each && *each; each++)
-        free(*each);
-    free(words);
-}
-
-/* Returns a NULL-terminated list for free_words, with room for `more` words, or NULL. */
-static char **decode_words(const json_t *list, size_t more)
-{
-    char **words = calloc(json_array_size(list) + more + 1, sizeof *words);
-    for (size_t i = 0; words && i < json_array_size(list); i++) {
-        if ((words[i] = channel_decode(json_array_get(list, i), NULL)) != NULL)
-            continue;
-        free_words(words);
-        return NULL;
-    }
-    return words;
-}
-
-/* Returns the launcher's variables, followed by those of the keeper that have other names. */
-static char **merge_environment(const json_t *given)
-{
-    size_t own = 0, count = json_array_size(given);
-    while (environ[own])
-        own++;
-    char **merged = decode_words(given, own);
-    for (char **each = environ; merged && *each; each++) {
-        size_t i = 0, name_bytes = strcspn(*each, "=") + 1;
-        while (i < count && strncmp(merged[i], *each, name_bytes) != 0)
-            i++;
-        if (i == count && (merged[count] = strdup(*each)) != NULL)
-            count++;
-    }
-    return merged;
-}
-
 static void open_programs(struct keeper *keeper, const json_t *order)
 {
-    char **arguments = decode_words(json_object_get(order, "arguments"), 0);
+    char **arguments = decode_words(json_object_get(order, "arguments"));
     char **environment = merge_environment(json_object_get(order, "environment"));
     char *directory = channel_decode(json_object_get(order, "directory"), NULL);
     struct programs_settings settings = {.arguments = arguments,

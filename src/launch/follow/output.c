@@ -25,15 +25,22 @@ static bool is_verbatim(const struct output *output)
     return output->target == STDOUT_FILENO && output->viewer->bytes;
 }
 
+/* A help message of mpirun gives its reason first, so its lines are joined. */
+static void add_help(struct output *output, const char *words)
+{
+    size_t kept = output->noise.block_bytes > NOISE_DASHES + 1 ? strlen(output->help) : 0;
+    snprintf(output->help + kept, sizeof output->help - kept, "%s%.255s", kept ? " " : "", words);
+}
+
 static void end_line(struct output *output)
 {
     output->line[output->line_bytes] = '\0';
-    /* A help message of mpirun gives its reason first, so it counts as one line. */
-    size_t kept = output->noise.block_bytes > NOISE_DASHES + 1 ? strlen(output->last) : 0;
     const char *words = output->line + strspn(output->line, " ");
-    if (strspn(output->line, " -") < output->line_bytes)
-        snprintf(output->last + kept, sizeof output->last - kept, "%s%.255s", kept ? " " : "",
-                 words);
+    bool has_words = words[strspn(words, " -")] != '\0';
+    if (has_words && output->noise.block_bytes == 0)
+        snprintf(output->last, sizeof output->last, "%.255s", output->line);
+    else if (has_words)
+        add_help(output, words);
     output->has_abort |=
         strstr(words, "MPI_ABORT was invoked") || strstr(words, "called MPI_Abort(");
     if (!*output->lost_host) /* Later reports are about daemons that the restart has killed. */

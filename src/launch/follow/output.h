@@ -14,7 +14,8 @@ struct output {
     struct noise noise;
     char line[OUTPUT_LINE_BYTES];
     size_t line_bytes;
-    char last[256];      /* the newest line that is not empty, for messages */
+    char last[256]; /* the newest line that is not empty, for messages */
+    char help[256]; /* the beginning of mpirun's newest help message, which `last` leaves out */
     char lost_host[256]; /* the host whose daemon mpirun lost, or "" */
     bool has_abort;      /* The program has called MPI_Abort. */
 };

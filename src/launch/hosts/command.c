@@ -14,7 +14,7 @@
  *
  * mpirun reaches each host directly through the agent, because a tree of daemons would hang on one
  * dead host. TCP keepalive reveals a silent host. The daemons get the variables by which
- * leftovers.h finds them. They inherit the user's environment from their keepers.
+ * leftovers.h finds them. All other variables come from their keepers.
  *
  * mpirun refuses a parameter that is given twice, so a parameter of the user replaces onward's. */
 #include "launch/hosts/command.h"
@@ -29,7 +29,7 @@
 #include "base/words.h"
 #include "host/rank/rank_report.h"
 
-enum { FIXED_ARGUMENTS = 96, MAX_FORWARDED = 64, TEXT_BYTES = 2048 };
+enum { FIXED_ARGUMENTS = 96, TEXT_BYTES = 2048 };
 enum { ESCAPE_BYTES = 4 }; /* the most that escape_path() writes for one character */
 
 static const double info_limit_s = 5;
@@ -42,8 +42,6 @@ static const struct {
                    {"PMIX_MCA_gds", "PMIX_MCA_gds=hash"}};
 
 enum { QUICK_START_COUNT = sizeof quick_start / sizeof *quick_start };
-
-static const char env_list[] = "OMPI_MCA_mca_base_env_list";
 
 /* The argv under construction, with a buffer for formatted arguments. */
 struct list {
@@ -186,33 +184,6 @@ static void add_daemon(struct list *list, const struct command_settings *setting
              base, (long long)over->incarnation, quick, list->dialect->daemon);
 }
 
-/* mpirun forwards a variable to other hosts only if -x or mca_base_env_list names it. */
-static void add_environment(struct list *list)
-{
-    static const char prefix[] = "ONWARD_";
-    const char *listed = list->dialect->has_one_list ? getenv(env_list) : NULL;
-    struct words names = words_start(list->text, list->text_bytes);
-    int count = 0;
-    words_add(&names, "%s", listed ? listed : "");
-    for (char **each = environ; *each && count < MAX_FORWARDED; each++) {
-        const char *equals = strchr(*each, '=');
-        if (!equals || strncmp(*each, prefix, sizeof prefix - 1) != 0)
-            continue;
-        count++;
-        if (listed) {
-            words_add(&names, "%s%.*s", names.used ? ";" : "", (int)(equals - *each), *each);
-            continue;
-        }
-        add(list, "-x");
-        add_text(list, "%.*s", (int)(equals - *each), *each);
-    }
-    if (!listed)
-        return;
-    add_all(list, (const char *const[]){"--mca", "mca_base_env_list", list->text}, 3);
-    list->text += names.used + 1;
-    list->text_bytes -= names.used + 1;
-}
-
 /* Open MPI refuses a choice of interfaces beside the user's exclusion. */
 static void add_interfaces(struct list *list, const char *interfaces)
 {
@@ -258,7 +229,6 @@ static void add_place(struct list *list, const struct command_settings *settings
     add_parameter(list, list->dialect->no_tree, "1");
     add_keepalive(list, over);
     add_daemon(list, settings);
-    add_environment(list);
 }
 
 static size_t text_room(const struct command_settings *settings)
@@ -266,10 +236,6 @@ static size_t text_room(const struct command_settings *settings)
     size_t bytes = TEXT_BYTES + (settings->session ? strlen(settings->session) : 0);
     if (!settings->over)
         return bytes;
-    for (char **each = environ; *each; each++)
-        bytes += strcspn(*each, "=") + 1;
-    const char *listed = getenv(env_list);
-    bytes += listed ? strlen(listed) : 0;
     /* add_daemon() stores the escaped path twice. */
     bytes += 2 * ESCAPE_BYTES * strlen(settings->over->base);
     return bytes + strlen(settings->over->agent) + strlen(settings->over->subnets) +
@@ -335,8 +301,8 @@ static void add_hydra(struct list *list, const struct command_settings *settings
 
 int command_build(const struct command_settings *settings, char ***command, struct error *error)
 {
-    size_t room = FIXED_ARGUMENTS + 2 * MAX_FORWARDED + (size_t)settings->mpirun_argument_count +
-                  settings->program_count;
+    size_t room =
+        FIXED_ARGUMENTS + (size_t)settings->mpirun_argument_count + settings->program_count;
     size_t text_bytes = text_room(settings);
     struct list list = {.settings = settings,
                         .dialect = settings->dialect ? settings->dialect : &dialect_prrte,

@@ -56,8 +56,7 @@ struct command_settings {
 };
 
 /* Builds a NULL-terminated argv, which the caller releases with one free(). Some strings are
- * borrowed from settings; the subnets are copied. With a host list, the command forwards the
- * ONWARD_ variables. */
+ * borrowed from settings; the subnets are copied. */
 int command_build(const struct command_settings *settings, char ***command, struct error *error);
 
 /* Finds the prefix of mpirun's keepalive parameters: "oob_tcp" in PRRTE 3, "prte" from PRRTE 4, or

@@ -74,7 +74,8 @@ static bool forward(struct keepers *keepers, struct daemon_caller *caller)
     caller->host = host;
     caller->number = ++keepers->calls;
     link_send(keepers->links[host],
-              json_pack("{s:s, s:I, s:o}", "order", "daemon", "caller", caller->number, "command",
+              json_pack("{s:s, s:I, s:o, s:o}", "order", "daemon", "caller", caller->number,
+                        "environment", channel_list_variables(), "command",
                         channel_encode(request + name_bytes, (size_t)got - name_bytes)));
     return true;
 }

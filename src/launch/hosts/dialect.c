@@ -22,7 +22,6 @@ const struct dialect dialect_prrte = {
 
 static const struct dialect orte = {
     .name = "Open MPI 4",
-    .has_one_list = true,
     .parameter = "--mca",
     .session = "orte_tmpdir_base",
     .ssh = "rsh",

@@ -9,7 +9,6 @@ struct dialect {
     bool has_fault_tolerance; /* mpirun accepts --with-ft. */
     bool may_outlive_hosts;   /* mpirun may survive a silent host, so waiting can pay. */
     bool may_fail_to_spawn;   /* Spawns may fail under fault tolerance; a probe decides. */
-    bool has_one_list;        /* mpirun refuses -x if mca_base_env_list is set. */
     bool is_hydra;            /* MPICH and its derivatives have none of the parameters below. */
     const char
         *parameter;      /* the option that sets a parameter of the program that starts processes */

@@ -4,6 +4,8 @@ liblaunch_la_SOURCES += \
 	src/launch/mpirun/cores.h \
 	src/launch/mpirun/environment.c \
 	src/launch/mpirun/environment.h \
+	src/launch/mpirun/exit_status.c \
+	src/launch/mpirun/exit_status.h \
 	src/launch/mpirun/known_options.c \
 	src/launch/mpirun/known_options.h \
 	src/launch/mpirun/line.c \

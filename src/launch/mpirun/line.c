@@ -22,7 +22,8 @@ struct given {
 
 struct reading {
     struct mpirun_line *line;
-    struct word_list words; /* An app file adds its words at the end. */
+    struct word_list words;   /* An app file adds its words at the end. */
+    struct word_list for_all; /* the variables of MPICH's -genv */
     uint32_t at;
     uint32_t ranks; /* of the program whose options are being read */
     bool has_app_file;
@@ -165,6 +166,8 @@ static int take_for_program(struct reading *reading, const struct given *given)
         return refuse(reading, given, "expected a whole number from 1 to 4096");
     if (use == USE_VARIABLE && (!*value || *value == '='))
         return refuse(reading, given, "expected NAME or NAME=VALUE");
+    if (strstr(given->typed, "-genv"))
+        add_given(line, &reading->for_all, given);
     if (use == USE_HOSTS)
         line_add(line, &line->hosts, value);
     if (line->program_count > 0) {
@@ -310,9 +313,12 @@ int line_read(struct mpirun_line *line, char *const *words, uint32_t count, stru
     uint32_t first_hosts = line->hosts.count;
     while (code == ONWARD_OK && peek(&reading)) {
         line_add(line, &line->programs, reading.words.words[reading.at++]);
+        for (uint32_t i = 0; i < reading.for_all.count; i++)
+            line_add(line, &line->programs, reading.for_all.words[i]);
         code = take_program(&reading, count);
     }
     free(reading.words.words);
+    free(reading.for_all.words);
     record_first(line, first_hosts);
     if (code == ONWARD_OK && line->first_ranks + line->later_ranks > LAUNCH_MAX_WORKERS)
         code = error_set(error, ONWARD_ERR_INPUT, "-n: expected at most 4096 ranks in all");

@@ -51,17 +51,22 @@ static int fit_to_fault_tolerance(struct mpirun_line *line, struct error *error)
 }
 
 /* MPICH passes on every variable, and has another option for setting one. */
+static void add_for_hydra(struct mpirun_line *line, struct word_list *list, const char *pair)
+{
+    const char *equals = strchr(pair, '=');
+    if (!equals)
+        return;
+    line_add(line, list, "-env");
+    line_add(line, list, line_format(line, "%.*s", (int)(equals - pair), pair));
+    line_add(line, list, equals + 1);
+}
+
 static void fit_to_hydra(struct mpirun_line *line)
 {
     for (uint32_t at; (at = find_value(&line->passed, "-x")) > 0;)
         remove_words(&line->passed, at - 1, 2);
-    for (uint32_t i = 0; i < line->variables.count; i++) {
-        const char *pair = line->variables.words[i];
-        int length = (int)strcspn(pair, "=");
-        line_add(line, &line->passed, "-genv");
-        line_add(line, &line->passed, line_format(line, "%.*s", length, pair));
-        line_add(line, &line->passed, pair + length + 1);
-    }
+    for (uint32_t i = 0; i < line->variables.count; i++)
+        add_for_hydra(line, &line->passed, line->variables.words[i]);
     uint32_t per_host = find_value(&line->placement, "--npernode");
     if (per_host)
         line->placement.words[per_host - 1] = (char *)"-ppn";
@@ -87,13 +92,21 @@ int line_put_below(struct mpirun_line *line, const char *parent, struct command_
                    struct error *error)
 {
     struct word_list below = {.count = 0};
-    const char *directory;
-    for (uint32_t i = 0, program = 0; i < line->programs.count; i++) {
-        if (i == program) {
-            line_add(line, &below, parent);
-            program = line_next_program(line, i, &directory);
+    char **words = line->programs.words;
+    bool in_options = true;
+    for (uint32_t i = 0; i < line->programs.count; i++) {
+        if (in_options && command->dialect->is_hydra && !strcmp(words[i], "-x")) {
+            add_for_hydra(line, &below, words[++i]);
+            continue;
         }
-        line_add(line, &below, line->programs.words[i]);
+        if (in_options && words[i][0] == '-') {
+            line_add(line, &below, words[i++]); /* Each of these options has one value. */
+        } else {
+            if (in_options)
+                line_add(line, &below, parent);
+            in_options = !strcmp(words[i], ":");
+        }
+        line_add(line, &below, words[i]);
     }
     line_add(line, &line->owned, (char *)below.words);
     command->program = (const char *const *)below.words;

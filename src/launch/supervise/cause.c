@@ -148,10 +148,6 @@ struct aftermath cause_weigh(struct supervision *s)
                                   .step = s->watch.seen ? step : -1,
                                   .checkpoint_step = status->checkpoint_step,
                                   .ran_s = timing_ran_s(&s->timing)};
-    s->cause.program_status = has_lost_host(s)    ? 0
-                              : s->plain.settings ? plain_failure(s)
-                              : culprit           ? culprit->notice.exit_status
-                                                  : 0;
     if (culprit)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};

@@ -13,7 +13,6 @@ struct cause {
     char cut_off[192];    /* the reason for OUTCOME_CUT_OFF or OUTCOME_UNSTARTED */
     char lost_host[192];  /* the reason for OUTCOME_HOST_LOST */
     char text[512];       /* the description of the outcome, once cause_weigh has run */
-    int program_status;   /* the exit status with which the program failed, or 0 */
     bool is_bad_input;    /* The program refused its input before it opened the task. */
     bool has_named_hosts; /* The user has heard why hosts failed before the first start. */
 };

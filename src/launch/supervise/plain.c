@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "launch/mpirun/exit_status.h"
 #include "launch/supervise/restart_file.h"
 #include "launch/supervise/supervision.h"
 #include "store/io/file.h"
@@ -45,12 +46,6 @@ int plain_open(struct supervision *s, struct error *error)
         code = file_make_directories(directory, error);
     if (code == ONWARD_OK)
         code = set("ONWARD_RESTART_DIR", directory, error);
-    /* mpirun forwards variables by name (command.h), so these must exist before its command is
-     * built. */
-    if (code == ONWARD_OK)
-        code = set("ONWARD_RESTART_FILE", "", error);
-    if (code == ONWARD_OK)
-        code = set("ONWARD_RESTART_CMD", "", error);
     if (*plain->settings->restart_file)
         snprintf(plain->pattern, sizeof plain->pattern, "%s", plain->settings->restart_file);
     else
@@ -233,7 +228,9 @@ static bool is_done(const struct supervision *s)
     const struct plain *plain = &s->plain;
     if (*plain->settings->done_file)
         return access(plain->settings->done_file, F_OK) == 0;
-    return !plain->stops && plain->ranks.succeeded == plain->ranks.count;
+    bool ends_well = s->mpirun.error_output.has_abort && mpirun_exited_with(&s->mpirun, 0) &&
+                     !mpirun_lost_host(&s->mpirun); /* by MPI_Abort with the code 0 */
+    return !plain->stops && (plain->ranks.succeeded == plain->ranks.count || ends_well);
 }
 
 static void complete(struct supervision *s)
@@ -353,26 +350,6 @@ bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes
     return true;
 }
 
-int plain_failure(const struct supervision *s)
-{
-    const struct ranks *ranks = &s->plain.ranks;
-    int status = s->mpirun.child.status;
-    if (s->mpirun.child.ended && WIFEXITED(status) && WEXITSTATUS(status) != 0)
-        return WEXITSTATUS(status);
-    const struct rank *rank = ranks->first_bad >= 0 ? &ranks->list[ranks->first_bad] : NULL;
-    return !rank ? 0 : rank->signal ? 128 + rank->signal : rank->exit_status;
-}
-
-/* "any" leaves the statuses of signals out, which may come from outside of the program. */
-static bool is_listed(int status, const char *list)
-{
-    for (char *end; *list; list = end + (*end == ',')) {
-        if (strtol(list, &end, 10) == status || end == list)
-            return status > 0 && (end > list || status < 128);
-    }
-    return false;
-}
-
 int64_t plain_account(struct supervision *s, bool has_lost_host)
 {
     struct plain *plain = &s->plain;
@@ -381,10 +358,11 @@ int64_t plain_account(struct supervision *s, bool has_lost_host)
     bool is_new = newest_ns > plain->newest_ns;
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))
         plain->gained_s += seconds < 1 ? 1 : (int64_t)seconds;
+    int status = plain->status =
+        has_lost_host ? 0 : exit_status_of(&s->mpirun.child, &plain->ranks);
     /* From the same files, a program that calls MPI_Abort would do so again. */
-    plain->is_final =
-        !has_lost_host && ((s->mpirun.error_output.has_abort && !is_new) ||
-                           is_listed(plain_failure(s), plain->settings->final_statuses));
+    plain->is_final = (status && s->mpirun.error_output.has_abort && !is_new) ||
+                      exit_status_is_listed(status, plain->settings->final_statuses);
     if (is_new)
         plain->stale = 0;
     else if (!has_lost_host && plain->ranks.first_bad >= 0)

@@ -28,6 +28,7 @@ struct plain {
     char directory[PATH_MAX]; /* where the ranks write their reports */
     char pattern[PATH_MAX];   /* matches the restart files */
     char runs[PATH_MAX];      /* describes the command for the event log */
+    int status;               /* with which the last incarnation failed, or 0 */
     int disk_errno;           /* errno of the last status write, or 0 */
     bool opened;              /* all ranks have begun */
     bool stops;               /* the program was asked to stop */
@@ -61,9 +62,6 @@ bool plain_waits(const struct supervision *s);
 /* Returns true if all ranks succeeded but the run directory has no room to record that. The reason
  * then goes into text. */
 bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes);
-
-/* Returns the status with which mpirun alone would have failed, or 0 if there is none. */
-int plain_failure(const struct supervision *s);
 
 /* Call this once after each incarnation. Returns the total run time that counts as progress. */
 int64_t plain_account(struct supervision *s, bool has_lost_host);

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/match.h"
 #include "host/programs/programs.h"
 #include "launch/supervise/supervision.h"
 
@@ -44,17 +43,14 @@ static void add(json_t *list, const char *text)
 }
 
 /* A program that starts for a changeover belongs to the mpirun that will follow. The keeper
- * has the user's other variables. Of two entries with one name the first counts. */
+ * has the user's other variables. Of two entries with one name the last counts. */
 static json_t *list_environment(const struct supervision *s, uint32_t host)
 {
     char text[PATH_MAX];
     const struct place *place = &s->places->list[host];
-    json_t *list = json_array();
-    for (uint32_t i = s->settings->variable_count; i > 0; i--)
-        add(list, s->settings->variables[i - 1]);
-    for (char **each = environ; *each; each++)
-        if (begins_with(*each, "ONWARD_") && !begins_with(*each, "ONWARD_START="))
-            add(list, *each);
+    json_t *list = channel_list_variables();
+    for (uint32_t i = 0; i < s->settings->variable_count; i++)
+        add(list, s->settings->variables[i]);
     snprintf(text, sizeof text, "ONWARD_START=%lld",
              (long long)s->starts.count + (s->supervisor.state == TASK_WARMING));
     add(list, text);

@@ -59,10 +59,13 @@ static void fail(struct supervision *s, const char *cause, const char *why)
 {
     char text[2 * PATH_MAX];
     const char *last = mpirun_last_line(&s->mpirun);
+    if (!*last && s->plain.ranks.begun == 0) /* mpirun may have refused an option. */
+        last = s->mpirun.error_output.help;
     snprintf(text, sizeof text, "%s: %s; see %s%s%s", cause, why, s->mpirun.log,
              *last ? ", which ends with: " : "", last);
     end_result(s, s->cause.is_bad_input ? EXIT_USAGE : 1, "failed", text);
-    s->result->program_status = s->cause.program_status;
+    s->result->program_status =
+        s->plain.settings ? s->plain.status : s->supervisor.run.aftermath.culprit.exit_status;
     record_end(s);
 }
 

@@ -129,7 +129,7 @@ START_TEST(builds_the_command_over_hosts)
               "--prtemca plm_ssh_no_tree_spawn 1 --prtemca oob_tcp_keepalive_time 2 --prtemca "
               "oob_tcp_keepalive_intvl 1 --prtemca oob_tcp_keepalive_probes 2 --prtemca "
               "prte_launch_agent env ONWARD_TASK=t 'ONWARD_DIR=/a b' ONWARD_INCARNATION=3 prted "
-              "-x ONWARD_TASK --mca mpi_yield_when_idle 1 prog");
+              "--mca mpi_yield_when_idle 1 prog");
     over.subnets = over.keepalive = "";
     over.base = "/it's  a";
     build(&settings, text, sizeof text);
@@ -186,13 +186,6 @@ START_TEST(speaks_as_other_versions_of_mpirun_expect)
     setenv("PATH", "/bin", 1);
     build(&settings, text, sizeof text);
     ck_assert_str_eq(text + strlen(path) + 1, other_versions[_i].command);
-    setenv("OMPI_MCA_mca_base_env_list", "PATH", 1);
-    setenv("ONWARD_A", "1", 1);
-    build(&settings, text, sizeof text);
-    if (strstr(other_versions[_i].version, "(Open MPI) 4")) {
-        ck_assert_ptr_nonnull(strstr(text, " --mca mca_base_env_list PATH;ONWARD_A --mca "));
-        ck_assert_ptr_null(strstr(text, " -x "));
-    }
     hosts_clear(&hosts);
     unlink(path);
 }
