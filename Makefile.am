@@ -221,7 +221,8 @@ MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/run
 LAB_LIMIT_S = 420
 LAB_LOG_COMPILER = flock -s -o mpi-tests.lock timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 SLURM_LOG_COMPILER = timeout -k 20 400 $(SHELL)
-AM_TESTS_ENVIRONMENT = \
+# `onward run' reads standard input, so no test may inherit the caller's.
+AM_TESTS_ENVIRONMENT = exec </dev/null; \
 	ONWARD_SOURCE='$(abs_srcdir)'; ONWARD_BUILD='$(abs_builddir)'; builddir='$(abs_builddir)'; \
 	MPIRUN='$(MPIRUN)'; export ONWARD_SOURCE ONWARD_BUILD MPIRUN builddir;
 

@@ -4,6 +4,7 @@
 slurm_quick_tests = tests/slurm/quick.slurm
 slurm_tests = \
 	tests/slurm/allocation.slurm \
+	tests/slurm/as_mpirun.slurm \
 	tests/slurm/batch_host.slurm \
 	tests/slurm/drain.slurm \
 	tests/slurm/give_back.slurm \

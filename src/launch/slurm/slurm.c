@@ -5,12 +5,12 @@
  * Slurm to notice the loss. */
 #include "launch/slurm/slurm.h"
 
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "host/setup/core_sets.h"
 #include "launch/batch/ask.h"
 #include "launch/slurm/slurm_ask.h"
 
@@ -116,36 +116,12 @@ int slurm_take_counts(const char *text, const char *where, struct hosts *hosts, 
                      where, text, hosts->count);
 }
 
-/* Counts the cores that this process may use. Hardware threads of one core count once. */
-static uint32_t count_cores(void)
-{
-    cpu_set_t usable, cores;
-    char path[96];
-    CPU_ZERO(&cores);
-    if (sched_getaffinity(0, sizeof usable, &usable) != 0)
-        return 0;
-    for (int i = 0; i < CPU_SETSIZE; i++) {
-        int first = i;
-        snprintf(path, sizeof path, "/sys/devices/system/cpu/cpu%d/topology/thread_siblings_list",
-                 i);
-        FILE *file = CPU_ISSET(i, &usable) ? fopen(path, "r") : NULL;
-        if (file) {
-            if (fscanf(file, "%d", &first) != 1 || first < 0 || first >= CPU_SETSIZE)
-                first = i;
-            fclose(file);
-        }
-        if (CPU_ISSET(i, &usable))
-            CPU_SET(first, &cores);
-    }
-    return (uint32_t)CPU_COUNT(&cores);
-}
-
 /* Without a task count Slurm assumes one task per CPU, which at most sites is a hardware thread. A
  * worker needs a whole core, so all slots are divided by this host's CPUs per core. */
 static void count_by_cores(struct hosts *hosts)
 {
     const char *text = batch_variable("SLURM_CPUS_ON_NODE");
-    uint32_t cores = count_cores(), cpus = text ? take_count(&text) : 0;
+    uint32_t cores = core_sets_count_cores(), cpus = text ? take_count(&text) : 0;
     for (uint32_t i = 0; cores > 0 && cpus > cores && i < hosts->count; i++) {
         uint32_t slots = hosts->list[i].slots / (cpus / cores);
         hosts->list[i].slots = slots > 0 ? slots : 1;
