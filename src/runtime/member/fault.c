@@ -28,6 +28,7 @@ struct faults {
     int count;
     uint64_t fired;       /* bit i: fault i has happened, here or elsewhere */
     int64_t started_step; /* newest step begun by this member; -1: none */
+    int started_rank;     /* its rank in that step */
 };
 
 int fault_open(struct onward *ow)
@@ -154,12 +155,12 @@ static void happen(struct onward *ow, int i)
     kill(is_of_program && ow->occupant.is_relay ? ow->occupant.pid : getpid(), signal);
 }
 
-static bool hits_me(const struct onward *ow, const struct inject_fault *fault)
+static bool hits_rank(const struct onward *ow, const struct inject_fault *fault, int rank)
 {
     bool has_program = !ow->occupant.is_relay || ow->occupant.pid > 0;
     switch (fault->target) {
     case INJECT_WORKER:
-        return has_program && ow->role.rank >= 0 && fault->index == ow->role.rank;
+        return has_program && ow->role.rank >= 0 && fault->index == rank;
     case INJECT_CONTROLLER:
         return ow->control != NULL;
     case INJECT_SPARE:
@@ -171,34 +172,45 @@ static bool hits_me(const struct onward *ow, const struct inject_fault *fault)
     }
 }
 
+static bool hits_me(const struct onward *ow, const struct inject_fault *fault)
+{
+    return hits_rank(ow, fault, ow->role.rank);
+}
+
 /* Triggers the faults of steps first to last. Faults whose target is `exempt` are triggered
  * elsewhere. */
-static void happen_by_step(struct onward *ow, int exempt, int64_t first, int64_t last)
+static void happen_by_step(struct onward *ow, int exempt, int64_t first, int64_t last, int rank)
 {
     const struct inject_fault *fault;
     for (int i = 0; (fault = next_due(ow, &i)) != NULL; i++)
         if (fault->trigger == INJECT_AT_STEP && (int)fault->target != exempt &&
-            fault->step >= first && fault->step <= last && hits_me(ow, fault))
+            fault->step >= first && fault->step <= last && hits_rank(ow, fault, rank))
             happen(ow, i);
 }
 
+/* A fault names a worker by its rank in the step before. Otherwise the first of two faults in one
+ * step could change the ranks before the second victim has begun that step. */
 void fault_at_step(struct onward *ow)
 {
-    if (!ow->faults)
+    struct faults *faults = ow->faults;
+    int64_t step = ow->role.step;
+    if (!faults)
         return;
-    if (ow->faults->started_step < ow->role.step)
-        happen_by_step(ow, INJECT_CONTROLLER, ow->role.step, ow->role.step);
-    ow->faults->started_step = ow->role.step;
+    int rank = step > 0 && faults->started_step == step - 1 ? faults->started_rank : ow->role.rank;
+    if (faults->started_step < step)
+        happen_by_step(ow, INJECT_CONTROLLER, step, step, rank);
+    faults->started_step = step;
+    faults->started_rank = ow->role.rank;
 }
 
 void fault_at_progress(struct onward *ow)
 {
-    happen_by_step(ow, INJECT_CONTROLLER, INT64_MIN, ow->complete_step);
+    happen_by_step(ow, INJECT_CONTROLLER, INT64_MIN, ow->complete_step, ow->role.rank);
 }
 
 void fault_of_controller(struct onward *ow, int64_t best_step)
 {
-    happen_by_step(ow, INJECT_WORKER, INT64_MIN, best_step);
+    happen_by_step(ow, INJECT_WORKER, INT64_MIN, best_step, ow->role.rank);
 }
 
 void fault_at_phase(struct onward *ow, int phase)
