@@ -7,6 +7,8 @@ libcli_la_SOURCES += \
 	src/cli/verbs/join_check.h \
 	src/cli/verbs/new_task.c \
 	src/cli/verbs/new_task.h \
+	src/cli/verbs/rewind.c \
+	src/cli/verbs/rewind.h \
 	src/cli/verbs/standing.c \
 	src/cli/verbs/standing.h \
 	src/cli/verbs/task_options.c \

@@ -12,19 +12,29 @@
 #include "cli/farm/gang_conclude.h"
 #include "cli/options/launch_arguments.h"
 #include "cli/start/start.h"
+#include "cli/verbs/rewind.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/verbs/verb_train.h"
 
-enum { KEY_FAILED = 1024 };
+enum { KEY_FAILED = 1024, KEY_FROM };
+
+struct resume_input {
+    struct launch_options launch;
+    int64_t from_step; /* -1: not given */
+};
 
 static error_t parse_resume(int key, char *text, struct argp_state *state)
 {
-    struct launch_options *options = state->input;
+    struct resume_input *input = state->input;
+    struct launch_options *options = &input->launch;
     switch (key) {
     case KEY_FAILED:
         options->only_failed = true;
+        return 0;
+    case KEY_FROM:
+        input->from_step = options_number("--from", text, 0, INT32_MAX);
         return 0;
     case ARGP_KEY_INIT:
         state->child_inputs[0] = options;
@@ -45,8 +55,9 @@ static error_t parse_resume(int key, char *text, struct argp_state *state)
 
 static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
 static const struct argp_option option_table[] = {
-    OPTIONS_FIRST("workers hosts dir min checkpoint failed"),
+    OPTIONS_FIRST("workers hosts dir min checkpoint from failed"),
     OPTIONS_WITHOUT("task"),
+    {"from", KEY_FROM, "STEP", 0, "go back to the checkpoint of this step", 0},
     {"failed", KEY_FAILED, NULL, 0, "run the commands of a farm again that failed", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp resume_argp = {
@@ -80,19 +91,22 @@ static bool has_file(const char *base, const char *task, const char *name)
 }
 
 /* Checks the training data before anything starts. A task that has its result needs no data. */
-static int check_training(struct launch_options *options, const char *base,
+static int check_training(struct resume_input *input, const char *base,
                           const struct task_record *record)
 {
     if (strcmp(record->program, "train") != 0)
         return 0;
     bool has_result =
         has_file(base, record->task, "complete.json") && has_file(base, record->task, "result.h5");
-    return train_check(record->config, has_result && options->step_count < 0, options);
+    return train_check(record->config,
+                       has_result && input->launch.step_count < 0 && input->from_step < 0,
+                       &input->launch);
 }
 
-static int resume_recorded(struct launch_options *options, const char *base,
+static int resume_recorded(struct resume_input *input, const char *base,
                            const struct task_record *record)
 {
+    struct launch_options *options = &input->launch;
     struct task_record again = *record;
     bool is_ours = !strcmp(record->program, "train") || !strcmp(record->program, "farm") ||
                    !strcmp(record->program, "gang") ||
@@ -113,9 +127,13 @@ static int resume_recorded(struct launch_options *options, const char *base,
             strerror(errno), record->task);
         return EXIT_USAGE;
     }
-    int failed = check_training(options, base, record);
+    int failed = check_training(input, base, record);
     if (failed)
         return failed;
+    struct error error;
+    if (input->from_step >= 0 &&
+        rewind_task(base, record->task, input->from_step, &error) != ONWARD_OK)
+        return say_error(&error);
     start_override(options, &again);
     if (!strcmp(record->program, "farm"))
         return farm_start(options, &again, true);
@@ -125,17 +143,17 @@ static int resume_recorded(struct launch_options *options, const char *base,
 
 static int resume_main(int argc, char **argv)
 {
-    struct launch_options options;
+    struct resume_input input = {.from_step = -1};
     struct task_record record;
     struct error error;
     char base[PATH_MAX];
-    launch_options_init(&options);
-    options_parse(&resume_argp, "onward resume", argc, argv, &options);
-    if (read_record(&options, base, sizeof base, &record, &error) != ONWARD_OK)
+    launch_options_init(&input.launch);
+    options_parse(&resume_argp, "onward resume", argc, argv, &input);
+    if (read_record(&input.launch, base, sizeof base, &record, &error) != ONWARD_OK)
         return say_error(&error);
-    int exit_code = resume_recorded(&options, base, &record);
+    int exit_code = resume_recorded(&input, base, &record);
     task_record_clear(&record);
-    launch_options_clear(&options);
+    launch_options_clear(&input.launch);
     return exit_code;
 }
 

@@ -5,6 +5,7 @@
 
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
+#include "store/rundir/rundir_completion.h"
 
 /* The smallest state whose restore is slow enough to be announced by a "restore" event. */
 #define TELL_STATE_BYTES ((uint64_t)32 << 20)
@@ -73,7 +74,8 @@ void control_find_checkpoint(struct onward *ow)
         control_warn(ow, "%s", error.text);
         control->saved.unusable_count = 1; /* true count unknown; 1 forbids a fresh start */
     }
-    control->saved.incarnation = newest.incarnation;
+    int64_t rewound = rundir_read_rewind(control->rundir);
+    control->saved.incarnation = newest.incarnation > rewound ? newest.incarnation : rewound;
 }
 
 /* A newer commit may have removed this checkpoint; the next pass then uses the newer one. Otherwise

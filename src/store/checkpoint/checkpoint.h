@@ -73,6 +73,9 @@ struct checkpoint_id {
     int64_t incarnation, epoch, step;
 };
 
+/* The name of the metric that marks a checkpoint whose state has a NaN or an infinity. */
+#define CHECKPOINT_NOT_FINITE "not_finite"
+
 /* A value that the program reported, such as the loss. It selects the best checkpoint. */
 struct checkpoint_metric {
     char name[CHECKPOINT_METRIC_BYTES]; /* "": none */
@@ -211,6 +214,9 @@ int checkpoint_check_removal(const char *run, int64_t step, struct error *error)
 /* Removes one checkpoint: the master first, then its mark and its shards. */
 int checkpoint_remove(const char *run, int64_t step, struct error *error);
 
+/* Moves one checkpoint to RUN/folder, which is made if it is missing. */
+int checkpoint_set_aside(const char *run, int64_t step, const char *folder, struct error *error);
+
 /* The rule that selects the best checkpoint. */
 struct checkpoint_best {
     char metric[CHECKPOINT_METRIC_BYTES]; /* "" turns the rule off */
@@ -230,7 +236,8 @@ void checkpoint_listing_add(struct checkpoint_listing **known, const char *run,
                             const struct checkpoint_id *id, const struct checkpoint_metric *metric,
                             const struct checkpoint_shard *shards, uint32_t shard_count);
 
-/* A usable checkpoint is kept if any of these rules selects it. */
+/* A usable checkpoint is kept if any of these rules selects it, or if it is the newest that is not
+ * marked as CHECKPOINT_NOT_FINITE. */
 struct checkpoint_keep {
     uint32_t newest; /* keep this many of the newest, at least 1 */
     int64_t every;   /* keep steps that are multiples of this; 0: off */

@@ -106,6 +106,29 @@ int checkpoint_remove(const char *run, int64_t step, struct error *error)
     return code != ONWARD_OK ? code : sweep_shards(path, NULL, INT64_MAX, error);
 }
 
+static int move_into(const char *folder, const char *path, struct error *error)
+{
+    char target[PATH_MAX];
+    int code = file_join(target, sizeof target, folder, strrchr(path, '/') + 1, error);
+    if (code == ONWARD_OK && rename(path, target) != 0 && errno != ENOENT)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot move to %s", path, folder);
+    return code;
+}
+
+int checkpoint_set_aside(const char *run, int64_t step, const char *folder, struct error *error)
+{
+    int (*const finders[])(char *, const char *, int64_t, struct error *) = {
+        checkpoint_master_path, checkpoint_mark_path, checkpoint_shards_path};
+    char path[PATH_MAX], target[PATH_MAX];
+    int code = file_join(target, sizeof target, run, folder, error);
+    if (code == ONWARD_OK && mkdir(target, 0777) != 0 && errno != EEXIST)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot create", target);
+    for (size_t i = 0; i < sizeof finders / sizeof *finders && code == ONWARD_OK; i++)
+        if ((code = finders[i](path, run, step, error)) == ONWARD_OK)
+            code = move_into(target, path, error);
+    return code == ONWARD_OK ? sync_checkpoints(run, error) : code;
+}
+
 /* Removes the shards of a step that no master names. If the master exists but is unreadable, all
  * shards stay. */
 static int sweep_step(const char *run, int64_t step, const struct checkpoint_listing *listing,
@@ -250,10 +273,13 @@ static int remove_old(const char *run, const struct checkpoint_id *committed,
     const struct checkpoint_entry *entries = listing->entries;
     const struct checkpoint_entry *best =
         find_best(entries, listing->count, committed, &keep->best);
-    uint32_t newer = 0;
+    uint32_t newer = 0, finite = 0;
     int code = ONWARD_OK;
     for (size_t i = 0; i < listing->count && code == ONWARD_OK; i++) {
-        bool is_old = !is_kept(&entries[i], keep, best, newer);
+        bool is_finite = counts(&entries[i], committed) &&
+                         strcmp(entries[i].metric.name, CHECKPOINT_NOT_FINITE) != 0;
+        bool is_old = !is_kept(&entries[i], keep, best, newer) && !(is_finite && finite == 0);
+        finite += is_finite;
         if (is_old)
             code = fence_check(keep->fence, error);
         if (is_old && code == ONWARD_OK)

@@ -3,6 +3,12 @@
 #include <string.h>
 
 #include "store/rundir/rundir_completion.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <unistd.h>
+
+#include "store/io/file.h"
 #include "store/rundir/rundir_internal.h"
 
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
@@ -45,4 +51,27 @@ int rundir_read_completion(const struct rundir *rundir, struct run_completion *c
     }
     json_decref(root);
     return code;
+}
+
+int rundir_write_rewind(struct rundir *rundir, int64_t incarnation, struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, rundir->path, "complete.json", error);
+    if (code == ONWARD_OK)
+        code = rundir_write_json(rundir, "rewound.json",
+                                 json_pack("{s:I}", "incarnation", (json_int_t)incarnation), NULL,
+                                 error);
+    if (code == ONWARD_OK && unlink(path) != 0 && errno != ENOENT)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot remove", path);
+    return code;
+}
+
+int64_t rundir_read_rewind(const struct rundir *rundir)
+{
+    json_t *root;
+    if (rundir_read_json(rundir, "rewound.json", &root, NULL) != ONWARD_OK)
+        return 0;
+    int64_t incarnation = json_integer_value(json_object_get(root, "incarnation"));
+    json_decref(root);
+    return incarnation;
 }

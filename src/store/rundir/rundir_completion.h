@@ -14,4 +14,10 @@ int rundir_write_completion(struct rundir *rundir, const struct run_completion *
 int rundir_read_completion(const struct rundir *rundir, struct run_completion *completion,
                            bool *complete, struct error *error);
 
+/* Makes the task incomplete, and records in rewound.json that it goes back to an older checkpoint.
+ * Copies on the hosts from before `incarnation` then no longer count. */
+int rundir_write_rewind(struct rundir *rundir, int64_t incarnation, struct error *error);
+/* Returns that incarnation, or 0. */
+int64_t rundir_read_rewind(const struct rundir *rundir);
+
 #endif

@@ -1,0 +1,63 @@
+/* rewind.c - see rewind.h. */
+#include "cli/verbs/rewind.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/say.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/rundir/rundir_completion.h"
+
+static int check_step(const char *run, const char *task, int64_t step,
+                      const struct checkpoint_entry *entries, size_t count, struct error *error)
+{
+    for (size_t i = 0; i < count; i++)
+        if (entries[i].id.step == step)
+            return checkpoint_verify(run, step, task, error);
+    return error_set(error, ONWARD_ERR_INPUT,
+                     "--from %" PRId64 ": task %s has no checkpoint of that step; `onward ckpt ls "
+                     "%s' lists them",
+                     step, task, task);
+}
+
+static int set_later_aside(const char *run, int64_t step, int64_t incarnation,
+                           const struct checkpoint_entry *entries, size_t count,
+                           struct error *error)
+{
+    char folder[64];
+    size_t moved = 0;
+    int code = ONWARD_OK;
+    snprintf(folder, sizeof folder, "ckpt.undone.%" PRId64, incarnation);
+    for (; moved < count && entries[moved].id.step > step && code == ONWARD_OK; moved++)
+        code = checkpoint_set_aside(run, entries[moved].id.step, folder, error);
+    if (code == ONWARD_OK && moved > 0)
+        say("the checkpoints after step %" PRId64 " are now in %s/%s", step, run, folder);
+    return code;
+}
+
+int rewind_task(const char *base, const char *task, int64_t step, struct error *error)
+{
+    struct rundir *rundir = NULL;
+    struct checkpoint_entry *entries = NULL;
+    size_t count = 0;
+    int64_t incarnation = 0;
+    int code = rundir_open_owned(base, task, NULL, &rundir, error);
+    if (code != ONWARD_OK)
+        return code;
+    const char *run = rundir_path(rundir);
+    code = checkpoint_list(run, task, &entries, &count, error);
+    if (code == ONWARD_OK)
+        code = check_step(run, task, step, entries, count, error);
+    if (code == ONWARD_OK)
+        code = rundir_newest_incarnation(rundir, &incarnation, error);
+    if (code == ONWARD_OK)
+        code = rundir_write_rewind(rundir, incarnation + 1, error);
+    if (code == ONWARD_OK)
+        code = set_later_aside(run, step, incarnation, entries, count, error);
+    if (code == ONWARD_OK)
+        code = checkpoint_clear_mark(run, step, error);
+    free(entries);
+    rundir_close(rundir);
+    return code;
+}
