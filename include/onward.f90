@@ -82,6 +82,10 @@ module onward
             import c_int, c_ptr
             type(c_ptr), value :: ow
         end function
+        integer(c_int) function onward_finish(ow) bind(c)
+            import c_int, c_ptr
+            type(c_ptr), value :: ow
+        end function
         integer(c_int) function onward_close(ow) bind(c)
             import c_int, c_ptr
             type(c_ptr), value :: ow

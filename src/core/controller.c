@@ -16,6 +16,7 @@ struct controller *controller_create(const struct controller_policy *policy)
         return NULL;
     roster_start(&state->roster);
     state->plain.policy = *policy;
+    state->plain.end.step_limit = policy->step_count;
     state->plain.max_workers = policy->max_workers;
     state->plain.best_step = -1;
     state->plain.progress_step = state->plain.change.step = -1;
@@ -113,6 +114,8 @@ static int take_report(struct controller *state, const struct controller_event *
     if (plain->in_change || member->shown.rank == CONTROLLER_NO_RANK)
         return 0;
     checkpoint_step_complete(state, event->step);
+    if (event->is_last && event->step < plain->policy.step_count)
+        end_after_step(state, event->step, actions);
     if (!member->at_end && event->step >= plain->policy.step_count) {
         member->at_end = 1;
         plain->end.at_end_count++;

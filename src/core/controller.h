@@ -164,6 +164,7 @@ struct controller_event {
     int64_t end_us;  /* START: when the time of the job is over; 0: never */
     int64_t observed_us; /* START: time in which the failures were seen */
     bool clean, is_controller, is_vacant, in_change;
+    bool is_last;     /* REPORT of a worker: its program ends the task with `step` steps */
     bool is_forsaken; /* REPORT in a change: the vacant member will get no program */
     bool sharded; /* REPORT in a change: the program has sharded state, which it can initialise */
     uint8_t request; /* enum request_type */

@@ -223,6 +223,8 @@ static void judge_spawn(struct controller *state)
 static void enter_epoch(struct controller *state)
 {
     struct controller_plain *plain = &state->plain;
+    if (plain->resume_step != plain->policy.step_count)
+        plain->policy.step_count = plain->end.step_limit;
     bool at_end = plain->resume_step >= plain->policy.step_count;
     for (uint32_t i = 0; i < state->roster.count; i++) {
         struct roster_member *member = state->roster.members[i];

@@ -15,6 +15,21 @@ bool end_all_at_end(const struct controller *state)
     return !state->plain.in_change && state->plain.end.at_end_count == state->lineup_size;
 }
 
+void end_after_step(struct controller *state, int64_t step, struct controller_actions *actions)
+{
+    struct controller_plain *plain = &state->plain;
+    plain->policy.step_count = step;
+    if (plain->checkpoint.flight.step > step)
+        checkpoint_leave(state, actions);
+    for (uint32_t i = 0; i < state->roster.count; i++) {
+        struct roster_member *member = state->roster.members[i];
+        bool is_there = member->shown.rank != CONTROLLER_NO_RANK && !member->at_end &&
+                        member->shown.complete_step >= step;
+        member->at_end |= is_there;
+        plain->end.at_end_count += is_there;
+    }
+}
+
 bool end_is_near(const struct controller *state)
 {
     const struct controller_plain *plain = &state->plain;

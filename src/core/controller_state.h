@@ -77,6 +77,7 @@ struct spawn_progress {
 
 /* How near the task is to its completion, or to a stop. */
 struct end_progress {
+    int64_t step_limit;    /* policy.step_count, before a worker ended the task earlier */
     int64_t stop_step;     /* a stop needs a checkpoint of at least this step */
     int64_t deadline_us;   /* when the job's time is over; 0: never */
     uint32_t at_end_count; /* workers that completed step_count */
@@ -195,6 +196,9 @@ const char *controller_check_plain(const struct controller *state);
 /* controller_end.c */
 int end_final_work(struct controller *state, const struct controller_event *event,
                    struct controller_actions *actions);
+/* Lowers the step count, because the program has finished. A lineup that begins at an earlier step
+ * gets the former count back. */
+void end_after_step(struct controller *state, int64_t step, struct controller_actions *actions);
 bool end_all_at_end(const struct controller *state);
 /* Returns whether the task is finishing or stopping, so that a change would only delay its end. */
 bool end_is_near(const struct controller *state);

@@ -26,6 +26,8 @@ libcore_la_SOURCES = \
 	src/core/restore.h \
 	src/core/rhythm.c \
 	src/core/rhythm.h \
+	src/core/roll.c \
+	src/core/roll.h \
 	src/core/roster.c \
 	src/core/roster.h \
 	src/core/sumplan.c \

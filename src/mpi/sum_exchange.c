@@ -20,6 +20,9 @@ enum { ALIGNMENT_BYTES = 64, PIECE_LENGTH = 1024, RADIX = 8 };
 
 struct sum {
     struct sum_messages *messages;
+    bool is_crowded;
+    const int *ranks; /* see sum_confine */
+    uint32_t rank_count, rank_index;
     bool active;
     size_t length, element_bytes;
     uint32_t subtask_count, first, count, added;
@@ -44,7 +47,20 @@ struct sum *sum_create(struct sum_watcher watcher)
 
 void sum_expect_crowd(struct sum *sum, bool is_crowded)
 {
-    sum_messages_expect_crowd(sum->messages, is_crowded);
+    sum->is_crowded = is_crowded;
+    sum_expect_long_wait(sum, false);
+}
+
+void sum_expect_long_wait(struct sum *sum, bool is_long)
+{
+    sum_messages_expect_crowd(sum->messages, sum->is_crowded || is_long);
+}
+
+void sum_confine(struct sum *sum, const int *ranks, uint32_t count, uint32_t index)
+{
+    sum->ranks = ranks;
+    sum->rank_count = count;
+    sum->rank_index = index;
 }
 
 static void free_vectors(struct sum *sum)
@@ -206,18 +222,6 @@ static int begin_messages(struct sum *sum, MPI_Comm comm, uint64_t place, int *r
     return ONWARD_OK;
 }
 
-/* A dissemination barrier: in each round a rank hears from one that is twice as far away. */
-int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place)
-{
-    int rank = 0, size = 0, code = begin_messages(sum, comm, place, &rank, &size);
-    for (int distance = 1; distance < size && code == ONWARD_OK; distance *= 2) {
-        sum_messages_post(sum->messages, SUM_RECEIVE, NULL, 0, (rank + size - distance) % size);
-        sum_messages_post(sum->messages, SUM_SEND, NULL, 0, (rank + distance) % size);
-        code = sum_messages_wait(sum->messages);
-    }
-    return code;
-}
-
 void sum_await(void *sum, MPI_Request *request)
 {
     sum_messages_await(((struct sum *)sum)->messages, request);
@@ -233,6 +237,46 @@ static bool reserve_received(struct sum *sum, size_t bytes)
     return sum->received != NULL;
 }
 
+/* A dissemination barrier: in each round a rank hears from one that is twice as far away. */
+int sum_collect(struct sum *sum, MPI_Comm comm, uint64_t place, void *bytes, size_t size)
+{
+    int rank = 0, count = 0, code = begin_messages(sum, comm, place, &rank, &count);
+    if (size > 0 && !reserve_received(sum, size))
+        return ONWARD_ERR_MEMORY;
+    for (int distance = 1; distance < count && code == ONWARD_OK; distance *= 2) {
+        sum_messages_post(sum->messages, SUM_RECEIVE, sum->received, size,
+                          (rank + count - distance) % count);
+        sum_messages_post(sum->messages, SUM_SEND, bytes, size, (rank + distance) % count);
+        code = sum_messages_wait(sum->messages);
+        for (size_t i = 0; i < size; i++)
+            ((unsigned char *)bytes)[i] |= ((const unsigned char *)sum->received)[i];
+    }
+    return code;
+}
+
+int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place)
+{
+    return sum_collect(sum, comm, place, NULL, 0);
+}
+
+/* A binomial tree: the number of ranks that have the bytes doubles in each round. */
+int sum_spread(struct sum *sum, MPI_Comm comm, uint64_t place, const int *ranks, uint32_t count,
+               void *bytes, size_t size)
+{
+    int rank = 0, all = 0, code = begin_messages(sum, comm, place, &rank, &all);
+    uint32_t index = 0;
+    while (index < count && ranks[index] != rank)
+        index++;
+    for (uint32_t have = 1; have < count && code == ONWARD_OK; have *= 2) {
+        if (index < have && index + have < count)
+            sum_messages_post(sum->messages, SUM_SEND, bytes, size, ranks[index + have]);
+        else if (index >= have && index < 2 * have)
+            sum_messages_post(sum->messages, SUM_RECEIVE, bytes, size, ranks[index - have]);
+        code = sum_messages_wait(sum->messages);
+    }
+    return code;
+}
+
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total)
 {
     int rank, size;
@@ -241,6 +285,11 @@ int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total)
     sum->active = false;
     if (begin_messages(sum, comm, place, &rank, &size) != ONWARD_OK)
         return ONWARD_ERR_LOST;
+    if (sum->ranks) {
+        sum_messages_map_peers(sum->messages, sum->ranks);
+        rank = (int)sum->rank_index;
+        size = (int)sum->rank_count;
+    }
     bool is_total = size == 1 && sum->open_folds > 0;
     fold(sum, is_total ? total : sum->vectors[0]);
     if (is_total)

@@ -17,6 +17,11 @@ struct sum;
 
 /* is_crowded means that this host has more workers than cores. A waiting worker then sleeps. */
 void sum_expect_crowd(struct sum *sum, bool is_crowded);
+/* While is_long is set, a waiting worker sleeps on any host. */
+void sum_expect_long_wait(struct sum *sum, bool is_long);
+/* From now on sum_end is collective over these ranks alone, of which this one is ranks[index]. The
+ * list is not copied. NULL: over all ranks. */
+void sum_confine(struct sum *sum, const int *ranks, uint32_t count, uint32_t index);
 struct sum *sum_create(struct sum_watcher watcher);
 void sum_destroy(struct sum *sum);
 /* Keeps the buffers in files that another process can map. Call this before the first sum. */
@@ -51,6 +56,11 @@ uint32_t sum_next(const struct sum *sum);
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total);
 /* Waits until all ranks of comm have come to this place. Collective. */
 int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place);
+/* As sum_meet, and gives every rank the bitwise OR of the bytes of all. */
+int sum_collect(struct sum *sum, MPI_Comm comm, uint64_t place, void *bytes, size_t size);
+/* Broadcasts bytes from ranks[0]. Collective over the listed ranks alone. */
+int sum_spread(struct sum *sum, MPI_Comm comm, uint64_t place, const int *ranks, uint32_t count,
+               void *bytes, size_t size);
 /* Waits for a request as a sum waits for its messages. `sum` is a struct sum. */
 void sum_await(void *sum, MPI_Request *request);
 /* Abandons the open sum. */

@@ -17,6 +17,7 @@ struct sum_messages {
     bool is_crowded;
     int most_tag; /* the largest tag of this MPI; 0 until MPI was asked */
     MPI_Comm comm;
+    const int *ranks;
     int tag;
     int code; /* the first error since sum_messages_begin */
     MPI_Request *requests;
@@ -52,9 +53,15 @@ void sum_messages_begin(struct sum_messages *messages, MPI_Comm comm, uint64_t p
         messages->most_tag = found && most ? *most : INT16_MAX;
     }
     messages->comm = comm;
+    messages->ranks = NULL;
     messages->tag = messages->most_tag - (int)(place % ((uint64_t)messages->most_tag / 2));
     messages->code = ONWARD_OK;
     messages->count = 0;
+}
+
+void sum_messages_map_peers(struct sum_messages *messages, const int *ranks)
+{
+    messages->ranks = ranks;
 }
 
 static MPI_Request *add_request(struct sum_messages *messages)
@@ -77,6 +84,8 @@ static int post(struct sum_messages *messages, enum sum_direction direction, voi
     MPI_Request *request = add_request(messages);
     if (!request)
         return ONWARD_ERR_MEMORY;
+    if (messages->ranks)
+        peer = messages->ranks[peer];
     int code = direction == SUM_SEND
                    ? MPI_Isend(bytes, size, MPI_BYTE, peer, messages->tag, messages->comm, request)
                    : MPI_Irecv(bytes, size, MPI_BYTE, peer, messages->tag, messages->comm, request);

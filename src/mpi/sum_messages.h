@@ -25,6 +25,8 @@ void sum_messages_expect_crowd(struct sum_messages *messages, bool is_crowded);
 
 /* From now on messages go over comm, and match only those of ranks that named the same place. */
 void sum_messages_begin(struct sum_messages *messages, MPI_Comm comm, uint64_t place);
+/* Until the next sum_messages_begin, a peer is an index into `ranks`. NULL: it is a rank. */
+void sum_messages_map_peers(struct sum_messages *messages, const int *ranks);
 /* Starts one transfer. The next wait returns its error. */
 void sum_messages_post(struct sum_messages *messages, enum sum_direction direction, void *bytes,
                        size_t size, int peer);

@@ -62,7 +62,7 @@ static int begin_mpi(MPI_Comm *base, bool *owns_mpi, struct error *error)
                                        "onward_open got a communicator before MPI_Init");
     if (!initialized) {
         int provided;
-        code = MPI_Init_thread(NULL, NULL, MPI_THREAD_FUNNELED, &provided);
+        code = MPI_Init_thread(NULL, NULL, MPI_THREAD_SERIALIZED, &provided);
         if (code != MPI_SUCCESS)
             return transport_fail_mpi(error, "MPI_Init_thread", code);
         *owns_mpi = true;

@@ -19,6 +19,7 @@
 #include "runtime/member/marks.h"
 #include "runtime/member/options.h"
 #include "runtime/member/watchdog.h"
+#include "runtime/state/kept.h"
 #include "runtime/state/refusals.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
@@ -48,11 +49,16 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.clean = slots_have_step(ow) && !report.sharded; /* a step may modify shards in place */
     report.dedicated = ow->dedicated;
     report.fate = slots_are_kept(ow) ? FATE_KEPT : slots_may_leave(ow) ? FATE_MAY_LEAVE : FATE_LOST;
+    if (ow->kept) {
+        report.complete_step = kept_step(ow);
+        report.clean = report.complete_step >= 0;
+        report.fate = ow->occupant.is_relay ? FATE_KEPT : FATE_LOST;
+    }
     report.relay.is_vacant = ow->occupant.is_relay && !ow->dedicated && ow->occupant.pid == 0;
     report.relay.is_forsaken = ow->occupant.is_forsaken;
     report.relay.program = ow->occupant.pid;
     report.relay.departure = ow->occupant.departure;
-    report.signature = ow->dedicated ? 0 : state_signature(ow);
+    report.signature = ow->dedicated ? 0 : state_signature(ow) + (ow->kept != NULL);
     memcpy(report.host, ow->host, sizeof report.host);
     memcpy(report.warning, worker_warning(ow), sizeof report.warning);
     report.restore_code = restore_code;
@@ -236,7 +242,8 @@ static int pass_body(struct onward *ow, struct pass *pass)
     if (code != ONWARD_OK || pass->opening.kind == OPENING_WAIT)
         return code;
     if (pass->opening.state_bytes > 0)
-        watchdog_arm(ow->watchdog, options_change_limit_s(&ow->options, pass->opening.state_bytes),
+        watchdog_arm(ow->marks.watchdog,
+                     options_change_limit_s(&ow->options, pass->opening.state_bytes),
                      WATCHDOG_KILL);
     if (pass->opening.end.is_now) {
         leave_state(ow, pass); /* the other members wait in the agreement for this write */
@@ -335,7 +342,8 @@ static int settle(struct onward *ow, struct pass *pass, int agreed)
 static void limit_join(struct onward *ow)
 {
     double limit_s = ow->options.reform_limit_s;
-    watchdog_arm(ow->watchdog, limit_s < JOIN_LIMIT_S ? limit_s : JOIN_LIMIT_S, WATCHDOG_KILL);
+    watchdog_arm(ow->marks.watchdog, limit_s < JOIN_LIMIT_S ? limit_s : JOIN_LIMIT_S,
+                 WATCHDOG_KILL);
 }
 
 static int join_newcomers(struct onward *ow, struct pass *pass)
@@ -349,7 +357,7 @@ static int join_newcomers(struct onward *ow, struct pass *pass)
     }
     if (code == ONWARD_ERR_LOST && ow->control)
         control_warn(ow, "a member was lost while those who were spawned joined");
-    watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
+    watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
     return code;
 }
 
@@ -370,7 +378,7 @@ static int run_pass(struct onward *ow, struct change *change, bool first)
     int agreed = code == ONWARD_OK ? walk_pass(ow, &pass) : end_pass(ow, &pass, code);
     code = settle(ow, &pass, agreed);
     if (code == ONWARD_ERR_LOST && pass.opening.state_bytes > 0)
-        watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
+        watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
     pass_clear(&pass);
     return code;
 }
@@ -414,7 +422,7 @@ int change_run(struct onward *ow)
         return error_set(&ow->error, ONWARD_ERR_NO_FAULT_TOLERANCE,
                          "a member was lost, and MPI runs without fault tolerance: start with "
                          "mpirun --with-ft ulfm");
-    watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL_UNLESS_BUSY);
+    watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, WATCHDOG_KILL_UNLESS_BUSY);
     mark_blocked(ow, ow->control && !is_first);
     wake_idle_members(ow);
     int code = ONWARD_ERR_LOST;
@@ -428,7 +436,7 @@ int change_run(struct onward *ow)
     }
     epoch_end_change(ow);
     mark_blocked(ow, false);
-    watchdog_disarm(ow->watchdog);
+    watchdog_disarm(ow->marks.watchdog);
     if (code == ONWARD_OK || ow->error.code == code)
         return code;
     return error_set(&ow->error, code, "the lineup could not be formed again in %d passes: %s",

@@ -6,6 +6,7 @@
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
 #include "runtime/worker/leave.h"
+#include "runtime/worker/roll_call.h"
 #include "runtime/worker/worker.h"
 
 static void take_role(struct onward *ow, const struct pass *pass)
@@ -28,6 +29,9 @@ static void take_role(struct onward *ow, const struct pass *pass)
         slots_commit(ow);
         shards_commit(ow);
     }
+    if (ow->kept)
+        roll_opened(ow);
+    ending_opened(ow);
     marks_open_trace(ow);
     held_forget(ow);
     if (has_role)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "runtime/change_pass.h"
+#include "runtime/state/kept.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 
@@ -84,24 +85,28 @@ static void report_error(struct onward *ow)
     worker_note_warning(ow, ow->error.text);
 }
 
-static void read_checkpoint(struct onward *ow, struct pass *pass)
+static int read_arrays(struct onward *ow, int64_t step)
 {
     struct checkpoint_array incoming[ONWARD_MAX_ARRAYS];
-    if (pass->lineup_rank < 0)
-        return;
-    expose(ow, &pass->opening);
     for (uint32_t i = 0; i < ow->array_count; i++) {
         incoming[i] = ow->arrays[i];
         incoming[i].data = slots_incoming(ow, i);
         if (ow->arrays[i].sharded)
             shards_want(ow, i, &incoming[i]);
     }
-    int code =
-        checkpoint_read(ow->run.path, pass->opening.step, incoming, ow->array_count, &ow->error);
+    return checkpoint_read(ow->run.path, step, incoming, ow->array_count, &ow->error);
+}
+
+static void read_checkpoint(struct onward *ow, struct pass *pass)
+{
+    int (*read)(struct onward *, int64_t) = ow->kept ? kept_read_checkpoint : read_arrays;
+    if (pass->lineup_rank < 0)
+        return;
+    expose(ow, &pass->opening);
+    int code = read(ow, pass->opening.step);
     if (code == ONWARD_ERR_IO) { /* a file server's error may be transient */
         sleep_ns(READ_AGAIN_NS);
-        code = checkpoint_read(ow->run.path, pass->opening.step, incoming, ow->array_count,
-                               &ow->error);
+        code = read(ow, pass->opening.step);
     }
     if (code == ONWARD_ERR_INPUT)
         pass->flags &= ~FLAG_INPUT;
@@ -174,12 +179,41 @@ static int load_on_each_host(struct onward *ow, const struct pass *pass, bool *i
     return code;
 }
 
+/* Newcomers get a kept state from the holders in their lineup, after the change. Only a source
+ * that leaves the lineup has to hand its state over here. */
+static int bring_kept(struct onward *ow, const struct pass *pass)
+{
+    struct {
+        struct kept_origin origin;
+        size_t bytes;
+    } head = {kept_origin(ow), 0};
+    if (pass->opening.source == SOURCE_FRESH)
+        ow->kept->arrival.origin.round = 1;
+    if (!pass->opening.move_to_all)
+        return ONWARD_OK;
+    void *state =
+        is_source(pass) && kept_is_between_steps(ow) ? (void *)kept_save(ow, &head.bytes) : NULL;
+    int code = transport_move(ow->transport, true, source_rank(pass), &head, sizeof head);
+    if (code != ONWARD_OK || head.bytes == 0)
+        return code;
+    if (!is_source(pass) && !(state = kept_expect(ow, head.bytes)))
+        return ONWARD_ERR_MEMORY;
+    code = transport_move(ow->transport, true, source_rank(pass), state, head.bytes);
+    if (code == ONWARD_OK && !is_source(pass))
+        ow->kept->arrival.origin = head.origin;
+    return code;
+}
+
 int change_bring_state(struct onward *ow, struct pass *pass)
 {
+    if (ow->kept && kept_step(ow) < 0)
+        kept_drop_arrival(ow);
     if (pass->opening.source == SOURCE_CHECKPOINT) {
         read_checkpoint(ow, pass);
         return ONWARD_OK;
     }
+    if (ow->kept)
+        return bring_kept(ow, pass);
     if (pass->opening.source == SOURCE_HELD && pass->opening.copy.shard_count > 0)
         return bring_copies(ow, pass);
     bool is_done = false;

@@ -10,6 +10,8 @@ libruntime_la_SOURCES = \
 	src/runtime/next.c \
 	src/runtime/open.c \
 	src/runtime/released.c \
+	src/runtime/rounds.c \
+	src/runtime/rounds.h \
 	src/runtime/vacancy.c \
 	src/runtime/vacancy.h
 include src/runtime/partner/files.mk

@@ -4,6 +4,7 @@
 #include "runtime/controller/control.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
+#include "runtime/rounds.h"
 #include "runtime/state/copies.h"
 #include "runtime/state/refusals.h"
 #include "runtime/state/slots.h"
@@ -36,6 +37,8 @@ static int begin_step(struct onward *ow, struct onward_role *role)
 {
     ow->role.step = ow->complete_step;
     *role = ow->role;
+    if (ow->kept)
+        rounds_begin_step(ow, role);
     ow->role.changed = false;
     ow->in_step = true;
     sums_start(ow);
@@ -44,10 +47,23 @@ static int begin_step(struct onward *ow, struct onward_role *role)
     return ONWARD_STEP;
 }
 
+static bool has_role(struct onward *ow)
+{
+    return ow->role.rank >= 0 && !has_given_up(ow) && !refusals_end_task(ow);
+}
+
+static int decide_role(struct onward *ow, struct onward_role *role)
+{
+    (void)role;
+    return has_role(ow) && !transport_loss_seen(ow->transport) ? ONWARD_STEP : ONWARD_DONE;
+}
+
 /* Returns the verdict for onward_next. ONWARD_DONE here means: wait and ask again. */
 static int decide(struct onward *ow, struct onward_role *role)
 {
-    if (ow->role.rank < 0 || has_given_up(ow) || refusals_end_task(ow))
+    if (ow->kept && kept_step(ow) < 0 && !has_given_up(ow))
+        return error_set(&ow->error, ONWARD_ERR_LOST, "the program was lost");
+    if (!has_role(ow) || (ow->kept && !rounds_meet(ow)))
         return ONWARD_DONE;
     copies_step(ow);
     if (transport_loss_seen(ow->transport) || copies_hold(ow))
@@ -88,16 +104,10 @@ static void wait_a_little(struct onward *ow)
     worker_sleep(ow, ow->role.rank >= 0 ? END_NS : SPARE_NS);
 }
 
-static int next(struct onward *ow, struct onward_role *role)
+/* Goes through changes of the lineup and waits, until `decides` has a verdict or the task ends. */
+static int await(struct onward *ow, struct onward_role *role,
+                 int (*decides)(struct onward *, struct onward_role *))
 {
-    if (ow->end.is_known)
-        return ended(ow);
-    if (ow->dedicated) {
-        int code = onward_control(ow);
-        *role = ow->role;
-        return code;
-    }
-    end_step(ow);
     for (bool has_waited = false;; has_waited = true) {
         final_work_end(ow); /* in the loop, to retry a failed send */
         bool is_seated = seats_are_taken(&ow->seats);
@@ -114,11 +124,50 @@ static int next(struct onward *ow, struct onward_role *role)
         }
         if (ow->end.is_known)
             return ended(ow);
-        int verdict = decide(ow, role);
+        int verdict = decides(ow, role);
         if (verdict != ONWARD_DONE)
             return verdict;
         wait_a_little(ow);
     }
+}
+
+int next_await_role(struct onward *ow)
+{
+    mark_place(ow, BEAT_INSIDE);
+    int verdict = ow->end.is_known ? ended(ow) : await(ow, NULL, decide_role);
+    ending_note_error(ow, verdict < 0 && !ow->end.is_known);
+    return verdict;
+}
+
+static int next(struct onward *ow, struct onward_role *role)
+{
+    if (ow->end.is_known)
+        return ended(ow);
+    if (ow->dedicated) {
+        int code = onward_control(ow);
+        *role = ow->role;
+        return code;
+    }
+    if (!ow->kept)
+        end_step(ow);
+    int verdict = ow->kept ? rounds_end_step(ow) : ONWARD_STEP;
+    return verdict == ONWARD_STEP ? await(ow, role, decide) : verdict;
+}
+
+int onward_finish(struct onward *ow)
+{
+    if (ow->kept ? kept_step(ow) < 0 : !ow->in_step || ow->options.service)
+        return error_set(&ow->error, ONWARD_ERR_ORDER,
+                         "onward_finish: expected a step of a task without a service");
+    if (ow->kept) {
+        ow->kept->place->is_finished = true;
+        return ONWARD_OK;
+    }
+    ow->in_step = false;
+    sums_cancel(ow);
+    slots_discard(ow);
+    ending_finish_here(ow);
+    return ONWARD_OK;
 }
 
 int onward_next(struct onward *ow, struct onward_role *role)

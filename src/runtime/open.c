@@ -10,6 +10,7 @@
 #include "runtime/member/marks.h"
 #include "runtime/member/options.h"
 #include "runtime/member/watchdog.h"
+#include "runtime/state/kept.h"
 #include "runtime/state/refusals.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
@@ -125,8 +126,8 @@ static int open_on_rank(struct onward *ow)
         return code;
     learn_addresses(ow);
     bell_open(&ow->worker->bell, ow->run.number, (uint32_t)getpid());
-    ow->watchdog = create_watchdog(ow);
-    if (!sums_create(ow) || !ow->watchdog)
+    ow->marks.watchdog = create_watchdog(ow);
+    if (!sums_create(ow) || !ow->marks.watchdog)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory or thread to open");
     code = verify_create(ow);
     return code == ONWARD_OK ? marks_begin(ow) : code;
@@ -139,6 +140,7 @@ static int prepare(struct onward *ow, const struct onward_options *options, size
     if (code == ONWARD_OK)
         code = options_own(&ow->options, &ow->error);
     ow->complete_step = -1;
+    ow->end.step_limit = ow->options.step_count;
     gethostname(ow->host, sizeof ow->host - 1);
     ow->spawned = getenv("ONWARD_SPAWNED") != NULL;
     return code;
@@ -151,12 +153,13 @@ static void release(struct onward *ow)
     transport_finish(ow->transport);
     marks_end(ow); /* heartbeats must continue while MPI shuts down, which can be slow */
     partner_stop(flight_partner(ow));
-    watchdog_destroy(ow->watchdog);
+    watchdog_destroy(ow->marks.watchdog);
     bell_close(&ow->worker->bell);
     verify_release(ow);
     sums_release(ow);
     marks_close_trace(ow);
     slots_release(ow);
+    kept_release(ow);
     unread_forget(ow);
     shards_release(ow);
     refusals_release(ow);

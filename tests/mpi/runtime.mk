@@ -57,6 +57,7 @@ mpi_tests += \
 	tests/mpi/stencil_room.mpi \
 	tests/mpi/stencil_scale.mpi \
 	tests/mpi/stencil_spares.mpi \
+	tests/mpi/kept.mpi \
 	tests/mpi/sum_groups.mpi \
 	tests/mpi/unread_copy.mpi \
 	tests/mpi/vacancy.mpi \
@@ -75,6 +76,9 @@ mistaken_SOURCES = tests/mpi/mistaken.c
 sum_groups_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS)
 sum_groups_LDADD = libonwardmpi.la libcore.la libbase.la
 sum_groups_SOURCES = tests/mpi/sum_groups.c
+kept_CPPFLAGS = $(trial_CPPFLAGS)
+kept_LDADD = $(trial_LDADD) -lm
+kept_SOURCES = tests/mpi/kept.c
 stand_in_CPPFLAGS = $(includes) $(MPI_CFLAGS)
 stand_in_LDADD = $(onward_parts) $(MPI_LIBS)
 stand_in_SOURCES = tests/mpi/stand_in.c

@@ -76,7 +76,8 @@ static void draw_one(const struct listed_task *task, struct screen *screen, int 
     column += STATE_COLUMNS;
     if (!task->standing.has_status)
         return;
-    bool has_steps = status->step_count < RUNDIR_ENDLESS_STEPS;
+    bool is_open = status->step_count == 0 && status->step > 0;
+    bool has_steps = status->step_count < RUNDIR_ENDLESS_STEPS && !is_open;
     if (is_wide && has_steps)
         plot_progress(screen, row, column, BAR_COLUMNS, status->pace.progress);
     column += is_wide ? BAR_COLUMNS + 1 : 0;
@@ -89,7 +90,8 @@ static void draw_one(const struct listed_task *task, struct screen *screen, int 
         screen_print(screen, row, column + 9, STYLE_PLAIN, "%lld of %lld", (long long)status->step,
                      (long long)status->step_count);
     else if (is_wide && status->step < RUNDIR_ENDLESS_STEPS)
-        screen_print(screen, row, column + 9, STYLE_PLAIN, "%lld s", (long long)status->step);
+        screen_print(screen, row, column + 9, STYLE_PLAIN, is_open ? "%lld" : "%lld s",
+                     (long long)status->step);
 }
 
 void task_list_draw(const struct task_list *list, struct screen *screen, int row, int end,

@@ -34,12 +34,15 @@ static void draw_progress(const struct task_view *view, struct screen *screen, i
                          view->standing.owned ? "running for" : "ran for", left);
         return;
     }
-    column = screen_print(screen, row, 1, STYLE_STRONG, "step %lld of %lld",
-                          (long long)status->step, (long long)status->step_count);
-    int bar = screen->columns / 4;
-    plot_progress(screen, row, column + 2, bar, status->pace.progress);
-    column = screen_print(screen, row, column + bar + 3, STYLE_STRONG, "%.0f %%",
-                          100 * status->pace.progress);
+    column = screen_print(screen, row, 1, STYLE_STRONG, "step %lld", (long long)status->step);
+    if (status->step_count > 0) {
+        int bar = screen->columns / 4;
+        column = screen_print(screen, row, column, STYLE_STRONG, " of %lld",
+                              (long long)status->step_count);
+        plot_progress(screen, row, column + 2, bar, status->pace.progress);
+        column = screen_print(screen, row, column + bar + 3, STYLE_STRONG, "%.0f %%",
+                              100 * status->pace.progress);
+    }
     if (!view->standing.owned)
         return;
     if (status->pace.steps_per_s > 0)

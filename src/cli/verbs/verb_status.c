@@ -124,7 +124,9 @@ static int print_table(const struct rundir *rundir, const char *task,
            progress_bytes(standing->disk_bytes, disk),
            progress_bytes(standing->memory_bytes, memory));
     if (standing->has_status) {
-        if (status->step_count < RUNDIR_ENDLESS_STEPS)
+        if (status->step_count == 0)
+            printf("%-12s %lld\n", "step", (long long)status->step);
+        else if (status->step_count < RUNDIR_ENDLESS_STEPS)
             printf("%-12s %lld of %lld\n", "step", (long long)status->step,
                    (long long)status->step_count);
         else if (status->step < RUNDIR_ENDLESS_STEPS)
@@ -225,7 +227,8 @@ static void print_line(const char *name, const struct standing *standing)
          memory[PROGRESS_SIZE_BYTES];
     if (status->step_count < RUNDIR_ENDLESS_STEPS) {
         snprintf(step, sizeof step, "%lld", (long long)status->step);
-        snprintf(step_count, sizeof step_count, "%lld", (long long)status->step_count);
+        if (status->step_count > 0)
+            snprintf(step_count, sizeof step_count, "%lld", (long long)status->step_count);
     }
     printf("%-36s %-12s %10s %10s %8u %7s %7s\n", name, standing->state, step, step_count,
            standing->owned ? status->workers : 0, progress_bytes(standing->disk_bytes, disk),

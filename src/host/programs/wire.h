@@ -44,9 +44,11 @@ enum wire_kind {
     /* From a program to its relay: the calls of onward.h. These two wait in the exchange: */
     WIRE_SUM_BEGIN = 32, /* a: type; b: length */
     WIRE_SUM_ADD,        /* a: subtask; b: place in the exchange, or 0 for the library's buffer */
-    /* These two get no answer: */
+    /* These get no answer: */
     WIRE_BUSY,    /* The deadline is in the exchange. */
     WIRE_GIVE_UP, /* a: error; the text */
+    WIRE_SAVED,   /* answers WIRE_SAVE; a: the size; metrics; the file, unless saving failed */
+    WIRE_WARN,    /* the text */
     /* The answer to these has their kind and their `c`, the result as code, and any error's text:
      */
     WIRE_NEXT = 48,  /* metrics, each a double and a name with its NUL; see struct wire_role */
@@ -57,8 +59,13 @@ enum wire_kind {
     WIRE_POLL,
     WIRE_WAITING,
     WIRE_DISCARD,
+    /* For a program that keeps its own state. Each answer has a struct wire_role. */
+    WIRE_KEEP,  /* answer: the state's file, its size as `a`, and is_stored as `reloads` */
+    WIRE_TOTAL, /* a: type; b: length */
+    WIRE_ONCE,  /* the result, if it is the program's turn; the answer is in its place */
     /* From a relay to its program, as the answer to any call. */
-    WIRE_END = 64 /* code: the last result of onward_next; a: the exit status */
+    WIRE_END = 64, /* code: the last result of onward_next; a: the exit status */
+    WIRE_SAVE      /* comes before the answer, and asks for the program's state */
 };
 
 /* The answer to WIRE_NEXT. For each array two uint64_t follow: where to read it, and where to write
@@ -79,6 +86,8 @@ enum { WIRE_MAX_QUEUED = 1024 };
 struct wire_exchange {
     double busy_until_s; /* by clock_now_s */
     int64_t queued;      /* The relay sets this to 0 as it takes the calls. */
+    int64_t kept_place;  /* of a struct kept_place; 0: the program keeps no state itself */
+    int64_t total_place; /* of the newest total of such a program */
     struct wire_head queue[WIRE_MAX_QUEUED];
 };
 

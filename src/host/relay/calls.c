@@ -10,21 +10,20 @@
 
 #include "base/say.h"
 #include "host/relay/relay.h"
+#include "runtime/member/handle.h"
 #include "runtime/vacancy.h"
 
 /* In a longer step the relay reads its messages, since it may have become the controller, and looks
  * whether its program was killed. */
 enum { LONG_STEP_MS = 10 };
 
-/* The program gets another relay, or the launcher tells why it cannot. */
-static __attribute__((noreturn)) void fail(const char *what)
+void calls_fail(const char *what)
 {
     say("onward-relay: %s: %s", what, strerror(errno));
     relay_end_as(SIGKILL);
 }
 
-/* Returns the address of a place in the exchange, which the program makes longer as it needs. */
-static void *find_exchanged(struct program *program, int64_t place, size_t bytes)
+void *calls_find_exchanged(struct program *program, int64_t place, size_t bytes)
 {
     struct stat status;
     uint64_t end = (uint64_t)place + bytes;
@@ -35,24 +34,24 @@ static void *find_exchanged(struct program *program, int64_t place, size_t bytes
                 ? mremap(program->exchange, program->exchange_bytes, size, MREMAP_MAYMOVE)
                 : mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, program->exchange_fd, 0);
         if (base == MAP_FAILED)
-            fail("the program's memory cannot be mapped");
+            calls_fail("the program's memory cannot be mapped");
         program->exchange = base;
         program->exchange_bytes = size;
     }
     errno = ERANGE;
     if (place < 0 || end < bytes || end > program->exchange_bytes)
-        fail("the program names a place outside of its memory");
+        calls_fail("the program names a place outside of its memory");
     return program->exchange + place;
 }
 
-static struct wire_exchange *find_exchange(struct program *program)
+struct wire_exchange *calls_find_exchange(struct program *program)
 {
-    return find_exchanged(program, 0, sizeof(struct wire_exchange));
+    return calls_find_exchanged(program, 0, sizeof(struct wire_exchange));
 }
 
 /* A program that is gone is noticed when its next call is due. */
-static void answer(struct relay *relay, struct wire_head head, const void *bytes, size_t size,
-                   int fd)
+void calls_answer(struct relay *relay, struct wire_head head, const void *bytes, size_t size,
+                  int fd)
 {
     head.c = relay->program.serial;
     if (head.code < 0) {
@@ -61,12 +60,13 @@ static void answer(struct relay *relay, struct wire_head head, const void *bytes
     }
     if (!wire_send(relay->program.socket, head, bytes, size, &fd, fd >= 0) && errno != EPIPE &&
         errno != ECONNRESET)
-        fail("the program cannot be answered");
+        calls_fail("the program cannot be answered");
 }
 
 static void answer_code(struct relay *relay, int code)
 {
-    answer(relay, (struct wire_head){.kind = relay->message.head.kind, .code = code}, NULL, 0, -1);
+    calls_answer(relay, (struct wire_head){.kind = relay->message.head.kind, .code = code}, NULL, 0,
+                 -1);
 }
 
 static uint64_t find_place(const struct relay *relay, const void *address, int *fd)
@@ -74,7 +74,7 @@ static uint64_t find_place(const struct relay *relay, const void *address, int *
     uint64_t place, file_bytes;
     errno = EFAULT;
     if (!vacancy_find_memory(relay->ow, address, fd, &place, &file_bytes))
-        fail("the library's memory cannot be shared");
+        calls_fail("the library's memory cannot be shared");
     return place;
 }
 
@@ -90,7 +90,7 @@ static int open_state(struct program *program, int fd)
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     int own = open(path, O_RDWR | O_CLOEXEC);
     if (own < 0 || fstat(own, &status) != 0)
-        fail("the state cannot be shared");
+        calls_fail("the state cannot be shared");
     program->state_inode = status.st_ino;
     return own;
 }
@@ -112,8 +112,8 @@ static void give_role(struct relay *relay, int verdict, const struct onward_role
             verdict == ONWARD_STEP ? find_place(relay, onward_write(relay->ow, i), &fd) : 0;
     }
     fd = open_state(program, fd);
-    answer(relay, (struct wire_head){.kind = WIRE_NEXT, .code = verdict}, &told,
-           sizeof told.role + (size_t)relay->array_count * sizeof *told.places, fd);
+    calls_answer(relay, (struct wire_head){.kind = WIRE_NEXT, .code = verdict}, &told,
+                 sizeof told.role + (size_t)relay->array_count * sizeof *told.places, fd);
     wire_close(&fd);
     if (!changed && !program->is_proven) {
         program->is_proven = true;
@@ -123,14 +123,14 @@ static void give_role(struct relay *relay, int verdict, const struct onward_role
     program->asks = false;
 }
 
-static void take_busy(struct relay *relay)
+void calls_take_busy(struct relay *relay)
 {
-    double left_s = find_exchange(&relay->program)->busy_until_s - clock_now_s();
+    double left_s = calls_find_exchange(&relay->program)->busy_until_s - clock_now_s();
     onward_busy(relay->ow, left_s > 0 ? left_s : 0);
 }
 
 /* The module has checked the names. */
-static void take_metrics(struct relay *relay)
+void calls_take_metrics(struct relay *relay)
 {
     const struct wire_message *message = &relay->message;
     for (size_t at = 0; at + sizeof(double) < message->size;) {
@@ -149,7 +149,7 @@ static void give_buffer(struct relay *relay)
     int fd = -1;
     if (buffer)
         head.a = (int64_t)find_place(relay, buffer, &fd);
-    answer(relay, head, NULL, 0, fd);
+    calls_answer(relay, head, NULL, 0, fd);
 }
 
 static void take_sum_call(struct relay *relay, const struct wire_head *head)
@@ -162,7 +162,7 @@ static void take_sum_call(struct relay *relay, const struct wire_head *head)
         return;
     }
     void *values = head->b == 0 ? onward_sum_buffer(relay->ow)
-                                : find_exchanged(program, head->b, program->sum_bytes);
+                                : calls_find_exchanged(program, head->b, program->sum_bytes);
     if (program->sum_code == ONWARD_OK)
         program->sum_code = head->kind == WIRE_SUM_ADD
                                 ? onward_sum_add(relay->ow, (uint32_t)head->a, values)
@@ -175,13 +175,13 @@ static void take_sum_call(struct relay *relay, const struct wire_head *head)
 void calls_take_queued(struct relay *relay)
 {
     struct program *program = &relay->program;
-    int64_t count = program->has_joined ? find_exchange(program)->queued : 0;
+    int64_t count = program->has_joined ? calls_find_exchange(program)->queued : 0;
     for (int64_t i = 0; i < count && i < WIRE_MAX_QUEUED; i++) {
-        struct wire_head head = find_exchange(program)->queue[i]; /* The mapping may move. */
+        struct wire_head head = calls_find_exchange(program)->queue[i]; /* The mapping may move. */
         take_sum_call(relay, &head);
     }
     if (count > 0)
-        find_exchange(program)->queued = 0;
+        calls_find_exchange(program)->queued = 0;
 }
 
 static void take_call(struct relay *relay)
@@ -191,9 +191,13 @@ static void take_call(struct relay *relay)
     relay->program.serial = message->head.c;
     if (message->head.kind >= WIRE_NEXT) /* The program waits, and leaves the queue alone. */
         calls_take_queued(relay);
+    if (ow->kept && (message->head.kind == WIRE_NEXT || message->head.kind >= WIRE_KEEP)) {
+        kept_calls_take(relay);
+        return;
+    }
     switch (message->head.kind) {
     case WIRE_NEXT:
-        take_metrics(relay);
+        calls_take_metrics(relay);
         relay->program.asks = true;
         break;
     case WIRE_SUM_END:
@@ -205,7 +209,7 @@ static void take_call(struct relay *relay)
     case WIRE_SHARE: {
         struct wire_head head = {.kind = WIRE_SHARE};
         head.code = onward_share(ow, message->bytes, message->size);
-        answer(relay, head, message->bytes, message->size, -1);
+        calls_answer(relay, head, message->bytes, message->size, -1);
         break;
     }
     case WIRE_OK:
@@ -221,7 +225,10 @@ static void take_call(struct relay *relay)
         answer_code(relay, onward_discard(ow));
         break;
     case WIRE_BUSY:
-        take_busy(relay);
+        calls_take_busy(relay);
+        break;
+    case WIRE_WARN:
+        onward_warn(ow, message->bytes);
         break;
     case WIRE_GIVE_UP:
         onward_give_up(ow, (int)message->head.a, message->bytes);
@@ -229,17 +236,17 @@ static void take_call(struct relay *relay)
         break;
     default:
         errno = EPROTO;
-        fail("the program's call is unknown");
+        calls_fail("the program's call is unknown");
     }
 }
 
 /* The launcher bounds this wait, as it bounds the step of any member. */
-static void await_call(struct relay *relay)
+void calls_await(struct relay *relay)
 {
     struct pollfd fds[] = {{relay->program.socket, POLLIN, 0}, {relay->keeper, POLLIN, 0}};
     int events = poll(fds, 2, LONG_STEP_MS);
     if (events < 0 && errno != EINTR)
-        fail("poll");
+        calls_fail("poll");
     if (events == 0) {
         vacancy_poll(relay->ow);
         program_look_for_kill(relay);
@@ -264,11 +271,11 @@ void calls_serve(struct relay *relay, int verdict, const struct onward_role *rol
 {
     struct program *program = &relay->program;
     if (program->socket >= 0 && !program->has_joined)
-        take_busy(relay);
+        calls_take_busy(relay);
     if (program->asks)
         give_role(relay, verdict, role);
     while (program->socket >= 0 && !program->asks) {
-        await_call(relay);
+        calls_await(relay);
         if (program->asks && !program->has_joined) {
             onward_busy(relay->ow, 0);
             give_role(relay, verdict, role);

@@ -65,6 +65,14 @@ int declaration_set_options(const struct declaration *declaration, struct onward
     return code;
 }
 
+bool declaration_keeps(const struct declaration *declaration)
+{
+    for (struct entry entry = {0}; next_entry(declaration, &entry);)
+        if (strcmp(entry.kind, "keeps") == 0)
+            return true;
+    return false;
+}
+
 int declaration_allocate(const struct declaration *declaration, struct onward *ow)
 {
     int count = 0, number;
@@ -109,7 +117,8 @@ bool declaration_read_initial(const struct declaration *declaration, int fd, str
 static bool next_binding(const struct declaration *declaration, struct entry *entry)
 {
     while (next_entry(declaration, entry))
-        if (is_array(entry) || strcmp(entry->name, "subtask_count") == 0)
+        if (is_array(entry) || strcmp(entry->kind, "keeps") == 0 ||
+            strcmp(entry->name, "subtask_count") == 0)
             return true;
     return false;
 }

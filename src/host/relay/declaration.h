@@ -6,6 +6,7 @@
  *     set          NAME   VALUE                          as for onward_set
  *     array        NAME   PLACE BYTES TYPE EXTENT...     PLACE is in the file of initial values
  *     states_only  (two empty words)                     onward_verify_states_only
+ *     keeps        (two empty words)                     onward_keep
  *     gave_up      (empty)  TEXT                         the program failed before its loop */
 #ifndef HOST_DECLARATION_H
 #define HOST_DECLARATION_H
@@ -26,6 +27,8 @@ int declaration_set_options(const struct declaration *declaration, struct onward
 /* Allocates the arrays, and returns their number. The task ends before its first lineup if the
  * library refuses an array, or if the program has given up. */
 int declaration_allocate(const struct declaration *declaration, struct onward *ow);
+/* Returns whether the program keeps its own state, as with onward_keep. */
+bool declaration_keeps(const struct declaration *declaration);
 
 /* Reads the initial values, unless the member has a state already. Returns false on failure. */
 bool declaration_read_initial(const struct declaration *declaration, int fd, struct onward *ow);

@@ -8,5 +8,6 @@ onward_relay_SOURCES = \
 	src/host/relay/declaration.h \
 	src/host/relay/forks.c \
 	src/host/relay/keeper_link.c \
+	src/host/relay/kept_calls.c \
 	src/host/relay/relay.c \
 	src/host/relay/relay.h

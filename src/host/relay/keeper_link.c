@@ -38,6 +38,7 @@ void keeper_tell(const struct relay *relay, enum wire_kind kind, const char *tex
 void program_release(struct relay *relay)
 {
     struct program *program = &relay->program;
+    kept_calls_detach(relay);
     if (program->exchange)
         munmap(program->exchange, program->exchange_bytes);
     wire_close(&program->socket);
@@ -90,6 +91,7 @@ void program_enter(struct relay *relay)
         relay_end_as(SIGKILL);
     }
     wire_close(&relay->initial);
+    kept_calls_attach(relay);
     vacancy_occupy(relay->ow, relay->program.pid);
 }
 

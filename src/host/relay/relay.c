@@ -83,6 +83,8 @@ static int open_task(struct relay *relay)
     vacancy_enable(ow, &(struct vacancy_hooks){relay, idle});
     relay->ow = ow;
     relay->flips = options.inject && strstr(options.inject, "flip");
+    if (relay->rank > 0 && declaration_keeps(&relay->declared))
+        kept_calls_enable(relay);
     if (relay->rank > 0)
         relay->array_count = declaration_allocate(&relay->declared, ow);
     return ONWARD_OK;
@@ -132,6 +134,8 @@ static int run(struct relay *relay)
         program_enter(relay);
     else if (relay->rank > 0)
         keeper_want(relay, release_limit_s);
+    if (relay->ow->kept)
+        return end_task(relay, kept_calls_run(relay));
     while ((verdict = onward_next(relay->ow, &role)) > 0)
         calls_serve(relay, verdict, &role);
     return end_task(relay, verdict);

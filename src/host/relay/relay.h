@@ -20,7 +20,8 @@ struct program {
     int64_t serial;    /* of the call that waits for its answer */
     ino_t state_inode; /* of the file of the state that it has mapped */
     size_t sum_bytes;
-    int sum_code; /* the first error of this sum, among the calls that get no answer */
+    int sum_code;             /* the first error of this sum, among the calls that get no answer */
+    struct kept_place *place; /* NULL unless the program keeps its own state */
     struct declaration declared;
 };
 
@@ -33,7 +34,10 @@ struct relay {
     struct declaration of_host;
     int initial; /* the initial values that go with of_host, until they are read; or -1 */
     int array_count;
-    bool flips; /* A rehearsed fault may change the state between two steps. */
+    bool flips;  /* A rehearsed fault may change the state between two steps. */
+    void *saved; /* the state that the program has saved in its running call; or NULL */
+    size_t saved_bytes;
+    int failure; /* an error of that call after which the relay has to end */
     struct program program;
     struct wire_message message;
 };
@@ -61,7 +65,28 @@ void relay_end_as(int wait_status) __attribute__((noreturn));
 /* Serves as the waiting process. Returns only in a new process, which is to be a relay. */
 void forks_serve(struct wire_message *request);
 
+/* kept_calls.c */
+void kept_calls_enable(struct relay *relay);
+/* Tell the library that the relay has got a program, and that it loses one. */
+void kept_calls_attach(struct relay *relay);
+void kept_calls_detach(struct relay *relay);
+/* Carries out the call in relay->message. */
+void kept_calls_take(struct relay *relay);
+/* Serves one program after the other. Returns the end of the task, as onward_next does. */
+int kept_calls_run(struct relay *relay);
+
 /* calls.c */
+/* Ends the relay with errno's text. The program gets another, or the launcher tells why not. */
+void calls_fail(const char *what) __attribute__((noreturn));
+/* Returns the address of a place in the exchange, which the program makes longer as it needs. */
+void *calls_find_exchanged(struct program *program, int64_t place, size_t bytes);
+struct wire_exchange *calls_find_exchange(struct program *program);
+void calls_answer(struct relay *relay, struct wire_head head, const void *bytes, size_t size,
+                  int fd);
+void calls_take_busy(struct relay *relay);
+void calls_take_metrics(struct relay *relay);
+/* Carries out one call, if one comes within a few milliseconds. */
+void calls_await(struct relay *relay);
 void calls_take_queued(struct relay *relay);
 /* Gives the program its role, and carries out its calls. Returns when onward_next is due. */
 void calls_serve(struct relay *relay, int verdict, const struct onward_role *role);

@@ -27,6 +27,7 @@ static void take_report(struct onward *ow, const struct message *message)
                                                .member = message->member,
                                                .step = message->step,
                                                .epoch = message->epoch,
+                                               .is_last = message->is_last,
                                                .clean = true});
     bool is_of_epoch = message->epoch == controller_epoch(control->core);
     if (message->stall_s >= 0 && is_of_epoch)
@@ -45,6 +46,11 @@ static void note_step(struct onward *ow, const struct message *message, int64_t 
                                                .step = step,
                                                .epoch = message->epoch,
                                                .clean = true});
+}
+
+int64_t control_step_count(const struct onward *ow)
+{
+    return controller_get_policy(ow->control->core)->step_count;
 }
 
 bool control_has_shards(const struct control *control)

@@ -83,6 +83,7 @@ void control_tick(struct onward *ow);
 void control_stay_awake(struct onward *ow, int64_t for_ns);
 /* Returns how long a dedicated controller sleeps before its next poll. */
 int64_t control_pause_ns(const struct onward *ow);
+int64_t control_step_count(const struct onward *ow);    /* as lowered by onward_finish */
 bool control_has_shards(const struct control *control); /* the task has sharded state */
 
 /* Decides the opening and the seats in an epoch change. reports has one entry per member, by rank

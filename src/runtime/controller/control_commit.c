@@ -142,19 +142,24 @@ void control_take_shard(struct onward *ow, const struct message *received, size_
                                                .took_us = (int64_t)(message.took_s * 1e6)});
 }
 
-/* Returns the metric that selects the best checkpoint, with the value that rank 0 sent. */
+/* Returns the metric that selects the best checkpoint, with the value that rank 0 sent. A state
+ * that is not finite gets that mark instead. */
 static struct checkpoint_metric best_metric(const struct onward *ow)
 {
     const struct control *control = ow->control;
     struct checkpoint_metric metric = {.name = ""};
     struct checkpoint_best best;
-    if (!checkpoint_parse_best(ow->options.checkpoint_keep_best, &best))
-        return metric;
-    for (uint32_t i = 0; i < control->attempt.metric_count; i++)
-        if (strcmp(control->attempt.metrics[i].name, best.metric) == 0) {
-            memcpy(metric.name, best.metric, sizeof metric.name);
-            metric.value = control->attempt.metrics[i].value;
+    bool has_best = checkpoint_parse_best(ow->options.checkpoint_keep_best, &best);
+    for (uint32_t i = 0; i < control->attempt.metric_count; i++) {
+        const struct run_metric *sent = &control->attempt.metrics[i];
+        bool is_mark = strcmp(sent->name, CHECKPOINT_NOT_FINITE) == 0 && sent->value != 0;
+        if (is_mark || (has_best && strcmp(sent->name, best.metric) == 0)) {
+            memcpy(metric.name, sent->name, sizeof metric.name);
+            metric.value = sent->value;
         }
+        if (is_mark)
+            break;
+    }
     return metric;
 }
 
@@ -392,7 +397,7 @@ static void sweep_attempts(struct onward *ow, int64_t newest)
 
 static bool is_last(const struct onward *ow, int64_t step)
 {
-    return controller_is_stopping(ow->control->core) || step >= ow->options.step_count;
+    return controller_is_stopping(ow->control->core) || step >= control_step_count(ow);
 }
 
 /* Orders the workers to write. The task's last checkpoint has few retries, so it waits for a

@@ -36,7 +36,7 @@ static int record_completion(struct onward *ow, struct error *error)
 {
     struct control *control = ow->control;
     struct run_completion completion = {ow->run.incarnation, controller_epoch(control->core),
-                                        ow->options.step_count, control_seconds(ow)};
+                                        control_step_count(ow), control_seconds(ow)};
     if (!control->end.is_unsaved)
         return rundir_write_completion(control->rundir, &completion, error);
     int code = rundir_check_fence(control->rundir, error);
@@ -53,9 +53,9 @@ void control_complete(struct onward *ow)
     int code = record_completion(ow, &error);
     ow->end.is_known = true;
     ow->end.code = code;
-    if (code == ONWARD_OK && ow->options.step_count < RUNDIR_ENDLESS_STEPS)
+    if (code == ONWARD_OK && control_step_count(ow) < RUNDIR_ENDLESS_STEPS)
         snprintf(error.text, sizeof error.text, "%lld step%s complete",
-                 (long long)ow->options.step_count, ow->options.step_count == 1 ? "" : "s");
+                 (long long)control_step_count(ow), control_step_count(ow) == 1 ? "" : "s");
     else if (code != ONWARD_OK)
         ow->error = error;
     control_write_end(ow, code, error.text);

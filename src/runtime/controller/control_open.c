@@ -55,8 +55,9 @@ static int take_task(struct onward *ow, struct rundir *rundir)
         ow->run.incarnation = strtoll(incarnation, NULL, 10);
     if (ow->run.incarnation > 0)
         return join_task(ow, rundir);
-    int code =
-        rundir_update_task(rundir, ow->options.subtask_count, ow->options.step_count, &ow->error);
+    int code = rundir_update_task(
+        rundir, ow->options.subtask_count,
+        ow->options.step_count == ONWARD_UNTIL_FINISH ? -1 : ow->options.step_count, &ow->error);
     return code == ONWARD_OK ? rundir_claim(rundir, &ow->run.incarnation, &ow->error) : code;
 }
 

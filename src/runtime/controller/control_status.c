@@ -90,7 +90,8 @@ static void fill_status(struct onward *ow, struct run_status *status)
     status->incarnation = ow->run.incarnation;
     status->epoch = controller_epoch(core);
     status->step = controller_current_step(core) > 0 ? controller_current_step(core) : 0;
-    status->step_count = ow->options.step_count;
+    bool is_open = control_step_count(ow) == ONWARD_UNTIL_FINISH;
+    status->step_count = is_open ? 0 : control_step_count(ow);
     status->checkpoint_step = controller_checkpoint_step(core);
     status->workers = controller_worker_count(core);
     status->spares = controller_spare_count(core);
@@ -100,9 +101,9 @@ static void fill_status(struct onward *ow, struct run_status *status)
     status->losses = ow->control->told.lost_ever;
     status->spawns_barred = control_is_barred(ow);
     status->pace.progress =
-        status->step_count > 0 ? (double)status->step / (double)status->step_count : 1;
+        status->step_count > 0 ? (double)status->step / (double)status->step_count : !is_open;
     status->pace.eta_s =
-        status->pace.steps_per_s > 0 && status->step_count < RUNDIR_ENDLESS_STEPS
+        status->pace.steps_per_s > 0 && !is_open && status->step_count < RUNDIR_ENDLESS_STEPS
             ? (double)(status->step_count - status->step) / status->pace.steps_per_s
             : -1;
 }

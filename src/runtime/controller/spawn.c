@@ -304,11 +304,11 @@ static void start_ordered(struct onward *ow)
     uint32_t count = control->spawns.wanted;
     control->spawns.wanted = 0;
     announce(ow, true);
-    watchdog_arm(ow->watchdog, options_spawn_limit_s(), WATCHDOG_KILL);
+    watchdog_arm(ow->marks.watchdog, options_spawn_limit_s(), WATCHDOG_KILL);
     mark_blocked(ow, true);
     int code = start_newcomers(ow, &error);
     mark_blocked(ow, false);
-    watchdog_disarm(ow->watchdog);
+    watchdog_disarm(ow->marks.watchdog);
     fault_at_phase(ow, INJECT_PHASE_SPAWN);
     announce(ow, false);
     bool is_old_news = code == ONWARD_ERR_LIMIT && control->spawns.lacks_slots;
@@ -378,7 +378,7 @@ void control_order_spawn(struct onward *ow, uint32_t count)
     if (!epoch_is_changing(ow))
         return;
     start_ordered(ow);
-    watchdog_arm(ow->watchdog, IN_CHANGE_LIMIT_S + ow->options.reform_limit_s, WATCHDOG_KILL);
+    watchdog_arm(ow->marks.watchdog, IN_CHANGE_LIMIT_S + ow->options.reform_limit_s, WATCHDOG_KILL);
     mark_blocked(ow, true); /* waiting for the newcomers also blocks status updates */
     while (control->spawns.newcomer_count > 0) {
         control_look_at_newcomers(ow);
@@ -386,7 +386,8 @@ void control_order_spawn(struct onward *ow, uint32_t count)
             sleep_ns(LOOK_NS);
     }
     mark_blocked(ow, false);
-    watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL); /* the change goes on */
+    watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s,
+                 WATCHDOG_KILL); /* the change goes on */
 }
 
 bool control_awaits_newcomers(const struct onward *ow)

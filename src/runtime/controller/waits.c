@@ -70,6 +70,8 @@ static void describe(const struct wait_point *point, char text[WAIT_TEXT_BYTES])
                  (unsigned long long)point->length,
                  point->type == ONWARD_DOUBLE ? "doubles" : "floats",
                  point->is_final ? "the final work after step" : "step", (long long)point->step);
+    else if (point->place == WAIT_ROLL)
+        snprintf(text, WAIT_TEXT_BYTES, "work done once, or the end of a step");
     else if (point->place == WAIT_STEP_END)
         snprintf(text, WAIT_TEXT_BYTES, "the end of step %lld without a sum",
                  (long long)point->step);

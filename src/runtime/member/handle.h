@@ -26,6 +26,7 @@
 struct control; /* controller/control.h */
 struct epoch;   /* controller/epoch.h */
 struct faults;  /* fault.h */
+struct kept;    /* state/kept.h */
 struct state;   /* state/state.h */
 struct verify;  /* verify/verify.h */
 struct worker;  /* worker/worker.h */
@@ -62,8 +63,9 @@ struct held_id {
 };
 
 struct task_end {
-    bool is_known; /* this member knows that the task has ended */
-    int code;      /* enum onward_error; valid once the end is known */
+    bool is_known;      /* this member knows that the task has ended */
+    int code;           /* enum onward_error; valid once the end is known */
+    int64_t step_limit; /* options.step_count, before onward_finish lowered that */
 };
 
 struct onward {
@@ -88,10 +90,10 @@ struct onward {
 
     /* Each of these structs is private to the folder that defines it. */
     struct marks marks;
-    struct watchdog *watchdog;
     struct faults *faults; /* NULL: there are none */
     struct epoch *epoch;
     struct state *state;
+    struct kept *kept;     /* NULL: the state is in protected arrays */
     struct verify *verify; /* NULL: nothing is verified */
     struct worker *worker;
     struct control *control; /* NULL: this member is not the controller */

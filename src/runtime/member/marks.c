@@ -37,6 +37,11 @@ void mark_place(struct onward *ow, enum beat_place place)
     mark_busy(ow, 0);
 }
 
+void mark_without_role(struct onward *ow)
+{
+    atomic_store_explicit(&ow->marks.now.rank, -1, memory_order_relaxed);
+}
+
 void mark_step(struct onward *ow, int64_t step)
 {
     trace_step(ow->marks.trace, step);

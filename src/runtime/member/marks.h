@@ -13,8 +13,9 @@ struct onward;
 /* marks.c alone knows the fields. */
 struct marks {
     struct heart_marks now;
-    struct heart *heart; /* NULL: there is no launcher */
-    struct trace *trace; /* NULL: there is none */
+    struct heart *heart;       /* NULL: there is no launcher */
+    struct trace *trace;       /* NULL: there is none */
+    struct watchdog *watchdog; /* ends this process if a change of the lineup is stuck */
 };
 
 int marks_begin(struct onward *ow);
@@ -25,6 +26,8 @@ void marks_tell_exit(const struct onward *ow, int status);
 
 /* The main thread is now at `place` (enum beat_place). */
 void mark_place(struct onward *ow, enum beat_place place);
+/* Shows this worker as a spare, until the next mark_place. */
+void mark_without_role(struct onward *ow);
 /* Record the current step and subtask in the trace. TRACE_NO_SUBTASK means that no subtask runs. */
 void mark_step(struct onward *ow, int64_t step);
 void mark_subtask(struct onward *ow, int64_t subtask);

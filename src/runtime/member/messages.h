@@ -48,6 +48,7 @@ enum behind {
 enum wait_place {
     WAIT_SUM = 1,  /* in onward_sum_end */
     WAIT_STEP_END, /* in onward_next, after a step without a sum */
+    WAIT_ROLL,     /* in a roll call; the point has no step, since the workers' steps may differ */
     WAIT_END       /* in onward_next, with every step done */
 };
 
@@ -76,6 +77,7 @@ struct message {
     uint32_t slab_first; /* number of hyperslabs sent in earlier messages */
     struct run_metric metrics[RUNDIR_METRICS];
     int32_t code;
+    bool is_last; /* in a report: the task has no step after `step` */
     struct wait_point wait;
     char text[WARNING_BYTES];
 };

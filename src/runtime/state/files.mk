@@ -9,6 +9,8 @@ libruntime_la_SOURCES += \
 	src/runtime/state/copies_keep.h \
 	src/runtime/state/held.c \
 	src/runtime/state/held.h \
+	src/runtime/state/kept.c \
+	src/runtime/state/kept.h \
 	src/runtime/state/refusals.c \
 	src/runtime/state/refusals.h \
 	src/runtime/state/saving.c \

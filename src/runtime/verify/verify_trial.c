@@ -59,9 +59,9 @@ static int use_lineup(struct onward *ow, const struct verdict_lineup *lineup, in
             break;
     if (!is_usual && order == verify->orders.list + verify->orders.count) {
         struct verify_order made = {.lineup = *lineup};
-        watchdog_arm(ow->watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
+        watchdog_arm(ow->marks.watchdog, ow->options.reform_limit_s, WATCHDOG_KILL);
         int code = transport_add_order(ow->transport, rank, &made.number);
-        watchdog_disarm(ow->watchdog);
+        watchdog_disarm(ow->marks.watchdog);
         if (code != ONWARD_OK)
             return code;
         *order = made;

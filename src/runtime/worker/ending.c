@@ -45,6 +45,8 @@ void ending_forget_epoch(struct onward *ow)
 {
     struct ending *ending = &ow->worker->ending;
     ending->final_is_ordered = ending->final_has_begun = ending->final_is_told = false;
+    if (ow->kept)
+        return;
     if (ending->gave_up)
         ending->give_up_code = ONWARD_OK;
     ending->gave_up = false;
@@ -130,6 +132,17 @@ void ending_leave_early(struct onward *ow, const char *call)
     else
         leave_before_start(ow, call);
     onward_next(ow, &role);
+}
+
+void ending_finish_here(struct onward *ow)
+{
+    ow->options.step_count = ow->complete_step;
+}
+
+void ending_opened(struct onward *ow)
+{
+    if (ow->complete_step != ow->options.step_count)
+        ow->options.step_count = ow->end.step_limit;
 }
 
 void final_work_order(struct onward *ow)

@@ -34,6 +34,11 @@ bool ending_has_state(const struct onward *ow, bool *restarts);
 bool ending_was_missed(struct onward *ow);
 void ending_note_error(struct onward *ow, bool in_error);
 
+/* Makes complete_step the task's number of steps. The next report tells the controller. */
+void ending_finish_here(struct onward *ow);
+/* Call this when an epoch opens. A task that has gone back has not finished yet. */
+void ending_opened(struct onward *ow);
+
 void final_work_order(struct onward *ow);
 /* Returns false if the final work is not ordered or has already begun. */
 bool final_work_begin(struct onward *ow);
@@ -47,7 +52,8 @@ bool has_given_up(const struct onward *ow);
 void ending_tell_give_up(struct onward *ow, int64_t now_ns);
 
 /* Call this when an epoch opens. Final work is ordered anew. A give-up is forgotten, since it may
- * not apply to the new lineup; the program repeats the step and can give up again. */
+ * not apply to the new lineup; the program repeats the step and can give up again. A program with
+ * onward_keep repeats no step, so its give-up stays. */
 void ending_forget_epoch(struct onward *ow);
 
 /* Handles a program that leaves through `call` before onward_next has reported the task's end.

@@ -5,6 +5,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/in_step.c \
 	src/runtime/worker/leave.c \
 	src/runtime/worker/leave.h \
+	src/runtime/worker/roll_call.c \
+	src/runtime/worker/roll_call.h \
 	src/runtime/worker/sums.c \
 	src/runtime/worker/sums.h \
 	src/runtime/worker/worker.c \

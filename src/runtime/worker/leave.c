@@ -93,7 +93,7 @@ int leave_task(struct onward *ow, const char *call)
         return end_code(ow);
     ending_leave_early(ow, call);
     /* These MPI calls have no timeout. The work is done, so the watchdog may end the process. */
-    watchdog_arm(ow->watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
+    watchdog_arm(ow->marks.watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));
     if (ow->end.is_known) {
         if (ow->role.epoch > 0)
             transport_leave_together(ow->transport);
@@ -113,7 +113,7 @@ static void on_finalize(void *context)
     leave_task(ow, "MPI_Finalize");
     worker_checkpoint_release(ow);
     transport_retire(ow->transport);
-    watchdog_disarm(ow->watchdog);
+    watchdog_disarm(ow->marks.watchdog);
 }
 
 void leave_watch_finalize(struct onward *ow)

@@ -55,7 +55,8 @@ static void tell_wait(void *context)
 {
     struct onward *ow = context;
     struct message message = {.kind = MESSAGE_WAITS, .wait = ow->worker->sums.wait};
-    worker_send(ow, &message);
+    if (!ow->worker->sums.stands_by)
+        worker_send(ow, &message);
     if (ow->control) /* a controller must receive the other workers' messages while it waits */
         worker_poll(ow);
     else if (transport_is_called_off(ow->transport))
@@ -106,6 +107,7 @@ void sums_cancel(struct onward *ow)
 void sums_opened(struct onward *ow)
 {
     cpu_set_t cores;
+    sum_confine(ow->worker->sums.sum, NULL, 0, 0);
     int here = (int)seats_count_workers(&ow->seats, ow->host);
     sum_expect_crowd(ow->worker->sums.sum,
                      sched_getaffinity(0, sizeof cores, &cores) == 0 && here > CPU_COUNT(&cores));
@@ -149,6 +151,60 @@ bool sums_meet(struct onward *ow)
         return true;
     transport_note_loss(ow->transport);
     return false;
+}
+
+void sums_confine(struct onward *ow, const int *ranks, uint32_t count, uint32_t index)
+{
+    sum_confine(ow->worker->sums.sum, ranks, count, index);
+}
+
+/* A newcomer may wait for long, and must not make the launcher take the others for hanging. */
+static void stand_by(struct onward *ow, bool stands_by)
+{
+    ow->worker->sums.stands_by = stands_by;
+    mark_place(ow, BEAT_INSIDE);
+    if (stands_by)
+        mark_without_role(ow);
+    sum_expect_long_wait(ow->worker->sums.sum, stands_by);
+}
+
+void sums_stand_by(struct onward *ow)
+{
+    stand_by(ow, true);
+    pass_gate(ow);
+    stand_by(ow, false);
+}
+
+bool sums_collect(struct onward *ow, void *bytes, size_t size, bool is_newcomer)
+{
+    ow->worker->sums.wait = (struct wait_point){.place = WAIT_ROLL};
+    stand_by(ow, is_newcomer);
+    sum_expect_long_wait(ow->worker->sums.sum, true);
+    int code = transport_loss_seen(ow->transport) ? ONWARD_ERR_LOST : pass_gate(ow);
+    if (code == ONWARD_OK)
+        code = sum_collect(ow->worker->sums.sum, transport_team(ow->transport),
+                           waits_number(&ow->worker->sums.wait), bytes, size);
+    stand_by(ow, false);
+    if (code != ONWARD_OK)
+        transport_interrupt(ow->transport);
+    return code == ONWARD_OK;
+}
+
+/* The receivers tell the controller of no wait, since the other workers may be in their next sum.
+ */
+bool sums_spread(struct onward *ow, const int *ranks, uint32_t count, void *bytes, size_t size)
+{
+    ow->worker->sums.stands_by = true;
+    int code = sum_spread(ow->worker->sums.sum, transport_team(ow->transport),
+                          waits_number(&ow->worker->sums.wait), ranks, count, bytes, size);
+    ow->worker->sums.stands_by = false;
+    return code == ONWARD_OK;
+}
+
+void sums_start_round(struct onward *ow, int64_t round)
+{
+    sums_start(ow);
+    ow->worker->sums.ended = (uint32_t)round;
 }
 
 /* Records in the trace that the program now computes `subtask`, if it is this worker's. Callers

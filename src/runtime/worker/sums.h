@@ -3,6 +3,7 @@
 #define RUNTIME_SUMS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "base/pages.h"
 #include "runtime/member/messages.h"
@@ -19,6 +20,7 @@ struct sums {
     char refused[REFUSED_BYTES]; /* the first error of the current sum; "": none */
     struct wait_point wait;      /* the newest place where this worker waited for the others */
     int64_t wait_told_ns;
+    bool stands_by; /* this worker is a newcomer, for which nobody waits */
 };
 
 bool sums_create(struct onward *ow); /* false: memory is short */
@@ -39,6 +41,16 @@ bool sums_are_whole(struct onward *ow);
 /* Waits until all workers have finished the step. Returns false if a member is lost meanwhile. Does
  * not wait if the step had a sum, or if any array is ONWARD_ATOMIC or sharded; see sums.c. */
 bool sums_meet(struct onward *ow);
+/* These four serve roll calls. sums_confine lets only the given ranks of the team take part in
+ * the sums of this epoch. The others call sums_stand_by once for each sum. */
+void sums_confine(struct onward *ow, const int *ranks, uint32_t count, uint32_t index);
+void sums_stand_by(struct onward *ow);
+/* Gives each worker the bitwise OR of the bytes of all. Returns false after a loss. */
+bool sums_collect(struct onward *ow, void *bytes, size_t size, bool is_newcomer);
+/* Sends bytes from ranks[0] to the other ranks, which all call it. Returns false after a loss. */
+bool sums_spread(struct onward *ow, const int *ranks, uint32_t count, void *bytes, size_t size);
+/* As sums_start, for a sum that is numbered by its round. */
+void sums_start_round(struct onward *ow, int64_t round);
 /* Tells the controller once a second that this worker waits after the last step. */
 void sums_tell_end(struct onward *ow);
 

@@ -47,6 +47,7 @@ static int64_t report_interval_ns(const struct onward *ow)
 void worker_report(struct onward *ow)
 {
     struct message report = {.kind = MESSAGE_REPORT, .step = ow->complete_step};
+    report.is_last = ow->complete_step == ow->options.step_count;
     report.stall_s = epoch_take_stall(ow);
     report.shared = worker_shared_flight(ow);
     report.partner = copies_flight(ow);
@@ -59,18 +60,16 @@ _Static_assert(sizeof(struct message) + ONWARD_MAX_ARRAYS * sizeof(struct checkp
                    TRANSPORT_MAX_MESSAGE_BYTES,
                "the descriptions of all arrays are one message");
 
-/* Sends the arrays' descriptions to the controller, which needs them for a checkpoint's master
- * file. */
-static void send_arrays(struct onward *ow)
+/* The controller needs the descriptions for a checkpoint's master file. */
+void worker_describe(struct onward *ow, const struct checkpoint_array *arrays, uint32_t count)
 {
-    size_t tail = ow->array_count * sizeof *ow->arrays;
+    size_t tail = count * sizeof *arrays;
     unsigned char *bytes = calloc(1, sizeof(struct message) + tail);
     if (!bytes)
         return;
-    struct message message = {.kind = MESSAGE_ARRAYS, .member = ow->member};
-    message.array_count = ow->array_count;
+    struct message message = {.kind = MESSAGE_ARRAYS, .member = ow->member, .array_count = count};
     memcpy(bytes, &message, sizeof message);
-    memcpy(bytes + sizeof message, ow->arrays, tail);
+    memcpy(bytes + sizeof message, arrays, tail);
     worker_send_bytes(ow, bytes, sizeof message + tail);
     free(bytes);
 }
@@ -109,7 +108,7 @@ void worker_warn(struct onward *ow, const char *text)
 void worker_begin_epoch(struct onward *ow)
 {
     if (ow->role.rank == 0)
-        send_arrays(ow);
+        worker_describe(ow, ow->arrays, ow->array_count);
     if (ow->role.rank >= 0)
         worker_report(ow);
     send_warning(ow);

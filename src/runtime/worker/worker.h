@@ -41,6 +41,8 @@ void worker_note_step(struct onward *ow);
 void worker_forget_epoch(struct onward *ow);
 /* Sends the controller the first report of an epoch. Worker 0 also describes the arrays. */
 void worker_begin_epoch(struct onward *ow);
+/* Sends the descriptions of the arrays of the next checkpoints to the controller. */
+void worker_describe(struct onward *ow, const struct checkpoint_array *arrays, uint32_t count);
 /* Reports at once that this worker has completed every step and is waiting. */
 void worker_report_waiting(struct onward *ow);
 void worker_add_metrics(const struct onward *ow, struct message *message);

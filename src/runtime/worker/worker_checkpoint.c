@@ -16,6 +16,7 @@
 
 #include "runtime/controller/control.h"
 #include "runtime/member/fault.h"
+#include "runtime/state/kept.h"
 #include "runtime/state/saving.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/slots.h"
@@ -138,11 +139,12 @@ static void look_at_saving(struct onward *ow)
 }
 
 /* Starts saving in the background. Returns false if the copy or the thread cannot be made. */
-static bool begin_saving(struct onward *ow, const struct checkpoint_id *id)
+static bool begin_saving(struct onward *ow, const struct checkpoint_id *id,
+                         const struct checkpoint_array *arrays, uint32_t count)
 {
     struct checkpoint_staged *staged = NULL;
     struct error error;
-    if (checkpoint_stage_shard(ow->options.local_directory, id, ow->arrays, ow->array_count,
+    if (checkpoint_stage_shard(ow->options.local_directory, id, arrays, count,
                                (uint32_t)ow->role.rank, (uint32_t)ow->role.size, &staged,
                                &error) != ONWARD_OK)
         return false;
@@ -163,8 +165,19 @@ static void take_checkpoint(struct onward *ow, struct message *message)
         seats_is_first_of_host(&ow->seats, ow->host, ow->role.rank))
         slots_leave(ow);
     int64_t begin_ns = clock_ns();
+    struct checkpoint_array of_kept[KEPT_ARRAY_COUNT];
+    const struct checkpoint_array *arrays = ow->kept ? of_kept : ow->arrays;
+    uint32_t count = ow->kept ? KEPT_ARRAY_COUNT : ow->array_count;
+    struct error error = {0};
+    if (ow->kept && kept_make_arrays(ow, of_kept, &error) != ONWARD_OK) {
+        tell_end(ow, message, error.code, &error);
+        return;
+    }
+    if (ow->kept && ow->role.rank == 0)
+        worker_describe(ow, arrays, count);
+    worker_add_metrics(ow, message);
     message->state_sum = verify_sum_of_state(ow);
-    bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &id);
+    bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &id, arrays, count);
     fault_at_phase(ow, INJECT_PHASE_CHECKPOINT);
     if (is_behind) {
         message->cost_s = seconds_since(begin_ns);
@@ -173,10 +186,8 @@ static void take_checkpoint(struct onward *ow, struct message *message)
         ow->worker->checkpoint.message = *message;
         return;
     }
-    struct error error = {0};
-    int code = checkpoint_write_shard(ow->run.path, &id, ow->arrays, ow->array_count,
-                                      (uint32_t)ow->role.rank, (uint32_t)ow->role.size,
-                                      &message->shard, &error);
+    int code = checkpoint_write_shard(ow->run.path, &id, arrays, count, (uint32_t)ow->role.rank,
+                                      (uint32_t)ow->role.size, &message->shard, &error);
     message->cost_s = message->took_s = seconds_since(begin_ns);
     tell_end(ow, message, code, &error);
     ow->worker->checkpoint.hold_until_ns = ow->worker->checkpoint.waits ? clock_ns() + HOLD_NS : 0;
@@ -230,7 +241,6 @@ void worker_checkpoint(struct onward *ow)
     bool is_now = is_due(ow);
     ow->worker->checkpoint.step = -1;
     ow->worker->checkpoint.hold_until_ns = 0;
-    worker_add_metrics(ow, &message);
     worker_report(ow); /* the controller must learn the step before the shard */
     if (!is_now)
         worker_send(ow, &message);

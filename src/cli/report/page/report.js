@@ -4,6 +4,8 @@ function progress_words(task) {
     const status = task.status, unit = unit_of(task);
     if (!status) return "";
     if (unit === "second") return "";
+    if (status.step_count === 0)
+        return plural(status.step, unit);
     return task.state === "complete" ? `all ${plural(status.step_count, unit)}`
                                      : `${grouped.format(status.step)} of ${plural(status.step_count, unit)}`;
 }
@@ -71,7 +73,9 @@ function figure(label, value, note, level) {
 function figures(task) {
     const time = time_of(task), status = task.status, curve = main_curve(task), events = task.events, farm = task.farm;
     const list = [];
-    if (status && unit_of(task) !== "second")
+    if (status && status.step_count === 0)
+        list.push(figure("Steps", grouped.format(status.step)));
+    else if (status && unit_of(task) !== "second")
         list.push(figure("Done", percent(status.step, status.step_count), progress_words(task)));
     else
         list.push(figure("Time", duration(time.total_s)));

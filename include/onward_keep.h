@@ -1,0 +1,58 @@
+/* onward_keep.h - state on demand, in place of protected arrays (doc/kept.md). The program keeps
+ * its state itself, in any form and of any size. onward_next calls `save` on one worker, and only
+ * for a newcomer or a checkpoint. Such a program never repeats a step: onward_total and onward_once
+ * outlast a loss. If all workers are lost, the task goes back to its newest checkpoint. */
+#ifndef ONWARD_KEEP_H
+#define ONWARD_KEEP_H
+
+#include "onward.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The callback of onward_keep. It returns the program's whole state as at least one byte, and sets
+ * *size. The bytes must stay valid until onward_next returns. NULL means that saving failed. The
+ * callback may call onward_metric and onward_warn, and no other function of the library. */
+typedef const void *onward_save(void *context, size_t *size);
+
+/* The state that onward_keep gives to a worker. */
+struct onward_state {
+    const void *bytes; /* valid until onward_next returns; NULL: the task begins at step 0 */
+    size_t size;
+    bool is_stored; /* the bytes are from a checkpoint, and not from a living worker */
+};
+
+/* Call onward_keep once, before onward_next. It waits until this member is a worker with the state.
+ * If state->bytes is not NULL, load them and call onward_next next. Returns ONWARD_STEP then. Any
+ * other result is the end of the task, as from onward_next: call onward_close.
+ * Errors: ARGUMENT, ORDER, MEMORY. */
+ONWARD_API int onward_keep(struct onward *ow, onward_save *save, void *context,
+                           struct onward_state *state);
+
+/* The sum of a program with onward_keep. It has the bits of onward_sum_end:
+ *
+ *     while ((code = onward_total(ow, ONWARD_FLOAT, length, &role, &total)) == ONWARD_STEP)
+ *         for (uint32_t k = role.first; k < role.first + role.count; k++)
+ *             onward_sum_add(ow, k, contribution_of(k));
+ *
+ * ONWARD_STEP asks for the subtasks of *role; after a loss it comes again. The program may leave
+ * out the remaining subtasks once onward_ok is false. The role counts only workers that have the
+ * state, and has no communicator while a newcomer waits for it.
+ * ONWARD_OK gives *total, which is valid until the next onward_total. Do not change it: a worker
+ * that missed it gets it from here. After an error only onward_close may follow. */
+ONWARD_API int onward_total(struct onward *ow, enum onward_type type, size_t length,
+                            struct onward_role *role, const void **total);
+
+/* Lets one worker of a program with onward_keep do some work, such as writing a file. All workers
+ * call it at the same point. One gets ONWARD_STEP, does the work, and calls again with a result of
+ * up to ONWARD_MAX_MESSAGE_BYTES. All then get ONWARD_OK and that result, which is valid until the
+ * next call. If that worker is lost, the next one does the work. Announce long work with
+ * onward_busy. After an error only onward_close may follow. */
+ONWARD_API int onward_once(struct onward *ow, const void **result, size_t *size);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

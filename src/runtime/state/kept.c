@@ -1,0 +1,171 @@
+/* kept.c - see kept.h. */
+#include "runtime/state/kept.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "runtime/member/marks.h"
+
+static const char bytes_name[] = "kept.bytes", origin_name[] = "kept.origin";
+
+static void *find_own_total(void *context, size_t bytes)
+{
+    struct kept *kept = context;
+    if (kept->own_total && bytes <= kept->own_total_bytes)
+        return kept->own_total;
+    void *grown = pages_allocate(bytes + 1);
+    if (!grown)
+        return NULL;
+    if (kept->own_total)
+        memcpy(grown, kept->own_total, kept->own_total_bytes);
+    free(kept->own_total);
+    kept->own_total_bytes = bytes;
+    return kept->own_total = grown;
+}
+
+int kept_create(struct onward *ow, onward_save *save, void *context)
+{
+    if (ow->kept || ow->array_count > 0 || ow->role.epoch > 0 || ow->options.service)
+        return error_set(&ow->error, ONWARD_ERR_ORDER,
+                         "onward_keep: expected one call, before the first onward_next, in a task "
+                         "without protected arrays");
+    struct kept *kept = calloc(1, sizeof *kept);
+    if (!kept)
+        return error_set(&ow->error, ONWARD_ERR_MEMORY, "onward_keep: no memory");
+    kept->save = save;
+    kept->context = context;
+    kept->find_total = find_own_total;
+    kept->total_context = kept;
+    kept->place = &kept->own_place;
+    ow->kept = kept;
+    return ONWARD_OK;
+}
+
+void kept_release(struct onward *ow)
+{
+    if (!ow->kept)
+        return;
+    kept_drop_arrival(ow);
+    free(ow->kept->own_total);
+    free(ow->kept->holders);
+    free(ow->kept);
+}
+
+void kept_use_place(struct onward *ow, struct kept_place *place)
+{
+    ow->kept->place = place ? place : &ow->kept->own_place;
+    ow->kept->is_summing = false;
+}
+
+int64_t kept_step(const struct onward *ow)
+{
+    return ow->kept->place->round > 0 ? ow->kept->place->step : -1;
+}
+
+bool kept_is_between_steps(const struct onward *ow)
+{
+    return ow->kept->place->round > 0 && ow->kept->place->step_round == 0;
+}
+
+struct kept_origin kept_origin(const struct onward *ow)
+{
+    const struct kept_place *place = ow->kept->place;
+    return (struct kept_origin){place->round, place->step, place->is_finished};
+}
+
+/* A newcomer to a finished task never loads the state, but may have to write the last checkpoint.
+ * The mark lets the launcher blame a program that hangs in its callback. */
+const void *kept_save(struct onward *ow, size_t *bytes)
+{
+    struct kept *kept = ow->kept;
+    if (kept->arrival.file.base && kept->arrival.origin.round == kept->place->round) {
+        *bytes = kept->arrival.bytes;
+        return kept->arrival.file.base;
+    }
+    *bytes = 0;
+    mark_place(ow, BEAT_STEP);
+    const void *state = kept->save(kept->context, bytes);
+    mark_place(ow, BEAT_INSIDE);
+    if (!state)
+        *bytes = 0;
+    return *bytes > 0 ? state : NULL;
+}
+
+void kept_drop_arrival(struct onward *ow)
+{
+    pages_file_close(&ow->kept->arrival.file);
+    ow->kept->arrival = (struct kept_arrival){0};
+}
+
+void *kept_expect(struct onward *ow, size_t bytes)
+{
+    kept_drop_arrival(ow);
+    if (!pages_file_create(&ow->kept->arrival.file, bytes)) {
+        error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory for the %zu bytes of the state", bytes);
+        return NULL;
+    }
+    ow->kept->arrival.bytes = bytes;
+    return ow->kept->arrival.file.base;
+}
+
+/* Each array is a single row, which worker 0 writes. The workers' bytes need not be equal, so they
+ * cannot share the writing. */
+static void describe(struct checkpoint_array *arrays, const void *state, size_t bytes,
+                     struct kept_origin *origin)
+{
+    arrays[0] = (struct checkpoint_array){
+        .type = ONWARD_BYTE, .ndims = 2, .dims = {1, bytes}, .data = (void *)state};
+    arrays[1] =
+        (struct checkpoint_array){.type = ONWARD_INT64, .ndims = 2, .dims = {1, 3}, .data = origin};
+    strcpy(arrays[0].name, bytes_name);
+    strcpy(arrays[1].name, origin_name);
+}
+
+int kept_make_arrays(struct onward *ow, struct checkpoint_array *arrays, struct error *error)
+{
+    size_t bytes = 1;
+    const void *state = ow->role.rank == 0 ? kept_save(ow, &bytes) : "";
+    if (!state)
+        return error_set(error, ONWARD_ERR_GAVE_UP, "the program could not save its state");
+    ow->kept->saved = kept_origin(ow);
+    describe(arrays, state, bytes, &ow->kept->saved);
+    return ONWARD_OK;
+}
+
+static int find_length(struct onward *ow, int64_t step, size_t *bytes)
+{
+    struct checkpoint_array *stored = NULL;
+    uint32_t count = 0;
+    int code = checkpoint_describe(ow->run.path, step, &stored, &count, &ow->error);
+    *bytes = 0;
+    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
+        if (strcmp(stored[i].name, bytes_name) == 0 && stored[i].ndims == 2)
+            *bytes = stored[i].dims[1];
+    free(stored);
+    if (code != ONWARD_OK || *bytes > 0)
+        return code;
+    return error_set(&ow->error, ONWARD_ERR_INPUT,
+                     "checkpoint of step %lld: it is from a program with protected arrays, or "
+                     "with task.batches; expected that program, or another task",
+                     (long long)step);
+}
+
+int kept_read_checkpoint(struct onward *ow, int64_t step)
+{
+    struct checkpoint_array arrays[KEPT_ARRAY_COUNT];
+    struct kept_origin origin;
+    size_t bytes;
+    int code = find_length(ow, step, &bytes);
+    if (code != ONWARD_OK)
+        return code;
+    void *state = kept_expect(ow, bytes);
+    if (!state)
+        return ONWARD_ERR_MEMORY;
+    describe(arrays, state, bytes, &origin);
+    code = checkpoint_read(ow->run.path, step, arrays, KEPT_ARRAY_COUNT, &ow->error);
+    if (code == ONWARD_OK)
+        ow->kept->arrival.origin = origin;
+    ow->kept->arrival.is_stored = true;
+    return code;
+}
