@@ -23,11 +23,12 @@ AM_CPPFLAGS = -DONWARD_WITHOUT_MPI $(includes) -I$(srcdir)/tests/unit
 # ---- libraries -------------------------------------------------------------------------------
 noinst_LTLIBRARIES = libbase.la libcore.la libstore.la libonwardmpi.la libruntime.la
 lib_LTLIBRARIES = libonward.la
-include_HEADERS = include/onward.h
+include_HEADERS = include/onward.h include/onward_keep.h
 pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/torchrun.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md doc/mpirun.md \
-	doc/python.md doc/recovery.md doc/report.png doc/scale.md doc/slurm.md doc/start.md doc/sum.md \
+	doc/kept.md doc/python.md doc/python-batches.md doc/python-processes.md \
+	doc/recovery.md doc/report.png doc/scale.md doc/slurm.md doc/start.md doc/sum.md \
 	doc/checkpoints.md doc/copies.md doc/inputs.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
@@ -206,7 +207,7 @@ power_plain_CPPFLAGS = $(MPI_CFLAGS)
 power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
-check_PROGRAMS = trial astray heat journal orbits parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
+check_PROGRAMS = trial astray heat journal kept orbits parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += grid_large ridge_check
@@ -271,7 +272,7 @@ soak:
 # KILLS random processes of tasks are killed, on this machine and on HOSTS of the lab (0: none of it).
 KILLS = 1000
 HOSTS = 0
-soak-kills: all trial stencil
+soak-kills: all trial stencil kept
 	python3 $(srcdir)/tests/soak/kills.py --build . --kills $(KILLS) --seed $(SEED) --hosts $(HOSTS)
 
 # The same for Slurm's.
@@ -334,7 +335,7 @@ clean-local:
 	rm -rf sanitize fuzz lab-work goodput goodput-venv
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
-	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/check scripts/quickstart scripts/check-format \
+	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/mpi/run tests/mpi/lib.sh tests/mpi/copies.sh tests/mpi/farm.sh tests/mpi/leaks.supp tests/mpi/onnx_compare.py tests/mpi/top_terminal.py tests/mpi/ridge.sh tests/mpi/ridge_data.sh tests/fuzz/inputs $(mpi_tests) \
-	tests/soak/kills.py tests/soak/resident.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
+	tests/soak/kills.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
 	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)

@@ -65,7 +65,7 @@ bench-goodput: all bench-empty
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
-# What a relay costs a resident program; see doc/python.md.
+# What a relay costs a resident program; see doc/python-processes.md.
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .
 EXTRA_DIST += bench/relay bench/relay_train.py

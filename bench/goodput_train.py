@@ -18,7 +18,7 @@ from typing import Any, Tuple
 
 BEGUN = time.time()
 SYSTEM, DIRECTORY, STEP_S, START_S = sys.argv[1], sys.argv[2], float(sys.argv[3]), float(sys.argv[4])
-HOSTS, BATCH, CHECKPOINT_S = 4, 16, 10
+HOSTS, BATCH, CHECKPOINT_S = 4, 24, 10
 LOG = os.open(f"{DIRECTORY}/{socket.gethostname()}.steps", os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o666)
 
 
@@ -56,16 +56,21 @@ def train(model: Any, optimizer: Any, batch: Tuple[Any, Any], sleep_s: float) ->
 
 
 def with_onward() -> None:
-    """A step is known to be complete when the next one begins."""
+    """A worker notices a loss between two parts, so a long step gets more of them."""
     import onward
-    task = onward.Task(steps=10**7, parts=HOSTS)
+    task = onward.Task(parts=48 if STEP_S >= 0.5 else 12)
     model, optimizer = start()
-    before = None
-    for batch in task.batches(load, model=model, optimizer=optimizer):
-        if before is not None and task.step > before:
-            note("step", task.step, task.workers, HOSTS)
-        before = task.step
-        train(model, optimizer, batch, STEP_S / len(task.own_parts))
+    import torch
+    task.keep(model=model, optimizer=optimizer)
+    for step in task.steps(range(10**7)):
+        batch = [torch.cat(each) for each in zip(*(load(step, host) for host in range(HOSTS)))]
+        optimizer.zero_grad()
+        for x, y in task.split(batch):
+            loss = torch.nn.functional.cross_entropy(model(x), y)
+            time.sleep(STEP_S / len(task.own_parts))
+            loss.backward()
+        optimizer.step()
+        note("step", step + 1, task.workers, HOSTS)
 
 
 def with_torchrun() -> None:

@@ -1,10 +1,13 @@
 """Runs python_train.py under onward and under torchrun. All runs first take turns, for their rates. Then
 each runs alone and loses a worker. Prints medians:
 
-    python_compare.py BUILD WORK ROUNDS MODEL        prints WAY STEPS_PER_S RECOVERY_S LATER_PAUSE_S REPEATED
+    python_compare.py BUILD WORK ROUNDS MODEL
+
+Each line has WAY STEPS_PER_S WORKER_MB RECOVERY_S LATER_PAUSE_S REPEATED.
 """
 import contextlib
 import glob
+import json
 import os
 import signal
 import statistics
@@ -19,7 +22,7 @@ here = os.path.dirname(os.path.abspath(__file__))
 # torchrun saves between the second and the third.
 WARM, RATED, KILL = {"network": (50, 490, 550), "large": (10, 45, 75)}[model]
 AFTER_S, SOON = 12, 5
-WAYS = ("torchrun", "copying", "kept", "summed")
+WAYS = ("torchrun", "onward")
 
 
 def read(log):
@@ -39,7 +42,7 @@ def newest_step(log):
 def command(way, log, number):
     """How a user starts it."""
     program = [os.path.join(here, "python_train.py"), way, model, log]
-    if way in ("torchrun", "copying"):
+    if way == "torchrun":
         return [sys.executable, os.path.join(here, "torchrun.py"), "--nproc_per_node", "2",
                 "--max_restarts", "3", "--monitor_interval", "0.1",
                 "--master_port", str(29600 + 2 * number + WAYS.index(way)), *program]
@@ -69,16 +72,29 @@ def judge(steps, old, killed):
     return max(gaps[:SOON]), max(gaps[SOON:]), len(again)
 
 
-def lose_worker(job, log):
-    """Lets a paused job run alone, and kills one of its workers."""
+def megabytes_of_worker(log, task):
+    """The most memory that the two workers and their relays hold in a second, less files, for one worker."""
+    pids, most = list(read(log)), 0
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(work, task, "members.json")) as file:
+        pids += [each["relay_pid"] for each in json.load(file)["members"] if each["role"] == "worker"]
+    for _ in range(50):
+        lines = [line.split() for pid in pids for line in open(f"/proc/{pid}/smaps_rollup")]
+        most = max(most, sum(int(line[1]) for line in lines if line[0] in ("Pss_Anon:", "Pss_Shmem:")))
+        time.sleep(0.02)
+    return most * 1024 / 1e6 / 2
+
+
+def lose_worker(job, log, task):
+    """Lets a paused job run alone, measures its memory, and kills one of its workers."""
     job.resume()
+    megabytes = megabytes_of_worker(log, task)
     await_true(lambda: newest_step(log) >= KILL)
     before, killed = read(log), time.time()
     os.kill(max(before), signal.SIGKILL)
     await_true(lambda: newest_step(log) >= KILL + 10 * SOON)
     time.sleep(AFTER_S)  # in which a replacement joins
     job.end()
-    return judge(read(log), before, killed)
+    return (megabytes, *judge(read(log), before, killed))
 
 
 def measure(stack, number):
@@ -92,9 +108,7 @@ def measure(stack, number):
     take_turns(lambda: [jobs[way] for way in WAYS if newest_step(logs[way]) < RATED + 2])
     rates = {way: statistics.mean(rate(jobs[way], steps) for steps in read(logs[way]).values())
              for way in WAYS}
-    jobs["copying"].end()  # only its rate is wanted
-    return {way: (rates[way], *(lose_worker(jobs[way], logs[way]) if way != "copying" else ()))
-            for way in WAYS}
+    return {way: (rates[way], *lose_worker(jobs[way], logs[way], f"{way}{number}")) for way in WAYS}
 
 
 results = {way: [] for way in WAYS}

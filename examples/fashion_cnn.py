@@ -7,13 +7,11 @@ The lines with "onward" or "task" in them are all that differs from a program fo
 import gzip
 import sys
 
+import numpy
+import torch
+from torch import nn
+
 import onward
-
-task = onward.Task(steps=int(sys.argv[1]) if len(sys.argv) > 1 else 1000, parts=8)
-
-import numpy  # noqa: E402: the process that leads the others does not come here
-import torch  # noqa: E402
-from torch import nn  # noqa: E402
 
 FOLDER = "/usr/share/datasets/fashion-mnist/"  # Debian's package dataset-fashion-mnist
 
@@ -35,23 +33,30 @@ def make_model():
         nn.Flatten(), nn.Dropout(0.2), nn.Linear(32 * 7 * 7, 10))
 
 
-torch.manual_seed(1)
-model = make_model()
-optimizer = torch.optim.Adam(model.parameters(), lr=0.002)
-loader = torch.utils.data.DataLoader(read("train"), batch_size=128, shuffle=True)
-for images, labels in task.batches(loader, model=model, optimizer=optimizer):
-    optimizer.zero_grad()
-    loss = nn.functional.cross_entropy(model(images / 255), labels)
-    loss.backward()
-    optimizer.step()
-    task.metric("loss", loss)
-
-if task.rank == 0:
+def accuracy():
+    """The share of the test images that the model gets right."""
     model.eval()
     images, labels = read("t10k").tensors
     with torch.no_grad():
-        right = sum((model(images[i:i + 1000] / 255).argmax(1) == labels[i:i + 1000]).sum().item()
-                    for i in range(0, len(images), 1000))
-    task.metric("accuracy", right / len(images))
-    print(f"accuracy {right / len(images):.4f}")
-    torch.save(model.state_dict(), "fashion_cnn.pt")
+        guesses = torch.cat([model(each / 255).argmax(1) for each in images.split(1000)])
+    return (guesses == labels).float().mean().item()
+
+
+task = onward.Task(steps=int(sys.argv[1]) if len(sys.argv) > 1 else 1000, parts=8, seed=1)
+model = make_model()
+optimizer = torch.optim.Adam(model.parameters(), lr=0.002)
+loader = torch.utils.data.DataLoader(read("train"), batch_size=128, shuffle=True)
+task.keep(model=model, optimizer=optimizer)
+for epoch in task.epochs(100):
+    model.train()
+    for batch in task.steps(loader):
+        for images, labels in task.split(batch):
+            loss = nn.functional.cross_entropy(model(images / 255), labels)
+            loss.backward()
+            task.metric("loss", loss)
+        optimizer.step()
+        optimizer.zero_grad()
+    right = task.once(accuracy)
+    task.metric("accuracy", right)
+    task.once(lambda: print(f"accuracy {right:.4f}"))
+task.once(lambda: torch.save(model.state_dict(), "fashion_cnn.pt"))

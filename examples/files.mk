@@ -9,14 +9,14 @@ kmeans: examples/kmeans.cpp include/onward.h libonward.a
 endif
 if HAVE_FORTRAN
 check_DATA += heat-fortran
-heat-fortran: examples/heat.f90 include/onward.f90 libonward.a
+heat-fortran: examples/jax_spiral.py examples/heat.f90 include/onward.f90 libonward.a
 	$(AM_V_GEN)$(MKDIR_P) fortran && $(FC) -O2 -Jfortran -o $@ \
-		$(srcdir)/include/onward.f90 $(srcdir)/examples/heat.f90 $(example_libs)
+		$(srcdir)/include/onward.f90 $(srcdir)/examples/jax_spiral.py examples/heat.f90 $(example_libs)
 endif
 MOSTLYCLEANFILES += kmeans heat-fortran fortran/onward.mod
 include_HEADERS += include/onward.f90
 nobase_dist_doc_DATA += examples/snakemake/Snakefile examples/snakemake/rings.csv examples/snakemake/rings.yaml
 # They are installed beside the pages that speak of them.
 nobase_dist_doc_DATA += examples/Makefile examples/fashion-mnist.yaml examples/fashion-ridge.yaml \
-	examples/fashion_cnn.py examples/heat.f90 examples/kmeans.cpp examples/orbits.c examples/power.c examples/power.h \
+	examples/fashion_cnn.py examples/jax_spiral.py examples/heat.f90 examples/kmeans.cpp examples/orbits.c examples/power.c examples/power.h \
 	examples/power_plain.c examples/pytorch-ddp.py examples/stencil.c

@@ -1,23 +1,41 @@
 # The module onward: Python alone, below the directory where Python looks for modules.
 python_files = \
 	python/onward/__init__.py \
+	python/onward/alone.py \
 	python/onward/buffers.py \
 	python/onward/checkpoint.py \
+	python/onward/cutting.py \
 	python/onward/data.py \
 	python/onward/ddp.py \
+	python/onward/digests.py \
 	python/onward/endings.py \
 	python/onward/failure.py \
 	python/onward/gradients.py \
 	python/onward/group.py \
+	python/onward/kept.py \
 	python/onward/leftovers.py \
 	python/onward/library.py \
+	python/onward/loaders.py \
 	python/onward/loop.py \
+	python/onward/member.py \
+	python/onward/misuse.py \
+	python/onward/notes.py \
+	python/onward/packing.py \
+	python/onward/parts.py \
 	python/onward/places.py \
 	python/onward/py.typed \
+	python/onward/pytree_sum.py \
 	python/onward/relay.py \
 	python/onward/seeds.py \
+	python/onward/sources.py \
 	python/onward/state.py \
+	python/onward/steps.py \
+	python/onward/store.py \
+	python/onward/summand.py \
 	python/onward/task.py \
+	python/onward/torch_model.py \
+	python/onward/torch_private.py \
+	python/onward/torch_sum.py \
 	python/onward/tree.py \
 	python/onward/wire.py
 if HAVE_PYTHON

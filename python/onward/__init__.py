@@ -1,10 +1,16 @@
 """Training that keeps going when processes or hosts are lost.
 
-    task = onward.Task(steps=10_000, parts=8)   # instead of init_process_group
-    for batch in task.batches(load, model=model, optimizer=optimizer):
-        ...                                     # the body of the loop stays as it is
+    task = onward.Task(parts=8)
+    task.keep(model=model, optimizer=optimizer)
+    for epoch in task.epochs(10):
+        for batch in task.steps(loader):        # once a step, on every worker
+            for x, y in task.split(batch):      # this worker's parts; a loss is handled in here
+                loss_of(model(x), y).backward()
+            optimizer.step()
+            optimizer.zero_grad()
+    task.once(lambda: torch.save(model.state_dict(), "model.pt"))
 
-Start it by `onward run -n 4 -- python3 train.py`. See doc/python.md.
+Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone. See doc/python.md.
 """
 from .checkpoint import Checkpoint, load, metrics
 from .library import Error

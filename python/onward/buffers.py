@@ -7,7 +7,8 @@ from typing import Any, Callable, Dict, List, Tuple
 
 import torch
 
-from .task import Task
+from . import torch_private
+from .member import Member
 
 _SMALL = 1 << 16
 
@@ -18,8 +19,8 @@ def find_places(objects: Dict[str, Any]) -> List[Place]:
     """Returns where the models among `objects` keep their buffers."""
     models = [each for each in objects.values() if isinstance(each, torch.nn.Module)]
     modules = {id(module): module for model in models for module in model.modules()}.values()
-    return [(each._buffers, name) for each in modules for name, buffer in each._buffers.items()
-            if buffer is not None]
+    return [(place, name) for place in map(torch_private.own_buffers, modules)
+            for name, buffer in place.items() if buffer is not None]
 
 
 def is_small(place: Place) -> bool:
@@ -80,7 +81,7 @@ class SmallBuffers:
 class Buffers:
     """The buffers of some models."""
 
-    def __init__(self, task: Task, places: List[Place]) -> None:
+    def __init__(self, task: Member, places: List[Place]) -> None:
         self._places = places
         self._task = task
         self._seen: List[Tuple[torch.Tensor, int]] = [(torch.empty(0), -1)] * len(self._places)
@@ -98,14 +99,14 @@ class Buffers:
 
     def _has_moved(self, i: int) -> bool:
         buffer, (tensor, version) = self._get(i), self._seen[i]
-        if buffer is not tensor or buffer._version != version:
+        if buffer is not tensor or torch_private.version(buffer) != version:
             return True
         # BatchNorm changes its running means without a new version number. A large buffer is mostly a
         # constant, such as a mask, and comparing it in each step would cost time.
         return buffer.numel() <= _SMALL and not torch.equal(buffer, self._old[i])
 
     def _note(self, i: int) -> None:
-        self._seen[i] = (self._get(i), self._get(i)._version)
+        self._seen[i] = (self._get(i), torch_private.version(self._get(i)))
 
     def begin_step(self) -> None:
         """Keeps the values that each part of this step begins with."""
@@ -142,7 +143,8 @@ class Buffers:
         def learned_by(part: int) -> torch.Tensor:
             learned = self._learned.get(part, {})
             return torch.cat([learned[i].reshape(-1).cpu() if i in learned else
-                              torch.zeros(self._old[i].numel(), dtype=torch.float64) for i in indexes])
+                              torch.zeros(self._old[i].numel(), dtype=torch.float64, device="cpu")
+                              for i in indexes])
 
         if not indexes:
             return

@@ -10,13 +10,14 @@ import os
 import pathlib
 from typing import TYPE_CHECKING, Any, Dict, List, Optional
 
-from . import tree
+from . import packing, tree
 
 if TYPE_CHECKING:
     import h5py
     import numpy
 
 TEXT = "state.text"
+KEPT = "kept.bytes"
 METRICS = "metrics.jsonl"
 
 
@@ -76,6 +77,8 @@ def load(task: str, step: Optional[int] = None, *, directory: Optional[str] = No
 def _read(file: "h5py.File", pickled: bool) -> Checkpoint:
     names = [_text(name) for name in file.attrs["array_names"]] if file.attrs["array_count"] else []
     arrays = {name: file[name][()] for name in names}
+    if KEPT in arrays:
+        return Checkpoint(packing.unpack(arrays[KEPT].reshape(-1).data, pickled, key="values"))
     text = arrays.pop(TEXT, None)
     if text is None:
         return Checkpoint(arrays)

@@ -8,8 +8,8 @@ import torch
 from torch.utils.data import DataLoader, IterableDataset
 from torch.utils.data.distributed import DistributedSampler
 
-from . import seeds
-from .task import Task
+from . import loaders, seeds, sources
+from .member import Member
 
 Batches = List[List[int]]
 Key = Tuple[int, Optional[int]]  # the index of an item, and a seed if it is the first item of a part
@@ -30,7 +30,7 @@ class Source:
         raise NotImplementedError
 
 
-def make_source(task: Task, source: Any) -> Source:
+def make_source(task: Member, source: Any) -> Source:
     """`source` is a DataLoader, load(step), or load(step, part)."""
     if isinstance(source, DataLoader):
         return _Loader(task, source)
@@ -87,7 +87,7 @@ def _concatenate(batches: List[Any]) -> Any:
 class _PartFunction(Source):
     """load(step, part) of the program loads a single part, so that each worker loads only its own."""
 
-    def __init__(self, task: Task, load: Callable[[int, int], Any]) -> None:
+    def __init__(self, task: Member, load: Callable[[int, int], Any]) -> None:
         self._parts, self._seed, self._load = task.parts, task.seed, load
 
     def _load_seeded(self, step: int, part: int) -> Any:
@@ -104,7 +104,7 @@ class _PartFunction(Source):
 class _BatchFunction(Source):
     """load(step) of the program loads the whole batch, and each worker takes its items from it."""
 
-    def __init__(self, task: Task, load: Callable[[int], Any]) -> None:
+    def __init__(self, task: Member, load: Callable[[int], Any]) -> None:
         self._parts, self._seed, self._load = task.parts, task.seed, load
 
     def pieces(self, first_step: int, groups: List[List[int]]) -> Iterator[Piece]:
@@ -155,7 +155,7 @@ class _SeededMany(_Seeded):
 class _Loader(Source):
     """A DataLoader of the program. Its batches are cut into parts, and loaded by as many processes."""
 
-    def __init__(self, task: Task, loader: "DataLoader[Any]") -> None:
+    def __init__(self, task: Member, loader: "DataLoader[Any]") -> None:
         sampler = getattr(loader, "sampler", None)
         if isinstance(loader.dataset, IterableDataset) or loader.batch_sampler is None:
             raise TypeError("batches: expected a DataLoader over a dataset with len() and a batch_size, or a "
@@ -163,7 +163,7 @@ class _Loader(Source):
         if isinstance(sampler, DistributedSampler) and sampler.num_replicas != 1:
             raise TypeError("batches: onward shares out the items itself; expected a DataLoader with "
                             "shuffle=True in place of its DistributedSampler")
-        self._task, self._loader, self._sampler = task, loader, sampler
+        self._task, self._loader = task, loader
         self._epoch: Tuple[int, Batches] = (-1, [])
         self._per_epoch = len(self._batches(0))
         if self._per_epoch == 0:
@@ -174,11 +174,12 @@ class _Loader(Source):
         if self._epoch[0] == epoch:
             return self._epoch[1]
         seed = seeds.mix(self._task.seed, -1, epoch)
-        generator = getattr(self._sampler, "generator", None)
-        if generator is not None:
-            generator.manual_seed(seed)
-        if hasattr(self._sampler, "set_epoch"):
-            self._sampler.set_epoch(epoch)  # type: ignore[union-attr]
+        for sampler in sources.samplers(self._loader)[1:]:
+            generator = getattr(sampler, "generator", None)
+            if generator is not None:
+                seeds.plant_one(generator, seed)
+            if hasattr(sampler, "set_epoch"):
+                sampler.set_epoch(epoch)
         with torch.random.fork_rng(devices=[]):
             torch.manual_seed(seed)
             batches = [list(batch) for batch in self._loader.batch_sampler or []]
@@ -189,7 +190,7 @@ class _Loader(Source):
                   shares: Deque[float]) -> Iterator[List[Key]]:
         """Tells the loading processes what to load, some batches ahead of the program."""
         task = self._task
-        for step in range(first_step, task.step_count):
+        for step in range(first_step, task.step_count or 0):
             batch = self._batches(step // self._per_epoch)[step % self._per_epoch]
             for group in groups:
                 shares.append(_share(len(batch), group, task.parts))
@@ -199,12 +200,9 @@ class _Loader(Source):
     def pieces(self, first_step: int, groups: List[List[int]]) -> Iterator[Piece]:
         given = self._loader
         dataset = (_SeededMany if hasattr(given.dataset, "__getitems__") else _Seeded)(given.dataset)
-        more = {"prefetch_factor": given.prefetch_factor} if given.num_workers > 0 else {}
         shares: Deque[float] = collections.deque()
         loader: "DataLoader[Any]" = DataLoader(
             dataset, batch_sampler=self._schedule(first_step, groups, shares),  # type: ignore[arg-type]
-            num_workers=given.num_workers, collate_fn=given.collate_fn, pin_memory=given.pin_memory,
-            timeout=given.timeout, worker_init_fn=given.worker_init_fn,
-            multiprocessing_context=given.multiprocessing_context, **more)
+            collate_fn=given.collate_fn, **loaders.process_options(given))
         for batch in loader:
             yield Piece(batch, shares.popleft())

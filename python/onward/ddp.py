@@ -6,6 +6,7 @@ the step goes on with meaningless numbers, and all workers discard it at its end
 """
 import contextlib
 import ctypes as C
+import inspect
 import random
 from typing import Any, Dict, Iterator, List, Optional
 
@@ -18,7 +19,7 @@ from .buffers import Buffers, SmallBuffers, find_places, is_small
 from .endings import Endings
 from .group import Group
 from .loop import Loop
-from .task import Task
+from .member import Member
 
 _MOST_FAILURES = 3
 _MOST_SUMMED = 1 << 21  # elements in all parts together, since onward adds a vector for each part
@@ -32,8 +33,11 @@ class Replica(torch.nn.Module):
         self.module, self._models = module, models
         # The gradients are summed where they are. A copy there and back would cost a large model more than
         # onward's copy of its state.
-        self._options: Dict[str, Any] = {"broadcast_buffers": False, "gradient_as_bucket_view": True,
-                                         **options}
+        self._options: Dict[str, Any] = {"gradient_as_bucket_view": True, **options}
+        names = ("forward_sync_buffers", "broadcast_buffers")  # The second is the name in older releases.
+        if not options.keys() & names:
+            known = inspect.signature(DistributedDataParallel.__init__).parameters
+            self._options[next(name for name in names if name in known)] = False
         self._inner: List[DistributedDataParallel] = []  # a list, or it would be a part of this model
 
     def connect(self) -> None:
@@ -66,7 +70,7 @@ class Replica(torch.nn.Module):
 class Models:
     """All models of task.ddp(), and the process group that they share."""
 
-    def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
+    def __init__(self, task: Member, backend: str, timeout_s: float) -> None:
         self.task, self.group = task, Group(task, backend, timeout_s)
         self.replicas: List[Replica] = []
         self.share = 1.0  # of the batch's items, those of this worker
@@ -132,7 +136,7 @@ class Models:
         return result
 
 
-def _meet(task: Task) -> Optional[int]:
+def _meet(task: Member) -> Optional[int]:
     """Waits until all workers are in the same step. Returns a number for a new group; None if one was lost.
 
     A worker that is in a change of the lineup does not come to torch's process group, where the other
@@ -151,7 +155,7 @@ class _Means:
     onward sums these few numbers. One more call of gloo would cost a small network a tenth of its step.
     """
 
-    def __init__(self, task: Task, objects: Dict[str, Any]) -> None:
+    def __init__(self, task: Member, objects: Dict[str, Any]) -> None:
         places = find_places(objects)
         self._task, self._has_buffers = task, bool(places)
         self._small = SmallBuffers([each for each in places if is_small(each)])
@@ -183,7 +187,7 @@ class _Means:
                 self._large.add(moved, learned)
 
 
-def shared(task: Task, models: Models, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
+def shared(task: Member, models: Models, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
     """The batches of a worker, one a step, for a model of task.ddp()."""
     objects = {name: each.module if isinstance(each, Replica) else each for name, each in objects.items()}
     loop, group = Loop(task, source, objects), models.group

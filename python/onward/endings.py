@@ -16,9 +16,10 @@ Ending = Tuple[Any, str, Any, Callable[..., Any]]  # an object, a method, its ow
 class Endings:
     """The methods that change the objects of a loop after backward()."""
 
-    def __init__(self, objects: Dict[str, Any], is_due: Callable[[], bool], takes_closure: bool) -> None:
+    def __init__(self, objects: Dict[str, Any], is_due: Callable[[], bool], takes_closure: bool,
+                 note_step: Callable[[Any], None] = lambda _optimizer: None) -> None:
         """Each call first asks `is_due`, and does nothing if the answer is no."""
-        self._is_due, self._takes_closure = is_due, takes_closure
+        self._is_due, self._takes_closure, self._note_step = is_due, takes_closure, note_step
         self.has_stepped = False  # the body has called step() of an optimizer or of a gradient scaler
         self._endings = [ending for each in objects.values() for ending in self._find(each)]
 
@@ -39,6 +40,7 @@ class Endings:
                 raise TypeError("optimizer.step(closure) computes gradients of one part alone; expected an "
                                 "optimizer that needs no closure, or a model of task.ddp()")
             self.has_stepped |= uses_gradients
+            self._note_step(target)
             return method(*arguments, **named) if self._is_due() else None
         return ending
 

@@ -1,8 +1,14 @@
 """Reports the exception that ended the program."""
+import contextlib
+import dis
+import io
 import os
+import sys
 import traceback
 import types
-from typing import Optional, Type
+from typing import Any, Iterator, NoReturn, Optional, Type
+
+_SIGNS_OF_WORKER = ("DataLoader worker (pid", "out of memory", "can't allocate memory", "RESOURCE_EXHAUSTED")
 
 
 def summary(kind: Type[BaseException], error: BaseException, trace: Optional[types.TracebackType]) -> str:
@@ -11,6 +17,52 @@ def summary(kind: Type[BaseException], error: BaseException, trace: Optional[typ
     place = f" ({os.path.basename(frames[-1].filename)}, line {frames[-1].lineno})" if frames else ""
     lines = str(error).strip().splitlines()
     return ": ".join([kind.__name__, *lines[:1]])[:200] + place
+
+
+class ExitWatch:
+    """Learns of sys.exit() with a failure. Python tells its functions at exit nothing of the status."""
+
+    def __init__(self) -> None:
+        self._exit, self._status = sys.exit, None
+        self._outermost = sys._getframe()
+        while self._outermost.f_back:
+            self._outermost = self._outermost.f_back
+        sys.exit = self._note  # type: ignore[assignment]
+
+    def _note(self, status: Any = None) -> NoReturn:
+        self._status = status
+        self._exit(status)
+
+    def failure(self) -> Optional[str]:
+        """At exit: describes the call, unless it meant success or the program has caught its exception."""
+        frame = self._outermost
+        has_returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
+        return None if has_returned or self._status in (None, 0) else f"sys.exit({self._status!r})"
+
+
+def is_of_worker(error: BaseException) -> bool:
+    """Whether the cause lies in this process or its host, so that another worker may well succeed."""
+    if isinstance(error, (ConnectionError, EOFError, FileNotFoundError)):  # from a dead loading process
+        files = [frame.filename for frame in traceback.extract_tb(error.__traceback__)]
+        return any(each.endswith("dataloader.py") for each in files) and "multiprocessing" in files[-1]
+    return (isinstance(error, MemoryError) or type(error).__name__ == "OutOfMemoryError"
+            or isinstance(error, RuntimeError) and any(sign in str(error) for sign in _SIGNS_OF_WORKER))
+
+
+def tell(text: str) -> None:
+    """Writes to the standard error of the process, whatever sys.stderr is."""
+    with contextlib.suppress(OSError, ValueError):
+        sys.stdout.flush()
+        os.write(2, text.encode(errors="replace"))
+
+
+@contextlib.contextmanager
+def uncaptured() -> Iterator[None]:
+    """torch.distributed collects what an excepthook prints until the hook returns, which ours never does."""
+    text = io.StringIO()
+    with contextlib.redirect_stderr(text):
+        yield
+    tell(text.getvalue())
 
 
 def is_first(directory: str, start: str, kind: Type[BaseException], error: BaseException,

@@ -6,35 +6,46 @@ workers. So clipping, unscaling and the optimizer see the gradients of the whole
 the optimizer does nothing.
 """
 import contextlib
+import math
 from typing import Any, Dict, Iterator, List
 
 import torch
 
-from . import library
+from . import library, torch_private
 from .buffers import Buffers
 from .leftovers import Leftovers
+from .misuse import Misuse, refuse
 from .state import view
-from .task import Task
+from .member import Member
+
+_MARKS = 3  # at the end of the vector: whether a part had a backward(), and the two of misuse.py
 
 
 class Gradients:
     """The gradients of all parameters that the optimizers train."""
 
-    def __init__(self, task: Task, objects: Dict[str, Any], buffers: Buffers, leftovers: Leftovers) -> None:
-        self._task, self._buffers, self._leftovers = task, buffers, leftovers
+    def __init__(self, task: Member, objects: Dict[str, Any], buffers: Buffers, leftovers: Leftovers,
+                 misuse: Misuse) -> None:
+        self._task, self._buffers, self._leftovers, self._misuse = task, buffers, leftovers, misuse
+        self._has_scaler = any(hasattr(each, "unscale_") for each in objects.values())
+        self.is_finite = True  # all gradients so far
+        self._has_backward = False  # the body has called it for this part
         self._optimizers = [each for each in objects.values() if isinstance(each, torch.optim.Optimizer)]
         self._parameters: List[torch.nn.Parameter] = []
         self._hooks: List[Any] = []
-        self._total = self._mean = torch.empty(0)
+        self._total = torch.empty(0, device="cpu")
         self._part, self._weight = 0, 1.0
         self.is_last = False  # of this worker's parts in this step
         self._is_queued = self._is_added = self._is_held = False
 
     # ---- a step ----------------------------------------------------------------------------------
+    def _trained(self) -> List[torch.nn.Parameter]:
+        return [parameter for optimizer in self._optimizers for group in optimizer.param_groups
+                for parameter in group["params"] if parameter.requires_grad]
+
     def find(self) -> None:
         """Finds the parameters, since a program may freeze or add some, and makes room for their sum."""
-        found = [parameter for optimizer in self._optimizers for group in optimizer.param_groups
-                 for parameter in group["params"] if parameter.requires_grad]
+        found = self._trained()
         if len(found) != len(self._parameters) or any(a is not b for a, b in zip(found, self._parameters)):
             self._watch(found)
 
@@ -42,6 +53,7 @@ class Gradients:
         """Begins the sum over all parts."""
         self.find()
         self._task._sum_begin(self._kind, len(self._total))
+        self._task._has_open_sum = True
 
     def _watch(self, parameters: List[torch.nn.Parameter]) -> None:
         for hook in self._hooks:
@@ -50,33 +62,36 @@ class Gradients:
         self._hooks = [parameter.register_hook(self._meet) for parameter in parameters]
         double = any(parameter.dtype == torch.float64 for parameter in parameters)
         self._kind = library.DOUBLE if double else library.FLOAT
-        flags = len(parameters) + len(self._buffers)
+        flags = len(parameters) + len(self._buffers) + _MARKS
         length = sum(each.numel() for each in parameters) + flags
         dtype, width = (torch.float64, 8) if double else (torch.float32, 4)
-        shared = self._task._library.total(length * width)
-        total = torch.empty(length, dtype=dtype) if shared is None else torch.frombuffer(shared, dtype=dtype)
+        shared = self._task._library.lend(length * width)
+        total = (torch.empty(length, dtype=dtype, device="cpu") if shared is None
+                 else torch.frombuffer(shared, dtype=dtype))
         self._total = total.zero_()
 
     def begin_part(self, part: int, share: float, is_last: bool) -> None:
         """`share` is the part's fraction of the items in the batch."""
         self._part, self._weight, self.is_last = part, share * self._task.parts, is_last
-        self._is_added = False
+        self._is_added = self._has_backward = False
         for parameter in self._parameters:
             parameter.grad = None
 
     # ---- the end of backward() -------------------------------------------------------------------
     def _meet(self, _gradient: torch.Tensor) -> None:
         """The first gradient of a backward() asks to be called at its end."""
+        self._has_backward = True
         if not self._is_queued and not self._is_held:
             self._is_queued = True
-            torch.autograd.Variable._execution_engine.queue_callback(self._end_backward)
+            torch_private.call_after_backward(self._end_backward)
 
     def _end_backward(self) -> None:
         self._is_queued = False
         if self._is_added:
             raise RuntimeError("backward() was called again after the gradients of this part were summed; "
                                "put every call but the last into `with task.no_sync():', as with "
-                               "DistributedDataParallel")
+                               "DistributedDataParallel. For optimizers that step in turn, and for reentrant "
+                               "checkpointing, expected task.steps() and task.split() (doc/python.md)")
         self.settle()
 
     @contextlib.contextmanager
@@ -101,7 +116,11 @@ class Gradients:
                 self._end_sum()
 
     def _add(self) -> None:
-        total = self._total
+        total, trained = self._total, self._trained()
+        if len(trained) > len(self._parameters):
+            watched = set(map(id, self._parameters))
+            if any(each.grad is not None and id(each) not in watched for each in trained):
+                refuse("a parameter was unfrozen or added in the middle of a step")
         address = self._task._library.sum_buffer(self._task._handle)
         buffer = view(address, total.dtype, [len(total)])
         pieces = [torch.zeros_like(each) if each.grad is None else each.grad
@@ -109,23 +128,46 @@ class Gradients:
         pieces = [(each.to_dense() if each.is_sparse else each).reshape(-1).to("cpu", total.dtype)
                   for each in pieces]
         used = [float(each.grad is not None) for each in self._parameters] + self._buffers.moved()
+        used += [float(self._has_backward), self._misuse.rate_mark, self._misuse.data_mark]
         if self._weight != 1:  # the batch could not be cut into equal parts
             pieces = [each * self._weight for each in pieces]
-        torch.cat([*pieces, torch.tensor(used, dtype=total.dtype)], out=buffer)
+        torch.cat([*pieces, torch.tensor(used, dtype=total.dtype, device="cpu")], out=buffer)
         self._task._sum_add(self._part, address)
 
     def _end_sum(self) -> None:
         """Replaces each gradient by the mean over all parts, or by None if no part had one."""
+        self._task._has_open_sum = False
         if not self._task._sum_end(self._total.data_ptr()):
             return
-        at, flags = 0, self._total[-len(self._parameters) - len(self._buffers):].tolist()
+        at, flags = 0, self._total[-len(self._parameters) - len(self._buffers) - _MARKS:].tolist()
+        self._check_marks(*flags[-_MARKS:])
+        del flags[-_MARKS:]
         self._total.div_(self._task.parts)
+        if self.is_finite and not self._has_scaler and not math.isfinite(self._total.sum()):
+            self.is_finite = False
+            if self._task.rank == 0:
+                self._task._warn(f"the gradient of step {self._task.step} is not finite. The last finite "
+                                 "checkpoint is kept: see `onward resume --from'")
+        sparse = {id(parameter) for each in self._optimizers if isinstance(each, torch.optim.SparseAdam)
+                  for group in each.param_groups for parameter in group["params"]}
         for parameter, is_used in zip(self._parameters, flags):
             end = at + parameter.numel()
             mean = self._total[at:end].view(parameter.shape)
-            parameter.grad = mean.to(parameter.device, parameter.dtype) if is_used else None
+            # A fused optimizer pairs the elements of a parameter and its gradient by their addresses.
+            mean = (mean.to(parameter.device, parameter.dtype) if parameter.is_contiguous()
+                    else torch.empty_like(parameter).copy_(mean))
+            parameter.grad = (mean.to_sparse(1) if id(parameter) in sparse else mean) if is_used else None
             at = end
         self._buffers.average([i for i, count in enumerate(flags[len(self._parameters):]) if count])
+
+    def _check_marks(self, backwards: float, rates: float, data: float) -> None:
+        parts = self._task.parts
+        if data != self._misuse.data_mark * parts:
+            raise ValueError("batches: the workers have different data; expected a seeded random_split()")
+        if rates != self._misuse.rate_mark * parts:
+            refuse("the workers have different learning rates: a schedule follows the loss of one part")
+        if 0 < backwards < parts:
+            refuse(f"only {backwards:.0f} of {parts} parts called backward(): one part cannot drop a step")
 
     def is_due(self) -> bool:
         """Whether the optimizer may step now: once a step, after the gradients of all parts were summed."""

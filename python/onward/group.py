@@ -11,100 +11,63 @@ import functools
 import glob
 import inspect
 import os
+import shutil
 import time
 from typing import Any, Callable, Iterator, List, Optional, Tuple
 
 import torch
 import torch.distributed as dist
 
-from .task import Task
+from . import torch_private
+from .member import Member
+from .store import Store
 
-_MEETING_S = 60  # in which the workers of a new group have to find each other
 _LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits inside torch looks for losses
 _LONGEST_NAP_S = 0.002
 _COLLECTIVES = ("all_gather", "all_gather_into_tensor", "all_reduce", "all_to_all", "all_to_all_single",
                 "barrier", "broadcast", "gather", "reduce", "reduce_scatter", "reduce_scatter_tensor",
-                "scatter")
-
-
-class _Store(dist.Store):
-    """The shared file by which the workers of a new group find each other. A loss ends each wait for it."""
-
-    def __init__(self, task: Task, path: str) -> None:
-        super().__init__()
-        self._task, self._file = task, dist.FileStore(path, task.workers)
-
-    def set(self, key: str, value: str) -> None:
-        self._file.set(key, value)
-
-    def get(self, key: str) -> bytes:
-        self.wait([key])
-        return self._file.get(key)
-
-    def check(self, keys: List[str]) -> bool:
-        """NCCL's monitor thread asks this, so the library is not called here."""
-        return self._file.check(keys)
-
-    def add(self, key: str, amount: int) -> int:
-        if not self._task._library.poll(self._task._handle):  # torch asks again and again until all are there
-            raise RuntimeError("a worker was lost")
-        return self._file.add(key, amount)
-
-    def wait(self, keys: List[str], timeout: Optional[datetime.timedelta] = None) -> None:
-        limit = time.monotonic() + _MEETING_S
-        while True:
-            try:
-                return self._file.wait(keys, _LOOK)
-            except RuntimeError:
-                if time.monotonic() > limit or not self._task._library.poll(self._task._handle):
-                    raise
-
-
-def _abort_on_gpu() -> None:
-    """Ends the kernels of NCCL that wait for a lost worker. Until then, they block the GPU."""
-    with contextlib.suppress(AttributeError, RuntimeError):  # before PyTorch 2, or no backend for GPUs
-        backend = dist.group.WORLD._get_backend(torch.device("cuda"))
-        names = [name for name in ("abort", "_abort", "_shutdown") if hasattr(backend, name)]
-        if names:  # the name depends on the version of PyTorch
-            getattr(backend, names[0])()
+                "scatter", "all_gather_single", "gather_single", "reduce_scatter_single")
 
 
 class Group:
     """The process group of one lineup. torch's errors set `is_broken`, and never reach the program."""
 
-    def __init__(self, task: Task, backend: str, timeout_s: float) -> None:
+    def __init__(self, task: Member, backend: str, timeout_s: float) -> None:
         self._task, self.backend, self._timeout = task, backend, datetime.timedelta(seconds=timeout_s)
         self.is_broken = False
-        self._store: Optional[_Store] = None
+        self._store: Optional[Store] = None
         self._works: List[Any] = []  # collective calls that were begun and not waited for
         self._abandoned: List[Tuple[Any, List[Any]]] = []  # earlier groups with their unfinished calls
         self._calls = {name: getattr(dist, name) for name in _COLLECTIVES if hasattr(dist, name)}
         self._guarded = {name: self._guard_call(call) for name, call in self._calls.items()}
         # After an error, torch aborts NCCL's communicator. By default it would end the process, too.
         os.environ.setdefault("TORCH_NCCL_ASYNC_ERROR_HANDLING", "2")
+        # Closing a group waits for its watchdog, which sleeps four times this long after an error.
+        os.environ.setdefault("TORCH_NCCL_WAIT_TIMEOUT_DUMP_MILSEC", "50")
+        # A blocking communicator would wait without an end for a worker that is lost while it connects.
+        os.environ.setdefault("TORCH_NCCL_USE_COMM_NONBLOCKING", "1")
+        os.environ.setdefault("TORCH_NCCL_NONBLOCKING_TIMEOUT", "45")
 
     def _find_place(self, number: int) -> str:
-        """Returns the path of this group's file, and deletes the files of earlier groups."""
+        """Returns the path of this group's folder, and deletes those of earlier groups."""
         name = f"torch.{number}"
         for path in glob.glob(os.path.join(glob.escape(self._task.directory), "torch.*")):
             if self._task.rank == 0 and os.path.basename(path) != name:
-                with contextlib.suppress(OSError):
-                    os.unlink(path)
+                shutil.rmtree(path, ignore_errors=True)
         return os.path.join(self._task.directory, name)
 
     def open(self, number: int) -> None:
         """Makes a new group. `number` is the same on all workers, and no other group has it."""
         self.is_broken = False
-        self._store = _Store(self._task, self._find_place(number))
-        # torch names its keys in the store by a count of groups, which a failed attempt leaves too high.
-        dist.distributed_c10d._group_count = 0
+        self._store = Store(self._task, self._find_place(number))
+        torch_private.reset_group_count()
         dist.init_process_group(self.backend, store=self._store, rank=self._task.rank,
                                 world_size=self._task.workers, timeout=self._timeout)
 
     def give_up(self) -> None:
         """No call of this group is waited for any more."""
         if not self.is_broken and "nccl" in self.backend and dist.is_initialized():
-            _abort_on_gpu()
+            torch_private.abort_on_gpu()
         self.is_broken = True
 
     @property

@@ -3,11 +3,10 @@
 A resident program never loads the library. It makes the same calls through a relay; see relay.py.
 """
 import ctypes as C
-import functools
 import os
 import pathlib
 import sys
-from typing import Any, Dict, Optional
+from typing import Any, Callable, Dict, NamedTuple, Optional, Tuple
 
 NAME = "libonward.so.0"
 PROGRAM_VARIABLE = "PROGRAM_OF_ONWARD"
@@ -17,7 +16,10 @@ DONE, STEP, FINISH = 0, 1, 2
 OK, ERR_ARGUMENT, ERR_NO_FAULT_TOLERANCE, ERR_LOST, ERR_ORDER = 0, -1, -4, -5, -6
 ERR_GAVE_UP, ERR_LIMIT = -17, -18
 FLOAT, DOUBLE, INT32, INT64, UINT64, BYTE = range(1, 7)
+WIDTHS = {FLOAT: 4, DOUBLE: 8, INT32: 4, INT64: 8, UINT64: 8, BYTE: 1}
 REPLICATED = 1
+UNTIL_FINISH = 999999999
+MOST_RESULT_BYTES = 65000
 
 Handle = C.c_void_p
 
@@ -46,6 +48,35 @@ class Role(C.Structure):
                 ("epoch", C.c_int64), ("changed", C.c_bool)]
 
 
+class Saved(NamedTuple):
+    """A program's state as bytes, in a file in memory."""
+
+    fd: int
+    address: int
+    size: int
+    metrics: Dict[bytes, float]  # describe the state
+
+
+class Arrival(NamedTuple):
+    """struct onward_state. `content` is valid until the next step begins."""
+
+    content: Optional[memoryview]
+    is_stored: bool
+
+
+class _State(C.Structure):
+    _fields_ = [("bytes", C.c_void_p), ("size", C.c_size_t), ("is_stored", C.c_bool)]
+
+
+Save = Callable[[], Optional[Saved]]  # None: saving failed
+_CSave = C.CFUNCTYPE(C.c_void_p, C.c_void_p, C.POINTER(C.c_size_t))
+
+
+def memory(address: int, size: int) -> memoryview:
+    """The bytes at an address."""
+    return memoryview((C.c_char * size).from_address(address)).cast("B")
+
+
 _SIGNATURES = {
     "options_create": (C.c_void_p,),
     "options_destroy": (None, C.c_void_p),
@@ -60,6 +91,11 @@ _SIGNATURES = {
     "read": (C.c_void_p, Handle, C.c_int),
     "write": (C.c_void_p, Handle, C.c_int),
     "next": (C.c_int, Handle, C.POINTER(Role)),
+    "keep": (C.c_int, Handle, _CSave, C.c_void_p, C.POINTER(_State)),
+    "total": (C.c_int, Handle, C.c_int, C.c_size_t, C.POINTER(Role), C.POINTER(C.c_void_p)),
+    "once": (C.c_int, Handle, C.POINTER(C.c_void_p), C.POINTER(C.c_size_t)),
+    "finish": (C.c_int, Handle),
+    "warn": (None, Handle, C.c_char_p),
     "ok": (C.c_bool, Handle),
     "sum_begin": (C.c_int, Handle, C.c_int, C.c_size_t),
     "sum_add": (C.c_int, Handle, C.c_uint32, C.c_void_p),
@@ -88,10 +124,14 @@ def _find() -> str:
     # PREFIX/lib/python3.11/site-packages/onward, or python/onward of a source tree. Debian has a folder
     # below PREFIX/lib for each kind of machine.
     machine = getattr(sys.implementation, "_multiarch", "")
-    for folder in pathlib.Path(__file__).resolve().parents[1:6]:
+    module = pathlib.Path(__file__).resolve()
+    owners = (0, os.geteuid(), module.stat().st_uid)  # A parent may be shared, as /tmp is.
+    for folder in module.parents[1:6]:
         for place in ("", "lib", "lib64", f"lib/{machine}", "build/.libs"):
-            if (folder / place / NAME).exists():
-                return str(folder / place / NAME)
+            path = folder / place / NAME
+            if path.exists() and all(each.lstat().st_uid in owners
+                                     for each in (path, path.parent, path.resolve())):
+                return str(path)
     return NAME
 
 
@@ -107,6 +147,7 @@ class Calls:
     """The functions of onward.h without their prefix, and a few more."""
 
     incarnation: str  # names the file of an exception
+    is_launched = True  # False: the program runs alone
 
     def __getattr__(self, name: str) -> Any:  # for type checkers; each function is an attribute
         raise AttributeError(name)
@@ -118,7 +159,23 @@ class Calls:
     def need_mpi(self, reason: str) -> None:
         """Returns only in an MPI process."""
 
-    def total(self, size: int) -> Any:
+    def join(self, handle: Handle, save: Save) -> Tuple[int, Arrival]:
+        """onward_keep."""
+        raise NotImplementedError
+
+    def gather(self, handle: Handle, kind: int, length: int, role: Role) -> Tuple[int, int]:
+        """onward_total. Returns its result, and the address of the total."""
+        raise NotImplementedError
+
+    def take_turn(self, handle: Handle, result: bytes) -> Tuple[int, bytes]:
+        """onward_once."""
+        raise NotImplementedError
+
+    def abandon_round(self) -> bool:
+        """Forgets a round that the program has left. False: other workers are in it, so that cannot be."""
+        return False
+
+    def lend(self, size: int) -> Any:
         """A buffer into which sum_end() writes without a copy. None: any memory is as good."""
         return None
 
@@ -163,11 +220,25 @@ class Library(Calls):
         finally:
             self.options_destroy(options)
 
+    def join(self, handle: Handle, save: Save) -> Tuple[int, Arrival]:
+        def call_back(_context: Any, size: Any) -> Optional[int]:
+            saved = save()
+            if saved is None:
+                return None
+            for name, value in saved.metrics.items():
+                self.metric(handle, name, value)
+            size[0] = saved.size
+            return saved.address
 
-@functools.lru_cache(maxsize=None)
-def load() -> Calls:
-    """The library, loaded once, or the relay of a program that a keeper has started."""
-    if PROGRAM_VARIABLE not in os.environ:
-        return Library()
-    from .relay import Relay
-    return Relay()
+        self._save, state = _CSave(call_back), _State()
+        verdict = self.keep(handle, self._save, None, C.byref(state))
+        return verdict, Arrival(memory(state.bytes, state.size) if state.bytes else None, state.is_stored)
+
+    def gather(self, handle: Handle, kind: int, length: int, role: Role) -> Tuple[int, int]:
+        total = C.c_void_p()
+        return self.total(handle, kind, length, C.byref(role), C.byref(total)), total.value or 0
+
+    def take_turn(self, handle: Handle, result: bytes) -> Tuple[int, bytes]:
+        address, size = C.cast(C.c_char_p(result), C.c_void_p), C.c_size_t(len(result))
+        code = self.once(handle, C.byref(address), C.byref(size))
+        return code, C.string_at(address, size.value) if code == OK else b""

@@ -1,17 +1,20 @@
 """The loop of a PyTorch program: for batch in task.batches(...)."""
+import contextlib
 import copy
 import os
 from typing import Any, Dict, Iterator
 
 import torch
 
-from . import data, seeds
+from . import data, library, seeds, torch_private, tree
 from .buffers import Buffers, find_places
 from .endings import Endings
 from .gradients import Gradients
 from .leftovers import Leftovers
+from .member import Member
+from .misuse import Misuse
 from .state import Snapshot, State
-from .task import Task
+from .torch_model import use_one_thread
 
 
 def _measure(objects: Dict[str, Any]) -> Snapshot:
@@ -30,6 +33,9 @@ def _measure(objects: Dict[str, Any]) -> Snapshot:
         for parameter in parameters:
             parameter.grad = torch.zeros_like(parameter)
         for optimizer in fresh:
+            for group in optimizer.param_groups if isinstance(optimizer, torch.optim.SparseAdam) else ():
+                for parameter in group["params"]:
+                    parameter.grad = parameter.grad.to_sparse(1)
             type(optimizer).step(optimizer)
         return Snapshot(objects)
     finally:
@@ -44,7 +50,7 @@ def _measure(objects: Dict[str, Any]) -> Snapshot:
 class Loop:
     """What both kinds of loops need: the state, and the source of the batches."""
 
-    def __init__(self, task: Task, source: Any, objects: Dict[str, Any]) -> None:
+    def __init__(self, task: Member, source: Any, objects: Dict[str, Any]) -> None:
         self._task = task
         # Generators are seeded for each part, so that its random numbers do not depend on earlier parts.
         self._generators = [each for each in objects.values() if seeds.is_generator(each)]
@@ -52,9 +58,9 @@ class Loop:
         for name, each in self.objects.items():
             if not (hasattr(each, "state_dict") and hasattr(each, "load_state_dict")):
                 raise TypeError(f"batches: {name} is a {type(each).__name__}; expected an object with "
-                                "state_dict() and load_state_dict(), or a random generator")
-        if "OMP_NUM_THREADS" not in os.environ:
-            torch.set_num_threads(1)  # else each worker would take all cores
+                                "state_dict() and load_state_dict(), or a random generator. task.keep() of "
+                                "the loop over task.steps() takes plain values, too (doc/python.md)")
+        use_one_thread()
         seeds.plant(task.seed)
         self.source = data.make_source(task, source)
         self.state = State(task, self.objects, _measure(self.objects))
@@ -65,18 +71,22 @@ class Loop:
         """Goes back to the newest complete step."""
         self.leftovers.withdraw()
         self.state.load()
+        for each in self.objects.values():
+            if hasattr(each, "unscale_"):
+                torch_private.reset_scaler(each)
 
     def plant(self, step: int, part: int) -> None:
         """Seeds all random generators for a part."""
         seeds.plant(seeds.mix(self._task.seed, step, part), self._generators)
 
 
-def summed(task: Task, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
+def summed(task: Member, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
     """Yields the parts of this worker, step by step. onward sums the gradients."""
     loop = Loop(task, source, objects)
+    misuse = Misuse(task, loop.objects, source)
     buffers = Buffers(task, find_places(objects))
-    gradients = Gradients(task, objects, buffers, loop.leftovers)
-    endings = Endings(objects, gradients.is_due, takes_closure=False)
+    gradients = Gradients(task, objects, buffers, loop.leftovers, misuse)
+    endings = Endings(objects, gradients.is_due, takes_closure=False, note_step=misuse.note_step)
     pieces: Iterator[data.Piece] = iter(())
     gradients.find()  # takes memory now, and not in the first step of a replacement, when others wait
     for step in task:
@@ -84,17 +94,25 @@ def summed(task: Task, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
         if task.changed:
             loop.restore()
             pieces = loop.source.pieces(step, [[part] for part in parts])
+        misuse.begin_step(step)
         gradients.begin_step()
         buffers.begin_step()
         for part in parts:
             piece = next(pieces)
             gradients.begin_part(part, piece.share, part == parts[-1])
+            misuse.begin_part(part == parts[-1])
             loop.plant(step, part)
             task._hold = gradients.hold
             with endings.guard(), loop.leftovers.watch(lambda: endings.has_stepped):
                 yield piece.batch
             gradients.settle()
             buffers.end_part()
+            if not task.lost:
+                misuse.end_part()
+        task._has_open_sum = False
+        if not gradients.is_finite:
+            with contextlib.suppress(library.Error):  # The program may use all names of metrics.
+                task._tell_metric("not_finite", float(tree.has_nan(Snapshot(loop.objects).tensors)))
         if not task.lost:
             loop.state.save()
     if task.changed:

@@ -11,18 +11,20 @@ import socket
 import struct
 import sys
 import time
-from typing import Any, Dict, List, NamedTuple, NoReturn, Optional, Set
+from typing import Any, Dict, List, NamedTuple, NoReturn, Optional, Set, Tuple
 
 from . import library, wire
 
-_WIDTHS = {library.FLOAT: 4, library.DOUBLE: 8, library.INT32: 4, library.INT64: 8, library.UINT64: 8,
-           library.BYTE: 1}
 # Short vectors are copied through the stage. That is faster than to ask the relay for its buffer.
 _SHORT_BYTES, _STAGE_BYTES, _LINE_BYTES = 1 << 18, 1 << 22, 64
 _MOST_METRICS, _METRIC_NAME_BYTES, _MOST_BUSY_S = 8, 32, 30 * 24 * 3600  # the library's limits
 _NOTICE_S = 60  # in which the launcher ends a program that needs MPI
 _LAST_WORDS_BYTES = 512  # are kept free in the declaration, for give_up()
 _PLACES = struct.Struct("=QQ")
+
+
+def _pack(metrics: Dict[bytes, float]) -> bytes:
+    return b"".join(struct.pack("=d", value) + name + b"\0" for name, value in metrics.items())
 
 
 class _Array(NamedTuple):
@@ -62,6 +64,10 @@ class Relay(library.Calls):
         self._is_short = True
         self._buffer: Optional[int] = None  # for the next contribution
         self._stand_in: Any = None  # the buffer of a sum that is lost
+        # These are for a program that keeps its own state:
+        self._place = wire.Place()  # in the exchange, from join() on
+        self._save: Optional[library.Save] = None
+        self._total: Optional[wire.Window] = None
 
     def _refuse(self, code: int, text: str) -> int:
         self._text = text.encode()
@@ -97,7 +103,7 @@ class Relay(library.Calls):
                 _flags: int) -> int:
         if self._keeper:
             return self._refuse(library.ERR_ORDER, f"'{name.decode()}' comes after the first onward_next")
-        size = _WIDTHS[kind] * math.prod(extents)
+        size = library.WIDTHS[kind] * math.prod(extents)
         window = self._initial.grow(size)
         self._declare(b"array", name, " ".join(map(str, (window.place, size, kind, *extents))).encode())
         self._arrays.append(_Array(size, window, own))
@@ -158,16 +164,19 @@ class Relay(library.Calls):
         if self._relay:
             self._relay.send(wire.HEAD.pack(kind, 0, a, b, self._serial) + content)
 
-    def _ask(self, kind: int, b: int = 0, content: bytes = b"") -> Optional[wire.Message]:
+    def _ask(self, kind: int, b: int = 0, content: bytes = b"", a: int = 0) -> Optional[wire.Message]:
         """None: the relay is gone. Skips the answer to a call that a signal handler's exception has left."""
         self._serial += 1
-        self._tell(kind, 0, b, content)
+        self._tell(kind, a, b, content)
         while self._relay:
             answer = self._relay.receive()
             if answer is None or answer.kind == wire.END:
                 self._relay.close()
                 self._relay, self._end = None, answer
                 break
+            if answer.kind == wire.SAVE:
+                self._hand_out_state(self._relay)
+                continue
             if answer.kind == wire.NEXT and answer.fd >= 0:
                 self._map_state(answer.fd)
             if answer.serial == self._serial:
@@ -186,11 +195,12 @@ class Relay(library.Calls):
         return code
 
     # ---- steps -----------------------------------------------------------------------------------
-    def _map_state(self, fd: int) -> None:
+    def _map_state(self, fd: int) -> int:
         if self._state:
             self._state.close()
         self._state = wire.Window(fd, wire.identify(fd)[1]).keep_from_children()
         os.close(fd)
+        return self._state.address
 
     def _find(self, number: int, is_next: bool) -> int:
         if not self._state:
@@ -209,24 +219,34 @@ class Relay(library.Calls):
         for number in list(self._unwritten):  # The relay commits all arrays.
             size, _, own = self._arrays[number]
             C.memmove(self.write(handle, number), own or self.read(handle, number), size)
-        self._shared.busy_until_s = 0
-        metrics = b"".join(struct.pack("=d", value) + name + b"\0" for name, value in self._metrics.items())
+        step, step_round = self._place.step, self._place.step_round
         while not self._end:
-            if not self._relay:
-                self._await_relay()
-            if self._give_up is not None:  # again, since a change of the lineup forgets it
-                self._tell(wire.GIVE_UP, library.ERR_GAVE_UP, 0, self._give_up)
-            answer = self._ask(wire.NEXT, 0, metrics)
+            if self._place.step > step or step_round == 0:  # A dead relay may have begun the next step.
+                self._place.step_round = 0
+            answer = self._ask_some_relay(wire.NEXT, 0, _pack(self._metrics))
             if answer:
                 self._take_role(answer, role._obj)
                 return answer.code
         return self._end.code
+
+    def _ask_some_relay(self, kind: int, b: int = 0, content: bytes = b"",
+                        a: int = 0) -> Optional[wire.Message]:
+        """As _ask(), but first waits for a relay if there is none."""
+        self._shared.busy_until_s = 0
+        if not self._relay:
+            self._await_relay()
+        if self._give_up is not None:  # again, since a change of the lineup forgets it
+            self._tell(wire.GIVE_UP, library.ERR_GAVE_UP, 0, self._give_up)
+        return self._ask(kind, b, content, a)
 
     def _take_role(self, answer: wire.Message, role: library.Role) -> None:
         (role.rank, role.size, role.first, role.count, role.step, role.epoch, role.changed,
          reloads) = wire.ROLE.unpack_from(answer.content)
         self._own_parts = range(role.first, role.first + role.count)
         self._places = answer.content[wire.ROLE.size:]
+        if self._save and self._state and answer.kind == wire.NEXT:  # The program has loaded it.
+            self._state.close()
+            self._state = None
         if answer.code == library.STEP:
             self._unwritten.update(range(len(self._arrays)))
         for number, (size, _, own) in enumerate(self._arrays if reloads else ()):
@@ -275,20 +295,90 @@ class Relay(library.Calls):
         self._metrics[name] = value
         return library.OK
 
+    def warn(self, _handle: Any, text: bytes) -> None:
+        self._tell(wire.WARN, 0, 0, text)
+
+    # ---- state on demand -------------------------------------------------------------------------
+    def join(self, _handle: Any, save: library.Save) -> Tuple[int, library.Arrival]:
+        self._declare(b"keeps", b"", b"")
+        window = self._exchange.grow(C.sizeof(wire.Place))
+        self._place, self._save = wire.Place.from_address(window.address), save
+        self._shared.kept_place = window.place
+        self._shared.total_place = self._stage.place  # until the first total
+        while not self._end:
+            self._place.round = 0  # A dead relay may have had the state for this program.
+            answer = self._ask_some_relay(wire.KEEP)
+            if answer and answer.fd < 0:
+                return answer.code, library.Arrival(None, False)
+            if answer:
+                content = library.memory(self._map_state(answer.fd), answer.a)
+                return answer.code, library.Arrival(content, bool(wire.ROLE.unpack_from(answer.content)[-1]))
+        return self._end.code, library.Arrival(None, False)
+
+    def _hand_out_state(self, relay: wire.Link) -> None:
+        saved = self._save() if self._save else None
+        head = wire.HEAD.pack(wire.SAVED, 0, saved.size if saved else 0, 0, 0)
+        relay.send(head + _pack(saved.metrics if saved else {}), [saved.fd] if saved else [])
+
+    def _make_room_for_total(self, size: int) -> int:
+        """Another worker may still ask for the total before, so a longer window begins with that."""
+        old = self._total
+        if old and old.size >= size:
+            return old.address
+        self._total = self._exchange.grow(size)
+        if old:
+            C.memmove(self._total.address, old.address, old.size)
+        self._shared.total_place = self._total.place
+        if old:
+            old.free()
+        return self._total.address
+
+    def _end_round(self, kind: int, a: int, b: int, content: bytes, role: library.Role) -> int:
+        """A relay may die after it has ended the round, and before its answer."""
+        begun = self._place.round
+        while not self._end:
+            answer = self._ask_some_relay(kind, b, content, a)
+            if answer and answer.code >= 0:
+                self._take_role(answer, role)
+            if answer:
+                return self._code_of(answer)
+            if self._place.round > begun:
+                self._place.has_turn = 0
+                return library.OK
+        return self._end.code or library.ERR_LOST
+
+    def gather(self, _handle: Any, kind: int, length: int, role: library.Role) -> Tuple[int, int]:
+        address = self._make_room_for_total(length * library.WIDTHS[kind])
+        code = self._end_round(wire.TOTAL, kind, length, b"", role)
+        if code == library.STEP:
+            self._prepare_sum(kind, length)
+        return code, address
+
+    def take_turn(self, _handle: Any, result: bytes) -> Tuple[int, bytes]:
+        code = self._end_round(wire.ONCE, 0, 0, result, library.Role())
+        return code, C.string_at(self._place.result, self._place.result_bytes) if code == library.OK else b""
+
+    def finish(self, _handle: Any) -> int:
+        self._place.is_finished = 1
+        return library.OK
+
     # ---- sums ------------------------------------------------------------------------------------
-    def total(self, size: int) -> Any:
+    def lend(self, size: int) -> Any:
         return self._exchange.lend(size) if size > _SHORT_BYTES else None
 
     def sum_begin(self, _handle: Any, kind: int, length: int) -> int:
         if not self._keeper:
             return self._refuse(library.ERR_ORDER, "onward_sum_begin was called outside of a step")
-        self._sum_bytes, self._staged, self._buffer = length * _WIDTHS[kind], 0, None
+        self._prepare_sum(kind, length)
+        self._queue(wire.SUM_BEGIN, kind, length)
+        return library.OK
+
+    def _prepare_sum(self, kind: int, length: int) -> None:
+        self._sum_bytes, self._staged, self._buffer = length * library.WIDTHS[kind], 0, None
         count = len(self._own_parts)
         self._is_short = (self._sum_bytes <= _SHORT_BYTES and count < wire.MOST_QUEUED
                           and (self._sum_bytes + _LINE_BYTES) * count <= _STAGE_BYTES)
         self._shared.queued = 0
-        self._queue(wire.SUM_BEGIN, kind, length)
-        return library.OK
 
     def _queue(self, kind: int, a: int, b: int) -> None:
         if self._relay:
@@ -338,7 +428,7 @@ class Relay(library.Calls):
         place = self._exchange.find(address)
         if place is not None:
             return self._ask_code(wire.SUM_END, place)
-        lent = self.total(self._sum_bytes)
+        lent = self.lend(self._sum_bytes)
         total = self._stage.address if lent is None else C.addressof(lent)
         code = self._ask_code(wire.SUM_END, self._exchange.find(total) or self._stage.place)
         if code == library.OK:

@@ -7,12 +7,14 @@ may replace its tensors, since none is kept by its address.
 import ctypes as C
 import functools
 import json
+import os
 from typing import Any, Dict, List, Tuple
 
 import torch
 
-from . import library, tree
-from .task import Task
+from . import kept, library, tree
+from .member import Member
+from .torch_model import Model
 
 FORMAT = 1
 TEXT = "state.text"
@@ -68,9 +70,9 @@ class Snapshot:
         return (list(self.places[number][1:3]) == place[1:3]
                 and self.tensors[number].data_ptr() == again.tensors[number].data_ptr())
 
-    def text(self) -> bytes:
+    def text(self, **more: Any) -> bytes:
         """The bytes of the array TEXT."""
-        return tree.dump({"format": FORMAT, "tensors": self.places, "tree": self.tree})
+        return tree.dump({"format": FORMAT, "tensors": self.places, "tree": self.tree, **more})
 
 
 def view(address: int, dtype: torch.dtype, shape: List[int]) -> torch.Tensor:
@@ -97,10 +99,11 @@ def _store(place: torch.Tensor, tensor: torch.Tensor) -> None:
 class State:
     """Keeps the state of some objects in arrays of the library."""
 
-    def __init__(self, task: Task, objects: Dict[str, Any], largest: Snapshot) -> None:
+    def __init__(self, task: Member, objects: Dict[str, Any], largest: Snapshot) -> None:
         """`largest`: the objects when they have all the tensors that they will ever have."""
-        self._task, self._objects, self._library = task, objects, library.load()
+        self._task, self._objects, self._library = task, objects, task._library
         self._text: Tuple[Any, bytes] = (None, b"")
+        self._has_loaded = False
         self._places: List[Place] = []
         self._views: Dict[Tuple[int, ...], List[torch.Tensor]] = {}  # of self._places
         text = len(largest.text())
@@ -118,9 +121,10 @@ class State:
     def save(self) -> None:
         """Copies the state, on whatever device it is, into the library: it is the one after this step."""
         now = Snapshot(self._objects)
-        content = (now.places, now.tree)
+        trained = Model(list(self._objects.values())).dump_trained()
+        content = (now.places, now.tree, trained)
         if self._text[0] != content:
-            self._text = (content, now.text())
+            self._text = (content, now.text(trained=trained))
         if self._places != now.places:
             self._places = now.places
             self._views.clear()
@@ -159,26 +163,36 @@ class State:
         stored = [view(bases[array] + at, getattr(torch, kind.split()[0]), shape)
                   for _, kind, shape, array, at in places]
 
+        model = Model(list(self._objects.values()))
+        if "trained" in content and len(content["trained"][0]) == len(model.parameters):
+            model.load_trained(content["trained"])
+        strided = self._find_strided(places)
+
         def copy(number: int) -> Any:
-            tensor = stored[number].clone()
+            # A fused optimizer pairs the elements of a parameter and its state by their addresses.
+            like = strided.get(number)
+            tensor = stored[number].clone() if like is None else torch.empty_like(like).copy_(stored[number])
             return tensor.numpy() if places[number][1].endswith(" numpy") else tensor
 
         own, again = Snapshot(self._objects), Snapshot(self._objects)
+        # Only a first state can be from a checkpoint. A later one is this task's own, or was allowed before.
+        is_trusted = self._task.pickled or self._has_loaded or "ONWARD_SPAWNED" in os.environ
+        pickled = is_trusted or tree.classes_in(own.tree)
         for name, state in content["tree"].items():
             pairs = tree.pair(own.tree[name], state)
             if pairs is not None and all(own.is_overwritable(i, places[j], again) for i, j in pairs):
                 for i, j in pairs:
                     own.tensors[i].copy_(stored[j])
             else:
-                _load(self._objects[name], tree.whole(state, copy, pickled=True))
+                kept.load_state_dict(self._objects[name], tree.whole(state, copy, pickled))
+        self._has_loaded = True
 
-
-def _load(target: Any, state: Any) -> None:
-    if isinstance(target, torch.nn.Module):
-        # The state_dict() of a model has version numbers of its layers as well. load_state_dict() reads them.
-        named = target.state_dict()
-        for name in list(named):
-            del named[name]
-        named.update(state)
-        state = named
-    target.load_state_dict(state)
+    def _find_strided(self, places: List[Any]) -> Dict[int, torch.Tensor]:
+        """For each tensor in the state of an optimizer, its parameter, if that one is not contiguous."""
+        found = {f"{name}/state/{i}": parameter for name, each in self._objects.items()
+                 for i, parameter in enumerate(parameter for group in getattr(each, "param_groups", ())
+                                               for parameter in group["params"])
+                 if not parameter.is_contiguous()}
+        pairs = ((i, found.get(path.rpartition("/")[0]), shape)
+                 for i, (path, _, shape, _, _) in enumerate(places))
+        return {i: like for i, like, shape in pairs if like is not None and list(like.shape) == shape}

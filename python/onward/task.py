@@ -1,153 +1,138 @@
-"""The task: one process's handle on a training run that outlives its workers.
-
-    task = onward.Task(steps=1000, parts=8)
-    for step in task:
-        total = task.sum(contribution)      # the same bits for any number of workers
-
-When a worker is lost in a step, all others discard that step, and the loop repeats it with the remaining
-workers. Where the programs are MPI processes, one of them leads the others and never returns from Task().
-"""
-import atexit
-import contextlib
-import ctypes as C
+"""onward.Task: a program's handle on a training that outlives its workers."""
 import functools
-import json
 import os
-import signal
 import sys
-import time
-import types
-from typing import TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, List, Optional, Type, Union
+from typing import Any, Callable, ContextManager, Dict, Iterable, Iterator, Optional, Tuple, TypeVar
 
-from . import failure, library, places
-from .checkpoint import METRICS
+from . import library, seeds
+from .alone import Alone
+from .kept import Values
+from .member import Member, Setting, number
+from .parts import Parts, Weight
+from .relay import Relay
+from .steps import Loop, Steps
 
-if TYPE_CHECKING:
-    import numpy
-    import torch
-
-Setting = Union[str, int, float, bool]
-_TYPES = {"float32": library.FLOAT, "float64": library.DOUBLE, "int32": library.INT32,
-          "int64": library.INT64, "uint64": library.UINT64}
-_NOTICE_S = 2  # in which the library learns of a loss that a connection of the program has noticed
+Result = TypeVar("Result")
+_LAUNCH_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "ONWARD_INCARNATION")
 
 
-def _text(value: Setting) -> str:
-    return {True: "yes", False: "no"}[value] if isinstance(value, bool) else str(value)
+@functools.lru_cache(maxsize=None)
+def _launched_calls() -> library.Calls:
+    return Relay() if library.PROGRAM_VARIABLE in os.environ else library.Library()
 
 
-class Task:
-    """A task of `steps` steps, each of which consists of `parts` equal parts.
+def _calls() -> library.Calls:
+    """The relay of a resident program, the library in an MPI process, or else one worker alone."""
+    if any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES)):
+        return _launched_calls()
+    return Alone()
+
+
+class Task(Member):
+    """A training whose batches are each cut into `parts` parts.
 
     The parts are shared out over the workers, so no more than `parts` workers can work at once. The
-    result depends on `parts` and `seed`, never on how many workers there are. `settings` are the
-    fields of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2.
+    result depends on `parts`, never on how many workers there are. `steps` limits the number of steps.
+    `seed` seeds the random generators of the modules that are imported by now. `settings` are the fields
+    of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2.
     """
 
-    def __init__(self, steps: int, parts: int = 8, *, seed: int = 0, **settings: Setting) -> None:
-        self.parts, self.seed, self.step_count = parts, seed, steps
-        self.lost = False  # a worker was lost in this step, which will be discarded
-        self._role = library.Role(rank=-1)
-        self._handle = library.Handle()
-        self._library = library.load()
-        self._kept: List[Any] = []  # memory that the library uses until the task is closed
-        self._hold: Callable[[], ContextManager[None]] = contextlib.nullcontext
-        self._models: Any = None  # those of ddp()
-        self._is_summing = False  # inside sum()
-        self._metrics: Dict[str, List[float]] = {}
-        self._metrics_file = -1
-        self._phase = "start"  # then "steps", "final" (behind the loop) and "ended"
-        settings = {**settings, "subtask_count": parts, "step_count": steps, "wants_finish": True}
-        self._library.open({name: _text(value) for name, value in settings.items()}, self._handle)
-        if self._library.is_controller(self._handle):
-            self._library.control(self._handle)
-            self._leave()
-        self._pid = os.getpid()
-        self._hook = sys.excepthook
-        sys.excepthook = self._fail
-        atexit.register(self._finish)
+    def __init__(self, steps: Optional[int] = None, parts: int = 8, *, seed: Optional[int] = None,
+                 **settings: Setting) -> None:
+        super().__init__(steps, parts, seed or 0, settings, _calls())
+        if seed is not None:
+            seeds.plant(seed)
+        self._steps = Steps(self)
+        self._parts = Parts(self, self._steps)
 
-    # ---- what this worker is ---------------------------------------------------------------------
-    @property
-    def rank(self) -> int:
-        """The place of this worker in the lineup, from 0."""
-        return self._role.rank
+    def keep(self, **named: Any) -> Values:
+        """Names what changes from step to step: objects with state_dict(), dicts, arrays, plain values.
 
-    @functools.cached_property
-    def local_rank(self) -> int:
-        """The number of this process on its host, from 0, by which to choose a GPU. It never changes.
-
-        A process that replaces a lost one gets the number of that one. Spares have numbers, too.
+        With `keep(best=best)` onward reads and restores the caller's variable `best`. Each value is an
+        attribute of the result, too.
         """
-        number, holder = places.claim(self.directory)
-        self._kept.append(holder)
-        return number
+        return self._steps.kept.add(named, sys._getframe(1))
+
+    def epochs(self, count: Any) -> Iterable[int]:
+        """range(count), or the given range. A worker that joins later begins in the epoch of the others."""
+        numbers = count if isinstance(count, range) else range(count)
+        return Loop(self._steps.epochs(numbers), numbers)
+
+    def steps(self, data: Iterable[Any]) -> Iterable[Any]:
+        """The batches of a DataLoader or any other iterable. Each is a step, and the batch of all workers."""
+        return Loop(self._steps.batches(data), data, self._steps.warn_of_counter)
+
+    def enumerate(self, data: Iterable[Any]) -> Iterable[Tuple[int, Any]]:
+        """enumerate(task.steps(data)), with the right numbers on a worker that joins in mid-epoch."""
+        return Loop(((self._steps.index, batch) for batch in self._steps.batches(data)), data)
+
+    def split(self, batch: Any, weight: Weight = "items", *, like: Any = None) -> Iterator[Any]:
+        """This worker's parts of a batch. Afterwards each .grad has the gradient of the whole batch.
+
+        `weight` says what the loss of a part is: a mean over its "items", a "sum", or a mean over
+        weight(part) things, such as tokens. With `like`, a pytree of JAX, the gradient of each part is
+        given to add(), and that of the batch is `task.gradient`.
+        """
+        return self._parts.split(batch, weight, like)
+
+    def add(self, gradient: Any) -> None:
+        """Inside split(..., like=parameters): the gradient of this part, as a pytree."""
+        self._parts.add(gradient)
 
     @property
-    def workers(self) -> int:
-        """How many workers there are now."""
-        return self._role.size
+    def gradient(self) -> Any:
+        """After split(..., like=parameters): the gradient of the whole batch."""
+        return self._parts.gradient
+
+    def skip(self) -> None:
+        """Inside split(): drops the batch on all workers. No .grad is left, and `skipped` is true."""
+        self._parts.skip()
 
     @property
-    def step(self) -> int:
-        """The step to do, from 0: how many steps are complete."""
-        return self._role.step
+    def skipped(self) -> bool:
+        """After split(): whether any part called skip()."""
+        return self._parts.skipped
 
     @property
-    def changed(self) -> bool:
-        """Whether this is the first step of a new lineup."""
-        return self._role.changed
+    def means(self) -> Dict[str, float]:
+        """After split(): each metric() of the parts for the whole batch, the same on all workers."""
+        return self._parts.means
 
-    @property
-    def own_parts(self) -> range:
-        """The parts of the step that are this worker's."""
-        return range(self._role.first, self._role.first + self._role.count)
+    def metric(self, name: str, value: Any) -> None:
+        """Notes a number, such as the loss, for the lines of progress and for onward.metrics().
 
-    @property
-    def directory(self) -> str:
-        """The run directory, which all workers see."""
-        return os.fsdecode(self._library.run_directory(self._handle))
+        Inside split() the parts' numbers are combined as their gradients are; see `means`.
+        """
+        if not self._parts.note(name, number(value)):
+            super().metric(name, value)
 
-    @property
-    def comm(self) -> Any:
-        """The workers as an mpi4py communicator. Ask for it again in each step."""
-        self._library.need_mpi("it uses task.comm")
-        from mpi4py import MPI  # type: ignore[import]
-        comm = MPI.Intracomm()
-        C.c_void_p.from_address(MPI._addressof(comm)).value = self._role.comm
-        return comm
+    def once(self, work: Callable[[], Result], busy_s: float = 3600) -> Result:
+        """Lets one worker call `work`, or the next if that one is lost. Every worker gets the result."""
+        result: Result = self._steps.once(work, busy_s)
+        return result
 
-    # ---- the loop --------------------------------------------------------------------------------
-    def __iter__(self) -> Iterator[int]:
-        while self._next():
-            yield self._role.step
+    def _current_role(self, name: str) -> library.Role:
+        if self.step_count is None:
+            self._steps.join()
+        return super()._current_role(name)
 
-    def _next(self) -> bool:
-        """Ends the step before and waits for the next. False: all steps are complete."""
-        if self._phase == "final":
-            return False
-        self._phase = "steps"
-        self._note_metrics()
-        self.lost = False
-        verdict = self._library.next(self._handle, C.byref(self._role))
-        if verdict == library.STEP:
-            return True
-        self._phase = "final" if verdict == library.FINISH else "ended"
-        if verdict < 0:
-            self._leave()  # the task was stopped, or failed: the launcher says why
-        return False
+    def _finish(self) -> None:
+        if self._phase == "forward" or self._phase == "start" and self.step_count is None:
+            self._steps.finish()
+        else:
+            super()._finish()
 
-    # ---- PyTorch ---------------------------------------------------------------------------------
+    # ---- loops that repeat a step after a loss (doc/python-batches.md) -----------------------------
     def batches(self, source: Any, **state: Any) -> Iterator[Any]:
-        """The batches of a PyTorch training loop, whose body stays that of a loop for one process.
+        """The parts of this worker, for a body that runs once for each part. Prefer steps() and split().
 
         `source` is a DataLoader, or load(step), which gives the whole batch of a step, or
-        load(step, part). `state` names all that changes from step to step: model, optimizer,
-        schedules, gradient scalers, random generators, any object with state_dict().
-
-        The body runs once for each part of the batch that is this worker's. The optimizer steps once
+        load(step, part). `state` names all that changes from step to step. The optimizer steps once
         a step, with the mean gradient of all parts.
         """
+        if self._phase != "start":
+            raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
+                               "epochs, expected task.epochs() and task.steps() (doc/python.md)")
         if self._models:
             from . import ddp
             return ddp.shared(self, self._models, source, state)
@@ -155,7 +140,7 @@ class Task:
         return loop.summed(self, source, state)
 
     def ddp(self, model: Any, *, backend: str = "gloo", timeout_s: float = 1800, **options: Any) -> Any:
-        """Wraps `model` as DistributedDataParallel(model) does, for a loop that is written for that class.
+        """Wraps `model` as DistributedDataParallel(model) does, for a loop over batches().
 
         `backend` and `timeout_s` are those of the process group that all such models share, `options`
         those of DistributedDataParallel. The body of the loop runs once a step, with all items that
@@ -167,192 +152,5 @@ class Task:
         return self._models.replicas[-1]
 
     def no_sync(self) -> ContextManager[None]:
-        """Calls of backward() inside only add up, for a body that calls it more than once."""
+        """In batches(): calls of backward() inside only add up, for a body that calls it more than once."""
         return self._hold()
-
-    def metric(self, name: str, value: float) -> None:
-        """Notes a number of this step, such as the loss, for the lines of progress and onward.metrics().
-
-        Only the numbers of rank 0 count. If a step notes several of one name, their mean is taken.
-        """
-        self._metrics.setdefault(name, []).append(float(value))
-        if self._phase == "final":
-            self._note_metrics()
-
-    def _note_metrics(self) -> None:
-        means = {name: sum(values) / len(values) for name, values in self._metrics.items()}
-        self._metrics.clear()
-        if not means or self.lost:
-            return
-        for name, mean in means.items():
-            self._library.check(self._library.metric(self._handle, name.encode(), mean), self._handle)
-        if self.rank == 0:
-            with contextlib.suppress(OSError):  # a full disk does not stop the training
-                if self._metrics_file < 0:
-                    flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC
-                    self._metrics_file = os.open(os.path.join(self.directory, METRICS), flags, 0o666)
-                os.write(self._metrics_file, (json.dumps({"step": self.step, **means}) + "\n").encode())
-
-    # ---- NumPy -----------------------------------------------------------------------------------
-    def array(self, name: str, shape: Any, dtype: Any = "float64") -> "numpy.ndarray[Any, Any]":
-        """An array of zeros that is part of the state: every worker has it, and a step may change it.
-
-        All workers have to leave the same numbers in it. Fill it before the loop begins.
-        """
-        import numpy
-        array = numpy.zeros(shape, dtype)
-        kind = _TYPES.get(array.dtype.name, library.BYTE)
-        extents = list(array.shape) or [1]
-        if kind == library.BYTE:
-            extents[-1] *= array.itemsize
-        self._library.check(self._library.protect(
-            self._handle, name.encode(), array.ctypes.data, kind, len(extents),
-            (C.c_uint64 * len(extents))(*extents), library.REPLICATED), self._handle)
-        self._kept.append(array)
-        return array
-
-    def sum(self, contribution: Callable[[int], Any]) -> "numpy.ndarray[Any, Any]":
-        """The sum of contribution(part) over all parts, with the same bits for any number of workers.
-
-        All workers have to call it. If one was lost meanwhile, `lost` is true, and the result has the
-        right shape but no meaning.
-        """
-        self._is_summing = True
-        try:
-            return self._sum_parts(contribution)
-        finally:
-            self._is_summing = False
-
-    def _sum_parts(self, contribution: Callable[[int], Any]) -> "numpy.ndarray[Any, Any]":
-        import numpy
-        result: Optional["numpy.ndarray[Any, Any]"] = None
-        for part in self.own_parts or range(1):
-            value = numpy.asarray(contribution(part))
-            if result is None:
-                kind = numpy.dtype("float32" if value.dtype == "float32" else "float64")
-                result = numpy.ndarray(value.shape, kind, self._library.total(value.size * kind.itemsize))
-                self._sum_begin(_TYPES[result.dtype.name], result.size)
-            value = numpy.asarray(value, result.dtype, order="C")
-            if value.shape != result.shape:
-                raise ValueError(f"sum: part {part} has shape {value.shape}, expected {result.shape}")
-            if self.own_parts:
-                self._sum_add(part, value.ctypes.data)
-        assert result is not None
-        if not self._sum_end(result.ctypes.data):
-            result[...] = value * self.parts  # numbers of a likely size, for the rest of the step
-        return result
-
-    def attempt(self, work: Callable[[], Any]) -> bool:
-        """Calls `work`, which communicates with the other workers by `comm` or by a library of its own.
-
-        False: a worker was lost, so leave the step. An exception that this caused is suppressed.
-        """
-        try:
-            work()
-        except Exception:
-            if not self._await_loss():
-                raise
-        self.lost = self.lost or not self._library.ok(self._handle)
-        return not self.lost
-
-    def _await_loss(self) -> bool:
-        """After an error of a connection: whether the cause is a loss, or a step that a worker discarded."""
-        limit = time.monotonic() + _NOTICE_S
-        while self._library.poll(self._handle) and time.monotonic() < limit:
-            time.sleep(0.002)
-        return not self._library.ok(self._handle)
-
-    def discard(self) -> None:
-        """Lets all workers discard this step and repeat it, as when a connection of the program broke."""
-        self._library.check(self._library.discard(self._handle), self._handle)
-        self.lost = True
-
-    def busy(self, seconds: float) -> None:
-        """Says that this worker does not hang in the next `seconds`, for instance since it validates."""
-        self._library.check(self._library.busy(self._handle, seconds), self._handle)
-
-    # ---- sums, by address ------------------------------------------------------------------------
-    def _sum_begin(self, kind: int, length: int) -> None:
-        self._library.check(self._library.sum_begin(self._handle, kind, length), self._handle)
-
-    def _sum_add(self, part: int, address: int) -> None:
-        self._library.check(self._library.sum_add(self._handle, part, address), self._handle)
-
-    def _sum_end(self, address: int) -> bool:
-        return self._settle(self._library.sum_end(self._handle, address))
-
-    def _sum_tensors(self, values_of: Callable[[int], "torch.Tensor"], total: "torch.Tensor") -> bool:
-        """Sums a tensor of each part into `total`. False: a worker was lost.
-
-        All tensors must be contiguous, on the CPU, and of one size and type: float32 or float64.
-        """
-        self._sum_begin(library.FLOAT if total.element_size() == 4 else library.DOUBLE, total.numel())
-        for part in self.own_parts:
-            values = values_of(part)  # The name keeps the memory alive until it is added.
-            self._sum_add(part, values.data_ptr())
-        return self._sum_end(total.data_ptr())
-
-    def _share(self, address: Any, size: int) -> bool:
-        """Copies the bytes at `address` from the first worker to all."""
-        return self._settle(self._library.share(self._handle, address, size))
-
-    def _settle(self, code: int) -> bool:
-        """Whether a collective call succeeded. False: a worker was lost."""
-        if code == library.ERR_LOST:
-            self.lost = True
-        else:
-            self._library.check(code, self._handle)
-        return not self.lost
-
-    # ---- the end ---------------------------------------------------------------------------------
-    def _leave(self) -> None:
-        """Ends this process with the exit status of the task. No code of the program runs any more."""
-        self._phase = "ended"
-        code = self._library.exit_code(self._library.close(self._handle))
-        sys.stdout.flush()
-        sys.stderr.flush()
-        os._exit(code)
-
-    def _finish(self) -> None:
-        """At the end of the program. The task is complete when every worker is here."""
-        if self._phase == "ended" or self._pid != os.getpid():
-            return
-        if self._phase != "final":
-            self._give_up(f"the program ended in step {self.step} of {self.step_count}")
-        rank = self.rank
-        while (verdict := self._library.next(self._handle, C.byref(self._role))) > 0:
-            # The lineup changed after the loop. If this worker has rank 0 only now, the one before it may
-            # have been lost before it saved the model, say. This process is past that code, so it ends.
-            # The process that replaces it finds all steps complete, and runs that code at once.
-            # The same holds if the task has gone back to an earlier step.
-            is_behind = verdict == library.STEP or self.rank == 0 and rank != 0
-            if is_behind and "ONWARD_INCARNATION" in os.environ:
-                os.kill(os.getpid(), signal.SIGKILL)
-        if verdict < 0:
-            self._leave()
-        self._phase = "ended"
-        self._library.close(self._handle)
-
-    def _give_up(self, text: str) -> None:
-        self._library.give_up(self._handle, library.ERR_GAVE_UP, text.encode(errors="replace")[:255])
-        while self._library.next(self._handle, C.byref(self._role)) > 0:
-            pass
-        self._leave()
-
-    def _fail(self, kind: Type[BaseException], error: BaseException,
-              trace: Optional[types.TracebackType]) -> None:
-        """The program raised an exception. That ends the task, since a new worker would raise it again."""
-        if self._phase == "ended" or self._pid != os.getpid():
-            self._hook(kind, error, trace)
-            return
-        if self._models and self._phase == "steps" and isinstance(error, RuntimeError):
-            self._await_loss()  # the error may be one of torch's process group
-        if not self._library.ok(self._handle):
-            # Another worker was lost in this step, so its numbers mean nothing, and may have caused the
-            # exception. This process cannot return to the loop. It ends, as a lost worker.
-            if self._library.next(self._handle, C.byref(self._role)) < 0:
-                self._leave()
-            os.kill(os.getpid(), signal.SIGKILL)
-        if failure.is_first(self.directory, self._library.incarnation, kind, error, trace):
-            self._hook(kind, error, trace)
-        self._give_up(failure.summary(kind, error, trace))

@@ -6,12 +6,54 @@ does not have are written as {"?": KIND, "=": VALUE}.
 import base64
 import collections
 import inspect
+import io
 import json
 import pickle
 import sys
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Dict, List, Optional, Set, Tuple, Union
 
 _KIND, _VALUE = "?", "="
+# Classes that only hold data, and the functions by which NumPy's types are pickled.
+_HARMLESS = {"builtins": "set frozenset range slice complex bytearray list dict tuple int float",
+             "collections": "OrderedDict defaultdict deque Counter", "decimal": "Decimal",
+             "datetime": "date datetime time timedelta timezone", "fractions": "Fraction",
+             "pathlib": "PosixPath PurePosixPath", "pathlib._local": "PosixPath PurePosixPath",
+             "argparse": "Namespace", "types": "SimpleNamespace", "numpy": "dtype",
+             "torch": "Size device float16 bfloat16 float32 float64 int32 int64"}
+Names = Set[Tuple[str, str]]
+
+
+class _Wary(pickle.Unpickler):
+    """Makes only harmless objects, and those of the given classes."""
+
+    def __init__(self, data: bytes, allowed: Names, collects: bool = False) -> None:
+        super().__init__(io.BytesIO(data))
+        self._allowed, self._collects = allowed, collects
+
+    def find_class(self, module: str, name: str) -> Any:
+        if self._collects:
+            self._allowed.add((module, name))
+        if (module, name) not in self._allowed and name not in _HARMLESS.get(module, "").split():
+            raise ValueError(f"the checkpoint has a pickled {module}.{name}, and unpickling can run any "
+                             "code; if you trust the file, resume with ONWARD_PICKLED=yes")
+        return super().find_class(module, name)
+
+
+def unpickle(data: bytes, allowed: Union[bool, Names]) -> Any:
+    """`allowed` is True for all classes, False for no unpickling at all, or the result of classes_in()."""
+    if isinstance(allowed, bool):
+        return pickle.loads(data) if allowed else Unreadable(data)
+    return _Wary(data, allowed).load()
+
+
+def classes_in(own: Any) -> Names:
+    """The classes that are pickled in a result of `plain`, which this program has made itself."""
+    names: Names = set()
+    if isinstance(own, dict) and own.get(_KIND) == "pickle":
+        _Wary(base64.b64decode(own[_VALUE]), names, collects=True).load()
+    elif isinstance(own, (dict, list)):
+        names.update(*map(classes_in, own.values() if isinstance(own, dict) else own))
+    return names
 
 
 class Unreadable:
@@ -62,12 +104,24 @@ def plain(value: Any, take: Callable[[str, Any], int], path: str = "") -> Any:
     return _mark("pickle", base64.b64encode(pickle.dumps(value, protocol=4)).decode())
 
 
+def has_nan(value: Any) -> bool:
+    """Whether any tensor in `value` has a NaN. An infinity may be a mask, or the best loss so far."""
+    tensors: List[Any] = []
+
+    def take(_path: str, tensor: Any) -> int:
+        tensors.append(tensor)
+        return 0
+
+    plain(value, take)
+    return any(bool((each != each).any()) for each in tensors if not getattr(each, "is_sparse", False))
+
+
 def dump(value: Any) -> bytes:
     """The result of `plain` as bytes."""
     return json.dumps(value, separators=(",", ":")).encode()
 
 
-def whole(value: Any, give: Callable[[int], Any], pickled: bool) -> Any:
+def whole(value: Any, give: Callable[[int], Any], pickled: Union[bool, Names]) -> Any:
     """The reverse of `plain`. `give` gets the number of a tensor and returns the tensor.
 
     Unless `pickled` is true, the file cannot make this process run code.
@@ -93,7 +147,7 @@ def whole(value: Any, give: Callable[[int], Any], pickled: bool) -> Any:
     data = base64.b64decode(content)
     if kind == "bytes":
         return data
-    return pickle.loads(data) if pickled else Unreadable(data)
+    return unpickle(data, pickled)
 
 
 def pair(one: Any, other: Any) -> Optional[List[Tuple[int, int]]]:

@@ -13,9 +13,9 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 VERSION = 1
 READY, NEEDS_MPI, RELAY, REFUSED = range(1, 5)
-SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP = range(32, 36)
-NEXT, SUM_BUFFER, SUM_END, SHARE, OK, POLL, WAITING, DISCARD = range(48, 56)
-END = 64
+SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN = range(32, 38)
+NEXT, SUM_BUFFER, SUM_END, SHARE, OK, POLL, WAITING, DISCARD, KEEP, TOTAL, ONCE = range(48, 59)
+END, SAVE = 64, 65
 HEAD = struct.Struct("=iiqqq")
 ROLE = struct.Struct("=8q")
 MOST_BYTES, MOST_QUEUED = 65536, 1024
@@ -54,9 +54,19 @@ class Exchange(C.Structure):
 
     busy_until_s: float
     queued: int
+    kept_place: int
+    total_place: int
     queue: Any
-    _fields_ = [("busy_until_s", C.c_double), ("queued", C.c_int64),
-                ("queue", C.c_ubyte * (HEAD.size * MOST_QUEUED))]
+    _fields_ = [("busy_until_s", C.c_double), ("queued", C.c_int64), ("kept_place", C.c_int64),
+                ("total_place", C.c_int64), ("queue", C.c_ubyte * (HEAD.size * MOST_QUEUED))]
+
+
+class Place(C.Structure):
+    """struct kept_place of src/runtime/state/kept.h."""
+
+    _fields_ = [*((name, C.c_int64) for name in ("round", "step", "step_round", "is_finished", "has_turn",
+                                                 "lineup", "result_lineup", "result_bytes")),
+                ("result", C.c_ubyte * 65000)]
 
 
 class Link:
@@ -123,6 +133,10 @@ class Window:
         """A forked child would keep the memory of a dead relay in use."""
         _libc.madvise(self.address, self.size, mmap.MADV_DONTFORK)
         return self
+
+    def free(self) -> None:
+        """Gives the memory back to the system. The window then reads as zeros."""
+        _libc.madvise(self.address, self.size, mmap.MADV_REMOVE)
 
     def close(self) -> None:
         """No address of the window may be used any more."""

@@ -9,6 +9,11 @@ find_python() {
     echo "skipped: no Python here has $needed"
     exit 77
 }
+# find_newest_python MODULE...: the same, but prefers the environment of `scripts/setup --python'
+find_newest_python() {
+    python=$(cd "$builddir" && pwd)/pypi/bin/python
+    [ -e "$builddir/pypi/installed" ] || find_python "$@"
+}
 programs=$(cd "$srcdir/tests/mpi" && pwd)
 ONWARD_MPIRUN=$(command -v mpirun)
 ONWARD_LIBRARY=$(cd "$builddir" && pwd)/.libs/libonward.so.0

@@ -1,6 +1,7 @@
-# python_resident.sh - what the scenarios of python_resident.py share, after python.sh.
+# python_resident.sh - what the scenarios of python_resident.py, or of $resident_program, share, after python.sh.
 find_python numpy
 replace=spawn
+resident_program=${resident_program:-python_resident.py}
 
 # field TASK ROLE KEY: the values of the members with that role, from members.json
 field() {
@@ -17,7 +18,7 @@ is_past() { [ "$(status_of "$1" "$2")" -gt "$3" ]; }
 
 # begin TASK WORKERS: starts a slow task in the background, and waits for its first steps
 begin() {
-    (run "$1" "$2" '' python_resident.py "$work/$1.notes" && exit "$status") &
+    (run "$1" "$2" '' "$resident_program" "$work/$1.notes" && exit "$status") &
     running=$!
     await 30 is_past "$1" step 0
 }
@@ -39,6 +40,6 @@ below() {
 }
 
 : >"$work/whole.notes.hurry"
-(export ONWARD_RELAY=no; finish whole 1 '' python_resident.py "$work/whole.notes") || exit
-[ -n "$(noted whole mpi)" ] || fail "whole: ONWARD_RELAY=no made no MPI process"
+(export ONWARD_RELAY=no; finish whole 1 '' "$resident_program" "$work/whole.notes") || exit
+[ "$resident_program" != python_resident.py ] || [ -n "$(noted whole mpi)" ] || fail "whole: ONWARD_RELAY=no made no MPI process"
 grep -q '^result ' "$work/whole.out" || fail "whole printed no result"

@@ -49,6 +49,7 @@ def programs(build):
     """What is run, by name: state in the library's memory, in the program's, sharded; commands; Python."""
     python = python_with_numpy()
     resident = ["--", python, str(SOURCE / "tests/soak/resident.py")]
+    forward = ["--", python, str(SOURCE / "tests/soak/forward.py")]
     trial = str(build / "trial")
     steps = ["--steps", "150", "--pause", "10000"]
     commands = ["sleep 0.05; echo {}", ":::", *map(str, range(60))]
@@ -59,7 +60,9 @@ def programs(build):
         "atomic": ["run", "--", trial, *steps],
         "plain": ["run", "--", trial, "--plain", "--finish", *steps],
         "spares": ["run", "--spares", "1", "--", trial, "--alloc", *steps],
-        **({"resident": ["run", *resident], "resident-restart": ["run", "--recovery", "restart", *resident]}
+        "kept": ["run", "--checkpoint", "10", "--", str(build / "kept"), "keep", "20000"],
+        **({"resident": ["run", *resident], "resident-restart": ["run", "--recovery", "restart", *resident],
+            "forward": ["run", *forward], "forward-restart": ["run", "--recovery", "restart", *forward]}
            if python else {}),
     }
 

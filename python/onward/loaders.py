@@ -1,0 +1,219 @@
+"""Reads a DataLoader over a dataset with indices, so that each worker loads only its own parts.
+
+The user's DataLoader gives the order and the settings. Another one runs the loading processes.
+"""
+import collections
+import itertools
+import multiprocessing
+import weakref
+import zlib
+from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Optional
+
+import torch
+from torch.utils.data import DataLoader, DistributedSampler, IterableDataset
+
+from . import cutting, digests, seeds, sources
+
+_CHUNK = 64  # batches of indices that are drawn from the sampler at once
+
+
+class _Request(NamedTuple):
+    indices: List[Any]
+    seed: int
+    parts: int
+    wanted: List[Optional[int]]  # parts, or None for the whole batch
+
+
+def has_indices(data: Any) -> bool:
+    """Whether `data` is a DataLoader that only fetches and collates the batches of its sampler."""
+    if not isinstance(data, DataLoader):
+        return False
+    if isinstance(data.sampler, DistributedSampler) and data.sampler.num_replicas != 1:
+        raise TypeError("steps: onward shares out the items itself; expected a DataLoader with "
+                        "shuffle=True in place of its DistributedSampler")
+    is_usual = type(data).__iter__ is DataLoader.__iter__ or type(data).__name__ == "StatefulDataLoader"
+    return (is_usual and not isinstance(data.dataset, IterableDataset) and data.batch_sampler is not None
+            and not hasattr(data.dataset, "load_state_dict"))
+
+
+def process_options(loader: "DataLoader[Any]") -> Dict[str, Any]:
+    """The settings of a loader's processes.
+
+    From Python 3.14 on a new process imports the main script, and so would make a Task, unless it is forked.
+    """
+    if loader.num_workers == 0:
+        return {"pin_memory": loader.pin_memory}
+    context = loader.multiprocessing_context or multiprocessing.get_start_method(allow_none=True) or "fork"
+    return {"num_workers": loader.num_workers, "pin_memory": loader.pin_memory, "timeout": loader.timeout,
+            "worker_init_fn": loader.worker_init_fn, "prefetch_factor": loader.prefetch_factor,
+            "multiprocessing_context": context}
+
+
+class _Fetcher:
+    """A dataset whose keys are requests. A worker_init_fn finds the attributes of the user's dataset in it.
+
+    The generators are seeded for each part, so random augmentations are the same in any process.
+    """
+
+    def __init__(self, dataset: Any, collate: Callable[[Any], Any]) -> None:
+        vars(self).update(_dataset=dataset, _collate=collate)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("__") or name in ("_dataset", "_collate"):
+            raise AttributeError(name)
+        return getattr(self._dataset, name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        setattr(self._dataset, name, value)
+
+    def _items(self, request: _Request, part: int) -> List[Any]:
+        indices = request.indices[cutting.span(len(request.indices), part, request.parts)]
+        seeds.plant(seeds.mix(request.seed, part))
+        if indices and getattr(self._dataset, "__getitems__", None):
+            items: List[Any] = self._dataset.__getitems__(indices)
+            return items
+        return [self._dataset[index] for index in indices]
+
+    def _load(self, request: _Request, part: Optional[int]) -> Any:
+        if part is not None:
+            return self._collate(self._items(request, part))
+        pieces = [self._items(request, each) for each in range(min(request.parts, len(request.indices)))]
+        if not all(isinstance(each, list) for each in pieces):  # The dataset collates by itself.
+            return self._collate(self._items(request._replace(parts=1), 0))
+        return self._collate([item for piece in pieces for item in piece])
+
+    def __getitem__(self, request: _Request) -> Dict[Optional[int], Any]:
+        return {part: self._load(request, part) for part in request.wanted}
+
+
+def _unchanged(loaded: Any) -> Any:
+    return loaded
+
+
+class _Requests:
+    """The sampler of the loading processes. They may persist from one pass to the next, and so does this."""
+
+    def __init__(self) -> None:
+        self.current: Iterator[_Request] = iter(())
+
+    def __iter__(self) -> Iterator[_Request]:
+        return self.current
+
+
+_persistent: "weakref.WeakKeyDictionary[Any, DataLoader[Any]]" = weakref.WeakKeyDictionary()
+
+
+def _with_processes(loader: "DataLoader[Any]", requests: Any, **changed: Any) -> "DataLoader[Any]":
+    fetcher: Any = _Fetcher(loader.dataset, loader.collate_fn)
+    return DataLoader(fetcher, batch_size=None, sampler=requests, collate_fn=_unchanged,
+                      generator=torch.Generator(), **{**process_options(loader), **changed})
+
+
+def _fetch_now(loader: "DataLoader[Any]", request: _Request) -> Dict[Optional[int], Any]:
+    """Loads in this process, unless the dataset has to be prepared in a loading process."""
+    if loader.num_workers > 0 and loader.worker_init_fn:
+        loaded: Dict[Optional[int], Any] = next(iter(_with_processes(loader, [request], num_workers=1)))
+        return loaded
+    return _Fetcher(loader.dataset, loader.collate_fn)[request]
+
+
+class _Batch(cutting.Batch):
+    def __init__(self, loader: "DataLoader[Any]", request: _Request,
+                 loaded: Dict[Optional[int], Any]) -> None:
+        super().__init__(len(request.indices))
+        self._loader, self._request, self._loaded = loader, request, loaded
+
+    def load(self, part: Optional[int]) -> Any:
+        if part in self._loaded:
+            return self._loaded.pop(part)  # The program may change it, and ask for it again.
+        outside = seeds.snapshot() if part is None else []  # split() restores the generators itself.
+        try:
+            return _fetch_now(self._loader, self._request._replace(wanted=[part]))[part]
+        finally:
+            seeds.restore(outside)
+
+
+class Loader(sources.Source):
+    """One pass over a DataLoader for which has_indices() is true, in the order that it would have itself."""
+
+    def __init__(self, loader: "DataLoader[Any]", seed: int, parts: int,
+                 own_parts: Callable[[], range]) -> None:
+        super().__init__(loader)
+        self._seed, self._parts, self._own_parts = seed, parts, own_parts
+        self._request = _Request([], 0, parts, [])
+
+    def _index_batches(self) -> Iterator[List[Any]]:
+        """Draws the first batches at once, as a DataLoader does, and the others while the program is paused.
+
+        The later draws have generators of their own, since their time depends on the loading processes.
+        """
+        batches = iter(self._data.batch_sampler)
+        torch.empty((), dtype=torch.int64, device="cpu").random_(generator=self._data.generator)  # its seed
+        first = [list(each) for each in itertools.islice(batches, _CHUNK)]
+
+        def later() -> Iterator[List[Any]]:
+            for number in itertools.count():
+                outside = seeds.snapshot()
+                seeds.plant(seeds.mix(self._seed, -1, number))
+                chunk = [list(each) for each in itertools.islice(batches, _CHUNK)]
+                seeds.restore(outside)
+                yield from chunk
+                if len(chunk) < _CHUNK:
+                    return
+
+        return itertools.chain(first, later() if len(first) == _CHUNK else ())
+
+    def _requests(self, batches: Iterator[List[Any]], asked: Deque[_Request]) -> Iterator[_Request]:
+        """The loading processes work ahead, on what the program has used of the newest batch."""
+        for index, indices in enumerate(batches, self.index + 1):
+            wanted: List[Optional[int]] = [part for part in self._own_parts() if part < len(indices)]
+            if self._batch is not None and self._batch.is_whole:
+                wanted = [None]
+            asked.append(_Request(indices, seeds.mix(self._seed, index), self._parts, wanted))
+            yield asked[-1]
+
+    def _prefetched(self, requests: Iterator[_Request]) -> Iterator[Dict[Optional[int], Any]]:
+        loader = self._data
+        if loader.num_workers == 0:
+            return ({} for _ in requests)
+        inner = _persistent.get(loader)
+        if inner is None:
+            inner = _with_processes(loader, _Requests(), persistent_workers=loader.persistent_workers)
+        if loader.persistent_workers:
+            _persistent[loader] = inner
+        inner.sampler.current = requests  # type: ignore[union-attr]
+        return iter(inner)
+
+    def batches(self, mark: Optional[sources.Mark], stay_alive: Callable[[], None]) -> Iterator[Any]:
+        if mark:
+            sources.set_order(self._data, mark["order"])
+            self.index = mark["index"] - 1
+        self._order = sources.order_of(self._data)
+        asked: Deque[_Request] = collections.deque()
+        batches = itertools.islice(self._index_batches(), self.index + 1, None)
+        for loaded in self._prefetched(self._requests(batches, asked)):
+            self._request = asked.popleft()
+            self.index += 1
+            if mark and (mark["checksum"] != self.checksum()
+                         or digests.differ(mark["digest"], digests.digest(self.sample()))):
+                break
+            mark = None
+            batch = _Batch(self._data, self._request, loaded)
+            yield batch
+            self._batch = batch
+        if mark:
+            raise ValueError(f"steps: batch {mark['index']} of this worker is not the one that the task had "
+                             "reached; expected the same dataset, and a sampler that can be repeated")
+
+    def mark(self) -> sources.Mark:
+        return {"index": self.index, "order": self._order, "checksum": self.checksum(),
+                "digest": digests.digest(self.sample())}
+
+    def checksum(self) -> int:
+        return zlib.crc32(repr(self._request.indices).encode())
+
+    def sample(self) -> Any:
+        """The first item of the batch, unless the dataset draws from a generator of its own."""
+        request = _Request(self._request.indices[:1], self._seed, 1, [None])
+        one, again = (_Batch(self._data, request, {}).whole for _ in range(2))
+        return None if digests.differ(digests.digest(one), digests.digest(again)) else one

@@ -1,0 +1,213 @@
+"""task.split(): computes the parts of a batch until their sum is known, whatever workers are lost."""
+import math
+import time
+from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
+
+from . import cutting, digests, library, notes, seeds
+from .member import Member, number
+from .steps import Steps
+from .summand import Summand
+
+Weight = Union[str, Callable[[Any], Any]]
+_LOOK_S = 0.02  # after so much computing, a worker looks whether its parts are still wanted
+_COMPARE_STEPS = 1024
+
+
+class _Note(NamedTuple):
+    """What a part tells all workers."""
+
+    weight: float
+    items: int
+    skips: bool
+    is_finite: bool
+    metrics: Dict[str, float]
+    checks: Any  # the source's checksum, and in some steps the digests of the weights and the data
+
+
+class _Call(NamedTuple):
+    """One call of split()."""
+
+    batch: Any
+    item_count: int
+    weight: Weight
+    summand: Summand
+    checks: Any
+    generators: List[Any]  # those that are kept
+
+
+class Parts:
+    """The results of the newest split(), and the part that is being computed."""
+
+    def __init__(self, member: Member, steps: Steps) -> None:
+        self._member, self._steps = member, steps
+        self.means: Dict[str, float] = {}
+        self.skipped = False
+        self.gradient: Any = None
+        self._of_torch: Any = None
+        # These are of the running part:
+        self._summand: Optional[Summand] = None
+        self._metrics: Dict[str, float] = {}
+        self._skips = False
+
+    def _running(self, call: str) -> Summand:
+        if self._summand is None:
+            raise RuntimeError(f"task.{call}() was called outside of task.split(); expected it in that body")
+        return self._summand
+
+    def note(self, name: str, value: float) -> bool:
+        """Takes a metric of the running part. False: no part is running."""
+        if self._summand is not None:
+            self._metrics[name] = value
+        return self._summand is not None
+
+    def skip(self) -> None:
+        """See Task.skip()."""
+        self._running("skip")
+        self._skips = True
+
+    def add(self, gradient: Any) -> None:
+        """See Task.add()."""
+        self._running("add").add(gradient)
+
+    def _choose_summand(self, like: Any) -> Summand:
+        if like is not None:
+            from .pytree_sum import PytreeSum
+            return PytreeSum(like)
+        model = self._steps.model()
+        if not model or not model.parameters:
+            raise RuntimeError("split: no parameters are kept; expected task.keep(model=model, "
+                               "optimizer=optimizer), or split(batch, like=parameters) for JAX")
+        from .torch_sum import TorchSum
+        self._of_torch = self._of_torch or TorchSum()
+        summand: Summand = self._of_torch.of(model, self._steps.position.summed)
+        return summand
+
+    def _make_checks(self, batch: Any, summand: Summand) -> Any:
+        """Digests cost a pass over the weights, so they are made in ever fewer steps."""
+        source, step = self._steps.source, self._member.step
+        assert source is not None
+        is_due = step & (step - 1) == 0 or step % _COMPARE_STEPS == 0
+        if not is_due and (source.index > 0 or self._steps.position.step_loops > 2):
+            return (source.checksum(),)
+        data = source.sample() if isinstance(batch, cutting.Batch) else batch
+        return source.checksum(), digests.digest(summand.weights()), digests.digest(data)
+
+    def split(self, batch: Any, weight: Weight, like: Any) -> Iterator[Any]:
+        """See Task.split()."""
+        steps, count = self._steps, cutting.count_items(batch)
+        if steps.source is None:
+            raise RuntimeError("task.split() was called outside of a step; expected it in task.steps()")
+        if not callable(weight) and weight not in ("items", "sum"):
+            raise ValueError(f"split: weight is {weight!r}; expected \"items\", \"sum\", or a function")
+        if not count:
+            raise TypeError(f"split: a {type(batch).__name__} without items; expected tensors, or a tuple, "
+                            "list or dict with tensors")
+        steps.begin_round("split")
+        summand = self._choose_summand(like)
+        generators = [each for each in steps.kept.objects() if seeds.is_generator(each)]
+        call = _Call(batch, count, weight, summand, self._make_checks(batch, summand), generators)
+        outside = seeds.snapshot(generators)
+        summand.begin()
+        try:
+            while True:
+                total = yield from self._sum(call)
+                if not summand.widen(total):
+                    break
+        finally:
+            self._summand = None
+            seeds.restore(outside, generators)
+        steps.open_call = ""
+        steps.splits += 1
+        self._take_total(total, summand, weight == "sum")
+
+    def _sum(self, call: _Call) -> Generator[Any, None, int]:
+        """Yields parts until the library has the total, and returns its address."""
+        member, summand = self._member, call.summand
+        calls, length = member._library, summand.length + notes.length(member.parts)
+        while True:
+            code, total = calls.gather(member._handle, summand.kind, length, member._role)
+            if self._steps.settle(code) == library.OK:
+                return total
+            looked, own_parts, has_run = time.monotonic(), member.own_parts, False
+            for part in own_parts:
+                has_run |= yield from self._compute(call, part, not has_run and part == own_parts[-1])
+                if time.monotonic() > looked + _LOOK_S and part != own_parts[-1]:
+                    if not calls.ok(member._handle):
+                        break
+                    looked = time.monotonic()
+
+    def _compute(self, call: _Call, part: int, must_run: bool) -> Generator[Any, None, bool]:
+        """Adds one part to the sum. Returns whether it has any weight.
+
+        The code after split() may read variables of the body. So a worker whose parts are all empty runs the
+        body on the first part, and discards the result.
+        """
+        member, steps, summand = self._member, self._steps, call.summand
+        items = len(range(call.item_count)[cutting.span(call.item_count, part, member.parts)])
+        piece = cutting.cut(call.batch, call.item_count, part if items else 0, member.parts) \
+            if items or must_run else None
+        weight = items and (number(call.weight(piece)) if callable(call.weight) else
+                            1 if call.weight == "sum" else items)
+        if not 0 <= weight < math.inf:
+            raise ValueError(f"split: part {part} has the weight {weight}; expected 0 or more")
+        self._metrics, self._skips = {}, False
+        summand.begin_part()
+        if weight or must_run:
+            seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
+            self._summand = summand
+            yield piece
+            self._summand = None
+        if not weight:
+            items, self._metrics, self._skips = 0, {}, False
+        address = member._library.sum_buffer(member._handle)
+        if not address:
+            raise MemoryError(f"no memory for the sum of {summand.length} numbers")
+        is_finite = summand.end_part(address, weight, items)
+        notes.write(address + summand.length * library.WIDTHS[summand.kind], summand.kind, part, member.parts,
+                    (weight, items, self._skips, is_finite, self._metrics, call.checks))
+        member._sum_add(part, address)
+        return bool(weight)
+
+    def _take_total(self, total: int, summand: Summand, is_sum: bool) -> None:
+        member = self._member
+        address = total + summand.length * library.WIDTHS[summand.kind]
+        told = [_Note(*each) for each in notes.read(address, summand.kind, member.parts)]
+        self._compare(told)
+        self.skipped = any(each.skips for each in told)
+        self.means = {}
+        for name in dict.fromkeys(name for each in told for name in each.metrics):
+            weights = [each.weight for each in told if name in each.metrics]
+            values = [each.metrics[name] * each.weight for each in told if name in each.metrics]
+            self.means[name] = math.fsum(values) / (1 if is_sum else math.fsum(weights))
+            if not self.skipped:
+                member.metric(name, self.means[name])
+        if self.skipped:
+            self.gradient = summand.drop()
+            return
+        self._name_bad_part(told)
+        weight = 1 if is_sum else math.fsum(each.weight for each in told)
+        self.gradient = summand.end(total, weight or 1, sum(each.items for each in told) or 1)
+
+    def _compare(self, told: List[_Note]) -> None:
+        first, step = told[0].checks, self._member.step
+        for checks in (each.checks for each in told if each.checks != first):
+            has_digests = len(checks) == len(first) > 1
+            if has_digests and digests.differ(checks[1], first[1]):
+                raise ValueError(
+                    "the workers begin with different weights; expected a seed before the model is made"
+                    if step == 0 else
+                    f"the workers' weights differ in step {step}; expected that task.keep() names all state, "
+                    "and that no decision depends on one part: use task.means")
+            if not has_digests or checks[0] != first[0] or digests.differ(checks[2], first[2]):
+                raise ValueError(f"the workers have different data in step {step}; expected the same files, "
+                                 "and a seed before the data are split or shuffled")
+
+    def _name_bad_part(self, told: List[_Note]) -> None:
+        position = self._steps.position
+        bad = [part for part, each in enumerate(told) if not each.is_finite]
+        if not bad or not position.is_finite:
+            return
+        position.is_finite = False
+        if self._member._role.rank == 0:
+            self._member._warn(f"the gradient of step {self._member.step}, part {bad[0]}, is not finite. The "
+                               "last finite checkpoint is kept: see `onward resume --from'")

@@ -1,0 +1,325 @@
+"""The loops over epochs and steps. Every worker runs the same program, and never goes back.
+
+The state is asked for between two steps: after a batch was fetched, and before the program gets it. A
+newcomer runs the program from its top. Its loops skip to that batch, and once() skips the work on the way.
+"""
+import ctypes as C
+import dataclasses
+import gc
+import os
+import pickle
+import sys
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Union
+
+from . import library, packing, seeds, sources, tree, wire
+from .kept import Kept
+from .member import Member
+
+_BUSY_S = 3600  # for the code between two loops over steps, such as validation
+
+
+@dataclasses.dataclass
+class Position:
+    """Where the program is. It is a part of the state."""
+
+    seed: Optional[int] = None  # from which the parts get theirs
+    step_loops: int = 0  # loops over steps that have begun
+    # For each loop over epochs that has begun: its epoch, or None once it has ended, and step_loops then.
+    epoch_loops: List[List[Any]] = dataclasses.field(default_factory=list)
+    results: Dict[str, bytes] = dataclasses.field(default_factory=dict)  # of once() outside of steps
+    summed: List[int] = dataclasses.field(default_factory=list)  # see torch_sum.py
+    is_finite: bool = True  # no gradient was found that is not
+
+
+class Loop:
+    """An iterator with the length of its data, for progress bars."""
+
+    def __init__(self, items: Iterator[Any], data: Any,
+                 inspect: Optional[Callable[["Loop"], None]] = None) -> None:
+        self._items, self._data, self._inspect = items, data, inspect
+
+    def __iter__(self) -> "Loop":
+        return self
+
+    def __next__(self) -> Any:
+        item = next(self._items)
+        if self._inspect:
+            inspect, self._inspect = self._inspect, None
+            inspect(self)
+        return item
+
+    def __len__(self) -> int:
+        return len(self._data)
+
+
+class Steps:
+    """The progress of a program through its loops, and the state that lets another process take it up."""
+
+    def __init__(self, member: Member) -> None:
+        self._member, self._calls, self._handle = member, member._library, member._handle
+        self.kept, self.position = Kept(), Position()
+        self.source: Optional[sources.Source] = None  # while a loop over steps runs
+        self.index = 0  # of the batch in that loop
+        self.splits = 0  # calls of split() in this step
+        self.open_call = ""  # the call whose round has begun and not ended
+        self._arrival: Optional[library.Arrival] = None  # until this newcomer has reached `_goal`
+        self._goal = Position()
+        self._pickled: Union[bool, tree.Names] = True
+        self._onces = 0  # since a loop began or ended
+        self._has_begun = self._has_warned = False
+        self._saved: Optional[wire.Memory] = None
+        self._save_error: Optional[Exception] = None
+        limit = os.environ.get("ONWARD_STEPS") if self._calls.is_launched else None
+        self._limit = int(limit) if limit else member.step_count
+
+    # ---- the library -----------------------------------------------------------------------------
+    def settle(self, code: int) -> int:
+        """Returns the result of a call, unless the task has ended. No code of the program runs then."""
+        if self._saved:
+            self._saved.close()
+        error, self._saved, self._save_error = self._save_error, None, None
+        if error:
+            raise error
+        if code in (library.ERR_ARGUMENT, library.ERR_ORDER):
+            self._calls.check(code, self._handle)
+        if code < 0:
+            self._member._leave()
+        return code
+
+    def join(self) -> None:
+        """Waits until this process is a worker. A process that is never needed ends here."""
+        member = self._member
+        if member._phase == "forward":
+            return
+        if member._phase != "start" or member._kept_arrays:
+            raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.batches() "
+                               "or task.array(); expected one kind of loop")
+        member._phase = "forward"
+        verdict, arrival = self._calls.join(self._handle, self._save)
+        if self.settle(verdict) != library.STEP:
+            member._leave()
+        if arrival.content is not None:
+            self._arrival = arrival
+            self._goal = Position(**packing.unpack(arrival.content, False, key="position"))
+
+    def begin_round(self, call: str) -> None:
+        """All workers have to come here at the same point of the program."""
+        if self.open_call and not self._calls.abandon_round():
+            raise RuntimeError(f"task.{call}() was called inside task.{self.open_call}(), or after that was "
+                               "left by `break' or an exception; to drop a batch, expected task.skip()")
+        self.open_call = call
+
+    def _next(self) -> int:
+        self.begin_round("steps")
+        self.open_call, self.splits, self._has_begun = "", 0, True
+        self._member._note_metrics()
+        return self.settle(self._calls.next(self._handle, C.byref(self._member._role)))
+
+    def finish(self) -> None:
+        """Ends the task, when the program has run to its end."""
+        self.join()
+        if self._arrival or self.open_call:
+            self._member._give_up(
+                f"the program ended inside task.{self.open_call}()" if self.open_call else
+                "a new worker ended before it reached the others' step; expected loops over task.epochs()")
+        self.source = None
+        self._calls.finish(self._handle)
+        try:
+            while self._next() > 0:
+                pass
+        except Exception as error:  # Python does not call sys.excepthook at its exit.
+            self._member._fail(type(error), error, error.__traceback__)
+        self._member._phase = "ended"
+        self._calls.close(self._handle)
+
+    # ---- the state -------------------------------------------------------------------------------
+    def model(self) -> Any:
+        """The kept objects of PyTorch as a torch_model.Model, or None without PyTorch."""
+        if "torch" not in sys.modules:
+            return None
+        from .torch_model import Model
+        return Model(self.kept.objects())
+
+    def _state(self) -> Dict[str, Any]:
+        values, how = self.kept.dump()
+        model = self.model()
+        return {"values": values, "how": how, "position": dataclasses.asdict(self.position),
+                "torch": model and model.dump(), "mark": self.source and self.source.mark(),
+                "generators": seeds.snapshot()}
+
+    def _save(self) -> Optional[library.Saved]:
+        """The library calls this. An exception has to wait until the library has returned."""
+        def allocate(size: int) -> memoryview:
+            return library.memory(memory.grow(size).address, size)
+
+        if self._saved:
+            self._saved.close()
+        memory = self._saved = wire.Memory()
+        try:
+            state = self._state()
+            size = len(packing.pack(state, allocate))
+            metrics = {} if self.position.is_finite else {b"not_finite": float(tree.has_nan(state["values"]))}
+        except Exception as error:
+            self._save_error = error
+            return None
+        return library.Saved(memory.fd, memory.windows[0].address, size, metrics)
+
+    def _unpack(self, key: str) -> Any:
+        assert self._arrival and self._arrival.content is not None
+        if self._arrival.is_stored and not self._member.pickled:
+            self._pickled = tree.classes_in(tree.plain(self.kept.dump()[0], lambda _path, _tensor: 0))
+        return packing.unpack(self._arrival.content, self._pickled, to_device=True, key=key)
+
+    def _load(self, is_whole: bool) -> None:
+        model, of_torch = self.model(), self._unpack("torch")
+        if model and of_torch:
+            model.load(of_torch, is_whole)
+        self.kept.load(self._unpack("values"), self._unpack("how"), is_whole)
+        seeds.restore(self._unpack("generators"))
+
+    def _share_generators(self) -> None:
+        """Generators that the program has not seeded get the state of the first worker's."""
+        states = self._share(seeds.snapshot, 0)
+        seeds.restore(states)
+        # Python's and NumPy's generators are mostly left unseeded, and must not decide PyTorch's numbers.
+        torch = sys.modules.get("torch")
+        self.position.seed = seeds.mix(self._member.seed, *(states[2][:64].tolist() if torch else ()))
+
+    # ---- the loops -------------------------------------------------------------------------------
+    def _is_over(self) -> bool:
+        begun = self._member.step + 1 if self._has_begun else 0
+        return self._limit is not None and begun >= self._limit
+
+    def epochs(self, numbers: range) -> Iterator[int]:
+        """See Task.epochs()."""
+        self.join()
+        position, number = self.position, len(self.position.epoch_loops)
+        entry: List[Any] = [None, position.step_loops]
+        position.epoch_loops.append(entry)
+        if self._arrival and number < len(self._goal.epoch_loops):
+            epoch, position.step_loops = self._goal.epoch_loops[number]
+            if epoch is not None and epoch not in numbers:
+                raise ValueError(f"epochs: the task is in epoch {epoch}; expected one of {numbers}")
+            numbers = range(0) if epoch is None else numbers[numbers.index(epoch):]
+            if numbers:
+                self._load(is_whole=False)
+        try:
+            for epoch in numbers:
+                if self._is_over():
+                    return
+                entry[:], self._onces = (epoch, position.step_loops), 0
+                position.results = {key: each for key, each in position.results.items()
+                                    if not key.startswith(f"epoch {number} ")}
+                yield epoch
+        finally:
+            entry[:], self._onces = (None, position.step_loops), 0
+
+    def _open(self, data: Iterable[Any]) -> sources.Source:
+        if "torch" not in sys.modules:
+            return sources.Source(data)
+        from . import loaders, torch_model
+        torch_model.use_one_thread()
+        if not loaders.has_indices(data):
+            return sources.Source(data)
+        seed = seeds.mix(self.position.seed or 0, -1, self.position.step_loops)
+        return loaders.Loader(data, seed, self._member.parts,  # type: ignore[arg-type]
+                              lambda: self._member.own_parts)
+
+    def batches(self, data: Iterable[Any]) -> Iterator[Any]:
+        """See Task.steps()."""
+        self.join()
+        self.kept.check()
+        self.position.step_loops += 1
+        self._onces, mark = 0, None
+        if self._is_over() or self._arrival and self.position.step_loops < self._goal.step_loops:
+            return
+        if self._arrival:
+            self.position.seed, mark = self._goal.seed, self._unpack("mark")
+        elif self.position.seed is None:
+            self._share_generators()
+        source = self._open(data)
+        try:
+            for batch in source.batches(mark, lambda: self._member.busy(_BUSY_S)):
+                if self._arrival:
+                    self._arrive()
+                self.source, self.index = source, source.index
+                self._next()
+                yield batch
+                if self._is_over():
+                    break
+        finally:
+            self._onces = 0
+            if self.source is source:
+                self.source = None
+            if self._member._phase == "forward":
+                self._member.busy(_BUSY_S)
+
+    def _arrive(self) -> None:
+        self._load(is_whole=True)
+        position, goal = self.position, self._goal
+        position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
+        self._member._metrics.clear()
+        self._arrival = None
+
+    def warn_of_counter(self, loop: Loop) -> None:
+        """Warns once if enumerate() counts the steps."""
+        if self._has_warned or self._member._role.rank != 0 or not self._calls.is_launched:
+            return
+        self._has_warned = True
+        if any(type(each) is enumerate for each in gc.get_referrers(loop)):
+            self._member._warn("enumerate(task.steps(...)) counts from 0 on a worker that joins or resumes "
+                               "in mid-epoch; task.enumerate(...) has the right numbers")
+
+    # ---- work that is done once ------------------------------------------------------------------
+    def _share(self, work: Callable[[], Any], busy_s: float, key: str = "") -> Any:
+        self.begin_round("once")
+        code, result = self._calls.take_turn(self._handle, b"")
+        if self.settle(code) == library.STEP:
+            self._member.busy(busy_s)
+            code, result = self._calls.take_turn(self._handle, _pickle(work()))
+            self.settle(code)
+        self.open_call = ""
+        if key and result:
+            self.position.results[key] = result
+        return pickle.loads(result) if result else None
+
+    def _key_of_once(self) -> str:
+        loops = self.position.epoch_loops
+        where = f"epoch {len(loops) - 1}" if loops and loops[-1][0] is not None else f"after {len(loops)}"
+        self._onces += 1
+        return f"{where} {self.position.step_loops} {self._onces}"
+
+    def once(self, work: Callable[[], Any], busy_s: float) -> Any:
+        """See Task.once(). The work leaves the generators and the models' modes as the others have them."""
+        def without_trace() -> Any:
+            generators, model = seeds.snapshot(), self.model()
+            modes = model and model.modes()
+            result = work()
+            seeds.restore(generators)
+            if model:
+                model.set_modes(modes)
+            return result
+
+        self.join()
+        key = "" if self.source else self._key_of_once()
+        if self._arrival:
+            stored = self._goal.results.get(key)
+            is_trusted = not self._arrival.is_stored or self._member.pickled
+            harmless_alone: tree.Names = set()
+            return None if stored is None else tree.unpickle(stored, True if is_trusted else harmless_alone)
+        result = self._share(without_trace, busy_s, key)
+        if not self.source:
+            self._member.busy(_BUSY_S)
+        return result
+
+
+def _pickle(result: Any) -> bytes:
+    try:
+        content = b"" if result is None else pickle.dumps(result)
+    except (pickle.PicklingError, TypeError, AttributeError) as error:
+        raise TypeError(f"once: the work returned a {type(result).__name__}, which cannot be sent to the "
+                        f"other workers ({error}); expected None, or a small value") from None
+    if len(content) > library.MOST_RESULT_BYTES:
+        raise ValueError(f"once: the work returned a {type(result).__name__} of {len(content)} bytes; "
+                         f"expected None, or a value of at most {library.MOST_RESULT_BYTES} bytes")
+    return content

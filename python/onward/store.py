@@ -1,0 +1,84 @@
+"""The store in which the workers of a new process group find each other.
+
+Each key is a file in the run directory. torch's FileStore needs locks, which some shared file systems lack.
+"""
+import datetime
+import hashlib
+import os
+import time
+from typing import Any, List, Optional
+
+import torch.distributed as dist
+
+from .member import Member
+
+_MEETING_S = 60  # in which the workers of a new group have to find each other
+_LOOK_S = 0.002
+
+
+class Store(dist.Store):
+    """A folder with one file for each key. A loss ends each wait for a key."""
+
+    def __init__(self, task: Member, folder: str) -> None:
+        super().__init__()
+        self._task, self._folder, self._rank = task, folder, task.rank
+        os.makedirs(folder, exist_ok=True)
+
+    def _names(self) -> List[str]:
+        """Listing the folder makes NFS forget that a file was missing."""
+        try:
+            return os.listdir(self._folder)
+        except OSError:
+            return []
+
+    def _write(self, name: str, value: bytes) -> None:
+        path = os.path.join(self._folder, f"new.{self._rank}")
+        try:
+            with open(path, "wb") as file:
+                file.write(value)
+            os.replace(path, os.path.join(self._folder, name))
+        except OSError as error:  # The workers of a later lineup remove this folder.
+            raise RuntimeError(str(error)) from error
+
+    def _read(self, name: str) -> bytes:
+        try:
+            with open(os.path.join(self._folder, name), "rb") as file:
+                return file.read()
+        except OSError as error:
+            raise RuntimeError(str(error)) from error
+
+    def _look_for_loss(self) -> None:
+        if not self._task._library.poll(self._task._handle):
+            raise RuntimeError("a worker was lost")
+
+    def set(self, key: str, value: Any) -> None:
+        self._write(_name(key), value.encode() if isinstance(value, str) else bytes(value))
+
+    def get(self, key: str) -> bytes:
+        self.wait([key])
+        return self._read(_name(key))
+
+    def check(self, keys: List[str]) -> bool:
+        """NCCL's monitor thread asks this, so the library is not called here."""
+        return set(map(_name, keys)) <= set(self._names())
+
+    def add(self, key: str, amount: int) -> int:
+        """Each worker counts in a file of its own. torch counts who has come, and asks until all have."""
+        self._look_for_loss()
+        prefix = f"{_name(key)}."
+        own = f"{prefix}{self._rank}"
+        if amount:
+            self._write(own, b"%d" % (amount + (int(self._read(own)) if own in self._names() else 0)))
+        return sum(int(self._read(name)) for name in self._names() if name.startswith(prefix))
+
+    def wait(self, keys: List[str], timeout: Optional[datetime.timedelta] = None) -> None:
+        limit = time.monotonic() + _MEETING_S
+        while not self.check(keys):
+            self._look_for_loss()
+            if time.monotonic() > limit:
+                raise RuntimeError(f"a worker did not come to the process group within {_MEETING_S} s")
+            time.sleep(_LOOK_S)
+
+
+def _name(key: str) -> str:
+    return hashlib.blake2b(key.encode(), digest_size=12).hexdigest()

@@ -1,0 +1,40 @@
+"""What task.split() needs of a framework: the gradient of a part as one vector."""
+from typing import Any
+
+
+class Summand:
+    """The gradients of one call of split(). Addresses are those of `length` numbers of `kind`."""
+
+    kind: int
+    length: int
+
+    def weights(self) -> Any:
+        """The tensors that must be equal on all workers."""
+        raise NotImplementedError
+
+    def begin(self) -> None:
+        """Is called before the first part."""
+
+    def begin_part(self) -> None:
+        """Is called before each part. After a loss a part may come again."""
+        raise NotImplementedError
+
+    def add(self, gradient: Any) -> None:
+        """Takes the argument of task.add()."""
+        raise RuntimeError("task.add() is for pytrees; expected task.split(batch, like=parameters)")
+
+    def end_part(self, address: int, weight: float, items: int) -> bool:
+        """Writes the part's gradient times `weight`, or zeros for no weight. Returns whether it is finite."""
+        raise NotImplementedError
+
+    def widen(self, total: int) -> bool:
+        """Returns True if the vector lacked room for something. All parts are then computed again."""
+        return False
+
+    def end(self, total: int, weight: float, items: int) -> Any:
+        """Takes the total, which is to be divided by `weight`. Returns task.gradient."""
+        raise NotImplementedError
+
+    def drop(self) -> Any:
+        """Takes the place of end() for a batch that is skipped."""
+        raise NotImplementedError

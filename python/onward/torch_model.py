@@ -1,0 +1,75 @@
+"""The kept objects of PyTorch, and the state of theirs that no state_dict() has."""
+import os
+from typing import Any, Dict, Iterable, List
+
+import torch
+
+from . import torch_private
+
+
+def use_one_thread() -> None:
+    """Without OMP_NUM_THREADS each worker would take all cores, and the bits would depend on the host."""
+    if "OMP_NUM_THREADS" not in os.environ and torch.get_num_threads() != 1:
+        torch.set_num_threads(1)
+
+
+def _unique(values: Iterable[Any]) -> List[Any]:
+    return list({id(each): each for each in values}.values())
+
+
+class Model:
+    """All modules, optimizers and parameters among some objects, in the same order on every worker."""
+
+    def __init__(self, objects: List[Any]) -> None:
+        self.modules = _unique(module for each in objects if isinstance(each, torch.nn.Module)
+                               for module in each.modules())
+        self.optimizers = [each for each in objects if hasattr(each, "param_groups")]
+        self.scalers = [each for each in objects if hasattr(each, "unscale_")]
+        self.optimized = [parameter for each in self.optimizers for group in each.param_groups
+                          for parameter in group["params"]]
+        tensors = [each for each in objects if isinstance(each, torch.nn.Parameter)
+                   or isinstance(each, torch.Tensor) and each.requires_grad and each.is_leaf]
+        self.parameters = _unique([*(parameter for module in self.modules
+                                     for parameter in torch_private.own_parameters(module)),
+                                   *tensors, *self.optimized])
+
+    def modes(self) -> List[bool]:
+        """Whether each module is in training."""
+        return [each.training for each in self.modules]
+
+    def set_modes(self, modes: List[bool]) -> None:
+        """The reverse of modes(). train() would set the modules within, too."""
+        for module, mode in zip(self.modules, modes):
+            module.training = mode
+
+    def dump_trained(self) -> List[Any]:
+        """Whether each parameter is trained, and the parameters in each group of each optimizer."""
+        numbers = {id(each): i for i, each in enumerate(self.parameters)}
+        return [[each.requires_grad for each in self.parameters],
+                [[[numbers[id(parameter)] for parameter in group["params"]] for group in each.param_groups]
+                 for each in self.optimizers]]
+
+    def load_trained(self, state: List[Any]) -> None:
+        """The reverse of dump_trained()."""
+        for parameter, is_trained in zip(self.parameters, state[0]):
+            parameter.requires_grad_(is_trained)
+        for optimizer, groups in zip(self.optimizers, state[1]):
+            for group in groups[len(optimizer.param_groups):]:
+                optimizer.add_param_group({"params": [self.parameters[i] for i in group]})
+
+    def dump(self) -> Dict[str, Any]:
+        """That, the modes, and the gradients, which the program may be accumulating."""
+        return {"modes": self.modes(), "trained": self.dump_trained(),
+                "gradients": [each.grad for each in self.parameters]}
+
+    def load(self, state: Dict[str, Any], is_whole: bool) -> None:
+        """The reverse of dump(). Unless `is_whole`, the program may not have made all its objects yet."""
+        counts = len(state["gradients"]), len(state["modes"])
+        if counts == (len(self.parameters), len(self.modules)):
+            self.set_modes(state["modes"])
+            self.load_trained(state["trained"])
+            for parameter, gradient in zip(self.parameters, state["gradients"]):
+                parameter.grad = gradient
+        elif is_whole:
+            raise ValueError(f"the task keeps {counts[0]} parameters in {counts[1]} modules, and this "
+                             f"program {len(self.parameters)} in {len(self.modules)}; expected one model")

@@ -1,0 +1,49 @@
+"""All private names of PyTorch that this package uses. Check them first when a new release fails."""
+import contextlib
+from typing import Any, Callable, Dict, Iterator
+
+import torch
+import torch.distributed as dist
+
+
+def version(tensor: torch.Tensor) -> int:
+    """Counts the changes of a tensor in place. Some kernels, such as BatchNorm's, leave it as it is."""
+    count: int = tensor._version
+    return count
+
+
+def own_parameters(module: torch.nn.Module) -> Iterator[torch.nn.Parameter]:
+    """module.parameters(recurse=False), which takes ten times as long."""
+    return (each for each in module._parameters.values() if each is not None)
+
+
+def own_buffers(module: torch.nn.Module) -> Dict[str, Any]:
+    """The dict in which a module has its buffers, so that a replaced one is found, too."""
+    buffers: Dict[str, Any] = module._buffers
+    return buffers
+
+
+def call_after_backward(function: Callable[[], None]) -> None:
+    """From a hook: calls `function` when the running graph of backward() ends."""
+    torch.autograd.Variable._execution_engine.queue_callback(function)
+
+
+def reset_scaler(scaler: Any) -> None:
+    """Lets a GradScaler forget that it has unscaled. Only update() does that, and no state_dict() has it."""
+    getattr(scaler, "_per_optimizer_states", {}).clear()
+
+
+def reset_group_count() -> None:
+    """torch names its keys in a store by a count of groups, which a failed attempt leaves too high."""
+    dist.distributed_c10d._group_count = 0
+    with contextlib.suppress(AttributeError):  # before PyTorch 2
+        dist.distributed_c10d._world.group_count = 0
+
+
+def abort_on_gpu() -> None:
+    """Ends the kernels of NCCL that wait for a lost worker. Until then, they block the GPU."""
+    with contextlib.suppress(AttributeError, RuntimeError):  # before PyTorch 2, or no backend for GPUs
+        backend = dist.group.WORLD._get_backend(torch.device("cuda"))
+        names = [name for name in ("abort", "_abort", "_shutdown") if hasattr(backend, name)]
+        if names:  # the name depends on the version of PyTorch
+            getattr(backend, names[0])()

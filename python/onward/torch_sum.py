@@ -1,0 +1,239 @@
+"""The gradients of PyTorch's parameters, and the changes of buffers, as one vector for each part.
+
+The vector has the gradients, the changes, and then flags that tell which of them exist. Parameters outside
+of any optimizer and large buffers hardly ever need room in it. They get room once a flag shows that they do.
+"""
+import array
+import math
+from typing import Any, Dict, List, Optional, Tuple
+
+import torch
+
+from . import library, torch_private
+from .summand import Summand
+from .torch_model import Model
+
+_SMALL = 1 << 16  # elements of a buffer that is cheap to compare and to sum in each part
+_CAREFUL_SPLITS = 4  # so many calls at the beginning make the costly checks
+_MOST_VECTORS = 64
+
+
+def _real(tensor: torch.Tensor) -> torch.Tensor:
+    return torch.view_as_real(tensor) if tensor.is_complex() else tensor
+
+
+class _Buffer:
+    """A buffer of a module, such as BatchNorm's running mean. Each part begins with the same value."""
+
+    def __init__(self, place: Dict[str, Any], name: str) -> None:
+        self._place, self._name = place, name
+        self.tensor: torch.Tensor = place[name]
+        self._old, self._version = self.tensor, -1
+        self._compares = False
+
+    def begin(self, compares: bool) -> None:
+        """Keeps the value. Unless `compares`, only PyTorch's count of changes shows a new one."""
+        tensor, self._compares = self._place[self._name], compares
+        if compares or tensor is not self.tensor or torch_private.version(tensor) != self._version:
+            self.tensor, self._old = tensor, tensor.detach().clone()
+            self._version = torch_private.version(tensor)
+
+    def take_change(self) -> Optional[torch.Tensor]:
+        """Undoes what a part did to the buffer. Returns the change, or None if there is none."""
+        now, self._place[self._name] = self._place[self._name], self.tensor
+        if now is self.tensor and not self._compares and torch_private.version(now) == self._version:
+            return None
+        if now is None or now.shape != self._old.shape:
+            raise RuntimeError(f"split: a part changed the shape of the buffer {self._name}; expected that "
+                               "outside of task.split()")
+        if torch.equal(now, self._old):
+            return None
+        new, old = _real(now).double(), _real(self._old).double()
+        change = (new - old).masked_fill_(new == old, 0)  # An infinity that stays gives 0, not NaN.
+        self.tensor.copy_(self._old)
+        self._version = torch_private.version(self.tensor)
+        return change
+
+    def add(self, change: torch.Tensor) -> None:
+        """Adds the mean change of all parts."""
+        new = _real(self._old).double() + change.to(self._old.device)
+        _real(self.tensor).copy_(new if _real(self.tensor).is_floating_point() else new.round())
+
+
+class _Probe:
+    """Finds zero_grad() inside split(), which would clear the gradient of a part and not the batch's."""
+
+    def __init__(self, parameter: torch.Tensor) -> None:
+        self._parameter = parameter
+        self._ones = parameter.grad = torch.ones_like(parameter)
+        self._hook: Any = parameter.register_hook(lambda _gradient: self.end())  # type: ignore
+
+    def end(self) -> None:
+        """Takes the gradient of ones away, before backward() adds to it."""
+        if self._hook is None:
+            return
+        self._hook.remove()
+        is_cleared = self._parameter.grad is not self._ones or not self._ones.any()
+        self._hook = self._parameter.grad = None
+        if is_cleared:
+            raise RuntimeError("zero_grad() was called inside task.split(); expected it before or after that "
+                               "loop, where optimizer.step() is")
+
+
+class TorchSum(Summand):
+    """Lives from step to step, for the copies of buffers and the views of the library's vectors."""
+
+    def __init__(self) -> None:
+        self._model = Model([])
+        self._summed: List[int] = []  # have room although they hardly ever need it; see _lay_out()
+        self._known: Dict[Tuple[int, str], _Buffer] = {}
+        self._buffers: List[_Buffer] = []
+        self._shapes: List[Optional[torch.Size]] = []  # of each parameter and buffer; None: it has no room
+        self._views: Dict[int, Tuple[torch.Tensor, List[Any]]] = {}  # by the address of a vector
+        self._held: List[Optional[torch.Tensor]] = []  # the gradients from before split()
+        self._probes: List[_Probe] = []
+        self._versions: List[int] = []  # of the weights before split()
+        self._splits = 0
+        self._dtype = torch.float32
+
+    def of(self, model: Model, summed: List[int]) -> "TorchSum":
+        """Prepares a call of split(). `summed` is a part of the state, and may grow."""
+        self._model, self._summed = model, summed
+        places = [(place, name) for place in map(torch_private.own_buffers, model.modules)
+                  for name, buffer in place.items() if buffer is not None]
+        self._known = {(id(place), name): self._known.get((id(place), name)) or _Buffer(place, name)
+                       for place, name in places}
+        self._buffers = list(self._known.values())
+        self._splits += 1
+        for i, buffer in enumerate(self._buffers):
+            buffer.begin(buffer.tensor.numel() <= _SMALL or ~i in summed or self._splits <= _CAREFUL_SPLITS)
+        self._lay_out()
+        return self
+
+    def _lay_out(self) -> None:
+        """In `_summed`, parameter i has the number i, and buffer i has ~i."""
+        optimized, summed = set(map(id, self._model.optimized)), set(self._summed)
+        tensors = [each if each.requires_grad and (id(each) in optimized or i in summed) else None
+                   for i, each in enumerate(self._model.parameters)]
+        is_double = any(each is not None and _real(each).dtype == torch.float64 for each in tensors)
+        tensors += [each.tensor if each.tensor.numel() <= _SMALL or ~i in summed else None
+                    for i, each in enumerate(self._buffers)]
+        shapes = [None if each is None else _real(each).shape for each in tensors]
+        dtype = torch.float64 if is_double else torch.float32
+        if shapes != self._shapes or dtype != self._dtype:
+            self._shapes, self._dtype, self._views = shapes, dtype, {}
+            self.kind = library.DOUBLE if is_double else library.FLOAT
+            self._flag_count = len(shapes) + len(self._model.parameters)
+            self.length = sum(each.numel() for each in shapes if each is not None) + self._flag_count
+
+    def _find(self, address: int) -> Tuple[torch.Tensor, List[Any]]:
+        """Returns a vector without its flags, and the room of each parameter and buffer in it."""
+        if address not in self._views:
+            if len(self._views) == _MOST_VECTORS:
+                self._views.clear()
+            vector = torch.frombuffer(library.memory(address, self.length * library.WIDTHS[self.kind]),
+                                      dtype=self._dtype)[:-self._flag_count]
+            pieces = iter(vector.split([each.numel() for each in self._shapes if each is not None] + [0]))
+            self._views[address] = vector, [None if each is None else next(pieces).view(each)
+                                            for each in self._shapes]
+        return self._views[address]
+
+    def _flags(self, address: int) -> Any:
+        """One for each dense gradient, one for each changed buffer, and one for each sparse gradient."""
+        numbers: Any = library.memory(address, self.length * library.WIDTHS[self.kind])
+        return numbers.cast("f" if self.kind == library.FLOAT else "d")[-self._flag_count:]
+
+    def weights(self) -> Any:
+        return [*self._model.parameters, *(each.tensor for each in self._buffers)]
+
+    def begin(self) -> None:
+        self._held = [each.grad for each in self._model.parameters]
+        self._clear()
+        self._versions = list(map(torch_private.version, self._model.optimized))
+
+    def _clear(self) -> None:
+        for parameter in self._model.parameters:
+            parameter.grad = None
+
+    def begin_part(self) -> None:
+        self._clear()
+        if self._splits <= _CAREFUL_SPLITS:
+            held = {id(each) for each, gradient in zip(self._model.parameters, self._held)
+                    if gradient is not None and each.requires_grad}
+            groups = [each.param_groups[0]["params"] for each in self._model.optimizers]
+            firsts = [next((each for each in group if id(each) in held), None)
+                      for group in groups or [self._model.parameters]]
+            self._probes = [_Probe(each) for each in {id(each): each for each in firsts}.values()
+                            if each is not None]
+
+    @torch.no_grad()  # type: ignore[misc]
+    def end_part(self, address: int, weight: float, items: int) -> bool:
+        while self._probes:
+            self._probes.pop().end()
+        if self._splits <= _CAREFUL_SPLITS and self._versions != list(map(torch_private.version,
+                                                                          self._model.optimized)):
+            raise RuntimeError("split: a part changed the weights; expected optimizer.step() after that loop")
+        vector, rooms = self._find(address)
+        parameters = self._model.parameters
+        values = [each.grad for each in parameters] + [each.take_change() for each in self._buffers]
+        if not weight:
+            values = [None] * len(values)
+        sparse = [each is not None and each.is_sparse for each in values[:len(parameters)]]
+        for i, (room, value) in enumerate(zip(rooms, values)):
+            if room is None:
+                continue
+            if value is None:
+                room.zero_()
+            elif value.dtype == room.dtype and value.layout == room.layout and value.device == room.device:
+                torch.mul(value, weight if i < len(parameters) else items, out=room)
+            else:
+                room.copy_(_real(value.to_dense())).mul_(weight if i < len(parameters) else items)
+        flags = self._flags(address)
+        flags[:] = array.array(flags.format,
+                               [each is not None and not each.is_sparse for each in values] + sparse)
+        # A GradScaler tries out overflows on purpose, and leaves out those steps itself.
+        return bool(self._model.scalers) or math.isfinite(vector.sum())
+
+    def widen(self, total: int) -> bool:
+        flags, count = self._flags(total).tolist(), len(self._model.parameters)
+        lacking = [i if i < count else ~(i - count) for i, shape in enumerate(self._shapes)
+                   if shape is None and (flags[i] or i < count and flags[len(self._shapes) + i])]
+        if set(lacking) <= set(self._summed):  # Such a parameter was frozen inside the part.
+            return False
+        self._summed += lacking
+        self._lay_out()
+        return True
+
+    @torch.no_grad()  # type: ignore[misc]
+    def end(self, total: int, weight: float, items: int) -> None:
+        rooms, flags, parameters = self._find(total)[1], self._flags(total).tolist(), self._model.parameters
+        for parameter, room, held, is_dense, is_sparse in zip(parameters, rooms, self._held, flags,
+                                                              flags[len(rooms):]):
+            if room is None or not (is_dense or is_sparse):
+                parameter.grad = held
+                continue
+            gradient = _divided(room, weight, parameter)
+            gradient = gradient if is_dense else gradient.to_sparse(1)
+            if held is not None:
+                gradient = gradient + held if held.is_sparse else held.add_(gradient)
+            parameter.grad = gradient
+        for buffer, room, has_changed in zip(self._buffers, rooms[len(parameters):], flags[len(parameters):]):
+            if has_changed:
+                buffer.add(room.double() / items)
+        self._held = []
+
+    def drop(self) -> None:
+        self._held = []
+        self._clear()
+
+
+def _divided(total: torch.Tensor, weight: float, parameter: torch.Tensor) -> torch.Tensor:
+    """Returns total / weight with the strides of the parameter, in the memory of the last part's gradient."""
+    gradient = parameter.grad
+    if gradient is None or gradient.is_sparse or gradient.requires_grad \
+            or gradient.stride() != parameter.stride():
+        gradient = torch.empty_like(parameter)
+    if gradient.dtype == total.dtype and gradient.device == total.device:
+        return torch.div(total, weight, out=gradient)
+    _real(gradient).copy_(total / weight)
+    return gradient

@@ -1,0 +1,94 @@
+"""A scripted library: it plays the other workers, their losses and the checkpoints in one process."""
+import ctypes
+
+import pytest
+
+import onward
+from onward import library
+from onward.alone import Alone
+
+
+class Scripted(Alone):
+    """`losses`: in these sums the worker first computes some parts in vain. `arrival`: it is a newcomer.
+
+    `totals`: what another run has summed. In the sums of `missed` the worker gets that and computes nothing.
+    """
+
+    def __init__(self, losses=(), arrival=None, is_stored=False, totals=None, missed=()):
+        super().__init__()
+        self.losses, self.arrival, self.is_stored, self.missed = set(losses), arrival, is_stored, missed
+        self.totals, self.states, self.metrics, self.warnings = totals or {}, {}, {}, []
+        self.sums, self.is_in_vain = 0, False
+
+    def warn(self, _handle, text):
+        self.warnings.append(text.decode())
+
+    def abandon_round(self):
+        return False
+
+    def join(self, handle, save):
+        self.save = save
+        if not self.arrival:
+            return super().join(handle, save)
+        step, content = self.arrival
+        self._step = step - 1
+        return library.STEP, library.Arrival(memoryview(bytearray(content)), self.is_stored)
+
+    def next(self, handle, role):
+        saved = self.save()
+        if saved:
+            self.states[self._step + 1] = (self._step + 1, ctypes.string_at(saved.address, saved.size))
+            self.metrics[self._step + 1] = saved.metrics
+        return super().next(handle, role)
+
+    def sum_add(self, handle, part, address):
+        return library.OK if self.is_in_vain else super().sum_add(handle, part, address)
+
+    def gather(self, handle, kind, length, role):
+        self.is_in_vain = self.sums in self.losses
+        if self.is_in_vain:
+            self.losses.remove(self.sums)
+            self.sum_begin(handle, kind, length)
+            role.first, role.count = 1, self._parts - 1
+            return library.STEP, 0
+        if self.sums in self.missed:
+            self.total = ctypes.create_string_buffer(self.totals[self.sums])
+            code, address = library.OK, ctypes.addressof(self.total)
+        else:
+            code, address = super().gather(handle, kind, length, role)
+        if code == library.OK:
+            self.totals[self.sums] = ctypes.string_at(address, length * library.WIDTHS[kind])
+            self.sums += 1
+        return code, address
+
+
+@pytest.fixture
+def start(monkeypatch):
+    """start(parts, **script) makes a task. Its library is task.script."""
+    def make(parts=4, steps=None, pickled=False, **script):
+        scripted = Scripted(**script)
+        monkeypatch.setattr(onward.task, "_calls", lambda: scripted)
+        task = onward.Task(steps, parts, pickled=pickled)
+        task.script = scripted
+        return task
+    return make
+
+
+@pytest.fixture
+def alike(start):
+    """alike(program) runs program(task) undisturbed, with losses, and as a newcomer at each step.
+
+    All runs must return the same. That result is returned.
+    """
+    def check(program, parts=4, steps=None):
+        first = start(parts)
+        expected = program(first)
+        sums = range(first.script.sums)
+        assert program(start(parts, losses=sums)) == expected, "after losses"
+        assert program(start(parts, totals=first.script.totals, missed=sums[1::2])) == expected, "behind"
+        assert len(first.script.states) > 1
+        for step in steps or first.script.states:
+            newcomer = start(parts, arrival=first.script.states[step], is_stored=True)
+            assert program(newcomer) == expected, f"from step {step}"
+        return expected
+    return check
