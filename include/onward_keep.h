@@ -7,6 +7,7 @@
 
 #include "onward.h"
 
+#ifndef ONWARD_WITHOUT_MPI
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -20,7 +21,8 @@ typedef const void *onward_save(void *context, size_t *size);
 struct onward_state {
     const void *bytes; /* valid until onward_next returns; NULL: the task begins at step 0 */
     size_t size;
-    bool is_stored; /* the bytes are from a checkpoint, and not from a living worker */
+    bool is_stored;          /* the bytes are from a checkpoint, and not from a living worker */
+    struct onward_role role; /* for work before the first onward_next */
 };
 
 /* Call onward_keep once, before onward_next. It waits until this member is a worker with the state.
@@ -54,5 +56,6 @@ ONWARD_API int onward_once(struct onward *ow, const void **result, size_t *size)
 #ifdef __cplusplus
 }
 #endif
+#endif /* ONWARD_WITHOUT_MPI */
 
 #endif

@@ -120,7 +120,8 @@ class Alone(library.Calls):
         C.memmove(address, self._stack[0][1], self._sum_bytes)
         return library.OK
 
-    def join(self, handle: Any, save: library.Save) -> Tuple[int, library.Arrival]:
+    def join(self, handle: Any, save: library.Save, role: library.Role) -> Tuple[int, library.Arrival]:
+        self._give_role(role)
         return library.STEP, library.Arrival(None, False)
 
     def gather(self, handle: Any, kind: int, length: int, role: library.Role) -> Tuple[int, int]:

@@ -65,7 +65,7 @@ class Arrival(NamedTuple):
 
 
 class _State(C.Structure):
-    _fields_ = [("bytes", C.c_void_p), ("size", C.c_size_t), ("is_stored", C.c_bool)]
+    _fields_ = [("bytes", C.c_void_p), ("size", C.c_size_t), ("is_stored", C.c_bool), ("role", Role)]
 
 
 Save = Callable[[], Optional[Saved]]  # None: saving failed
@@ -159,7 +159,7 @@ class Calls:
     def need_mpi(self, reason: str) -> None:
         """Returns only in an MPI process."""
 
-    def join(self, handle: Handle, save: Save) -> Tuple[int, Arrival]:
+    def join(self, handle: Handle, save: Save, role: Role) -> Tuple[int, Arrival]:
         """onward_keep."""
         raise NotImplementedError
 
@@ -220,7 +220,7 @@ class Library(Calls):
         finally:
             self.options_destroy(options)
 
-    def join(self, handle: Handle, save: Save) -> Tuple[int, Arrival]:
+    def join(self, handle: Handle, save: Save, role: Role) -> Tuple[int, Arrival]:
         def call_back(_context: Any, size: Any) -> Optional[int]:
             saved = save()
             if saved is None:
@@ -232,6 +232,7 @@ class Library(Calls):
 
         self._save, state = _CSave(call_back), _State()
         verdict = self.keep(handle, self._save, None, C.byref(state))
+        C.pointer(role)[0] = state.role
         return verdict, Arrival(memory(state.bytes, state.size) if state.bytes else None, state.is_stored)
 
     def gather(self, handle: Handle, kind: int, length: int, role: Role) -> Tuple[int, int]:

@@ -57,6 +57,7 @@ class Member:
         self._hold: Callable[[], ContextManager[None]] = contextlib.nullcontext
         self._models: Any = None  # those of ddp()
         self._is_summing = False  # inside sum()
+        self._is_joining = False  # other workers have the state, and this one has not reached their step
         self._has_open_sum = False  # the sum of the gradients of task.batches()
         self._metrics: Dict[str, List[float]] = {}
         self._metrics_file = -1
@@ -337,7 +338,14 @@ class Member:
         self._phase = "ended"
         self._library.close(self._handle)
 
+    def _drop_out(self, text: str) -> None:
+        """Ends this worker alone. The other workers learn only of a process that is killed."""
+        failure.tell(f"onward: worker {self._role.rank} ends, and counts as lost: {text}\n")
+        os.kill(os.getpid(), signal.SIGKILL)
+
     def _give_up(self, text: str) -> None:
+        if self._is_joining:  # The script may have been edited. That must not end a healthy training.
+            self._drop_out(text)
         self._library.give_up(self._handle, library.ERR_GAVE_UP, text.encode(errors="replace")[:255])
         while self._library.next(self._handle, C.byref(self._role)) > 0:
             pass
@@ -351,9 +359,7 @@ class Member:
             return
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # A DataLoader's handler would raise in this hook.
         if self._phase in ("steps", "forward") and failure.is_of_worker(error):
-            failure.tell(f"onward: worker {self._role.rank} ends, and counts as lost: "
-                         f"{failure.summary(kind, error, trace)}\n")
-            os.kill(os.getpid(), signal.SIGKILL)
+            self._drop_out(failure.summary(kind, error, trace))
         if self._models and self._phase == "steps" and isinstance(error, RuntimeError):
             self._await_loss()  # the error may be one of torch's process group
         if self._phase != "forward" and not self._library.ok(self._handle):
@@ -362,7 +368,9 @@ class Member:
             if self._library.next(self._handle, C.byref(self._role)) < 0:
                 self._leave()
             os.kill(os.getpid(), signal.SIGKILL)
-        if failure.is_first(self.directory, self._library.incarnation, kind, error, trace):
+        start = self._library.incarnation.partition(".")[0] + (".new" if self._is_joining else "")
+        if failure.is_first(self.directory, start if self._phase == "forward" else self._library.incarnation,
+                            kind, error, trace):
             with failure.uncaptured():
                 self._hook(kind, error, trace)
         self._give_up(failure.summary(kind, error, trace))

@@ -299,7 +299,7 @@ class Relay(library.Calls):
         self._tell(wire.WARN, 0, 0, text)
 
     # ---- state on demand -------------------------------------------------------------------------
-    def join(self, _handle: Any, save: library.Save) -> Tuple[int, library.Arrival]:
+    def join(self, _handle: Any, save: library.Save, role: library.Role) -> Tuple[int, library.Arrival]:
         self._declare(b"keeps", b"", b"")
         window = self._exchange.grow(C.sizeof(wire.Place))
         self._place, self._save = wire.Place.from_address(window.address), save
@@ -308,10 +308,9 @@ class Relay(library.Calls):
         while not self._end:
             self._place.round = 0  # A dead relay may have had the state for this program.
             answer = self._ask_some_relay(wire.KEEP)
-            if answer and answer.fd < 0:
-                return answer.code, library.Arrival(None, False)
             if answer:
-                content = library.memory(self._map_state(answer.fd), answer.a)
+                self._take_role(answer, role)
+                content = library.memory(self._map_state(answer.fd), answer.a) if answer.fd >= 0 else None
                 return answer.code, library.Arrival(content, bool(wire.ROLE.unpack_from(answer.content)[-1]))
         return self._end.code, library.Arrival(None, False)
 

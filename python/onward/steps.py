@@ -95,11 +95,11 @@ class Steps:
             raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.batches() "
                                "or task.array(); expected one kind of loop")
         member._phase = "forward"
-        verdict, arrival = self._calls.join(self._handle, self._save)
+        verdict, arrival = self._calls.join(self._handle, self._save, member._role)
         if self.settle(verdict) != library.STEP:
             member._leave()
         if arrival.content is not None:
-            self._arrival = arrival
+            self._arrival, member._is_joining = arrival, not arrival.is_stored
             self._goal = Position(**packing.unpack(arrival.content, False, key="position"))
 
     def begin_round(self, call: str) -> None:
@@ -119,9 +119,9 @@ class Steps:
         """Ends the task, when the program has run to its end."""
         self.join()
         if self._arrival or self.open_call:
-            self._member._give_up(
-                f"the program ended inside task.{self.open_call}()" if self.open_call else
-                "a new worker ended before it reached the others' step; expected loops over task.epochs()")
+            self._member._give_up(f"the program ended inside task.{self.open_call}()" if self.open_call else
+                                  "the program ended before it reached the task's step; expected the loops "
+                                  "that the task began with, and task.epochs() in place of range()")
         self.source = None
         self._calls.finish(self._handle)
         try:
@@ -259,7 +259,7 @@ class Steps:
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
         self._member._metrics.clear()
-        self._arrival = None
+        self._arrival, self._member._is_joining = None, False
 
     def warn_of_counter(self, loop: Loop) -> None:
         """Warns once if enumerate() counts the steps."""

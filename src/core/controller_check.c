@@ -95,6 +95,7 @@ const char *controller_check_plain(const struct controller *state)
         plain->epoch_opened > plain->epoch_given)
         return "the epoch that opened is newer than the newest given out";
     if (!in_range(plain->resume_step, 0) || !in_range(plain->best_step, -1) ||
+        !in_range(plain->end.step_limit, plain->policy.step_count) ||
         !in_range(plain->known_step, -1) || !in_range(plain->progress_step, -1) ||
         !in_range(plain->change.step, -1) || !in_range(plain->end.stop_step, -1) ||
         plain->progress_step > plain->best_step)

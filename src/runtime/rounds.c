@@ -61,10 +61,9 @@ static void tell_role(const struct onward *ow, struct onward_role *role)
 
 /* A newcomer that the task no longer needs stays for the last checkpoint, and gives the program
  * no step. */
-int rounds_join(struct onward *ow)
+int rounds_join(struct onward *ow, struct onward_role *role)
 {
     struct kept *kept = ow->kept;
-    struct onward_role role;
     int32_t program = ow->occupant.pid;
     mark_place(ow, BEAT_INSIDE);
     while (kept->place->round == 0) {
@@ -77,8 +76,9 @@ int rounds_join(struct onward *ow)
             roll_call(ow, WISH_STATE, 0);
     }
     int verdict = ONWARD_STEP;
-    while (kept->place->is_finished && (verdict = onward_next(ow, &role)) > 0)
+    while (kept->place->is_finished && (verdict = onward_next(ow, role)) > 0)
         ;
+    tell_role(ow, role);
     mark_place(ow, BEAT_STEP);
     return verdict;
 }
@@ -92,11 +92,12 @@ int onward_keep(struct onward *ow, onward_save *save, void *context, struct onwa
         return onward_control(ow);
     int verdict = kept_create(ow, save, context);
     if (verdict == ONWARD_OK)
-        verdict = rounds_join(ow);
+        verdict = rounds_join(ow, &state->role);
     if (verdict != ONWARD_STEP)
         return verdict;
     const struct kept_arrival *arrival = &ow->kept->arrival;
-    *state = (struct onward_state){arrival->file.base, arrival->bytes, arrival->is_stored};
+    *state =
+        (struct onward_state){arrival->file.base, arrival->bytes, arrival->is_stored, state->role};
     return ONWARD_STEP;
 }
 

@@ -9,7 +9,7 @@
 int next_await_role(struct onward *ow);
 
 /* Gets the state for a program that lacks it. Returns as onward_keep does. */
-int rounds_join(struct onward *ow);
+int rounds_join(struct onward *ow, struct onward_role *role);
 
 /* The parts of onward_next. rounds_end_step returns ONWARD_STEP, or the end of the task. */
 int rounds_end_step(struct onward *ow);

@@ -10,6 +10,7 @@ lab_tests = \
 	tests/lab/mpirun.lab \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
+	tests/lab/forward.lab \
 	tests/lab/resident.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/train.lab \

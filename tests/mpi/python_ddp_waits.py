@@ -17,7 +17,7 @@ task = onward.Task(steps=15, parts=6)
 
 import torch  # noqa: E402: the process that leads the others does not come here
 import torch.distributed as dist  # noqa: E402
-from onward import group  # noqa: E402
+from onward import group, torch_private  # noqa: E402
 
 case = sys.argv[1]
 
@@ -69,7 +69,7 @@ if case == "unused":
 if case == "hang":
     init_process_group = dist.init_process_group
     dist.init_process_group = lambda _backend, **named: init_process_group("gloo", **named)
-    group._abort_on_gpu = lambda: print("aborted in step", task.step)
+    torch_private.abort_on_gpu = lambda: print("aborted in step", task.step)
 model = task.ddp(module, backend="nccl" if case == "hang" else "gloo").eval()
 optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
 before_group = descriptors()

@@ -34,8 +34,9 @@ def save():
 
 note("start")
 task = onward.Task(parts=4, seed=None if fault == ["unseeded"] else 1)
+assert 0 <= task.rank < task.workers
 x, count = np.random.rand(8), 0
-task.keep(x=x, count=count)
+task.keep(x=x, count=count, **({"more": []} if os.path.exists(notes + ".edit") else {}))
 for epoch in task.epochs(40):
     for _ in task.steps(range(25)):
         count += 1

@@ -26,12 +26,13 @@ class Scripted(Alone):
     def abandon_round(self):
         return False
 
-    def join(self, handle, save):
+    def join(self, handle, save, role):
         self.save = save
         if not self.arrival:
-            return super().join(handle, save)
+            return super().join(handle, save, role)
         step, content = self.arrival
         self._step = step - 1
+        self._give_role(role)
         return library.STEP, library.Arrival(memoryview(bytearray(content)), self.is_stored)
 
     def next(self, handle, role):

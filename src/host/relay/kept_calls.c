@@ -105,7 +105,7 @@ static int carry_out(struct relay *relay, const struct wire_head *call, struct o
     size_t size = relay->message.size;
     switch (call->kind) {
     case WIRE_KEEP:
-        return rounds_join(ow);
+        return rounds_join(ow, role);
     case WIRE_TOTAL:
         relay->program.sum_code = ONWARD_OK;
         relay->program.sum_bytes = (size_t)call->b * handle_type_bytes((int)call->a);
