@@ -35,7 +35,7 @@ def _measure(objects: Dict[str, Any]) -> Snapshot:
         for optimizer in fresh:
             for group in optimizer.param_groups if isinstance(optimizer, torch.optim.SparseAdam) else ():
                 for parameter in group["params"]:
-                    parameter.grad = parameter.grad.to_sparse(1)
+                    parameter.grad = torch.ones_like(parameter).to_sparse(1)
             type(optimizer).step(optimizer)
         return Snapshot(objects)
     finally:

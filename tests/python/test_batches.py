@@ -15,7 +15,7 @@ def train(body, model=None, optimizer=None, load=None, **named):
     model = model or nn.Sequential(nn.Linear(4, 4), nn.Linear(4, 1))
     optimizer = optimizer or torch.optim.SGD(model.parameters(), lr=0.1)
     task = onward.Task(steps=6, parts=4)
-    load = load or (lambda step: torch.randn(8, 4))
+    load = (lambda step: torch.randn(8, 4)) if load is None else load
     for x in task.batches(load, model=model, optimizer=optimizer, **named):
         body(task, x, model, optimizer)
     return model
