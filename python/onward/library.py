@@ -136,11 +136,13 @@ def _find() -> str:
 
 
 def _load_mpi() -> None:
-    """Makes MPI's symbols global, since its plugins look for them there."""
+    """Makes MPI's symbols global, since its plugins look for them there.
+
+    Call it after libonward is loaded: the name then finds libonward's own MPI, and not the system's."""
     try:
         C.CDLL("libmpi.so.40", mode=C.RTLD_GLOBAL)
     except OSError:
-        pass  # the error of loading libonward names what is missing
+        pass  # libonward has an MPI of another name
 
 
 class Calls:
@@ -191,12 +193,12 @@ class Library(Calls):
     def __init__(self) -> None:
         self.incarnation = os.environ.get("ONWARD_INCARNATION", "0")
         path = _find()
-        _load_mpi()
         try:
             library = C.CDLL(path)
         except OSError as error:
             raise ImportError(f"cannot load {path}: {error}; expected the library of `make install', "
                               "or its path in ONWARD_LIBRARY") from None
+        _load_mpi()
         for name, (result, *arguments) in _SIGNATURES.items():
             try:
                 function = getattr(library, "onward_" + name)
