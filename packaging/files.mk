@@ -4,7 +4,7 @@ EXTRA_DIST += packaging/rpmlintrc packaging/debian packaging/easybuild packaging
 modulefilesdir = $(pkgdatadir)/modulefiles/onward
 modulefiles_DATA = packaging/modulefiles/$(PACKAGE_VERSION)
 
-deb: dist
+deb: dist packaging/debian/changelog packaging/debian/control
 	rm -rf packages/deb && $(MKDIR_P) packages/deb
 	tar -C packages/deb -xJf $(distdir).tar.xz
 	cp -R packages/deb/$(distdir)/packaging/debian packages/deb/$(distdir)
@@ -14,7 +14,7 @@ deb: dist
 	lintian --fail-on error packages/deb/*.changes
 
 # Where rpm is not what the system is made of, it cannot know what is installed.
-rpm: dist
+rpm: dist packaging/onward.spec
 	rm -rf packages/rpm && $(MKDIR_P) packages/rpm
 	rpmbuild -bb `rpm --query rpm >/dev/null 2>&1 || echo --nodeps` --define '_topdir $(abs_builddir)/packages/rpm/build' \
 		--define '_sourcedir $(abs_builddir)' --define '_rpmdir $(abs_builddir)/packages/rpm' \
@@ -24,7 +24,7 @@ rpm: dist
 	! command -v rpmlint >/dev/null || rpmlint --rpmlintrc packages/rpm/rpmlintrc packages/rpm
 
 # Recipes for Spack, EasyBuild and Apptainer, with the checksum of the archive.
-recipes: dist
+recipes: dist packaging/onward.def packaging/easybuild/onward.eb packaging/spack/package.py
 	rm -rf packages/recipes && $(MKDIR_P) packages/recipes/spack_repo/onward/packages/onward
 	cp $(distdir).tar.xz packaging/onward.def $(srcdir)/packaging/easybuild/libcyaml*.eb packages/recipes
 	sum=`sha256sum $(distdir).tar.xz | cut -d' ' -f1` && \

@@ -7,7 +7,7 @@ fail() { echo "FAIL: $*"; exit 1; }
 
 libraries=$(sed -n 's/^ *ONWARD_PKG_NEEDED(\[\([A-Z0-9]*\)\].*/\1/p' "$source"/m4/onward_*.m4)
 [ "$(echo "$libraries" | wc -l)" -ge 6 ] || fail "configure needs only: $libraries"
-for library in $libraries; do
+for library in $libraries libyaml; do # Debian's libcyaml-dev does not bring libyaml-dev.
     for recipe in packaging/debian/control.in packaging/onward.spec.in packaging/spack/package.py.in \
         packaging/easybuild/onward.eb.in scripts/setup; do
         grep -v '^ *#' "$source/$recipe" | grep -qi "$library" || fail "$recipe lacks $library"
