@@ -29,9 +29,9 @@ trial=$builddir/trial
 # In a build with sanitizers a finding ends the process, which onward takes for the loss of a member,
 # and goes on. So findings go to files, and one that is there fails the scenario.
 reports=$work.reports
-slower=1 # so many times as slow
+sanitized=1 # so many times as slow
 if grep -q '^#define HAVE_SANITIZERS' "$builddir/config.h" 2>/dev/null; then
-    slower=4
+    sanitized=4
     mkdir "$reports"
     # A crash is reported before Open MPI hears of it. Leaks of others are told from ours by whole stacks.
     ASAN_OPTIONS=log_path=$reports/of:abort_on_error=1:handle_segv=2:handle_sigbus=2:handle_sigfpe=2:handle_sigill=2
@@ -41,7 +41,10 @@ if grep -q '^#define HAVE_SANITIZERS' "$builddir/config.h" 2>/dev/null; then
     PMIX_MCA_gds='hash' # its shared memory may lie where the shadow is
     export ASAN_OPTIONS UBSAN_OPTIONS LSAN_OPTIONS PMIX_MCA_gds
 fi
-limit_s=${limit_s:-$((60 * slower))}
+# Limits only end what hangs, so they grow with the machine's load for each core.
+busy=$(awk -v cores="$(nproc)" '{ n = int(($1 > $4 + 0 ? $1 : $4 + 0) / cores); print (n < 1 ? 1 : n < 8 ? n : 8) }' /proc/loadavg) || busy=1
+slower=$((sanitized * busy))
+limit_s=$((${limit_s:-60} * slower))
 # What the sanitizers found; not that the search for leaks crashed, which that of clang 14 does at times.
 findings() {
     [ ! -d "$reports" ] || grep -rLE 'Tracer caught signal|LeakSanitizer has encountered' "$reports" || true
