@@ -223,7 +223,12 @@ LAB_LIMIT_S = 420
 LAB_LOG_COMPILER = flock -s -o mpi-tests.lock timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 SLURM_LOG_COMPILER = timeout -k 20 400 $(SHELL)
 # `onward run' reads standard input, so no test may inherit the caller's.
+# The tests call mpirun and pkg-config by name, so an Open MPI outside of the system comes first. Check's limits only end
+# tests that hang, and must hold on a busy machine.
 AM_TESTS_ENVIRONMENT = exec </dev/null; \
+	case '$(MPIRUN)' in /usr/bin/* | /bin/*) ;; /*) mpi_bin=`dirname '$(MPIRUN)'`; PATH=$$mpi_bin:$$PATH; \
+	PKG_CONFIG_PATH=$$mpi_bin/../lib/pkgconfig:$${PKG_CONFIG_PATH-}; export PKG_CONFIG_PATH ;; esac; \
+	CK_TIMEOUT_MULTIPLIER=$${CK_TIMEOUT_MULTIPLIER-10}; export CK_TIMEOUT_MULTIPLIER; \
 	ONWARD_SOURCE='$(abs_srcdir)'; ONWARD_BUILD='$(abs_builddir)'; builddir='$(abs_builddir)'; \
 	MPIRUN='$(MPIRUN)'; export ONWARD_SOURCE ONWARD_BUILD MPIRUN builddir;
 
@@ -244,7 +249,7 @@ check-sanitize-mpi: sanitized = $(sanitize_mpi_tests)
 check-sanitize check-sanitize-mpi:
 	$(MKDIR_P) sanitize
 	test -f sanitize/Makefile || (cd sanitize && $(abs_srcdir)/configure --quiet \
-		--enable-sanitizers --enable-werror CC='$(SANITIZE_CC)')
+		--enable-sanitizers --enable-werror CC='$(SANITIZE_CC)' MPICC='$(MPICC)' MPIRUN='$(MPIRUN)')
 	cd sanitize && $(MAKE) check TESTS='$(sanitized)'
 
 # A line for each scenario, the reason if the lab cannot run here, and the totals.
