@@ -75,6 +75,9 @@ int rounds_join(struct onward *ow, struct onward_role *role)
         else
             roll_call(ow, WISH_STATE, 0);
     }
+    if (kept->place->is_finished && kept->arrival.is_stored && ow->role.rank == 0)
+        onward_warn(ow, "the program had run to its end, and does nothing more; `onward resume "
+                        "--from STEP' runs it again from an earlier checkpoint");
     int verdict = ONWARD_STEP;
     while (kept->place->is_finished && (verdict = onward_next(ow, role)) > 0)
         ;
