@@ -77,11 +77,12 @@ static bool take_epoch(struct drill_costs *costs, const json_t *event, struct dr
     cost->epoch = event_number(event, "epoch");
     cost->workers = event_number(event, "workers");
     cost->step = event_number(event, "step");
-    cost->steps_lost = event_number(event, "steps_lost");
+    cost->steps_lost =
+        json_object_get(event, "steps_lost") ? event_number(event, "steps_lost") : -1;
     cost->stall_s = json_number_value(json_object_get(event, "stall_s"));
     snprintf(cost->cause, sizeof cost->cause, "%s", event_text(event, "cause"));
     costs->epochs++;
-    costs->steps_lost += cost->steps_lost;
+    costs->steps_lost = cost->steps_lost < 0 ? -1 : costs->steps_lost + cost->steps_lost;
     costs->stall_s += cost->stall_s;
     costs->longest_stall_s = fmax(costs->longest_stall_s, cost->stall_s);
     return true;

@@ -26,7 +26,8 @@ struct drill_costs {
     struct drill_open open[DRILL_MAX_OPEN];
     int64_t given_up;   /* faults that were too many to keep */
     bool is_relaunched; /* the first epoch after a relaunch is still to come */
-    int64_t epochs, steps_lost, relaunches;
+    int64_t epochs, relaunches;
+    int64_t steps_lost; /* -1: unknown, as in a gang; the same in struct drill_cost */
     double stall_s, longest_stall_s;
 };
 

@@ -60,9 +60,11 @@ void drill_story_cost_text(const struct drill_cost *cost, char *text, size_t tex
     progress_duration(cost->stall_s, stall, sizeof stall);
     for (uint32_t i = 0; i < cost->fault_count; i++)
         add_number(&words, i, cost->fault_count, cost->faults[i]);
-    words_add(&words, "%sepoch %lld (%s): %lld workers from step %lld, %s, %lld steps lost",
+    words_add(&words, "%sepoch %lld (%s): %lld workers from step %lld, %s",
               cost->fault_count > 0 ? ": " : "", (long long)cost->epoch, cost->cause,
-              (long long)cost->workers, (long long)cost->step, stall, (long long)cost->steps_lost);
+              (long long)cost->workers, (long long)cost->step, stall);
+    if (cost->steps_lost >= 0)
+        words_add(&words, ", %lld steps lost", (long long)cost->steps_lost);
 }
 
 void drill_story_unanswered_text(const struct drill_costs *costs, char *text, size_t text_bytes)

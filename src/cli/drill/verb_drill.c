@@ -351,11 +351,14 @@ static int print_summary(const struct drill_run *run)
     progress_duration(clock_now_s() - run->begin_s, duration, sizeof duration);
     progress_duration(costs->stall_s, total, sizeof total);
     progress_duration(costs->longest_stall_s, longest, sizeof longest);
-    printf("task %s %s after %s and %lld fault%s (seed %" PRIu64 "): %lld steps lost, %s of stall, "
+    char lost[48] = "";
+    if (costs->steps_lost >= 0)
+        snprintf(lost, sizeof lost, "%lld steps lost, ", (long long)costs->steps_lost);
+    printf("task %s %s after %s and %lld fault%s (seed %" PRIu64 "): %s%s of stall, "
            "at most %s at once, %lld relaunch%s\n",
            run->input->task.task, run->standing.state, duration, (long long)run->faults,
-           run->faults == 1 ? "" : "s", run->input->seed, (long long)costs->steps_lost, total,
-           longest, (long long)costs->relaunches, costs->relaunches == 1 ? "" : "es");
+           run->faults == 1 ? "" : "s", run->input->seed, lost, total, longest,
+           (long long)costs->relaunches, costs->relaunches == 1 ? "" : "es");
     return finish_output(0);
 }
 
