@@ -46,6 +46,9 @@ int rundir_base(const char *directory, char *path, size_t path_bytes, struct err
         return error_set_errno(error, ONWARD_ERR_IO, errno, "working directory");
     if (!strncmp(base, "./", 2))
         base += 2;
+    /* A task's local copies are found by its path, which must be the same from every directory. */
+    for (; !strncmp(base, "../", 3) && base[3] && strrchr(here, '/') > here; base += 3)
+        *strrchr(here, '/') = '\0';
     return file_join(path, path_bytes, here, base, error);
 }
 
