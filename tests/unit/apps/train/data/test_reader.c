@@ -349,7 +349,9 @@ static unsigned char *find_chunk(const char *path, unsigned char *bytes, size_t 
     unsigned char entry[CHUNK_ADDRESS + sizeof address] = {0};
     hid_t file = H5Fopen(path, H5F_ACC_RDONLY, H5P_DEFAULT);
     hid_t x = H5Dopen2(file, "train/x", H5P_DEFAULT);
-    ck_assert_int_ge(H5Dget_chunk_info(x, H5S_ALL, 0, offsets, &mask, &address, &length), 0);
+    hid_t space = H5Dget_space(x); /* HDF5 1.10 does not take H5S_ALL here. */
+    ck_assert_int_ge(H5Dget_chunk_info(x, space, 0, offsets, &mask, &address, &length), 0);
+    H5Sclose(space);
     H5Dclose(x);
     H5Fclose(file);
     uint32_t length_word = (uint32_t)length;
