@@ -9,9 +9,9 @@ kmeans: examples/kmeans.cpp include/onward.h libonward.a
 endif
 if HAVE_FORTRAN
 check_DATA += heat-fortran
-heat-fortran: examples/jax_spiral.py examples/heat.f90 include/onward.f90 libonward.a
+heat-fortran: examples/heat.f90 include/onward.f90 libonward.a
 	$(AM_V_GEN)$(MKDIR_P) fortran && $(FC) -O2 -Jfortran -o $@ \
-		$(srcdir)/include/onward.f90 $(srcdir)/examples/jax_spiral.py examples/heat.f90 $(example_libs)
+		$(srcdir)/include/onward.f90 $(srcdir)/examples/heat.f90 $(example_libs)
 endif
 MOSTLYCLEANFILES += kmeans heat-fortran fortran/onward.mod
 include_HEADERS += include/onward.f90

@@ -82,7 +82,8 @@ module onward
             import c_int, c_ptr
             type(c_ptr), value :: ow
         end function
-        integer(c_int) function onward_finish(ow) bind(c)
+        ! Fortran cannot tell onward_finish from ONWARD_FINISH.
+        integer(c_int) function onward_finish_task(ow) bind(c, name="onward_finish")
             import c_int, c_ptr
             type(c_ptr), value :: ow
         end function
