@@ -15,6 +15,7 @@ module onward
 
     enum, bind(c)
         enumerator :: ONWARD_DONE = 0, ONWARD_STEP = 1, ONWARD_FINISH = 2
+        enumerator :: ONWARD_UNTIL_FINISH = 999999999
     end enum
     enum, bind(c)
         enumerator :: ONWARD_FLOAT = 1, ONWARD_DOUBLE, ONWARD_INT32, ONWARD_INT64, ONWARD_UINT64, ONWARD_BYTE
