@@ -110,27 +110,31 @@ def _with_processes(loader: "DataLoader[Any]", requests: Any, **changed: Any) ->
 
 
 def _fetch_now(loader: "DataLoader[Any]", request: _Request) -> Dict[Optional[int], Any]:
-    """Loads in this process, unless the dataset has to be prepared in a loading process."""
-    if loader.num_workers > 0 and loader.worker_init_fn:
+    """A dataset for loading processes may open its files in each of them, and must not do so in this one."""
+    if loader.num_workers > 0:
         loaded: Dict[Optional[int], Any] = next(iter(_with_processes(loader, [request], num_workers=1)))
         return loaded
-    return _Fetcher(loader.dataset, loader.collate_fn)[request]
+    outside = seeds.snapshot() if None in request.wanted else []  # split() restores the generators itself.
+    try:
+        return _Fetcher(loader.dataset, loader.collate_fn)[request]
+    finally:
+        seeds.restore(outside)
 
 
 class _Batch(cutting.Batch):
     def __init__(self, loader: "DataLoader[Any]", request: _Request,
-                 loaded: Dict[Optional[int], Any]) -> None:
+                 loaded: Dict[Optional[int], Any], own_parts: Callable[[], range]) -> None:
         super().__init__(len(request.indices))
-        self._loader, self._request, self._loaded = loader, request, loaded
+        self._loader, self._request, self._loaded, self._own_parts = loader, request, loaded, own_parts
 
     def load(self, part: Optional[int]) -> Any:
-        if part in self._loaded:
-            return self._loaded.pop(part)  # The program may change it, and ask for it again.
-        outside = seeds.snapshot() if part is None else []  # split() restores the generators itself.
-        try:
-            return _fetch_now(self._loader, self._request._replace(wanted=[part]))[part]
-        finally:
-            seeds.restore(outside)
+        if part not in self._loaded:
+            wanted = [part]
+            if part is not None and self._loader.num_workers > 0:  # One process loads all that are missing.
+                wanted += [each for each in self._own_parts()
+                           if part < each < self.item_count and each not in self._loaded]
+            self._loaded.update(_fetch_now(self._loader, self._request._replace(wanted=wanted)))
+        return self._loaded.pop(part)  # The program may change it, and ask for it again.
 
 
 class Loader(sources.Source):
@@ -198,7 +202,7 @@ class Loader(sources.Source):
                          or digests.differ(mark["digest"], digests.digest(self.sample()))):
                 break
             mark = None
-            batch = _Batch(self._data, self._request, loaded)
+            batch = _Batch(self._data, self._request, loaded, self._own_parts)
             yield batch
             self._batch = batch
         if mark:
@@ -214,6 +218,6 @@ class Loader(sources.Source):
 
     def sample(self) -> Any:
         """The first item of the batch, unless the dataset draws from a generator of its own."""
-        request = _Request(self._request.indices[:1], self._seed, 1, [None])
-        one, again = (_Batch(self._data, request, {}).whole for _ in range(2))
+        request = _Request(self._request.indices[:1], self._seed, 1, [None, 0])
+        one, again = _fetch_now(self._data, request).values()
         return None if digests.differ(digests.digest(one), digests.digest(again)) else one

@@ -66,11 +66,12 @@ class Steps:
         self._goal = Position()
         self._pickled: Union[bool, tree.Names] = True
         self._onces = 0  # since a loop began or ended
-        self._has_begun = self._has_warned = False
+        self._has_begun = self._has_warned = self._has_threads = False
         self._saved: Optional[wire.Memory] = None
         self._save_error: Optional[Exception] = None
         limit = os.environ.get("ONWARD_STEPS") if self._calls.is_launched else None
         self._limit = int(limit) if limit else member.step_count
+        self._limit_threads()
 
     # ---- the library -----------------------------------------------------------------------------
     def settle(self, code: int) -> int:
@@ -214,11 +215,18 @@ class Steps:
         finally:
             entry[:], self._onces = (None, position.step_loops), 0
 
+    def _limit_threads(self) -> None:
+        """Happens once, so that the program can choose another number."""
+        if "torch" in sys.modules and not self._has_threads:
+            from .torch_model import use_one_thread
+            use_one_thread()
+            self._has_threads = True
+
     def _open(self, data: Iterable[Any]) -> sources.Source:
         if "torch" not in sys.modules:
             return sources.Source(data)
-        from . import loaders, torch_model
-        torch_model.use_one_thread()
+        from . import loaders
+        self._limit_threads()
         if not loaders.has_indices(data):
             return sources.Source(data)
         seed = seeds.mix(self.position.seed or 0, -1, self.position.step_loops)
@@ -245,6 +253,9 @@ class Steps:
                 self.source, self.index = source, source.index
                 self._next()
                 yield batch
+                if self.source is not source:
+                    raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
+                                       "one at a time, as in task.steps(zip(first, second))")
                 if self._is_over():
                     break
         finally:

@@ -104,7 +104,7 @@ def test_each_item_once_in_the_plain_order(alike, kind):
                 batches.append((epoch, [i for i, n in enumerate(uses.grad.tolist()) for _ in range(int(n))]))
         return batches
 
-    found = alike(program, steps=[1, 3] if "processes" in kind or kind == "prepared" else None)
+    found = alike(program, steps=[1, 3] if make(kind).num_workers else None)
     loader = make(kind)
     assert found == [(epoch, sorted(each.tolist())) for epoch in epochs(loader, range(2)) for each in loader]
     for epoch in range(2):
@@ -135,6 +135,25 @@ def test_a_worker_loads_only_its_own_parts(start):
                     return dataset.read
 
     assert program(start(4, losses=[5])) == [42, 43]
+
+
+class OpensLazily(data.Dataset):
+    file = None
+
+    def __len__(self):
+        return ITEMS
+
+    def __getitem__(self, i):
+        self.file = "open"
+        return i
+
+
+def test_a_dataset_for_loading_processes_is_not_read_in_the_program(start):
+    task, dataset = start(losses=[1]), OpensLazily()
+    task.keep(model=torch.nn.Linear(1, 1))
+    for batch in task.steps(data.DataLoader(dataset, 7, num_workers=1)):
+        assert list(task.split(batch)) and len(batch) == 7
+    assert dataset.file is None
 
 
 def test_the_whole_batch_has_the_items_of_the_parts(start):

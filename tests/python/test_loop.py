@@ -238,6 +238,12 @@ def test_break_inside_split_is_refused(start):
                 break
 
 
+def test_two_loops_at_once_are_refused(start):
+    task = start()
+    with pytest.raises(RuntimeError, match="one at a time"):
+        list(zip(task.steps(range(3)), task.steps(range(3))))
+
+
 def test_a_limit_of_steps_ends_all_loops(start):
     task = start(steps=5)
     assert [(epoch, n) for epoch in task.epochs(9) for n in task.steps(range(2))] == [
