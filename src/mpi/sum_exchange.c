@@ -17,6 +17,8 @@
 
 /* Up to RADIX workers exchange their slices in a single round. */
 enum { ALIGNMENT_BYTES = 64, PIECE_LENGTH = 1024, RADIX = 8 };
+/* A long vector is exchanged in segments, so that the received slices take little memory. */
+enum { SEGMENT_BYTES_PER_WORKER = 4 << 20 };
 
 struct sum {
     struct sum_messages *messages;
@@ -277,6 +279,24 @@ int sum_spread(struct sum *sum, MPI_Comm comm, uint64_t place, const int *ranks,
     return code;
 }
 
+static int exchange_segment(struct sum *sum, int rank, int size, size_t begin, size_t length,
+                            char *total)
+{
+    void *partials[SUMTREE_MAX_NODES];
+    size_t offset = begin * sum->element_bytes;
+    struct sumplan plan = {.length = length,
+                           .element_bytes = sum->element_bytes,
+                           .subtask_count = sum->subtask_count,
+                           .worker_count = (uint32_t)size,
+                           .radix = RADIX};
+    for (uint32_t i = 0; i < sum->stack.depth; i++)
+        partials[i] = (char *)sum->vectors[i] + offset;
+    if (!reserve_received(sum, sum_rounds_scratch_bytes(&plan, (uint32_t)rank)))
+        return ONWARD_ERR_MEMORY;
+    return sum_rounds_run(&plan, (uint32_t)rank, sum->messages, partials, sum->received,
+                          total + offset);
+}
+
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total)
 {
     int rank, size;
@@ -294,12 +314,12 @@ int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total)
     fold(sum, is_total ? total : sum->vectors[0]);
     if (is_total)
         return ONWARD_OK;
-    struct sumplan plan = {.length = sum->length,
-                           .element_bytes = sum->element_bytes,
-                           .subtask_count = sum->subtask_count,
-                           .worker_count = (uint32_t)size,
-                           .radix = RADIX};
-    if (!reserve_received(sum, sum_rounds_scratch_bytes(&plan, (uint32_t)rank)))
-        return ONWARD_ERR_MEMORY;
-    return sum_rounds_run(&plan, (uint32_t)rank, sum->messages, sum->vectors, sum->received, total);
+    size_t most = (size_t)size * SEGMENT_BYTES_PER_WORKER / sum->element_bytes, begin = 0;
+    int code;
+    do {
+        size_t length = sum->length - begin < most ? sum->length - begin : most;
+        code = exchange_segment(sum, rank, size, begin, length, total);
+        begin += length;
+    } while (begin < sum->length && code == ONWARD_OK);
+    return code;
 }

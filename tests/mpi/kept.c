@@ -10,7 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { STEPS = 60, LONG_LENGTH = 40000 };
+/* The longest sum is exchanged in several segments. */
+enum { STEPS = 60, LONG_LENGTH = 40000, LONGEST_LENGTH = 2500001 };
 
 static struct {
     int64_t count;
@@ -28,7 +29,7 @@ static const void *save(void *context, size_t *size)
 
 static int add_up(struct onward *ow, size_t length, double *value)
 {
-    static double contribution[LONG_LENGTH];
+    static double contribution[LONGEST_LENGTH];
     struct onward_role role;
     const void *total;
     int code;
@@ -38,8 +39,8 @@ static int add_up(struct onward *ow, size_t length, double *value)
                 contribution[i] = cos(*value * (k + 1) + (double)i);
             onward_sum_add(ow, k, contribution);
         }
-    if (code == ONWARD_OK)
-        *value += ((const double *)total)[0] + ((const double *)total)[length - 1];
+    for (size_t i = 0; i < length && code == ONWARD_OK; i++)
+        *value += ((const double *)total)[i] * (double)(i % 7) / 8;
     return code;
 }
 
@@ -82,7 +83,8 @@ static void run_kept(struct onward *ow, bool strays, unsigned pause_us)
         if (role.step != state.count - 1) /* A step was repeated, or left out. */
             abort();
         bool halves = role.step % 3 == 2 && !(strays && role.rank == 1);
-        if (add_up(ow, 3, &value) != ONWARD_OK || add_up(ow, LONG_LENGTH, &value) != ONWARD_OK ||
+        size_t length = role.step == 25 ? LONGEST_LENGTH : LONG_LENGTH;
+        if (add_up(ow, 3, &value) != ONWARD_OK || add_up(ow, length, &value) != ONWARD_OK ||
             (halves && halve_once(ow, &value) != ONWARD_OK))
             return;
         state.history[state.count++] = value;
