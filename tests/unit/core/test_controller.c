@@ -312,6 +312,7 @@ static void use(struct controller *core, uint32_t *random)
         event.request = (uint8_t)(next_random(random) % 6);
         event.clean = next_random(random) % 2;
         event.in_change = next_random(random) % 2;
+        event.is_last = next_random(random) % 16 == 0;
         event.now_us = next_random(random);
         feed(core, event);
     }
