@@ -305,12 +305,15 @@ static bool has_backlog(const struct mpirun *mpirun)
     return output >= PIPE_BUF || errors >= PIPE_BUF;
 }
 
-/* mpirun holds the output that a slow reader has not taken yet, so it must not be ended before. */
+/* mpirun holds the output that a slow reader has not taken yet, so it must not be ended before.
+ * After a long wait for the reader, the pipe may be empty only because mpirun has not run yet. */
 static void pump_output(struct supervision *s)
 {
-    static const double backlog_s = 2;
+    static const double backlog_s = 4, long_wait_s = 0.5;
+    double begin_s = clock_now_s();
     bool was_behind = has_backlog(&s->mpirun);
     mpirun_pump(&s->mpirun);
+    was_behind |= clock_now_s() - begin_s > long_wait_s;
     if ((was_behind || has_backlog(&s->mpirun)) &&
         s->timing.leaves_until_s < clock_now_s() + backlog_s)
         s->timing.leaves_until_s = clock_now_s() + backlog_s;
