@@ -23,7 +23,12 @@ relaunched() { [ "$(events "$1" relaunch)" = "$2" ] || fail "$1: $(events "$1" r
 
 # The real mpirun fails at session files that a killed one has left in /tmp. That of Debian 13 also
 # crashes at a second program, unless PMIx reads no parameter files.
+# Open MPI 5.0.11 no longer takes two of the options with one dash.
 real_mpirun() {
+    for word; do
+        case $word in -bind-to | -map-by) word=-$word ;; esac
+        shift; set -- "$@" "$word"
+    done
     PMIX_MCA_mca_base_param_files=none timeout -s KILL "$limit_s" mpirun --prtemca prte_local_tmpdir_base "$work" "$@"
 }
 

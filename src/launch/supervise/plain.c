@@ -270,7 +270,8 @@ static bool conclude(struct supervision *s, bool is_gone)
         complete(s);
     else if (plain->stops)
         stop(s);
-    else if (!is_gone && now_s > plain->ended_s + s->settings->settle_s) {
+    else if (!is_gone && now_s > plain->ended_s + s->settings->settle_s &&
+             now_s > s->timing.leaves_until_s /* a slow reader may still take output */) {
         snprintf(s->cause.cut_off, sizeof s->cause.cut_off, "all ranks ended, and mpirun did not");
         return true;
     }
