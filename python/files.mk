@@ -21,12 +21,14 @@ python_files = \
 	python/onward/misuse.py \
 	python/onward/notes.py \
 	python/onward/packing.py \
+	python/onward/parcels.py \
 	python/onward/parts.py \
 	python/onward/places.py \
 	python/onward/py.typed \
 	python/onward/pytree_sum.py \
 	python/onward/relay.py \
 	python/onward/seeds.py \
+	python/onward/shared_map.py \
 	python/onward/sources.py \
 	python/onward/state.py \
 	python/onward/steps.py \

@@ -3,7 +3,7 @@ import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
 
-from . import cutting, digests, library, notes, seeds
+from . import cutting, digests, library, notes, parcels, seeds
 from .member import Member, number
 from .steps import Steps
 from .summand import Summand
@@ -22,6 +22,7 @@ class _Note(NamedTuple):
     is_finite: bool
     metrics: Dict[str, float]
     checks: Any  # the source's checksum, and in some steps the digests of the weights and the data
+    parcel_bytes: int  # of the value of task.collect()
 
 
 class _Call(NamedTuple):
@@ -43,11 +44,14 @@ class Parts:
         self.means: Dict[str, float] = {}
         self.skipped = False
         self.gradient: Any = None
+        self.collected: List[Any] = []
+        self.weights: List[float] = []  # of the parts in `collected`
         self._of_torch: Any = None
         # These are of the running part:
         self._summand: Optional[Summand] = None
         self._metrics: Dict[str, float] = {}
         self._skips = False
+        self._parcel = b""
 
     def _running(self, call: str) -> Summand:
         if self._summand is None:
@@ -68,6 +72,11 @@ class Parts:
     def add(self, gradient: Any) -> None:
         """See Task.add()."""
         self._running("add").add(gradient)
+
+    def collect(self, value: Any) -> None:
+        """See Task.collect()."""
+        self._running("collect")
+        self._parcel = parcels.wrap(value)
 
     def _choose_summand(self, like: Any) -> Summand:
         if like is not None:
@@ -111,19 +120,25 @@ class Parts:
         try:
             while True:
                 total = yield from self._sum(call)
-                if not summand.widen(total):
+                if summand.widen(total):
+                    continue
+                told = self._read_notes(total, summand)
+                needed = max(each.parcel_bytes for each in told)
+                if needed <= steps.position.parcel_bytes:
                     break
+                steps.position.parcel_bytes = needed + needed // 2  # All parts are computed again for it.
         finally:
             self._summand = None
             seeds.restore(outside, generators)
         steps.open_call = ""
         steps.splits += 1
-        self._take_total(total, summand, weight == "sum")
+        self._take_total(total, told, summand, weight == "sum")
 
     def _sum(self, call: _Call) -> Generator[Any, None, int]:
         """Yields parts until the library has the total, and returns its address."""
         member, summand = self._member, call.summand
         calls, length = member._library, summand.length + notes.length(member.parts)
+        length += member.parts * parcels.length(summand.kind, self._steps.position.parcel_bytes)
         while True:
             code, total = calls.gather(member._handle, summand.kind, length, member._role)
             if self._steps.settle(code) == library.OK:
@@ -150,7 +165,7 @@ class Parts:
                             1 if call.weight == "sum" else items)
         if not 0 <= weight < math.inf:
             raise ValueError(f"split: part {part} has the weight {weight}; expected 0 or more")
-        self._metrics, self._skips = {}, False
+        self._metrics, self._skips, self._parcel = {}, False, b""
         summand.begin_part()
         if weight or must_run:
             seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
@@ -158,21 +173,39 @@ class Parts:
             yield piece
             self._summand = None
         if not weight:
-            items, self._metrics, self._skips = 0, {}, False
+            items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
         address = member._library.sum_buffer(member._handle)
         if not address:
             raise MemoryError(f"no memory for the sum of {summand.length} numbers")
         is_finite = summand.end_part(address, weight, items)
         notes.write(address + summand.length * library.WIDTHS[summand.kind], summand.kind, part, member.parts,
-                    (weight, items, self._skips, is_finite, self._metrics, call.checks))
+                    (weight, items, self._skips, is_finite, self._metrics, call.checks, len(self._parcel)))
+        if steps.position.parcel_bytes:
+            rooms = self._parcel_rooms(address, summand)
+            rooms.fill(0)
+            if len(self._parcel) <= steps.position.parcel_bytes:
+                parcels.write(rooms[part], summand.kind, self._parcel)
         member._sum_add(part, address)
         return bool(weight)
 
-    def _take_total(self, total: int, summand: Summand, is_sum: bool) -> None:
-        member = self._member
+    def _read_notes(self, total: int, summand: Summand) -> List[_Note]:
         address = total + summand.length * library.WIDTHS[summand.kind]
-        told = [_Note(*each) for each in notes.read(address, summand.kind, member.parts)]
+        return [_Note(*each) for each in notes.read(address, summand.kind, self._member.parts)]
+
+    def _parcel_rooms(self, vector: int, summand: Summand) -> Any:
+        """One row for each part, behind the notes."""
+        parts, kind = self._member.parts, summand.kind
+        address = vector + (summand.length + notes.length(parts)) * library.WIDTHS[kind]
+        length = parcels.length(kind, self._steps.position.parcel_bytes)
+        return parcels.numbers(address, kind, parts * length).reshape(parts, length)
+
+    def _take_total(self, total: int, told: List[_Note], summand: Summand, is_sum: bool) -> None:
+        member = self._member
         self._compare(told)
+        self.weights = [each.weight for each in told if each.parcel_bytes]
+        rooms = self._parcel_rooms(total, summand) if self.weights else ()
+        self.collected = [parcels.read(room, summand.kind, each.parcel_bytes)
+                          for room, each in zip(rooms, told) if each.parcel_bytes]
         self.skipped = any(each.skips for each in told)
         self.means = {}
         for name in dict.fromkeys(name for each in told for name in each.metrics):

@@ -14,6 +14,7 @@ def samplers(data: Any) -> List[Any]:
     found = [data]
     for each in found:
         inner = [getattr(each, name, None) for name in ("batch_sampler", "sampler")]
+        inner += getattr(each, "__dict__", {}).get("flattened", [])  # several loaders that are read together
         found += [one for one in inner if hasattr(one, "__dict__") and all(one is not old for old in found)]
     return found
 

@@ -15,7 +15,7 @@ from . import library, packing, seeds, sources, tree, wire
 from .kept import Kept
 from .member import Member
 
-_BUSY_S = 3600  # for the code between two loops over steps, such as validation
+BUSY_S = 3600  # for the code between two loops over steps, such as validation
 
 
 @dataclasses.dataclass
@@ -29,6 +29,7 @@ class Position:
     results: Dict[str, bytes] = dataclasses.field(default_factory=dict)  # of once() outside of steps
     summed: List[int] = dataclasses.field(default_factory=list)  # see torch_sum.py
     is_finite: bool = True  # no gradient was found that is not
+    parcel_bytes: int = 0  # the room of each part for task.collect()
 
 
 class Loop:
@@ -50,6 +51,10 @@ class Loop:
 
     def __len__(self) -> int:
         return len(self._data)
+
+    def close(self) -> None:
+        """Leaves the loop, as `break' does."""
+        self._items.close()  # type: ignore[attr-defined]
 
 
 class Steps:
@@ -102,6 +107,11 @@ class Steps:
         if arrival.content is not None:
             self._arrival, member._is_joining = arrival, not arrival.is_stored
             self._goal = Position(**packing.unpack(arrival.content, False, key="position"))
+
+    @property
+    def is_arriving(self) -> bool:
+        """Whether this is a newcomer that has not reached the others' step."""
+        return self._arrival is not None
 
     def begin_round(self, call: str) -> None:
         """All workers have to come here at the same point of the program."""
@@ -247,7 +257,7 @@ class Steps:
             self._share_generators()
         source = self._open(data)
         try:
-            for batch in source.batches(mark, lambda: self._member.busy(_BUSY_S)):
+            for batch in source.batches(mark, lambda: self._member.busy(BUSY_S)):
                 if self._arrival:
                     self._arrive()
                 self.source, self.index = source, source.index
@@ -263,12 +273,13 @@ class Steps:
             if self.source is source:
                 self.source = None
             if self._member._phase == "forward":
-                self._member.busy(_BUSY_S)
+                self._member.busy(BUSY_S)
 
     def _arrive(self) -> None:
         self._load(is_whole=True)
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
+        position.parcel_bytes = goal.parcel_bytes
         self._member._metrics.clear()
         self._arrival, self._member._is_joining = None, False
 
@@ -320,7 +331,7 @@ class Steps:
             return None if stored is None else tree.unpickle(stored, True if is_trusted else harmless_alone)
         result = self._share(without_trace, busy_s, key)
         if not self.source:
-            self._member.busy(_BUSY_S)
+            self._member.busy(BUSY_S)
         return result
 
 

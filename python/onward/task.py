@@ -2,7 +2,8 @@
 import functools
 import os
 import sys
-from typing import Any, Callable, ContextManager, Dict, Iterable, Iterator, Optional, Tuple, TypeVar
+from typing import (Any, Callable, ContextManager, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple,
+                    TypeVar)
 
 from . import library, seeds
 from .alone import Alone
@@ -10,6 +11,7 @@ from .kept import Values
 from .member import Member, Setting, number
 from .parts import Parts, Weight
 from .relay import Relay
+from .shared_map import shared_map
 from .steps import Loop, Steps
 
 Result = TypeVar("Result")
@@ -97,6 +99,19 @@ class Task(Member):
     def means(self) -> Dict[str, float]:
         """After split(): each metric() of the parts for the whole batch, the same on all workers."""
         return self._parts.means
+
+    def collect(self, value: Any) -> None:
+        """Inside split(): sends a value of this part, such as its predictions, to all. See `collected`."""
+        self._parts.collect(value)
+
+    @property
+    def collected(self) -> List[Any]:
+        """After split(): the values of collect(), in the order of the parts."""
+        return self._parts.collected
+
+    def map(self, work: Callable[[Any], Result], items: Sequence[Any]) -> List[Result]:
+        """[work(item) for item in items], shared out over the workers. `work` must change nothing."""
+        return shared_map(self, self._steps, work, items)
 
     def metric(self, name: str, value: Any) -> None:
         """Notes a number, such as the loss, for the lines of progress and for onward.metrics().

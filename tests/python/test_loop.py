@@ -282,3 +282,36 @@ def test_jax(alike):
         return [*weights["w"].tolist(), float(weights["b"])]
 
     assert alike(program) == pytest.approx(program(Plain()), abs=1e-5)
+
+
+def test_collected_values_come_in_the_order_of_the_parts(alike):
+    def program(task):
+        torch.manual_seed(0)
+        model, seen = nn.Linear(1, 1), []
+        task.keep(model=model, seen=seen)
+        for size in task.steps([3, 8, 500]):
+            for rows in task.split(torch.arange(float(size))):
+                task.collect({"rows": rows, "name": "x" * len(rows)})
+            seen.append([torch.cat([each["rows"] for each in task.collected]).tolist(),
+                         [len(each["name"]) for each in task.collected]])
+        return seen
+
+    assert alike(program) == [
+        [[0, 1, 2], [1, 1, 1]], [list(range(8)), [2] * 4], [list(range(500)), [125] * 4]]
+
+
+def test_map_gives_all_results_and_leaves_the_generators(alike):
+    def program(task):
+        torch.manual_seed(0)
+        results = [task.map(lambda size: b"\xff" * size, [1, 0, 70001])]
+        task.keep(results=results)
+        for count in task.steps([0, 3, 9]):
+            drawn = task.map(lambda i: torch.rand(()).item(), range(count))
+            results.append([task.map(lambda i: i * i, range(count)), len(set(drawn)), sum(drawn)])
+        return results, torch.rand(()).item()
+
+    results, drawn = alike(program)
+    assert results[0] == [b"\xff", b"", b"\xff" * 70001]
+    assert [each[:2] for each in results[1:]] == [[[i * i for i in range(n)], n] for n in (0, 3, 9)]
+    torch.manual_seed(0)
+    assert drawn == torch.rand(()).item()

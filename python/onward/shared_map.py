@@ -1,0 +1,67 @@
+"""task.map(): shares out calls that change nothing, such as those of a validation."""
+import itertools
+from typing import Any, Callable, Dict, List, Sequence
+
+from . import cutting, library, parcels, seeds
+from .member import Member
+from .steps import BUSY_S, Steps
+
+_KIND = library.DOUBLE
+_FIRST_BYTES = 2048  # for each part. Longer results take a second round.
+
+
+def shared_map(member: Member, steps: Steps, work: Callable[[Any], Any], items: Sequence[Any]) -> List[Any]:
+    """See Task.map()."""
+    steps.join()
+    outside = seeds.snapshot()
+    packed: Dict[int, bytes] = {}
+    seed = seeds.mix(steps.position.seed or 0, member.step, steps.splits, -1)
+    steps.splits += 1
+
+    def compute(part: int) -> bytes:
+        if part not in packed:
+            member.busy(BUSY_S)
+            results = []
+            for index in range(len(items))[cutting.span(len(items), part, member.parts)]:
+                seeds.plant(seeds.mix(seed, index))
+                results.append(work(items[index]))
+            packed[part] = parcels.wrap(results)
+        return packed[part]
+
+    try:
+        if steps.is_arriving:  # The other workers are past this call.
+            pieces = [parcels.unwrap(compute(part)) for part in range(member.parts)]
+        else:
+            pieces = _exchange(member, steps, compute)
+    finally:
+        seeds.restore(outside)
+    member.busy(BUSY_S)
+    return [result for piece in pieces for result in piece]
+
+
+def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> List[Any]:
+    """The vector has the size of each part's results, and then the results that fit into their rooms."""
+    calls, parts = member._library, member.parts
+    rooms = [_FIRST_BYTES] * parts
+    steps.begin_round("map")
+    while True:
+        starts = list(itertools.accumulate((parcels.length(_KIND, each) for each in rooms), initial=parts))
+        code, total = calls.gather(member._handle, _KIND, starts[-1], member._role)
+        if steps.settle(code) == library.OK:
+            vector = parcels.numbers(total, _KIND, starts[-1])
+            sizes = [int(each) for each in vector[:parts]]
+            if all(size <= room for size, room in zip(sizes, rooms)):
+                steps.open_call = ""
+                return [parcels.read(vector[start:], _KIND, size) for start, size in zip(starts, sizes)]
+            rooms = list(map(max, sizes, rooms))
+            continue
+        for part in member.own_parts:
+            content, address = compute(part), calls.sum_buffer(member._handle)
+            if not address:
+                raise MemoryError(f"no memory for {sum(rooms)} bytes of results of task.map()")
+            vector = parcels.numbers(address, _KIND, starts[-1])
+            vector.fill(0)
+            vector[part] = len(content)
+            if len(content) <= rooms[part]:
+                parcels.write(vector[starts[part]:], _KIND, content)
+            member._sum_add(part, address)
