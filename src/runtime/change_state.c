@@ -227,7 +227,7 @@ int change_bring_state(struct onward *ow, struct pass *pass)
         if (load_held(ow, pass) != ONWARD_OK)
             pass->flags &= ~FLAG_STATE;
     }
-    if (pass->opening.source == SOURCE_FRESH)
+    if (pass->opening.source == SOURCE_FRESH && !ow->dedicated)
         shards_put_initial(ow);
     if (pass->opening.source == SOURCE_FRESH && slots_lost_initial(ow)) {
         error_set(&ow->error, ONWARD_ERR_INPUT,
