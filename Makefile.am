@@ -28,7 +28,7 @@ pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/torchrun.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md doc/mpirun.md \
 	doc/kept.md doc/python.md doc/python-batches.md doc/python-processes.md \
-	doc/recovery.md doc/report.png doc/scale.md doc/slurm.md doc/start.md doc/sum.md \
+	doc/recovery.md doc/report.png doc/scale.md doc/slow.md doc/slurm.md doc/start.md doc/sum.md \
 	doc/checkpoints.md doc/copies.md doc/inputs.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
@@ -127,10 +127,12 @@ tests_unit_store_checkpoint_write_checkpoint_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_write_checkpoint_LDADD = libstore.la libcore.la libbase.la
 
 # sim_tests: the seeded simulator and the golden transcripts, on libcore alone.
-sim_tests = tests/sim/sim tests/sim/transcript tests/sim/supervisor/sim
+sim_tests = tests/sim/sim tests/sim/pace tests/sim/transcript tests/sim/supervisor/sim
 tests_sim_sim_LDADD = libcore.la
 tests_sim_sim_SOURCES = tests/sim/sim.c tests/sim/world.c tests/sim/rounds.c tests/sim/passes.c tests/sim/relays.c \
 	tests/sim/judge.c tests/sim/show.c tests/sim/show.h tests/sim/world.h
+tests_sim_pace_LDADD = libcore.la
+tests_sim_pace_SOURCES = tests/sim/pace.c
 tests_sim_supervisor_sim_LDADD = libcore.la
 tests_sim_supervisor_sim_SOURCES = tests/sim/supervisor/main.c tests/sim/supervisor/schedule.c \
 	tests/sim/supervisor/machines.c tests/sim/supervisor/mpirun.c tests/sim/supervisor/launcher.c \
@@ -159,6 +161,9 @@ include tests/systems/files.mk
 trial_CPPFLAGS = -I$(srcdir)/include $(MPI_CFLAGS)
 trial_LDADD = libonward.a $(store_libs) $(MPI_LIBS)
 trial_SOURCES = tests/mpi/trial.c tests/mpi/held_sync.c
+paced_CPPFLAGS = $(trial_CPPFLAGS)
+paced_LDADD = $(trial_LDADD) -lm
+paced_SOURCES = tests/mpi/paced.c
 parts_CPPFLAGS = $(trial_CPPFLAGS)
 parts_LDADD = $(trial_LDADD)
 parts_SOURCES = tests/mpi/parts.c
@@ -207,7 +212,7 @@ power_plain_CPPFLAGS = $(MPI_CFLAGS)
 power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
-check_PROGRAMS = trial astray heat journal kept orbits parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
+check_PROGRAMS = trial astray heat journal kept orbits paced parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
 check_PROGRAMS += grid_large ridge_check
@@ -289,9 +294,10 @@ check-slurm check-slurm-quick: all trial heat
 # The simulators at full length. The controller runs through many schedules of up to 64 members, and
 # some of 10,000. The supervisor must take each of its transitions.
 SCHEDULES = 100000
-simulate: tests/sim/sim tests/sim/supervisor/sim
+simulate: tests/sim/sim tests/sim/pace tests/sim/supervisor/sim
 	tests/sim/sim --schedules $(SCHEDULES)
 	tests/sim/sim --schedules 20 --members 10000
+	tests/sim/pace 5000
 	tests/sim/supervisor/sim --schedules $(SCHEDULES) --cover
 
 cppcheck:
@@ -333,7 +339,7 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale
+.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-slow
 
 clean-local:
 	rm -f mpi-tests.lock

@@ -65,6 +65,11 @@ bench-goodput: all bench-empty
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
+# What a slow worker costs; see doc/slow.md.
+bench-slow: all paced
+	@$(SHELL) $(srcdir)/bench/slow .
+EXTRA_DIST += bench/slow
+
 # What a relay costs a resident program; see doc/python-processes.md.
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .

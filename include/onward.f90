@@ -79,6 +79,11 @@ module onward
             type(c_ptr), value :: ow
             real(c_double), value :: seconds
         end function
+        subroutine onward_mark_wait(ow, waits) bind(c)
+            import c_bool, c_ptr
+            type(c_ptr), value :: ow
+            logical(c_bool), value :: waits
+        end subroutine
         integer(c_int) function onward_discard(ow) bind(c)
             import c_int, c_ptr
             type(c_ptr), value :: ow

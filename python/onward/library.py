@@ -210,6 +210,7 @@ class Library(Calls):
     def open(self, settings: Dict[str, str], handle: Handle) -> None:
         options = self.options_create()
         try:
+            self.set(options, b"adapts", b"kept")  # An older library refuses that, and keeps equal shares.
             for name, value in settings.items():
                 self.check(self.set(options, name.encode(), value.encode()))
             self.check(self.start(options, C.byref(handle)))

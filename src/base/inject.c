@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FAULT_BYTES = 160 };
+enum { FAULT_BYTES = 160, USUAL_FACTOR = 2, MOST_FACTOR = 1000 };
 
 static bool take_number(const char *text, int64_t limit, int64_t *number)
 {
@@ -87,10 +87,17 @@ static bool parse_trigger(const char *text, struct inject_fault *fault)
 
 static bool parse_kind(const char *text, struct inject_fault *fault)
 {
-    static const char *const names[] = {
-        [INJECT_KILL] = "kill", [INJECT_STOP] = "stop", [INJECT_FLIP] = "flip"};
-    fault->kind = find_name(text, names, INJECT_FLIP);
-    return fault->kind != 0;
+    static const char *const names[] = {[INJECT_KILL] = "kill",
+                                        [INJECT_STOP] = "stop",
+                                        [INJECT_FLIP] = "flip",
+                                        [INJECT_SLOW] = "slow"};
+    const char *value = after(text, "slow=");
+    char *end;
+    fault->kind = value ? INJECT_SLOW : find_name(text, names, INJECT_SLOW);
+    if (fault->kind != INJECT_SLOW)
+        return fault->kind != 0;
+    fault->factor = value ? strtod(value, &end) : USUAL_FACTOR;
+    return (!value || *end == '\0') && fault->factor >= 1 && fault->factor <= MOST_FACTOR;
 }
 
 /* Only workers compute, so only a worker can have a bit flipped. */
@@ -112,6 +119,9 @@ static bool parse_fault(char *text, struct inject_fault *fault)
         return false;
     if (fault->kind == INJECT_FLIP && !may_flip(fault))
         return false;
+    if (fault->kind == INJECT_SLOW)
+        return fault->trigger == INJECT_AT_STEP &&
+               (fault->target == INJECT_WORKER || fault->target == INJECT_HOST);
     bool has_steps = fault->target != INJECT_SPARE && fault->target != INJECT_NEWCOMER;
     bool is_of_change = fault->trigger == INJECT_AT_PHASE && fault->phase >= INJECT_PHASE_SHRINK &&
                         fault->phase <= INJECT_PHASE_COMMIT;
@@ -136,7 +146,8 @@ int inject_parse(const char *text, struct inject_fault *faults, int max, int *co
                              "--inject: '%.*s': expected kill|stop:worker=RANK|controller|spare|"
                              "newcomer|host=NAME@step=STEP|phase=sum|checkpoint|finish|shrink|"
                              "join|reform|open|split|state|agree|commit|spawn|compare|repeat|"
-                             "verdict, or flip:worker=RANK@step=STEP|phase=sum",
+                             "verdict, flip:worker=RANK@step=STEP|phase=sum, or "
+                             "slow[=FACTOR]:worker=RANK|host=NAME@step=STEP",
                              (int)(length < FAULT_BYTES ? length : FAULT_BYTES), rest);
         rest = comma ? comma + 1 : NULL;
     }

@@ -1,14 +1,15 @@
 /* inject.h - the grammar of rehearsed faults (--inject).
  *
  *     FAULTS = FAULT {"," FAULT}
- *     FAULT  = ("kill" | "stop" | "flip") ":" TARGET "@" TRIGGER
+ *     FAULT  = ("kill" | "stop" | "flip" | "slow" ["=" FACTOR]) ":" TARGET "@" TRIGGER
  *     TARGET = "worker=" RANK | "controller" | "spare" | "newcomer" | "host=" NAME
  *     TRIGGER = "step=" STEP | "phase=" PHASE
  *
  * RANK is the worker's place in the lineup at that moment. A spare is any member that has no role
  * yet, a newcomer a spawned process that is no member yet; both have phases alone. A flip inverts
  * one bit, as a faulty processor would. It hits a worker's state before STEP. With phase=sum, it
- * hits the worker's first contribution to the next step that is done twice for verification. */
+ * hits the worker's first contribution to the next step that is done twice for verification.
+ * A slow worker or host needs FACTOR times as long from STEP on: 2 by default, and 1 to recover. */
 #ifndef BASE_INJECT_H
 #define BASE_INJECT_H
 
@@ -16,7 +17,7 @@
 
 #include "base/error.h"
 
-enum inject_kind { INJECT_KILL = 1, INJECT_STOP, INJECT_FLIP };
+enum inject_kind { INJECT_KILL = 1, INJECT_STOP, INJECT_FLIP, INJECT_SLOW };
 enum inject_target {
     INJECT_WORKER = 1,
     INJECT_CONTROLLER,
@@ -54,6 +55,7 @@ struct inject_fault {
     int32_t index;           /* INJECT_WORKER: rank */
     int64_t step;            /* INJECT_AT_STEP */
     char host[64];           /* INJECT_HOST */
+    double factor;           /* INJECT_SLOW */
 };
 
 /* Parses up to `max` faults and sets *count. On ONWARD_ERR_INPUT, *count is 0 and the message

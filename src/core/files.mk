@@ -37,3 +37,4 @@ libcore_la_SOURCES = \
 	src/core/verdict.c \
 	src/core/verdict.h
 include src/core/supervisor/files.mk
+include src/core/pace/files.mk

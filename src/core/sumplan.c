@@ -44,6 +44,10 @@ uint32_t sumplan_groups(const struct sumplan *plan, uint32_t rank, struct lineup
 
 struct lineup_range sumplan_subtasks(const struct sumplan *plan, struct lineup_range group)
 {
+    if (plan->bounds) {
+        const uint32_t *bounds = plan->bounds + group.first;
+        return (struct lineup_range){bounds[0], bounds[group.count] - bounds[0]};
+    }
     struct lineup_range first = lineup_split(plan->subtask_count, plan->worker_count, group.first);
     struct lineup_range last =
         lineup_split(plan->subtask_count, plan->worker_count, group.first + group.count - 1);

@@ -18,6 +18,8 @@ struct sumplan {
     size_t length, element_bytes; /* of the vector */
     uint32_t subtask_count, worker_count;
     uint32_t radix; /* the largest number of subgroups of one group, at least 2 */
+    /* Worker i has the subtasks from bounds[i] to before bounds[i + 1]. NULL: by lineup_split. */
+    const uint32_t *bounds;
 };
 
 /* The elements [begin, end) of the vector; may be empty. */

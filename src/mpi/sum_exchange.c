@@ -24,6 +24,7 @@ struct sum {
     struct sum_messages *messages;
     bool is_crowded;
     const int *ranks; /* see sum_confine */
+    const uint32_t *bounds;
     uint32_t rank_count, rank_index;
     bool active;
     size_t length, element_bytes;
@@ -58,8 +59,10 @@ void sum_expect_long_wait(struct sum *sum, bool is_long)
     sum_messages_expect_crowd(sum->messages, sum->is_crowded || is_long);
 }
 
-void sum_confine(struct sum *sum, const int *ranks, uint32_t count, uint32_t index)
+void sum_confine(struct sum *sum, const int *ranks, const uint32_t *bounds, uint32_t count,
+                 uint32_t index)
 {
+    sum->bounds = bounds;
     sum->ranks = ranks;
     sum->rank_count = count;
     sum->rank_index = index;
@@ -266,14 +269,15 @@ int sum_spread(struct sum *sum, MPI_Comm comm, uint64_t place, const int *ranks,
                void *bytes, size_t size)
 {
     int rank = 0, all = 0, code = begin_messages(sum, comm, place, &rank, &all);
-    uint32_t index = 0;
-    while (index < count && ranks[index] != rank)
+    uint32_t index = ranks ? 0 : (uint32_t)rank;
+    while (ranks && index < count && ranks[index] != rank)
         index++;
+    sum_messages_map_peers(sum->messages, ranks);
     for (uint32_t have = 1; have < count && code == ONWARD_OK; have *= 2) {
         if (index < have && index + have < count)
-            sum_messages_post(sum->messages, SUM_SEND, bytes, size, ranks[index + have]);
+            sum_messages_post(sum->messages, SUM_SEND, bytes, size, (int)(index + have));
         else if (index >= have && index < 2 * have)
-            sum_messages_post(sum->messages, SUM_RECEIVE, bytes, size, ranks[index - have]);
+            sum_messages_post(sum->messages, SUM_RECEIVE, bytes, size, (int)(index - have));
         code = sum_messages_wait(sum->messages);
     }
     return code;
@@ -288,7 +292,8 @@ static int exchange_segment(struct sum *sum, int rank, int size, size_t begin, s
                            .element_bytes = sum->element_bytes,
                            .subtask_count = sum->subtask_count,
                            .worker_count = (uint32_t)size,
-                           .radix = RADIX};
+                           .radix = RADIX,
+                           .bounds = sum->bounds};
     for (uint32_t i = 0; i < sum->stack.depth; i++)
         partials[i] = (char *)sum->vectors[i] + offset;
     if (!reserve_received(sum, sum_rounds_scratch_bytes(&plan, (uint32_t)rank)))

@@ -19,9 +19,11 @@ struct sum;
 void sum_expect_crowd(struct sum *sum, bool is_crowded);
 /* While is_long is set, a waiting worker sleeps on any host. */
 void sum_expect_long_wait(struct sum *sum, bool is_long);
-/* From now on sum_end is collective over these ranks alone, of which this one is ranks[index]. The
- * list is not copied. NULL: over all ranks. */
-void sum_confine(struct sum *sum, const int *ranks, uint32_t count, uint32_t index);
+/* From now on sum_end is collective over these ranks alone, of which this one is ranks[index]. NULL
+ * means all ranks. ranks[i] has the subtasks from bounds[i] to before bounds[i + 1], or its part of
+ * lineup_split if bounds is NULL. The lists are not copied. */
+void sum_confine(struct sum *sum, const int *ranks, const uint32_t *bounds, uint32_t count,
+                 uint32_t index);
 struct sum *sum_create(struct sum_watcher watcher);
 void sum_destroy(struct sum *sum);
 /* Keeps the buffers in files that another process can map. Call this before the first sum. */
@@ -50,7 +52,7 @@ size_t sum_bytes(const struct sum *sum);
  * subtask to add, or first + count when all are added. */
 bool sum_is_open(const struct sum *sum);
 uint32_t sum_next(const struct sum *sum);
-/* Collective over comm, whose ranks own the subtasks by lineup_split. Writes the total. `place`
+/* Collective over comm, whose ranks own the subtasks as in sum_confine. Writes the total. `place`
  * must be equal on all ranks and unique to this sum. Ranks that end different sums then wait for
  * each other instead of mixing their numbers. */
 int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total);
@@ -58,7 +60,8 @@ int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total);
 int sum_meet(struct sum *sum, MPI_Comm comm, uint64_t place);
 /* As sum_meet, and gives every rank the bitwise OR of the bytes of all. */
 int sum_collect(struct sum *sum, MPI_Comm comm, uint64_t place, void *bytes, size_t size);
-/* Broadcasts bytes from ranks[0]. Collective over the listed ranks alone. */
+/* Broadcasts bytes from ranks[0]. Collective over the listed ranks alone. NULL lists the ranks 0 to
+ * count - 1. */
 int sum_spread(struct sum *sum, MPI_Comm comm, uint64_t place, const int *ranks, uint32_t count,
                void *bytes, size_t size);
 /* Waits for a request as a sum waits for its messages. `sum` is a struct sum. */

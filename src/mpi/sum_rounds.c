@@ -179,7 +179,7 @@ static void take_partials(struct rounds *rounds, void *const *partials)
 {
     struct sumtree_node nodes[SUMTREE_MAX_NODES];
     const struct sumplan *plan = rounds->plan;
-    struct lineup_range own = lineup_split(plan->subtask_count, plan->worker_count, rounds->rank);
+    struct lineup_range own = sumplan_subtasks(plan, (struct lineup_range){rounds->rank, 1});
     rounds->partial_count = sumtree_cover(plan->subtask_count, own.first, own.count, nodes);
     for (uint32_t i = 0; i < rounds->partial_count; i++)
         rounds->partials[i] = partials[i];

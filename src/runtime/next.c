@@ -30,12 +30,13 @@ static void end_step(struct onward *ow)
     ow->complete_step++;
     mark_complete_step(ow);
     slots_commit(ow);
-    epoch_note_step(ow, clock_ns());
+    worker_note_complete(ow);
 }
 
 static int begin_step(struct onward *ow, struct onward_role *role)
 {
     ow->role.step = ow->complete_step;
+    deal_begin_step(ow);
     *role = ow->role;
     if (ow->kept)
         rounds_begin_step(ow, role);
@@ -71,6 +72,8 @@ static int decide(struct onward *ow, struct onward_role *role)
     /* If this worker is also the controller, copies_hold() can start a change: test again. */
     if (transport_loss_seen(ow->transport))
         return ONWARD_DONE;
+    if (deal_is_due(ow))
+        verify_prepare_deal(ow);
     enum verify_way way = verify_between_steps(ow);
     if (way != VERIFY_GO)
         return way == VERIFY_STEP ? begin_step(ow, role) : ONWARD_DONE;
@@ -80,6 +83,7 @@ static int decide(struct onward *ow, struct onward_role *role)
     if (ow->complete_step < ow->options.step_count)
         return begin_step(ow, role);
     if (final_work_begin(ow)) {
+        deal_apply(ow);
         *role = ow->role;
         role->step = ow->complete_step;
         ow->role.changed = false;

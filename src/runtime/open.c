@@ -93,6 +93,8 @@ static int check_start(struct onward *ow)
         return error_set(error, ONWARD_ERR_NO_FAULT_TOLERANCE,
                          "MPI runs without fault tolerance; start with mpirun --with-ft ulfm");
     int code = fault_open(ow);
+    if (code == ONWARD_OK)
+        code = control_check_pace(error);
     return code == ONWARD_OK ? rundir_check_task(ow->options.task, error) : code;
 }
 
@@ -156,6 +158,7 @@ static void release(struct onward *ow)
     watchdog_destroy(ow->marks.watchdog);
     bell_close(&ow->worker->bell);
     verify_release(ow);
+    deal_forget(ow);
     sums_release(ow);
     marks_close_trace(ow);
     slots_release(ow);

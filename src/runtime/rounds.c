@@ -206,13 +206,16 @@ int rounds_end_step(struct onward *ow)
         if (code == ONWARD_STEP)
             roll_end_round(ow, KEPT_ANY_LINEUP, 0);
     }
-    if (place->step_round > 0 && place->step_round < place->round)
-        place->step++;
+    bool is_complete = place->step_round > 0 && place->step_round < place->round;
+    place->step += is_complete;
     place->step_round = 0;
     ow->in_step = false;
     ow->complete_step = place->step;
     mark_complete_step(ow);
-    epoch_note_step(ow, clock_ns());
+    if (is_complete)
+        worker_note_complete(ow);
+    else
+        epoch_note_step(ow, clock_ns());
     return ONWARD_STEP;
 }
 

@@ -35,6 +35,7 @@ void vacancy_vacate(struct onward *ow, int wait_status)
     bool is_loss = occupant->is_seated;
     occupant->pid = 0;
     occupant->is_seated = false;
+    ow->marks.stopwatch.slowdown = 1; /* A rehearsed fault ends with its program. */
     mark_program(ow);
     if (!is_loss)
         return;

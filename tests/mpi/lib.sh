@@ -22,6 +22,7 @@ end_scenario() {
 }
 trap end_scenario EXIT
 export ONWARD_DIR=$work ONWARD_LOCAL_DIR
+export ONWARD_SLOW=share # Scenarios count their workers, and another load on this machine can make one slow for minutes.
 export OMPI_MCA_rmaps_base_oversubscribe=1 PRTE_MCA_rmaps_default_mapping_policy=:oversubscribe
 onward=$builddir/onward
 trial=$builddir/trial

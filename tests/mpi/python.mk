@@ -10,6 +10,7 @@ mpi_tests += \
 	tests/mpi/python_numpy.mpi \
 	tests/mpi/python_places.mpi \
 	tests/mpi/python_resident.mpi \
+	tests/mpi/python_slow.mpi \
 	tests/mpi/python_steps.mpi \
 	tests/mpi/python_successors.mpi \
 	tests/mpi/python_units.mpi

@@ -46,6 +46,8 @@ mpi_tests += \
 	tests/mpi/mpirun_crash.mpi \
 	tests/mpi/no_memory.mpi \
 	tests/mpi/spawn_hangs.mpi \
+	tests/mpi/slow_removed.mpi \
+	tests/mpi/slow_shares.mpi \
 	tests/mpi/spawned.mpi \
 	tests/mpi/stencil.mpi \
 	tests/mpi/stencil_ends.mpi \
@@ -82,4 +84,4 @@ kept_SOURCES = tests/mpi/kept.c
 stand_in_CPPFLAGS = $(includes) $(MPI_CFLAGS)
 stand_in_LDADD = $(onward_parts) $(MPI_LIBS)
 stand_in_SOURCES = tests/mpi/stand_in.c
-EXTRA_DIST += tests/mpi/vacancy.sh
+EXTRA_DIST += tests/mpi/python_slow.py tests/mpi/slow.sh tests/mpi/vacancy.sh

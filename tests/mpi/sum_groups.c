@@ -41,7 +41,7 @@ static bool sums_right(const struct sumplan *plan, uint32_t rank, struct sum_mes
     struct sumtree_node nodes[SUMTREE_MAX_NODES];
     struct sumtree_node root = {sumtree_root_level(plan->subtask_count), 0};
     void *partials[SUMTREE_MAX_NODES];
-    struct lineup_range own = lineup_split(plan->subtask_count, plan->worker_count, rank);
+    struct lineup_range own = sumplan_subtasks(plan, (struct lineup_range){rank, 1});
     uint32_t count = sumtree_cover(plan->subtask_count, own.first, own.count, nodes);
     for (uint32_t i = 0; i < count; i++)
         partials[i] = make_vector(plan, nodes[i]);
@@ -62,9 +62,14 @@ static int try_plans(uint32_t rank, uint32_t workers, struct sum_messages *messa
     static const size_t lengths[] = {0, 3, 9001, 60007};
     static const uint32_t radixes[] = {2, 3, 8};
     const uint32_t subtasks[] = {workers, 37};
+    uint32_t unequal[37 + 1];
+    for (uint32_t i = 0; i <= workers && workers <= 37; i++)
+        unequal[i] = i + (37 - workers) * i * i / (workers * workers);
     for (int i = 0; i < 4 * 3 * 2; i++) {
-        struct sumplan plan = {lengths[i % 4], sizeof(float), subtasks[i / 12], workers,
-                               radixes[i / 4 % 3]};
+        struct sumplan plan = {
+            lengths[i % 4],     sizeof(float),
+            subtasks[i / 12],   workers,
+            radixes[i / 4 % 3], .bounds = i >= 12 && (i + i / 4) % 2 ? unequal : NULL};
         if (sums_right(&plan, rank, messages))
             continue;
         printf("wrong on rank %u of %u: %zu elements, %u subtasks, radix %u\n", rank, workers,

@@ -176,6 +176,7 @@ static void set_options(const struct config *config, struct onward_options *opti
     options->subtask_count = (uint32_t)config->subtasks;
     options->step_count = config->steps;
     options->wants_finish = true;
+    options->adapts = ONWARD_ADAPTS_YES;
     options->program = "train";
 }
 

@@ -199,6 +199,12 @@ void task_view_draw(const struct task_view *view, struct screen *screen, int row
         draw_workers(view, screen, row + 1);
     }
     row += 2;
+    if (view->standing.owned && view->standing.status.slow.count) {
+        char text[PROGRESS_LINE_BYTES];
+        progress_slow(&view->standing.status.slow, text, sizeof text);
+        int column = screen_text(screen, row, 1, 0, STYLE_STRONG, "slow");
+        screen_text(screen, row++, column + 1, 0, STYLE_PLAIN, text);
+    }
     int room = end - row;
     if (view->curves.count > 0) {
         row = heading(screen, row + is_roomy, is_roomy, "Metrics");

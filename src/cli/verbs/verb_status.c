@@ -95,13 +95,16 @@ static void print_flight(const char *level, const struct run_flight *flight, con
 
 static void print_running(const struct run_status *status)
 {
-    char text[64];
+    char text[PROGRESS_LINE_BYTES];
     printf("%-12s %u, %u spare, ", "workers", status->workers, status->spares);
     if (status->draining)
         printf("%u drained, ", status->draining);
     if (status->vacant)
         printf("%u vacant, ", status->vacant);
     printf("%u lost\n", status->losses);
+    progress_slow(&status->slow, text, sizeof text);
+    if (status->slow.count)
+        row("slow", text);
     printf("%-12s ", "in flight");
     print_flight("partner", &status->in_flight.partner, "; ");
     print_flight("shared", &status->in_flight.shared, "\n");
@@ -150,7 +153,7 @@ static void add_status(json_t *root, const struct run_status *status)
     char keys[] = "time incarnation epoch step step_count checkpoint_step workers spares draining "
                   "vacant losses progress eta_s steps_per_s exit_code text metrics host pid "
                   "checkpoint_interval_s checkpoint_reason checkpoint_cost_s failures observed_s "
-                  "stop_in_s in_flight";
+                  "stop_in_s in_flight slow_workers slow_removed slow_cost slow";
     json_t *all = rundir_encode_status(status);
     for (char *rest = keys, *key; (key = strsep(&rest, " ")) != NULL;)
         json_object_set(root, key, json_object_get(all, key));

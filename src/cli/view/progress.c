@@ -8,7 +8,7 @@
 #include "base/words.h"
 #include "launch/follow/event.h"
 
-enum { TELL_STATE_BYTES = 1000000000 };
+enum { TELL_STATE_BYTES = 1000000000, SLOW_SHOWN = 3 };
 
 void progress_duration(double seconds, char *text, size_t text_bytes)
 {
@@ -61,6 +61,17 @@ static void add_rate(struct words *words, const struct run_status *status)
         words_add(words, "  %.3g steps/s", status->pace.steps_per_s);
 }
 
+void progress_slow(const struct run_slow *slow, char *text, size_t text_bytes)
+{
+    struct words words = words_start(text, text_bytes);
+    for (uint32_t i = 0; i < slow->count && i < SLOW_SHOWN; i++)
+        words_add(&words, "%sworker %u on %s (%.1f x)", i > 0 ? ", " : "", slow->list[i].rank,
+                  slow->list[i].host, slow->list[i].factor);
+    if (slow->count > SLOW_SHOWN)
+        words_add(&words, " and %u more", slow->count - SLOW_SHOWN);
+    words_add(&words, ": steps take %.0f %% longer", 100 * slow->cost);
+}
+
 void progress_status(const struct run_status *status, char *text, size_t text_bytes)
 {
     struct words words = words_start(text, text_bytes);
@@ -77,6 +88,8 @@ void progress_status(const struct run_status *status, char *text, size_t text_by
     words_add(&words, "  %u worker%s", status->workers, plural(status->workers));
     if (status->spares)
         words_add(&words, " + %u spare", status->spares);
+    if (status->slow.count)
+        words_add(&words, " (%u slow)", status->slow.count);
     words_add(&words, "  epoch %lld", (long long)status->epoch);
     if (has_steps)
         add_rate(&words, status);
@@ -246,6 +259,8 @@ bool progress_event(struct progress_events *events, const json_t *event, char *t
         describe_restore(event, &words);
     else if (!strcmp(what, "warning"))
         words_add(&words, "warning: %s", event_text(event, "text"));
+    else if (!strcmp(what, "slow"))
+        words_add(&words, "%s", event_text(event, "text"));
     else if (!strcmp(what, "relaunch"))
         describe_relaunch(events, event, &words);
     else if (!strcmp(what, "request"))

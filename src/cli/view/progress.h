@@ -13,6 +13,9 @@ void progress_duration(double seconds, char *text, size_t text_bytes);
 /* Formats a size like "0 B", "34 kB" or "1.2 GB", and returns text. */
 const char *progress_bytes(uint64_t bytes, char text[PROGRESS_SIZE_BYTES]);
 
+/* "worker 2 on n3 (2.0 x): steps take 19 % longer" */
+void progress_slow(const struct run_slow *slow, char *text, size_t text_bytes);
+
 /* "step 300/600  loss 0.4123  accuracy 0.871  3 workers  epoch 2  51234 samples/s  12 s left" */
 void progress_status(const struct run_status *status, char *text, size_t text_bytes);
 

@@ -71,6 +71,7 @@ static int open_task(struct relay *relay)
     struct onward_options options;
     struct onward *ow;
     onward_options_init(&options);
+    options.adapts = ONWARD_ADAPTS_IF_KEPT;
     int code = declaration_set_options(&relay->declared, &options);
     if (code == ONWARD_OK)
         code = onward_start(&options, &ow);

@@ -50,6 +50,8 @@ void losses_note(struct loss_streak *losses, const json_t *event)
     int64_t step = event_number(event, "step");
     if (!strcmp(what, "epoch"))
         losses->workers = (uint32_t)event_number(event, "workers");
+    if (!strcmp(what, "shares")) /* A rank no longer tells the subtasks. */
+        losses->workers = 0;
     if (strcmp(what, "lost") != 0)
         return;
     if (losses->step != step)

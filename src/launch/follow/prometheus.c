@@ -86,6 +86,9 @@ static void write_numbers(FILE *file, const struct run_status *status)
          known(has_steps && status->pace.eta_s >= 0, status->pace.eta_s)},
         {"workers", "gauge", "Processes that work.", status->workers},
         {"spares", "gauge", "Processes that wait to replace a lost one.", status->spares},
+        {"slow_workers", "gauge", "Workers that are slower than the others.", status->slow.count},
+        {"slow_cost_ratio", "gauge", "Part by which slow workers lengthen a step.",
+         status->slow.cost},
         {"lost_members_total", "counter", "Processes that were lost.", status->losses},
         {"starts_total", "counter", "Starts of mpirun.", (double)status->incarnation},
         {"checkpoint_step", "gauge", "Step of the newest checkpoint.",
@@ -125,6 +128,22 @@ static void write_metrics(FILE *file, const struct run_status *status)
                      status->metrics[i].value);
 }
 
+static void write_slow(FILE *file, const struct run_status *status)
+{
+    const struct family family = {"worker_slowness_ratio", "gauge",
+                                  "Time that a slow worker needs, relative to the others.", 0};
+    if (status->slow.count > 0)
+        write_head(file, &family);
+    for (uint32_t i = 0; i < status->slow.count && i < RUNDIR_SLOW_WORKERS; i++) {
+        fprintf(file, "onward_task_%s{", family.name);
+        write_label(file, "task", status->task);
+        fputc(',', file);
+        write_label(file, "host", status->slow.list[i].host);
+        fprintf(file, ",worker=\"%u\"}", status->slow.list[i].rank);
+        write_value(file, status->slow.list[i].factor);
+    }
+}
+
 bool prometheus_write(const struct rundir *rundir, const char *state)
 {
     struct run_status status;
@@ -141,6 +160,7 @@ bool prometheus_write(const struct rundir *rundir, const char *state)
         return false;
     write_state(file, &status);
     write_numbers(file, &status);
+    write_slow(file, &status);
     write_metrics(file, &status);
     bool is_written =
         fclose(file) == 0 && file_replace_unsynced(path, text, bytes, &fence, NULL) == ONWARD_OK;

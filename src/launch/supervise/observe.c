@@ -127,6 +127,22 @@ static void add_end(struct supervision *s, json_t *lost)
     json_decref(extra);
 }
 
+/* The workers of a slow host are named together, and get one call of the command. */
+static void notify_of_slow(struct supervision *s, const json_t *event)
+{
+    static const double apart_s = 10;
+    const char *what = event_text(event, "what");
+    bool is_news = !strcmp(what, "replaced") || !strcmp(what, "left_out") ||
+                   json_is_false(json_object_get(event, "again"));
+    if (!is_news || clock_now_s() < s->slow_quiet_s)
+        return;
+    s->slow_quiet_s = clock_now_s() + apart_s;
+    notify_tell(s->settings->notify, &(struct notification){.event = "slow",
+                                                            .text = event_text(event, "text"),
+                                                            .step = event_number(event, "step"),
+                                                            .exit_code = -1});
+}
+
 static void take_event(void *context, const json_t *logged)
 {
     struct supervision *s = context;
@@ -138,6 +154,8 @@ static void take_event(void *context, const json_t *logged)
         add_end(s, event);
     /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
     timing_see_event(s, event);
+    if (!strcmp(what, "slow"))
+        notify_of_slow(s, event);
     losses_note(&s->losses, event);
     requests_event(s, event);
     detector_event(&s->detector, event);
@@ -181,7 +199,7 @@ static void tell_progress(struct supervision *s)
         .is_too_few = status->exit_code == EXIT_TOO_FEW,
         .is_resumable = status->exit_code == EXIT_RESUMABLE,
         .have_all_left = s->supervisor.state == TASK_SETTLING && have_all_left(s),
-        .members = status->workers + status->spares + status->vacant,
+        .members = status->workers + status->spares + status->vacant + status->slow.removed,
         .leaves_until_s = s->timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});

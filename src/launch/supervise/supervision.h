@@ -54,6 +54,7 @@ struct supervision {
     struct host_watch host_watch;
     struct requests requests;
     struct loss_streak losses;
+    double slow_quiet_s; /* until then --notify is not told of slow workers */
     struct timing timing;
     struct signals signals;
     struct chores chores;

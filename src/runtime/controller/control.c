@@ -34,6 +34,7 @@ static void take_report(struct onward *ow, const struct message *message)
         control_report_epoch(ow, message->stall_s);
     if (is_of_epoch)
         control_end_restore(ow, message->member);
+    control_take_pace(ow, message);
     fault_of_controller(ow, controller_best_step(control->core));
 }
 
@@ -310,6 +311,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
     control_settle_commit(ow); /* the core orders nothing once it knows of the change */
     control_choose_copies(ow);
     control_register_new(ow, reports, count, seats);
+    control_recall_slow(ow);
     control_take_verdict(ow, reports, count);
     control_count_repeated(ow, reports, count, seats);
     check_arrays(ow, reports, count);
@@ -363,6 +365,7 @@ void control_opened(struct onward *ow, const struct seats *before)
     if (ow->dedicated) /* A worker on the same core goes first, because the files below can wait. */
         sleep_ns(GIVE_WAY_NS);
     control_tell_members(ow, before);
+    control_open_pace(ow);
     control_tell_service(ow);
     control_write_status(ow, "running");
     control_stay_awake(ow, REPORT_NS); /* a spawn waits for the first report */

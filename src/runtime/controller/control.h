@@ -12,6 +12,7 @@
 #include "runtime/controller/control_end.h"
 #include "runtime/controller/control_hosts.h"
 #include "runtime/controller/control_members.h"
+#include "runtime/controller/control_pace.h"
 #include "runtime/controller/control_saved.h"
 #include "runtime/controller/control_status.h"
 #include "runtime/controller/control_verify.h"
@@ -58,6 +59,7 @@ struct control {
     struct control_saved saved;
     struct control_copies copies;
     struct control_verdicts verdicts;
+    struct control_pace pace;
     struct served served;
     struct stand_still stand_still;
 };

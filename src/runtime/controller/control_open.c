@@ -155,6 +155,7 @@ void control_destroy(struct onward *ow)
     controller_destroy(ow->control->core);
     control_release_copies(ow);
     control_release_members(ow);
+    control_release_pace(ow);
     json_decref(ow->control->host_index);
     free(ow->control);
     ow->control = NULL;

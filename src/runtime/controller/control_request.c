@@ -228,6 +228,8 @@ static void answer(struct onward *ow, struct run_request *request)
             control_feed(ow, event);
         return;
     }
+    if (is_accepted && event.request == REQUEST_DRAIN)
+        control_leave_slow_out(ow);
     if (fits)
         control_feed(ow, event);
     bool changes = fits && (controller_in_change(control->core) || is_awaited(ow, request));

@@ -113,8 +113,11 @@ void control_write_status(struct onward *ow, const char *state)
     struct run_status *status = &ow->control->status.now;
     fill_status(ow, status);
     status->in_flight.partner = status->in_flight.shared = (struct run_flight){0};
-    if (strcmp(state, "running") == 0)
+    status->slow = (struct run_slow){0};
+    if (strcmp(state, "running") == 0) {
         control_fill_flights(ow, status);
+        control_fill_slow(ow, &status->slow);
+    }
     snprintf(status->state, sizeof status->state, "%s", state);
     struct error error = {.errno_value = 0};
     int code = rundir_write_status(ow->control->rundir, status, &error);

@@ -20,6 +20,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control_members.c \
 	src/runtime/controller/control_members.h \
 	src/runtime/controller/control_open.c \
+	src/runtime/controller/control_pace.c \
+	src/runtime/controller/control_pace.h \
 	src/runtime/controller/control_request.c \
 	src/runtime/controller/control_saved.c \
 	src/runtime/controller/control_saved.h \
@@ -33,6 +35,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/newcomer.h \
 	src/runtime/controller/service.c \
 	src/runtime/controller/service.h \
+	src/runtime/controller/slow_events.c \
+	src/runtime/controller/slow_events.h \
 	src/runtime/controller/spawn.c \
 	src/runtime/controller/spawn.h \
 	src/runtime/controller/traces.c \

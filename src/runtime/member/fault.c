@@ -1,6 +1,6 @@
-/* fault.c - rehearsed faults (--inject). This process kills or stops itself at the requested point.
- * A relay does that to its program instead, unless the fault is meant for the controller.
- * A host fault also hits all other members of the host.
+/* fault.c - rehearsed faults (--inject). This process kills, stops or slows itself at the requested
+ * point. A relay does that to its program instead, unless the fault is meant for the controller. A
+ * host fault also hits all other members of the host.
  *
  * A fault happens once: the launcher tells each incarnation which faults have happened. The victim
  * cannot tell the others, and another member may take its place at the same step. An exclusively
@@ -140,7 +140,10 @@ static void happen(struct onward *ow, int i)
     const struct inject_fault *fault = &ow->faults->list[i];
     int signal = fault->kind == INJECT_STOP ? SIGSTOP : SIGKILL;
     ow->faults->fired |= 1ull << i;
-    if (!claim(ow, i))
+    bool is_first = claim(ow, i);
+    if (fault->kind == INJECT_SLOW && (is_first || fault->target == INJECT_HOST))
+        ow->marks.stopwatch.slowdown = fault->factor;
+    if (!is_first || fault->kind == INJECT_SLOW)
         return;
     if (fault->kind == INJECT_FLIP) {
         flip_state(ow);

@@ -16,5 +16,7 @@ libruntime_la_SOURCES += \
 	src/runtime/member/seats.h \
 	src/runtime/member/settings.c \
 	src/runtime/member/settings.h \
+	src/runtime/member/stopwatch.c \
+	src/runtime/member/stopwatch.h \
 	src/runtime/member/watchdog.c \
 	src/runtime/member/watchdog.h

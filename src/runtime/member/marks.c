@@ -27,6 +27,7 @@ void marks_tell_exit(const struct onward *ow, int status)
 void mark_place(struct onward *ow, enum beat_place place)
 {
     struct heart_marks *marks = &ow->marks.now;
+    stopwatch_run(&ow->marks.stopwatch, place == BEAT_STEP);
     uint64_t moves = atomic_load_explicit(&marks->moves, memory_order_relaxed);
     atomic_store_explicit(&marks->place, (uint8_t)place, memory_order_relaxed);
     atomic_store_explicit(&marks->moves, moves + 1, memory_order_relaxed);

@@ -1,21 +1,23 @@
 /* marks.h - records where this member's main thread is. Heartbeats carry the marks to the launcher.
- * A trace on the host keeps them in case the member dies. Setting a mark costs a few
- * nanoseconds. */
+ * A trace on the host keeps them in case the member dies. Setting a mark costs at most one look at
+ * the clock. */
 #ifndef RUNTIME_MARKS_H
 #define RUNTIME_MARKS_H
 
 #include "base/heart.h"
+#include "runtime/member/stopwatch.h"
 #include "store/copies/local.h"
 #include "store/copies/trace.h"
 
 struct onward;
 
-/* marks.c alone knows the fields. */
+/* marks.c alone knows the fields, but for the stopwatch. */
 struct marks {
     struct heart_marks now;
-    struct heart *heart;       /* NULL: there is no launcher */
-    struct trace *trace;       /* NULL: there is none */
-    struct watchdog *watchdog; /* ends this process if a change of the lineup is stuck */
+    struct stopwatch stopwatch; /* runs while the place is BEAT_STEP */
+    struct heart *heart;        /* NULL: there is no launcher */
+    struct trace *trace;        /* NULL: there is none */
+    struct watchdog *watchdog;  /* ends this process if a change of the lineup is stuck */
 };
 
 int marks_begin(struct onward *ow);

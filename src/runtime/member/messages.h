@@ -2,6 +2,7 @@
 #ifndef RUNTIME_MESSAGES_H
 #define RUNTIME_MESSAGES_H
 
+#include "core/pace/pace.h"
 #include "onward.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/rundir/rundir.h"
@@ -34,6 +35,7 @@ enum message_kind {
     MESSAGE_WAITS,      /* worker: it is blocked on other workers at the point `wait` */
     ORDER_COMPARE,      /* controller: the workers' states differed; compare them soon */
     MESSAGE_OCCUPIED,   /* relay: it has a program, and the seats show it as vacant */
+    ORDER_DEAL,         /* controller, to worker 0: pace.deal, and array_count ranges behind it */
     MESSAGE_PROGRAM     /* the program's own data, after a struct program_head (service.c) */
 };
 
@@ -73,6 +75,7 @@ struct message {
     uint64_t state_sum; /* with a shard: checksum of all replicated state; 0: not known */
     struct run_flight partner, shared; /* in a report: the worker's transfers in progress */
     struct checkpoint_shard shard;
+    struct pace_sample pace; /* in a report: the times of the steps since the one before */
     uint32_t metric_count, array_count, slab_count;
     uint32_t slab_first; /* number of hyperslabs sent in earlier messages */
     struct run_metric metrics[RUNDIR_METRICS];

@@ -22,6 +22,7 @@ enum setting_kind {
     KIND_SECONDS,
     KIND_SWITCH,
     KIND_REPLACE,   /* a name of enum onward_replace */
+    KIND_ADAPTS,    /* a switch, or "kept" */
     KIND_METRIC,    /* NAME:min or NAME:max */
     KIND_CHECKPOINT /* three fields in one text, as the launcher's --checkpoint */
 };
@@ -62,6 +63,7 @@ static const struct setting {
     {"reform_limit_s", NULL, KIND_SECONDS, FIELD(reform_limit_s), ANY},
     {"inject", "ONWARD_INJECT", KIND_TEXT, FIELD(inject), ANY},
     {"program", NULL, KIND_TEXT, FIELD(program), ANY},
+    {"adapts", NULL, KIND_ADAPTS, FIELD(adapts), ANY},
 #undef FIELD
 };
 enum { SETTING_COUNT = sizeof settings / sizeof *settings };
@@ -79,6 +81,8 @@ static const char *expected_of(const struct setting *setting)
         return "yes or no";
     case KIND_REPLACE:
         return "none, spare or spawn";
+    case KIND_ADAPTS:
+        return "yes, no or kept";
     case KIND_METRIC:
         return "NAME:min or NAME:max";
     case KIND_CHECKPOINT:
@@ -165,6 +169,15 @@ static bool parse_replace(const char *text, enum onward_replace *field)
     return true;
 }
 
+static bool parse_adapts(const char *text, int64_t *field)
+{
+    bool is_kept = strcmp(text, "kept") == 0, is_on = false;
+    if (!is_kept && !parse_switch(text, &is_on))
+        return false;
+    *field = is_kept ? ONWARD_ADAPTS_IF_KEPT : is_on ? ONWARD_ADAPTS_YES : ONWARD_ADAPTS_NO;
+    return true;
+}
+
 static bool parse_checkpoint(const char *text, struct onward_options *options)
 {
     char *end;
@@ -205,6 +218,8 @@ static bool parse(struct onward_options *options, const struct setting *setting,
         return parse_switch(text, field);
     case KIND_REPLACE:
         return parse_replace(text, field);
+    case KIND_ADAPTS:
+        return parse_adapts(text, field);
     case KIND_CHECKPOINT:
         return parse_checkpoint(text, options);
     default:
@@ -249,6 +264,10 @@ int settings_check(const struct onward_options *options, struct error *error)
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "options.reform_limit_s is %g, expected more than 0",
                          options->reform_limit_s);
+    if (options->adapts < ONWARD_ADAPTS_NO || options->adapts > ONWARD_ADAPTS_IF_KEPT)
+        return error_set(error, ONWARD_ERR_ARGUMENT,
+                         "options.adapts is %lld, expected an enum onward_adapts",
+                         (long long)options->adapts);
     if (!is_metric(options->checkpoint_keep_best))
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "options.checkpoint_keep_best is %s, expected NAME:min or NAME:max",

@@ -212,6 +212,29 @@ void verify_want_comparison(struct onward *ow)
         ow->verify->wants_comparison = true;
 }
 
+bool verify_is_in_trial(const struct onward *ow)
+{
+    return verify_is_on(ow) && ow->verify->trial.end_step >= 0;
+}
+
+bool verify_is_doubling(const struct onward *ow)
+{
+    return verify_is_in_trial(ow) && ow->verify->trial.core.is_doubled;
+}
+
+bool verify_allows_deal(const struct onward *ow)
+{
+    const struct verify *verify = ow->verify;
+    return !verify_is_on(ow) || verify->is_by_processor ||
+           (verify->trial.pass == 0 && verify->copy.step == ow->complete_step);
+}
+
+void verify_prepare_deal(struct onward *ow)
+{
+    if (!verify_allows_deal(ow) && !verify_is_in_trial(ow))
+        ow->verify->next_step = ow->verify->compare_step = ow->complete_step;
+}
+
 /* Holds a short meeting without checksums, to check that the plan still fits the duration of a
  * step. */
 static enum verify_way talk(struct onward *ow)

@@ -45,6 +45,14 @@ enum verify_way {
 /* Call this between two steps. It is collective over the team when a comparison is due. */
 enum verify_way verify_between_steps(struct onward *ow);
 
+/* Repeated steps must have the shares of the first pass, so shares change only at a verified state.
+ * verify_prepare_deal makes a comparison due at once. All workers call it at the same step. */
+void verify_prepare_deal(struct onward *ow);
+bool verify_allows_deal(const struct onward *ow);
+/* These return whether the running step belongs to a trial, and to one of a doubled step. */
+bool verify_is_in_trial(const struct onward *ow);
+bool verify_is_doubling(const struct onward *ow);
+
 /* Returns the checksum of this worker's current state, or 0 if verification is off. The call is not
  * collective. */
 uint64_t verify_sum_of_state(const struct onward *ow);

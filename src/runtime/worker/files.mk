@@ -1,5 +1,7 @@
 # src/runtime/worker: a member that works: steps, sums, orders, its end.
 libruntime_la_SOURCES += \
+	src/runtime/worker/deal.c \
+	src/runtime/worker/deal.h \
 	src/runtime/worker/ending.c \
 	src/runtime/worker/ending.h \
 	src/runtime/worker/in_step.c \
@@ -7,6 +9,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/leave.h \
 	src/runtime/worker/roll_call.c \
 	src/runtime/worker/roll_call.h \
+	src/runtime/worker/speed.c \
+	src/runtime/worker/speed.h \
 	src/runtime/worker/sums.c \
 	src/runtime/worker/sums.h \
 	src/runtime/worker/worker.c \

@@ -27,6 +27,11 @@ bool onward_waiting(struct onward *ow)
     return poll_at(ow, BEAT_INSIDE);
 }
 
+void onward_mark_wait(struct onward *ow, bool waits)
+{
+    stopwatch_run(&ow->marks.stopwatch, !waits && ow->in_step);
+}
+
 int onward_busy(struct onward *ow, double seconds)
 {
     if (!(seconds >= 0 && seconds <= MAX_BUSY_S))

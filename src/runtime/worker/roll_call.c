@@ -135,6 +135,7 @@ static void agree(struct onward *ow, const struct roll *roll, bool has_all)
     ow->role.first = range.first;
     ow->role.count = range.count;
     sums_confine(ow, kept->holders, kept->holder_count, kept->holder_index);
+    deal_apply(ow);
     kept->place->result_lineup = 0;
     kept->place->lineup = ow->run.incarnation << 32 | ow->role.epoch;
 }

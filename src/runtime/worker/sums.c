@@ -101,13 +101,14 @@ struct pages_file sums_find_file(const struct onward *ow, const void *address)
 
 void sums_cancel(struct onward *ow)
 {
+    stopwatch_set_sum(&ow->marks.stopwatch, false);
     sum_cancel(ow->worker->sums.sum);
 }
 
 void sums_opened(struct onward *ow)
 {
     cpu_set_t cores;
-    sum_confine(ow->worker->sums.sum, NULL, 0, 0);
+    sum_confine(ow->worker->sums.sum, NULL, NULL, 0, 0);
     int here = (int)seats_count_workers(&ow->seats, ow->host);
     sum_expect_crowd(ow->worker->sums.sum,
                      sched_getaffinity(0, sizeof cores, &cores) == 0 && here > CPU_COUNT(&cores));
@@ -155,7 +156,19 @@ bool sums_meet(struct onward *ow)
 
 void sums_confine(struct onward *ow, const int *ranks, uint32_t count, uint32_t index)
 {
-    sum_confine(ow->worker->sums.sum, ranks, count, index);
+    sum_confine(ow->worker->sums.sum, ranks, NULL, count, index);
+}
+
+void sums_deal(struct onward *ow, const int *ranks, const uint32_t *bounds, uint32_t index)
+{
+    sum_confine(ow->worker->sums.sum, ranks, bounds, (uint32_t)ow->role.size, index);
+}
+
+int sums_broadcast(struct onward *ow, void *bytes, size_t size)
+{
+    return sum_spread(ow->worker->sums.sum, transport_team(ow->transport),
+                      waits_number(&ow->worker->sums.wait), NULL, (uint32_t)ow->role.size, bytes,
+                      size);
 }
 
 /* A newcomer may wait for long, and must not make the launcher take the others for hanging. */
@@ -239,6 +252,7 @@ int onward_sum_begin(struct onward *ow, enum onward_type type, size_t length)
                                                 .type = (uint32_t)type,
                                                 .length = length};
     enter_subtask(ow, ow->role.first);
+    stopwatch_set_sum(&ow->marks.stopwatch, true);
     return ONWARD_OK;
 }
 
@@ -311,8 +325,11 @@ int onward_sum_end(struct onward *ow, void *total)
         return refuse_end(ow);
     fault_at_phase(ow, INJECT_PHASE_SUM);
     mark_place(ow, BEAT_INSIDE);
+    stopwatch_set_sum(&ow->marks.stopwatch, false);
     verify_sum(ow, ow->worker->sums.sum);
     int code = pass_gate(ow);
+    if (code == ONWARD_OK)
+        code = deal_meet(ow);
     if (code == ONWARD_OK)
         code = sum_end(ow->worker->sums.sum, transport_team(ow->transport),
                        waits_number(&ow->worker->sums.wait), total);

@@ -49,6 +49,10 @@ void sums_stand_by(struct onward *ow);
 bool sums_collect(struct onward *ow, void *bytes, size_t size, bool is_newcomer);
 /* Sends bytes from ranks[0] to the other ranks, which all call it. Returns false after a loss. */
 bool sums_spread(struct onward *ow, const int *ranks, uint32_t count, void *bytes, size_t size);
+/* These two serve deals. sums_deal has the lists of sum_confine, for the whole team.
+ * sums_broadcast sends bytes from worker 0 within a sum, and returns an enum onward_error. */
+void sums_deal(struct onward *ow, const int *ranks, const uint32_t *bounds, uint32_t index);
+int sums_broadcast(struct onward *ow, void *bytes, size_t size);
 /* As sums_start, for a sum that is numbered by its round. */
 void sums_start_round(struct onward *ow, int64_t round);
 /* Tells the controller once a second that this worker waits after the last step. */

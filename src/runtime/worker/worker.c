@@ -51,6 +51,7 @@ void worker_report(struct onward *ow)
     report.stall_s = epoch_take_stall(ow);
     report.shared = worker_shared_flight(ow);
     report.partner = copies_flight(ow);
+    report.pace = speed_take_sample(ow);
     worker_add_metrics(ow, &report);
     worker_send(ow, &report);
     ow->worker->telling.report_ns = clock_ns() + report_interval_ns(ow);
@@ -151,6 +152,9 @@ void worker_take_order(struct onward *ow, const struct message *message)
         break;
     case ORDER_COMPARE:
         verify_want_comparison(ow);
+        break;
+    case ORDER_DEAL:
+        deal_take_offer(ow, message);
         break;
     case ORDER_PROGRESS:
         if (message->step > ow->complete_step)
@@ -278,9 +282,17 @@ void worker_forget_epoch(struct onward *ow)
     worker_checkpoint_forget(ow);
     ending_forget_epoch(ow);
     sums_cancel(ow);
+    deal_forget(ow);
     ow->in_step = false;
     ow->worker->telling.poll_ns = ow->worker->telling.report_ns = 0;
     ow->worker->telling.awaited_step = -1;
+}
+
+void worker_note_complete(struct onward *ow)
+{
+    int64_t now_ns = clock_ns();
+    epoch_note_step(ow, now_ns);
+    speed_note_step(ow, now_ns);
 }
 
 /* Using the poll time saves a clock call and is off by at most one poll interval. An epoch's first

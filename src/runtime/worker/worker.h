@@ -4,7 +4,9 @@
 
 #include "runtime/member/bell.h"
 #include "runtime/member/messages.h"
+#include "runtime/worker/deal.h"
 #include "runtime/worker/ending.h"
+#include "runtime/worker/speed.h"
 #include "runtime/worker/sums.h"
 #include "runtime/worker/worker_checkpoint.h"
 
@@ -23,6 +25,8 @@ struct worker {
     struct telling telling;
     struct bell bell;
     struct sums sums;
+    struct speed speed;
+    struct deal deal;
     struct ending ending;
     struct worker_checkpoint checkpoint;
     bool has_left; /* MPI is not called any more, see onward_close */
@@ -37,6 +41,8 @@ void worker_poll_after_step(struct onward *ow);
 void worker_sleep(struct onward *ow, int64_t pause_ns);
 /* Records the time of the newest complete step. A later stall is measured from this time. */
 void worker_note_step(struct onward *ow);
+/* Does the same for a step that this worker has just completed, and records its times. */
+void worker_note_complete(struct onward *ow);
 /* Forgets the previous epoch's orders and unfinished work. */
 void worker_forget_epoch(struct onward *ow);
 /* Sends the controller the first report of an epoch. Worker 0 also describes the arrays. */

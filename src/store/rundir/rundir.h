@@ -27,6 +27,7 @@ enum {
     /* From this step_count on, the task has no steps, and `step` counts seconds. */
     RUNDIR_ENDLESS_STEPS = 1000000000,
     RUNDIR_METRICS = 8,
+    RUNDIR_SLOW_WORKERS = 8, /* the most that the status names */
     RUNDIR_METRIC_NAME_BYTES = 32,
     RUNDIR_HOST_BYTES = 256,
     RUNDIR_HOSTS_BYTES = 4096 /* the size of a request's host list */
@@ -179,6 +180,19 @@ struct run_interval {
     double observed_s; /* the running time of all incarnations */
 };
 
+struct run_slow_worker {
+    uint32_t member, rank, subtasks;
+    double factor; /* it needs so many times as long as the others */
+    char host[64];
+};
+
+struct run_slow {
+    uint32_t count;   /* may be more than the list holds */
+    uint32_t removed; /* members that are drained for now, because they were slow */
+    double cost;      /* steps are longer by this part: 0.2 is a fifth */
+    struct run_slow_worker list[RUNDIR_SLOW_WORKERS];
+};
+
 /* status.json: the current state of a task. */
 struct run_status {
     char task[RUNDIR_TASK_BYTES];
@@ -193,6 +207,7 @@ struct run_status {
     };
     bool spawns_barred; /* slots are free, but no member can be spawned there */
     struct run_pace pace;
+    struct run_slow slow;
     struct run_interval interval;
     struct run_flights in_flight;
     double stop_in_s; /* the time until the task stops for its time limit; negative: never */
@@ -249,8 +264,8 @@ json_t *run_members_hosts(const struct run_members *members);
 /* Appends one line to events.jsonl with one write: {"time","incarnation","epoch","step","event"}
  * and what `extra` holds (an object, borrowed; may be NULL). event is one of start registered epoch
  * lost ended joined drained spawned restore leave relaunch checkpoint request warning complete
- * failed stopped. An event that cannot be written returns an error and is kept. The next successful
- * write of an event or status also writes the kept events. */
+ * failed stopped slow shares heavy. An event that cannot be written returns an error and is kept.
+ * The next successful write of an event or status also writes the kept events. */
 int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
                  json_t *extra, struct error *error);
 

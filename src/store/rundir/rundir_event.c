@@ -16,9 +16,9 @@
 enum { KEPT_LIMIT_BYTES = 1 << 18 };
 
 static const char *const event_names[] = {
-    "start",   "registered", "epoch",  "lost",     "joined",  "drained",
-    "spawned", "restore",    "leave",  "relaunch", "request", "checkpoint",
-    "warning", "complete",   "failed", "stopped",  "ended",   NULL};
+    "start",   "registered", "epoch",    "lost",    "joined",     "drained", "spawned",
+    "restore", "leave",      "relaunch", "request", "checkpoint", "warning", "complete",
+    "failed",  "stopped",    "ended",    "slow",    "shares",     "heavy",   NULL};
 
 static int open_events(struct rundir *rundir, struct error *error)
 {

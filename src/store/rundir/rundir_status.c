@@ -32,6 +32,9 @@ static const struct field {
     {"progress", REAL, AT(pace.progress)},
     {"eta_s", REAL, AT(pace.eta_s)},
     {"steps_per_s", REAL, AT(pace.steps_per_s)},
+    {"slow_workers", OPTIONAL_COUNT, AT(slow.count)},
+    {"slow_removed", OPTIONAL_COUNT, AT(slow.removed)},
+    {"slow_cost", REAL, AT(slow.cost)},
     {"checkpoint_interval_s", REAL, AT(interval.seconds)},
     {"checkpoint_reason", TEXT, AT(interval.reason)},
     {"checkpoint_cost_s", REAL, AT(interval.cost_s)},
@@ -68,6 +71,19 @@ static json_t *encode_flight(const struct run_flight *flight)
                              : json_null();
 }
 
+static json_t *encode_slow(const struct run_slow *slow)
+{
+    json_t *list = json_array();
+    for (uint32_t i = 0; i < slow->count && i < RUNDIR_SLOW_WORKERS; i++) {
+        const struct run_slow_worker *one = &slow->list[i];
+        json_array_append_new(list, json_pack("{s:I, s:I, s:s, s:f, s:I}", "member",
+                                              (json_int_t)one->member, "rank",
+                                              (json_int_t)one->rank, "host", one->host, "factor",
+                                              one->factor, "subtasks", (json_int_t)one->subtasks));
+    }
+    return list;
+}
+
 static json_t *encode_field(const struct field *field, const struct run_status *status)
 {
     const void *value = (const char *)status + field->offset;
@@ -95,6 +111,7 @@ json_t *rundir_encode_status(const struct run_status *status)
         failed |= json_object_set_new(root, fields[i].key, encode_field(&fields[i], status));
     failed |= json_object_set_new(root, "metrics", rundir_encode_metrics(status));
     failed |= json_object_set_new(root, "in_flight", flights);
+    failed |= json_object_set_new(root, "slow", encode_slow(&status->slow));
     if (!failed)
         return root;
     json_decref(root);
@@ -133,6 +150,24 @@ static void decode_flight(const json_t *flights, const char *level, struct run_f
     flight->bytes = bytes > 0 ? (uint64_t)bytes : 0;
 }
 
+static void decode_slow(const json_t *list, struct run_slow *slow)
+{
+    if (json_array_size(list) < RUNDIR_SLOW_WORKERS)
+        slow->count = (uint32_t)json_array_size(list);
+    if (isnan(slow->cost))
+        slow->cost = 0;
+    for (uint32_t i = 0; i < slow->count && i < RUNDIR_SLOW_WORKERS; i++) {
+        const json_t *one = json_array_get(list, i);
+        const char *host = json_string_value(json_object_get(one, "host"));
+        slow->list[i] = (struct run_slow_worker){
+            .member = (uint32_t)json_integer_value(json_object_get(one, "member")),
+            .rank = (uint32_t)json_integer_value(json_object_get(one, "rank")),
+            .subtasks = (uint32_t)json_integer_value(json_object_get(one, "subtasks")),
+            .factor = json_number_value(json_object_get(one, "factor"))};
+        snprintf(slow->list[i].host, sizeof slow->list[i].host, "%s", host ? host : "");
+    }
+}
+
 static int decode_field(json_t *root, const struct field *field, struct run_status *status,
                         json_error_t *problem)
 {
@@ -166,6 +201,7 @@ static int decode_status(json_t *root, struct run_status *status, json_error_t *
     decode_metrics(json_object_get(root, "metrics"), &found);
     decode_flight(json_object_get(root, "in_flight"), "partner", &found.in_flight.partner);
     decode_flight(json_object_get(root, "in_flight"), "shared", &found.in_flight.shared);
+    decode_slow(json_object_get(root, "slow"), &found.slow);
     *status = found;
     return 0;
 }

@@ -10,33 +10,42 @@ static const struct {
     struct inject_fault fault;
 } good[] = {
     {"kill:worker=2@step=300",
-     {.kind = INJECT_KILL, .target = INJECT_WORKER, .trigger = INJECT_AT_STEP, 0, 2, 300, ""}},
+     {.kind = INJECT_KILL, .target = INJECT_WORKER, .trigger = INJECT_AT_STEP, 0, 2, 300, "", 0}},
     {"kill:controller@step=50",
-     {.kind = INJECT_KILL, .target = INJECT_CONTROLLER, .trigger = INJECT_AT_STEP, 0, 0, 50, ""}},
+     {.kind = INJECT_KILL,
+      .target = INJECT_CONTROLLER,
+      .trigger = INJECT_AT_STEP,
+      0,
+      0,
+      50,
+      "",
+      0}},
     {"kill:host=n3@step=40",
-     {.kind = INJECT_KILL, .target = INJECT_HOST, .trigger = INJECT_AT_STEP, 0, 0, 40, "n3"}},
+     {.kind = INJECT_KILL, .target = INJECT_HOST, .trigger = INJECT_AT_STEP, 0, 0, 40, "n3", 0}},
     {"stop:worker=1@step=9",
-     {.kind = INJECT_STOP, .target = INJECT_WORKER, .trigger = INJECT_AT_STEP, 0, 1, 9, ""}},
+     {.kind = INJECT_STOP, .target = INJECT_WORKER, .trigger = INJECT_AT_STEP, 0, 1, 9, "", 0}},
     {"kill:worker=0@phase=sum",
-     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_SUM, 0, 0, ""}},
+     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_SUM, 0, 0, "", 0}},
     {"kill:worker=0@phase=checkpoint",
-     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_CHECKPOINT, 0, 0, ""}},
+     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_CHECKPOINT, 0, 0, "", 0}},
     {"stop:controller@phase=reform",
-     {INJECT_STOP, INJECT_CONTROLLER, INJECT_AT_PHASE, INJECT_PHASE_REFORM, 0, 0, ""}},
+     {INJECT_STOP, INJECT_CONTROLLER, INJECT_AT_PHASE, INJECT_PHASE_REFORM, 0, 0, "", 0}},
     {"kill:newcomer@phase=join",
-     {INJECT_KILL, INJECT_NEWCOMER, INJECT_AT_PHASE, INJECT_PHASE_JOIN, 0, 0, ""}},
+     {INJECT_KILL, INJECT_NEWCOMER, INJECT_AT_PHASE, INJECT_PHASE_JOIN, 0, 0, "", 0}},
     {"kill:spare@phase=agree",
-     {INJECT_KILL, INJECT_SPARE, INJECT_AT_PHASE, INJECT_PHASE_AGREE, 0, 0, ""}},
+     {INJECT_KILL, INJECT_SPARE, INJECT_AT_PHASE, INJECT_PHASE_AGREE, 0, 0, "", 0}},
     {"kill:controller@phase=spawn",
-     {INJECT_KILL, INJECT_CONTROLLER, INJECT_AT_PHASE, INJECT_PHASE_SPAWN, 0, 0, ""}},
+     {INJECT_KILL, INJECT_CONTROLLER, INJECT_AT_PHASE, INJECT_PHASE_SPAWN, 0, 0, "", 0}},
     {"flip:worker=2@step=300",
-     {.kind = INJECT_FLIP, .target = INJECT_WORKER, .trigger = INJECT_AT_STEP, 0, 2, 300, ""}},
+     {.kind = INJECT_FLIP, .target = INJECT_WORKER, .trigger = INJECT_AT_STEP, 0, 2, 300, "", 0}},
     {"flip:worker=1@phase=sum",
-     {INJECT_FLIP, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_SUM, 1, 0, ""}},
+     {INJECT_FLIP, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_SUM, 1, 0, "", 0}},
+    {"slow:worker=2@step=100", {INJECT_SLOW, INJECT_WORKER, INJECT_AT_STEP, 0, 2, 100, "", 2}},
+    {"slow=1.5:host=n1@step=7", {INJECT_SLOW, INJECT_HOST, INJECT_AT_STEP, 0, 0, 7, "n1", 1.5}},
     {"kill:worker=1@phase=repeat",
-     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_REPEAT, 1, 0, ""}},
+     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_REPEAT, 1, 0, "", 0}},
     {"kill:worker=7@phase=finish",
-     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_FINISH, 7, 0, ""}},
+     {INJECT_KILL, INJECT_WORKER, INJECT_AT_PHASE, INJECT_PHASE_FINISH, 7, 0, "", 0}},
 };
 
 START_TEST(reads_a_fault)
@@ -47,6 +56,7 @@ START_TEST(reads_a_fault)
     ck_assert_int_eq(inject_parse(good[_i].text, &fault, 1, &count, &error), ONWARD_OK);
     ck_assert_int_eq(count, 1);
     ck_assert_int_eq(fault.kind, good[_i].fault.kind);
+    ck_assert(fault.factor == good[_i].fault.factor);
     ck_assert_int_eq(fault.target, good[_i].fault.target);
     ck_assert_int_eq(fault.trigger, good[_i].fault.trigger);
     ck_assert_int_eq(fault.phase, good[_i].fault.phase);
@@ -70,6 +80,12 @@ static const char *const bad[] = {
     "kill:worker=1@phase=lunch",
     "flip:controller@step=3",
     "flip:worker=1@phase=agree",
+    "slow=0.5:worker=1@step=3",
+    "slow=:worker=1@step=3",
+    "slow=2x:worker=1@step=3",
+    "slow=nan:worker=1@step=3",
+    "slow:controller@step=3",
+    "slow:worker=1@phase=sum",
     "flop:worker=1@step=3",
     "kill:newcomer@step=3",
     "kill:spare@step=3",

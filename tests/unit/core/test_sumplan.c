@@ -9,7 +9,7 @@ enum { SIZE_COUNT = sizeof sizes / sizeof *sizes };
 
 static struct sumplan plan_for(uint32_t workers, size_t length)
 {
-    return (struct sumplan){length, sizeof(float), 3 * workers + 1, workers, 8};
+    return (struct sumplan){length, sizeof(float), 3 * workers + 1, workers, .radix = 8};
 }
 
 static uint32_t count_owners(const struct sumplan *plan, struct lineup_range group,

@@ -73,8 +73,10 @@ static int make_pooled_rows(struct ridge *ridge, int64_t step, struct error *err
                              .piece_count = pieces};
     for (int done = 0; code == ONWARD_OK && grid_pair_claim(&pair); done++)
         code = make_piece(ridge, &pool, rank < other ? done : pieces - 1 - done, error);
+    onward_mark_wait(ridge->ow, true);
     if (code == ONWARD_OK)
         code = grid_pair_end(&pair, ridge->made.rows);
+    onward_mark_wait(ridge->ow, false);
     if (code == ONWARD_OK)
         convert_claims_to_rows(ridge, step, ridge->made.rows);
     return code;

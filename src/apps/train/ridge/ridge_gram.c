@@ -67,7 +67,9 @@ static int exchange(struct ridge *ridge, bool for_rows, double *part)
     }
     const struct grid_runs send = {ridge->packed, own, counts};
     const struct grid_runs receive = {part, (int)take_width(&mine), ridge->made.rows};
+    onward_mark_wait(ridge->ow, true);
     int code = grid_exchange(ridge->role.comm, &send, &receive);
+    onward_mark_wait(ridge->ow, false);
     free(counts);
     return code;
 }
@@ -201,7 +203,9 @@ static int gather_and_multiply(struct ridge *ridge, uint64_t samples)
     uint64_t depth = cuts ? BLAS_ZEN_DGEMM_DEPTH : samples;
     const struct grid_runs rows = {ridge->z, (int)(ridge->terms + ridge->targets),
                                    ridge->made.rows};
+    onward_mark_wait(ridge->ow, true);
     int code = is_alone ? ONWARD_OK : grid_gather(ridge->role.comm, &rows);
+    onward_mark_wait(ridge->ow, false);
     for (uint64_t first = 0, count; first < samples && code == ONWARD_OK; first += count) {
         if (!onward_ok(ridge->ow))
             return ONWARD_ERR_LOST;
