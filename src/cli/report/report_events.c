@@ -205,7 +205,7 @@ static void take(void *context, json_t *event)
     else if (!strcmp(what, "checkpoint"))
         report_list_add(&events->checkpoints,
                         moment(time_ms, event_number(event, "checkpoint_step")));
-    else if (!strcmp(what, "warning"))
+    else if (!strcmp(what, "warning") || !strcmp(what, "slow"))
         take_warning(events, event, time_ms);
     else if (!strcmp(what, "ended"))
         take_how(events, event);
