@@ -74,3 +74,6 @@ EXTRA_DIST += bench/slow
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .
 EXTRA_DIST += bench/relay bench/relay_train.py
+
+# Lightning and Hugging Face beside their own DDP; see doc/bench.md.
+EXTRA_DIST += bench/trainers.py bench/trainers_train.py

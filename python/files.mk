@@ -40,9 +40,37 @@ python_files = \
 	python/onward/torch_sum.py \
 	python/onward/tree.py \
 	python/onward/wire.py
+python_trainers_files = \
+	python/onward/trainers/__init__.py \
+	python/onward/trainers/attributes.py \
+	python/onward/trainers/lookahead.py \
+	python/onward/trainers/process.py \
+	python/onward/trainers/session.py
+python_lightning_files = \
+	python/onward/lightning/__init__.py \
+	python/onward/lightning/effects.py \
+	python/onward/lightning/fetching.py \
+	python/onward/lightning/manual.py \
+	python/onward/lightning/metrics.py \
+	python/onward/lightning/progress.py \
+	python/onward/lightning/refusals.py \
+	python/onward/lightning/strategy.py \
+	python/onward/lightning/writing.py
+python_transformers_files = \
+	python/onward/transformers/__init__.py \
+	python/onward/transformers/batches.py \
+	python/onward/transformers/callbacks.py \
+	python/onward/transformers/progress.py \
+	python/onward/transformers/trainer.py
 if HAVE_PYTHON
 onwardpythondir = $(pythondir)/onward
 onwardpython_DATA = $(python_files)
+onwardtrainersdir = $(onwardpythondir)/trainers
+onwardtrainers_DATA = $(python_trainers_files)
+onwardlightningdir = $(onwardpythondir)/lightning
+onwardlightning_DATA = $(python_lightning_files)
+onwardtransformersdir = $(onwardpythondir)/transformers
+onwardtransformers_DATA = $(python_transformers_files)
 # A folder with nothing but this module, which onward can show to any Python (src/launch/programs/python_use.c).
 install-data-hook:
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/python'
@@ -50,4 +78,5 @@ install-data-hook:
 uninstall-hook:
 	rm -f '$(DESTDIR)$(pkgdatadir)/python/onward'
 endif
+EXTRA_DIST += $(python_trainers_files) $(python_lightning_files) $(python_transformers_files)
 EXTRA_DIST += $(python_files) python/build_module.py python/pyproject.toml python/setup.cfg

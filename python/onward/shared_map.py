@@ -53,7 +53,7 @@ def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> 
             if all(size <= room for size, room in zip(sizes, rooms)):
                 steps.open_call = ""
                 return [parcels.read(vector[start:], _KIND, size) for start, size in zip(starts, sizes)]
-            rooms = list(map(max, sizes, rooms))
+            rooms = [max(size, room) for size, room in zip(sizes, rooms)]
             continue
         for part in member.own_parts:
             content, address = compute(part), calls.sum_buffer(member._handle)

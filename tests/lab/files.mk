@@ -11,6 +11,7 @@ lab_tests = \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
 	tests/lab/forward.lab \
+	tests/lab/trainers.lab \
 	tests/lab/resident.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/train.lab \

@@ -17,4 +17,5 @@ slurm_tests = \
 	tests/slurm/submit.slurm \
 	tests/slurm/templates.slurm \
 	tests/slurm/time_limit.slurm \
+	tests/slurm/trainers.slurm \
 	tests/slurm/torchrun.slurm

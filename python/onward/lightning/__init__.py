@@ -1,0 +1,10 @@
+"""A strategy for Lightning, for a training that outlives its workers. See doc/trainers.md.
+
+    trainer = Trainer(strategy=OnwardStrategy())
+"""
+from ..trainers import process
+from .strategy import OnwardStrategy
+
+__all__ = ["OnwardStrategy"]
+
+process.prepare()

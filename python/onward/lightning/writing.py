@@ -1,0 +1,130 @@
+"""Lets the writer alone write a Trainer's logs and checkpoints, and lets another worker take that over."""
+import contextlib
+import csv
+import fcntl
+import functools
+import itertools
+import os
+import tempfile
+import weakref
+from typing import Any, Callable, Dict, Iterator, Optional
+
+import lightning.pytorch as pl
+from lightning.pytorch.loggers.csv_logs import ExperimentWriter
+from lightning.pytorch.utilities import rank_zero_only
+
+from ..trainers import process
+from ..trainers.attributes import replaced
+from ..trainers.session import Session
+
+_rows: "weakref.WeakKeyDictionary[Any, int]" = weakref.WeakKeyDictionary()  # that each logger has got
+_numbers = itertools.count()
+
+
+def share_versions(trainer: pl.Trainer) -> None:
+    """Each worker would take the next free `version_N' for its logs and checkpoints."""
+    for logger in trainer.loggers:
+        if logger not in _rows and isinstance(logger, (pl.loggers.CSVLogger, pl.loggers.TensorBoardLogger)):
+            logger._version = process.agree(f"logger{next(_numbers)}", logger.version)
+        _rows.setdefault(logger, 0)
+
+
+def prepare_data_in_turn(prepare: Callable[[], None]) -> None:
+    """One worker downloads, and the others then find the files. Afterwards no logger opens by itself."""
+    folder = process.directory()
+    with contextlib.ExitStack() as stack:
+        if folder:
+            os.makedirs(os.path.join(folder, "trainer"), exist_ok=True)
+            lock = stack.enter_context(open(os.path.join(folder, "trainer", "prepare_data.lock"), "w"))
+            with contextlib.suppress(OSError):  # a file system without locks
+                fcntl.lockf(lock, fcntl.LOCK_EX)
+        rank_zero_only.rank = 0
+        prepare()
+    rank_zero_only.rank = 1
+
+
+def _take_over_csv(logger: Any, rows: int) -> None:
+    """Goes on behind the first `rows` rows. The logger's own way to open its file deletes that."""
+    with tempfile.TemporaryDirectory() as empty:
+        writer = ExperimentWriter(empty)
+    writer.log_dir = logger.log_dir
+    path = writer.metrics_file_path = os.path.join(logger.log_dir, writer.NAME_METRICS_FILE)
+    writer._fs = logger._fs
+    logger._fs.makedirs(logger.log_dir, exist_ok=True)
+    if logger._fs.isfile(path):
+        with logger._fs.open(path, "r", newline="") as file:
+            lines = list(csv.reader(file))
+        if rows == 0 or not lines:
+            logger._fs.rm_file(path)
+        elif len(lines) > rows + 1:
+            with logger._fs.open(path, "w", newline="") as file:
+                csv.writer(file).writerows(lines[:rows + 1])
+        writer.metrics_keys = lines[0] if rows and lines else []
+    logger._experiment = writer
+
+
+class Writing:
+    """The loggers, the progress bar and the ModelCheckpoints during one fit(), validate() or test()."""
+
+    def __init__(self, trainer: pl.Trainer, session: Session) -> None:
+        self._trainer, self._session = trainer, session
+        self._was_writer = False
+        self._has_bar: Optional[bool] = None
+
+    def state_dict(self) -> Dict[str, Any]:
+        return {"rows": [_rows[each] for each in self._trainer.loggers]}
+
+    def load_state_dict(self, state: Dict[str, Any]) -> None:
+        _rows.update(zip(self._trainer.loggers, state["rows"]))
+
+    @contextlib.contextmanager
+    def installed(self) -> Iterator[None]:
+        """Routes the writing through the session."""
+        trainer, session, connector = self._trainer, self._session, self._trainer._logger_connector
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(replaced(session, on_role=self._follow_role))
+            stack.enter_context(replaced(connector,
+                                         log_metrics=functools.partial(self._log, connector.log_metrics)))
+            for each in trainer.checkpoint_callbacks:
+                if isinstance(each, pl.callbacks.ModelCheckpoint):
+                    stack.enter_context(replaced(each, **{
+                        name: functools.partial(self._ask, getattr(each, name))
+                        for name in ("file_exists", "_link_checkpoint")}))
+            session.follow_lineup()
+            self.follow_with_bar(is_running=False)
+            yield
+
+    def _ask(self, method: Callable[..., Any], *arguments: Any) -> Any:
+        """A method that looks at files if it finds that it runs on the writer."""
+        return self._session.once(lambda: method(*arguments))
+
+    def _follow_role(self) -> None:
+        is_writer = self._session.is_writer
+        rank_zero_only.rank = 0 if is_writer else 1
+        if is_writer and not self._was_writer:
+            for logger in self._trainer.loggers:
+                if isinstance(logger, pl.loggers.CSVLogger):
+                    _take_over_csv(logger, _rows[logger])
+        self._was_writer = is_writer
+
+    def _log(self, log_metrics: Callable[..., None], metrics: Dict[str, Any],
+             step: Optional[int] = None) -> None:
+        if not self._trainer.loggers or not metrics:
+            return
+        self._trainer._logger_connector._logged_metrics.update(metrics)
+        self._session.once(lambda: log_metrics(metrics, step))
+        for logger in self._trainer.loggers:
+            _rows[logger] += 1
+
+    def follow_with_bar(self, is_running: bool = True) -> None:
+        """Shows the progress bar on the writer. Steps call this, since no bar can begin in a validation."""
+        bar, is_writer = self._trainer.progress_bar_callback, self._session.is_writer
+        if bar is None or is_writer == self._has_bar:
+            return
+        self._has_bar, arguments = is_writer, (self._trainer, self._trainer.lightning_module)
+        if is_running:
+            bar.on_train_end(*arguments)
+        (bar.enable if is_writer else bar.disable)()
+        if is_running:
+            bar.on_train_start(*arguments)
+            bar.on_train_epoch_start(*arguments)

@@ -1,0 +1,54 @@
+"""Reads and replaces attributes of a trainer's objects, which keep much of their state in plain ones."""
+import collections
+import contextlib
+from typing import Any, Container, Dict, Iterator
+
+import numpy
+import torch
+
+DICTS = (dict, collections.defaultdict, collections.OrderedDict)
+_SCALARS = (type(None), bool, int, float, str)
+
+
+def is_plain(value: Any) -> bool:
+    """Whether it consists of numbers, texts and tensors alone."""
+    if type(value) in (list, tuple):
+        return all(map(is_plain, value))
+    if type(value) in DICTS:
+        return all(map(is_plain, value)) and all(map(is_plain, value.values()))
+    if isinstance(value, (numpy.ndarray, numpy.generic)):
+        return value.dtype.kind in "biuf"
+    return type(value) in _SCALARS or type(value) is torch.Tensor
+
+
+def dump(owner: Any, left_out: Container[str] = ()) -> Dict[str, Any]:
+    """The plain attributes of an object."""
+    return {name: value for name, value in getattr(owner, "__dict__", {}).items()
+            if name not in left_out and is_plain(value)}
+
+
+def load(owner: Any, state: Dict[str, Any]) -> None:
+    """The reverse of dump(). Lists and dicts stay the objects that they are."""
+    for name, value in state.items():
+        old = vars(owner).get(name)
+        if isinstance(old, list) and isinstance(value, list):
+            old[:] = value
+        elif isinstance(old, dict) and isinstance(value, dict):
+            old.clear()
+            old.update(value)
+        else:
+            vars(owner)[name] = value
+
+
+@contextlib.contextmanager
+def replaced(owner: Any, **attributes: Any) -> Iterator[None]:
+    """Gives one object other attributes for a while. They go before the methods of any subclass."""
+    own = vars(owner)
+    old = {name: own[name] for name in attributes if name in own}
+    own.update(attributes)
+    try:
+        yield
+    finally:
+        for name in attributes:
+            own.pop(name, None)
+        own.update(old)

@@ -1,0 +1,98 @@
+"""Prepares the process for a trainer, before the program makes its model: the GPU, seeds, and MPI."""
+import contextlib
+import functools
+import json
+import os
+import re
+import socket
+import tempfile
+from typing import Any, Dict, Iterator, List, Optional
+
+import torch
+
+from .. import library, places, seeds
+
+_hidden: Dict[str, str] = {}
+_holders: List[socket.socket] = []
+
+
+def directory() -> Optional[str]:
+    """The run directory, or None for a program that runs alone."""
+    names = "ONWARD_DIR", "ONWARD_TASK", "ONWARD_INCARNATION"
+    if not all(name in os.environ for name in names):
+        return None
+    return os.path.join(os.environ["ONWARD_DIR"], os.environ["ONWARD_TASK"])
+
+
+@functools.lru_cache(maxsize=None)
+def prepare() -> None:
+    """Runs when the program imports a trainer's module."""
+    if torch.initial_seed() >= 1 << 32:  # PyTorch has drawn its own seed, so each worker has another.
+        seeds.plant(0)
+    # Accelerate would take the ranks of mpirun for its own, and wait for a process group.
+    for name in [name for name in os.environ if name.startswith("OMPI_COMM_WORLD_")]:
+        _hidden[name] = os.environ.pop(name)
+    folder = directory()
+    if folder and library.PROGRAM_VARIABLE in os.environ and not torch.cuda.is_initialized():
+        _choose_gpu(folder)
+
+
+def _choose_gpu(folder: str) -> None:
+    """A trainer takes all GPUs that it sees, so each worker sees one."""
+    count = torch.cuda.device_count()
+    if count > 1:
+        number, holder = places.claim(folder)
+        _holders.append(holder)
+        visible = os.environ.get("CUDA_VISIBLE_DEVICES")
+        os.environ["CUDA_VISIBLE_DEVICES"] = visible.split(",")[number % count] if visible \
+            else str(number % count)
+
+
+@contextlib.contextmanager
+def mpi_shown() -> Iterator[None]:
+    """Gives back the variables of mpirun, for the start of the library."""
+    os.environ.update(_hidden)
+    try:
+        yield
+    finally:
+        for name in _hidden:
+            os.environ.pop(name, None)
+
+
+def agree(name: str, value: Any) -> Any:
+    """Returns the value that the first process of the task has given under this name, also after a resume.
+
+    The workers need not have met, so a newcomer makes nobody wait.
+    """
+    folder = directory()
+    if folder is None:
+        return value
+    os.makedirs(os.path.join(folder, "trainer"), exist_ok=True)
+    path = os.path.join(folder, "trainer", f"{name}.json")
+    if not os.path.exists(path):
+        with tempfile.NamedTemporaryFile("w", dir=os.path.dirname(path)) as file:
+            json.dump(value, file)
+            file.flush()
+            os.fsync(file.fileno())
+            os.chmod(file.name, 0o644)
+            with contextlib.suppress(FileExistsError):
+                os.link(file.name, path)
+    with open(path) as agreed:
+        return json.load(agreed)
+
+
+@functools.lru_cache(maxsize=None)
+def is_first() -> bool:
+    """Whether this process is the task's first to ask. It writes until the workers have met."""
+    token = os.urandom(8).hex()
+    return bool(agree("first", token) == token)
+
+
+def first_workers() -> int:
+    """The number of workers that the task was started with."""
+    folder = directory()
+    if folder is None:
+        return 1
+    with open(os.path.join(folder, "task.yaml"), errors="replace") as file:
+        found = re.search(r"^workers: (\d+)$", file.read(), re.MULTILINE)
+    return max(int(found[1]), 1) if found else 1

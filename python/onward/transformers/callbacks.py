@@ -1,0 +1,70 @@
+"""Runs the callbacks that only report on the writer alone, and all others on every worker."""
+import os
+from typing import Any, List
+
+import transformers
+from transformers.integrations import TensorBoardCallback
+
+from ..trainers import process
+from ..trainers.attributes import replaced
+from ..trainers.session import Session
+
+_WRITING_EVENTS = ("on_train_begin", "on_log", "on_save", "on_train_end")
+_DECIDING_EVENTS = ("on_step_end", "on_epoch_end")
+_DECISIONS = ("should_training_stop", "should_epoch_stop", "should_save", "should_evaluate", "should_log")
+_REPORTING_MODULES = ("transformers.integrations", "transformers.utils.notebook")
+
+
+def is_reporter(callback: Any) -> bool:
+    """Whether it is a progress bar, or logs to TensorBoard or a service."""
+    return (isinstance(callback, (transformers.ProgressCallback, transformers.PrinterCallback))
+            or any(each.__module__.startswith(_REPORTING_MODULES) for each in type(callback).__mro__))
+
+
+def share_log_directory(args: Any, callbacks: List[Any]) -> None:
+    """TensorBoard's directory is named for the host and the time, and a later writer must find it."""
+    for callback in callbacks:
+        if isinstance(callback, TensorBoardCallback) and hasattr(callback, "logging_dir"):
+            name = os.path.join(args.output_dir, "runs", os.environ.get("ONWARD_TASK", ""))
+            callback.logging_dir = callback.logging_dir or (name if process.directory() else None)
+        elif isinstance(callback, TensorBoardCallback):  # before transformers 5
+            args.logging_dir = process.agree("logging_dir", args.logging_dir)
+
+
+class Events:
+    """Takes the place of call_event() in a Trainer's handler of callbacks."""
+
+    def __init__(self, handler: Any, session: Session) -> None:
+        self._handler, self._session = handler, session
+        self._is_training = self._has_begun = False
+
+    def _call(self, callbacks: List[Any], event: str, args: Any, state: Any, control: Any,
+              **more: Any) -> Any:
+        state.is_world_process_zero = state.is_local_process_zero = self._session.is_writer
+        with replaced(self._handler, callbacks=callbacks):
+            return type(self._handler).call_event(self._handler, event, args, state, control, **more)
+
+    def __call__(self, event: str, args: Any, state: Any, control: Any, **more: Any) -> Any:
+        session, everyone = self._session, self._handler.callbacks
+        reporters = [each for each in everyone if is_reporter(each)]
+        others = [each for each in everyone if not is_reporter(each)]
+        self._is_training |= event == "on_train_begin"
+
+        def report() -> None:
+            if self._is_training and not self._has_begun and event != "on_train_begin":
+                self._call(reporters, "on_train_begin", args, state, control)
+            self._has_begun = self._is_training
+            self._call(reporters, event, args, state, control, **more)
+
+        control = self._call(others, event, args, state, control, **more)
+        if reporters and event in _WRITING_EVENTS:
+            session.once(report)
+        elif session.is_writer:
+            report()
+        if event == "on_train_end":
+            self._is_training = self._has_begun = False
+        # A callback of the user's may look at the clock, or at a file.
+        if event in _DECIDING_EVENTS and any(not type(each).__module__.startswith("transformers.")
+                                             for each in others):
+            vars(control).update(session.decide(lambda: {name: vars(control)[name] for name in _DECISIONS}))
+        return control
