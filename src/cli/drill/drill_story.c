@@ -60,7 +60,7 @@ void drill_story_cost_text(const struct drill_cost *cost, char *text, size_t tex
     progress_duration(cost->stall_s, stall, sizeof stall);
     for (uint32_t i = 0; i < cost->fault_count; i++)
         add_number(&words, i, cost->fault_count, cost->faults[i]);
-    words_add(&words, "%sepoch %lld (%s): %lld workers from step %lld, %s",
+    words_add(&words, "%slineup %lld (%s): %lld workers from step %lld, %s",
               cost->fault_count > 0 ? ": " : "", (long long)cost->epoch, cost->cause,
               (long long)cost->workers, (long long)cost->step, stall);
     if (cost->steps_lost >= 0)
@@ -76,5 +76,5 @@ void drill_story_unanswered_text(const struct drill_costs *costs, char *text, si
         words_add(&words, "%s%lld older", costs->open_count > 0 ? ", and " : "",
                   (long long)costs->given_up);
     if (words.used > 0)
-        words_add(&words, " brought no epoch");
+        words_add(&words, " brought no new lineup");
 }

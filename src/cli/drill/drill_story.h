@@ -25,9 +25,9 @@ void drill_story_cost(struct drill_story *story, const struct drill_cost *cost);
 json_t *drill_story_json(const struct drill_story *story);
 void drill_story_clear(struct drill_story *story);
 
-/* "faults 1, 2: epoch 3 (lost member 4): 2 workers from step 9, 0.2 s, 0 steps lost" */
+/* "faults 1, 2: lineup 3 (lost member 4): 2 workers from step 9, 0.2 s, 0 steps lost" */
 void drill_story_cost_text(const struct drill_cost *cost, char *text, size_t text_bytes);
-/* Writes a text like "fault 4 brought no epoch", or "" if all faults were answered. */
+/* Writes a text like "fault 4 brought no new lineup", or "" if all faults were answered. */
 void drill_story_unanswered_text(const struct drill_costs *costs, char *text, size_t text_bytes);
 
 #endif

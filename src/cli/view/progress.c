@@ -90,7 +90,6 @@ void progress_status(const struct run_status *status, char *text, size_t text_by
         words_add(&words, " + %u spare", status->spares);
     if (status->slow.count)
         words_add(&words, " (%u slow)", status->slow.count);
-    words_add(&words, "  epoch %lld", (long long)status->epoch);
     if (has_steps)
         add_rate(&words, status);
     if (has_steps && status->pace.eta_s >= 0) {

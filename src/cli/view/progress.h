@@ -16,7 +16,7 @@ const char *progress_bytes(uint64_t bytes, char text[PROGRESS_SIZE_BYTES]);
 /* "worker 2 on n3 (2.0 x): steps take 19 % longer" */
 void progress_slow(const struct run_slow *slow, char *text, size_t text_bytes);
 
-/* "step 300/600  loss 0.4123  accuracy 0.871  3 workers  epoch 2  51234 samples/s  12 s left" */
+/* "step 300/600  loss 0.4123  accuracy 0.871  3 workers  51234 samples/s  12 s left" */
 void progress_status(const struct run_status *status, char *text, size_t text_bytes);
 
 /* Losses are collected here, and printed in the line of the next epoch. */

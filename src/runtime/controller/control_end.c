@@ -87,7 +87,7 @@ void control_give_up(struct onward *ow, uint8_t reason)
     static const char *const reasons[] = {
         [GIVE_UP_TOO_FEW] = "fewer workers are left than the minimum (--min)",
         [GIVE_UP_STOPPED] = "stopped as asked; it can be resumed",
-        [GIVE_UP_NO_PROGRESS] = "no step was completed in several epochs in a row",
+        [GIVE_UP_NO_PROGRESS] = "no step was completed by several lineups in a row",
         [GIVE_UP_BUDGET] = "the budget of restarts is used up",
         [GIVE_UP_END_TIME] = "stopped before the end of its time; it can be resumed",
         [GIVE_UP_NO_STATE] = "no whole copy of the state is left anywhere",

@@ -229,7 +229,7 @@ START_TEST(says_how_long_it_waits_for_an_answer)
     ck_assert_ptr_nonnull(strstr(text_in("said"), "seed 1, a fault about every 0.01 s\n"));
     kill(verb, SIGTERM);
     ck_assert_int_eq(await_verb(), 0);
-    ck_assert_ptr_nonnull(strstr(text_in("said"), "    fault 1 brought no epoch\n"));
+    ck_assert_ptr_nonnull(strstr(text_in("said"), "    fault 1 brought no new lineup\n"));
 }
 END_TEST
 
@@ -251,8 +251,8 @@ START_TEST(waits_for_what_the_last_fault_cost)
     write_epoch(3, "lost member 1");
     ck_assert_int_eq(await_verb(), 0);
     ck_assert_ptr_nonnull(
-        strstr(text_in("said"), ": epoch 3 (lost member 1): 2 workers from step 9"));
-    ck_assert_ptr_null(strstr(text_in("said"), "epoch 2 "));
+        strstr(text_in("said"), ": lineup 3 (lost member 1): 2 workers from step 9"));
+    ck_assert_ptr_null(strstr(text_in("said"), "lineup 2 "));
 }
 END_TEST
 

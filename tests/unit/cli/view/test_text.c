@@ -37,16 +37,16 @@ static const struct {
       .pace.eta_s = 12,
       .metric_count = 3,
       .metrics = {{"samples_per_step", 512}, {"loss", 0.41234}, {"accuracy", 0.871}}},
-     "step 300/600  loss 0.4123  accuracy 0.871  3 workers  epoch 2  51200 samples/s  12 s left"},
+     "step 300/600  loss 0.4123  accuracy 0.871  3 workers  51200 samples/s  12 s left"},
     {{.step = 0, .workers = 1, .spares = 2, .epoch = 1, .pace.eta_s = -1},
-     "step 0  1 worker + 2 spare  epoch 1"},
+     "step 0  1 worker + 2 spare"},
     {{.step = 5,
       .step_count = 9,
       .workers = 2,
       .epoch = 1,
       .pace.steps_per_s = 0.5,
       .pace.eta_s = 8},
-     "step 5/9  2 workers  epoch 1  0.5 steps/s  8.0 s left"},
+     "step 5/9  2 workers  0.5 steps/s  8.0 s left"},
 };
 
 START_TEST(writes_a_status)
