@@ -2,6 +2,7 @@
 import contextlib
 import functools
 import signal
+import sys
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Set
 
 import lightning.pytorch as pl
@@ -15,7 +16,6 @@ from lightning.pytorch.utilities.signature_utils import is_param_in_hook_signatu
 from .. import cutting
 from ..member import Setting
 from ..parts import Weight
-from ..trainers import process
 from ..trainers.attributes import replaced
 from ..trainers.lookahead import Lookahead
 from ..trainers.session import Session
@@ -63,7 +63,7 @@ class OnwardStrategy(SingleDeviceStrategy):
             self._root_device = self.parallel_devices[0]
         super().setup_environment()
         self._on_sigterm = signal.getsignal(signal.SIGTERM)
-        writing.share_versions(trainer)
+        writing.prepare(trainer)
         connector = trainer._data_connector
         self._installed.enter_context(replaced(
             connector, prepare_data=functools.partial(writing.prepare_data_in_turn, connector.prepare_data)))
@@ -284,11 +284,15 @@ class OnwardStrategy(SingleDeviceStrategy):
     # ---- files -----------------------------------------------------------------------------------
     @property
     def is_global_zero(self) -> bool:
-        return self._session.is_writer if self._session else process.is_first()
+        """Until the workers have met, nothing can be sent to them. So each does the work of setup()."""
+        return self._session is None or self._session.is_writer
 
     def broadcast(self, obj: Any, src: int = 0) -> Any:
-        """Lightning sends paths, which are equal already, and decisions by the clock."""
-        return self._session.decide(lambda: obj) if self._session and isinstance(obj, bool) else obj
+        """Lightning's own paths are equal already, and a program may ask for `log_dir' on one worker."""
+        is_of_lightning = sys._getframe(1).f_globals["__name__"].startswith("lightning.")
+        if self._session is None or is_of_lightning and not isinstance(obj, bool):
+            return obj
+        return self._session.decide(lambda: obj)
 
     def save_checkpoint(self, checkpoint: Dict[str, Any], filepath: Any, storage_options: Any = None) -> None:
         self._session.once(functools.partial(super().save_checkpoint, checkpoint, filepath, storage_options))

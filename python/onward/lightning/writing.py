@@ -21,8 +21,11 @@ _rows: "weakref.WeakKeyDictionary[Any, int]" = weakref.WeakKeyDictionary()  # th
 _numbers = itertools.count()
 
 
-def share_versions(trainer: pl.Trainer) -> None:
-    """Each worker would take the next free `version_N' for its logs and checkpoints."""
+def prepare(trainer: pl.Trainer) -> None:
+    """Each worker would take the next free `version_N' for its logs, and write LightningCLI's config."""
+    for callback in trainer.callbacks:
+        if hasattr(callback, "already_saved") and not process.is_first():
+            callback.already_saved = True
     for logger in trainer.loggers:
         if logger not in _rows and isinstance(logger, (pl.loggers.CSVLogger, pl.loggers.TensorBoardLogger)):
             logger._version = process.agree(f"logger{next(_numbers)}", logger.version)

@@ -83,7 +83,7 @@ def agree(name: str, value: Any) -> Any:
 
 @functools.lru_cache(maxsize=None)
 def is_first() -> bool:
-    """Whether this process is the task's first to ask. It writes until the workers have met."""
+    """Whether this process is the task's first to ask, for a write before the workers have met."""
     token = os.urandom(8).hex()
     return bool(agree("first", token) == token)
 
