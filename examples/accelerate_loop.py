@@ -24,7 +24,8 @@ def train(task: onward.Task, epochs: int) -> float:
     optimizer = torch.optim.AdamW(model.parameters(), lr=0.03)
     schedule = torch.optim.lr_scheduler.CosineAnnealingLR(optimizer, epochs * len(loader))
     model, optimizer, schedule = accelerator.prepare(model, optimizer, schedule)  # not the loader
-    task.keep(model=model, optimizer=optimizer, schedule=schedule, scaler=accelerator.scaler)
+    scaler = accelerator.scaler
+    task.keep(model=model, optimizer=optimizer, schedule=schedule, scaler=scaler)
 
     def count_right(batch: list) -> int:
         inputs, labels = send_to_device(batch, accelerator.device)
