@@ -204,6 +204,29 @@ def test_hooks_that_change_the_batch_and_unfreeze(same):
     same(Changing, data=lambda: loaders()[:1])
 
 
+def test_an_average_of_the_weights_and_a_generator_of_the_module(alike):
+    class Average(pl.Callback):
+        def setup(self, trainer, module, stage):
+            self.average = torch.optim.swa_utils.AveragedModel(module.net)
+
+        def on_train_batch_end(self, trainer, module, *_):
+            self.average.update_parameters(module.net)
+
+        def on_train_end(self, trainer, module):
+            module.net.load_state_dict(self.average.module.state_dict())
+
+    class Noisy(Simple):
+        def __init__(self):
+            super().__init__()
+            self.noise = torch.Generator().manual_seed(1)
+
+        def training_step(self, batch):
+            return super().training_step((batch[0] + torch.rand(6, generator=self.noise), batch[1]))
+
+    alike(lambda _task: fit(OnwardStrategy(), Noisy, lambda: loaders()[:1], callbacks=[Average()],
+                            max_epochs=2))
+
+
 class Gan(pl.LightningModule):
     """The forger steps first, and the critic then judges what the forger made before."""
 

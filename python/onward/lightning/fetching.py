@@ -23,6 +23,12 @@ class Unread(Wrapper):
         return iter(() if is_hidden else self.loader)
 
 
+def _first_of_each(combined: Any) -> Iterator[Any]:
+    """A `for' would call iter() again, and so begin the pass anew."""
+    while (fetched := next(combined, None)) is not None:
+        yield fetched[0]
+
+
 class _Marked:
     """The batches of a CombinedLoader, each with whether it is the last."""
 
@@ -31,8 +37,7 @@ class _Marked:
         self.flattened = combined.flattened  # for sources.samplers()
 
     def __iter__(self) -> Iterator[Tuple[Any, bool]]:
-        combined = iter(self._combined)
-        batches = (batch for batch, _, _ in iter(lambda: next(combined, _END), _END))
+        batches = _first_of_each(iter(self._combined))
         if not self._looks_ahead:
             yield from ((batch, False) for batch in batches)
             return

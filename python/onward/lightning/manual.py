@@ -80,7 +80,7 @@ class ManualStep:
         self._items = range(cutting.count_items(batch) or 0)
         self._parts = {self._items[cutting.span(len(self._items), part, task.parts)]: part
                        for part in range(task.parts)}
-        self._weight: Weight = (lambda items: weight(self._piece(items))) if callable(weight) else weight
+        self._weight = weight
         self._settings, self._first_buffers = _Settings(module), _values(self._buffers)
         self._last_buffers = self._first_buffers
         self._weights = [_values(self._parameters)]  # at first, and after each step of an optimizer
@@ -92,6 +92,10 @@ class ManualStep:
 
     def _piece(self, items: range) -> Any:
         return cutting.cut(self._batch, len(self._items), self._parts[items], self._task.parts)
+
+    def _weigh(self, items: range) -> Any:
+        assert callable(self._weight)
+        return self._weight(self._piece(items))
 
     def lead(self) -> Record:
         """Runs the step. Returns the leading call's record; task.collected has those of the parts."""
@@ -110,7 +114,7 @@ class ManualStep:
             self._weights[-1] = weights  # The program may have clipped them since its optimizer stepped.
         _set_values(self._buffers, self._first_buffers)
         self.is_rehearsal = True
-        for items in self._task.split(self._items, self._weight):
+        for items in self._task.split(self._items, self._weigh if callable(self._weight) else self._weight):
             self._rehearse(items)
             settings.restore()
             _set_values(self._parameters, weights)

@@ -16,7 +16,7 @@ from lightning.pytorch.utilities.signature_utils import is_param_in_hook_signatu
 from .. import cutting
 from ..member import Setting
 from ..parts import Weight
-from ..trainers.attributes import replaced
+from ..trainers.attributes import find_helpers, replaced
 from ..trainers.lookahead import Lookahead
 from ..trainers.session import Session
 from . import metrics, refusals, writing
@@ -120,7 +120,8 @@ class OnwardStrategy(SingleDeviceStrategy):
         trainer, module, task = self._trainer, self.lightning_module, self._session.task
         scaler = getattr(self.precision_plugin, "scaler", None)
         task.keep(model=module, optimizers=list(self.optimizers), **({"scaler": scaler} if scaler else {}),
-                  schedulers=[each.scheduler for each in self.lr_scheduler_configs])
+                  schedulers=[each.scheduler for each in self.lr_scheduler_configs],
+                  helpers=find_helpers([module, *trainer.callbacks], module))
         is_lazy = module.automatic_optimization and not any(
             is_overridden(hook, owner) for hook in _TRANSFER_HOOKS for owner in (module, trainer.datamodule))
         fetcher = Fetcher(own_fetcher, trainer.fit_loop.epoch_loop.batch_progress, task.steps, is_lazy,

@@ -1,10 +1,14 @@
 """Reads and replaces attributes of a trainer's objects, which keep much of their state in plain ones."""
 import collections
 import contextlib
-from typing import Any, Container, Dict, Iterator
+import types
+from typing import Any, Container, Dict, Iterable, Iterator, List
 
 import numpy
 import torch
+
+from .. import seeds
+from ..kept import has_state_dict
 
 DICTS = (dict, collections.defaultdict, collections.OrderedDict)
 _SCALARS = (type(None), bool, int, float, str)

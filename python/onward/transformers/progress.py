@@ -86,6 +86,7 @@ class Progress:
         else:
             place.epoch, place.step, place.skipped = place.epoch + 1, 0, 0
             next(self._epochs, None)
+        task.keep(helpers=attributes.find_helpers(self._callbacks(), trainer.model))
         self._steps = task.steps(self._data.after(place.skipped))
 
     def next_step(self, epoch_iterator: Any) -> List[Any]:
