@@ -44,6 +44,14 @@ def load(owner: Any, state: Dict[str, Any]) -> None:
             vars(owner)[name] = value
 
 
+def find_helpers(owners: Iterable[Any], model: torch.nn.Module) -> List[Any]:
+    """The attributes that task.keep() must get, too: random generators, an average of the model, and such."""
+    known = set(map(id, model.modules()))
+    found = (value for owner in owners for value in getattr(owner, "__dict__", {}).values())
+    return [each for each in found if id(each) not in known and not isinstance(each, (type, types.ModuleType))
+            and not hasattr(each, "param_groups") and (has_state_dict(each) or seeds.is_generator(each))]
+
+
 @contextlib.contextmanager
 def replaced(owner: Any, **attributes: Any) -> Iterator[None]:
     """Gives one object other attributes for a while. They go before the methods of any subclass."""
