@@ -14,8 +14,14 @@ extern "C" {
 
 /* The callback of onward_keep. It returns the program's whole state as at least one byte, and sets
  * *size. The bytes must stay valid until onward_next returns. NULL means that saving failed. The
- * callback may call onward_metric and onward_warn, and no other function of the library. */
+ * callback may call onward_metric, onward_warn and onward_is_for_newcomer, and nothing else of the
+ * library. */
 typedef const void *onward_save(void *context, size_t *size);
+
+/* In the callback: whether the bytes go to newcomers that begin the next step with this worker. The
+ * program may then leave data out, and send them in that step by means of its own. A newcomer that
+ * is asked for the whole state before it has those data must kill itself. Local. */
+ONWARD_API bool onward_is_for_newcomer(const struct onward *ow);
 
 /* The state that onward_keep gives to a worker. */
 struct onward_state {

@@ -48,6 +48,8 @@ class Alone(library.Calls):
     def is_controller(self, _handle: Any) -> bool:
         return False
 
+    is_for_newcomer = is_controller
+
     def need_mpi(self, reason: str) -> None:
         raise library.Error(f"the program needs MPI: {reason}; expected a start by `onward run'",
                             library.ERR_NO_FAULT_TOLERANCE)

@@ -94,6 +94,7 @@ _SIGNATURES = {
     "keep": (C.c_int, Handle, _CSave, C.c_void_p, C.POINTER(_State)),
     "total": (C.c_int, Handle, C.c_int, C.c_size_t, C.POINTER(Role), C.POINTER(C.c_void_p)),
     "once": (C.c_int, Handle, C.POINTER(C.c_void_p), C.POINTER(C.c_size_t)),
+    "is_for_newcomer": (C.c_bool, Handle),
     "finish": (C.c_int, Handle),
     "warn": (None, Handle, C.c_char_p),
     "ok": (C.c_bool, Handle),

@@ -68,6 +68,7 @@ class Relay(library.Calls):
         self._place = wire.Place()  # in the exchange, from join() on
         self._save: Optional[library.Save] = None
         self._total: Optional[wire.Window] = None
+        self._is_for_newcomer = False
 
     def _refuse(self, code: int, text: str) -> int:
         self._text = text.encode()
@@ -175,6 +176,7 @@ class Relay(library.Calls):
                 self._relay, self._end = None, answer
                 break
             if answer.kind == wire.SAVE:
+                self._is_for_newcomer = bool(answer.a)
                 self._hand_out_state(self._relay)
                 continue
             if answer.kind == wire.NEXT and answer.fd >= 0:
@@ -313,6 +315,9 @@ class Relay(library.Calls):
                 content = library.memory(self._map_state(answer.fd), answer.a) if answer.fd >= 0 else None
                 return answer.code, library.Arrival(content, bool(wire.ROLE.unpack_from(answer.content)[-1]))
         return self._end.code, library.Arrival(None, False)
+
+    def is_for_newcomer(self, _handle: Any) -> bool:
+        return self._is_for_newcomer
 
     def _hand_out_state(self, relay: wire.Link) -> None:
         saved = self._save() if self._save else None

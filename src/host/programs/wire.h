@@ -65,7 +65,7 @@ enum wire_kind {
     WIRE_ONCE,  /* the result, if it is the program's turn; the answer is in its place */
     /* From a relay to its program, as the answer to any call. */
     WIRE_END = 64, /* code: the last result of onward_next; a: the exit status */
-    WIRE_SAVE      /* comes before the answer, and asks for the program's state */
+    WIRE_SAVE      /* comes before the answer, and asks for the state; a: for a newcomer */
 };
 
 /* The answer to WIRE_NEXT. For each array two uint64_t follow: where to read it, and where to write

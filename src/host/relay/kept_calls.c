@@ -36,7 +36,8 @@ static const void *save(void *context, size_t *size)
     struct relay *relay = context;
     const struct wire_head *head = &relay->message.head;
     unmap_saved(relay);
-    wire_send(relay->program.socket, (struct wire_head){.kind = WIRE_SAVE}, NULL, 0, NULL, 0);
+    struct wire_head ask = {.kind = WIRE_SAVE, .a = onward_is_for_newcomer(relay->ow)};
+    wire_send(relay->program.socket, ask, NULL, 0, NULL, 0);
     if (!await_saved(relay))
         return NULL;
     int fd = wire_take_fd(&relay->message, 0);

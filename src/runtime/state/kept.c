@@ -75,11 +75,13 @@ struct kept_origin kept_origin(const struct onward *ow)
 }
 
 /* A newcomer to a finished task never loads the state, but may have to write the last checkpoint.
+ * Any other state of a living worker may lack data; see onward_is_for_newcomer.
  * The mark lets the launcher blame a program that hangs in its callback. */
 const void *kept_save(struct onward *ow, size_t *bytes)
 {
     struct kept *kept = ow->kept;
-    if (kept->arrival.file.base && kept->arrival.origin.round == kept->place->round) {
+    if (kept->arrival.file.base && kept->arrival.origin.round == kept->place->round &&
+        (kept->arrival.is_stored || kept->arrival.origin.is_finished)) {
         *bytes = kept->arrival.bytes;
         return kept->arrival.file.base;
     }
@@ -90,6 +92,11 @@ const void *kept_save(struct onward *ow, size_t *bytes)
     if (!state)
         *bytes = 0;
     return *bytes > 0 ? state : NULL;
+}
+
+bool onward_is_for_newcomer(const struct onward *ow)
+{
+    return ow->kept && ow->kept->is_for_newcomer;
 }
 
 void kept_drop_arrival(struct onward *ow)

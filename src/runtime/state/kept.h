@@ -62,7 +62,8 @@ struct kept {
     uint32_t holder_count, holder_index;
     bool is_agreed; /* all holders are in the same round */
     bool has_newcomers;
-    bool is_summing; /* the program computes its subtasks for onward_total */
+    bool is_for_newcomer; /* `save` is being called for a roll call */
+    bool is_summing;      /* the program computes its subtasks for onward_total */
 };
 
 enum { KEPT_ARRAY_COUNT = 2 };

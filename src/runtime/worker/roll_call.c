@@ -195,10 +195,12 @@ static enum roll_outcome act(struct onward *ow, struct roll *roll)
 /* Only a roll call shows that a newcomer waits, so the leader saves its state for the next one. */
 static bool offer_state(struct onward *ow, struct roll *roll, size_t *bytes)
 {
-    const struct kept *kept = ow->kept;
+    struct kept *kept = ow->kept;
     if (!kept->is_agreed || !kept->has_newcomers || kept->holder_index != 0)
         return true;
+    kept->is_for_newcomer = !kept->place->is_finished;
     roll->state = kept_save(ow, bytes);
+    kept->is_for_newcomer = false;
     if (!roll->state && kept->place->round > 0 && !transport_loss_seen(ow->transport))
         onward_give_up(ow, ONWARD_ERR_GAVE_UP, "the program could not save its state");
     return roll->state != NULL;
