@@ -4,6 +4,7 @@ python_files = \
 	python/onward/alone.py \
 	python/onward/buffers.py \
 	python/onward/checkpoint.py \
+	python/onward/connection.py \
 	python/onward/cutting.py \
 	python/onward/data.py \
 	python/onward/ddp.py \
@@ -12,11 +13,14 @@ python_files = \
 	python/onward/failure.py \
 	python/onward/gradients.py \
 	python/onward/group.py \
+	python/onward/group_sum.py \
+	python/onward/handover.py \
 	python/onward/kept.py \
 	python/onward/leftovers.py \
 	python/onward/library.py \
 	python/onward/loaders.py \
 	python/onward/loop.py \
+	python/onward/meetings.py \
 	python/onward/member.py \
 	python/onward/misuse.py \
 	python/onward/notes.py \
@@ -26,9 +30,11 @@ python_files = \
 	python/onward/places.py \
 	python/onward/py.typed \
 	python/onward/pytree_sum.py \
+	python/onward/rehearsal.py \
 	python/onward/relay.py \
 	python/onward/seeds.py \
 	python/onward/shared_map.py \
+	python/onward/slices.py \
 	python/onward/sources.py \
 	python/onward/state.py \
 	python/onward/steps.py \

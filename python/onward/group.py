@@ -8,10 +8,7 @@ import contextlib
 import ctypes as C
 import datetime
 import functools
-import glob
 import inspect
-import os
-import shutil
 import time
 from typing import Any, Callable, Iterator, List, Optional, Tuple
 
@@ -20,7 +17,7 @@ import torch.distributed as dist
 
 from . import torch_private
 from .member import Member
-from .store import Store
+from .store import Store, find_folder
 
 _LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits inside torch looks for losses
 _LONGEST_NAP_S = 0.002
@@ -40,26 +37,14 @@ class Group:
         self._abandoned: List[Tuple[Any, List[Any]]] = []  # earlier groups with their unfinished calls
         self._calls = {name: getattr(dist, name) for name in _COLLECTIVES if hasattr(dist, name)}
         self._guarded = {name: self._guard_call(call) for name, call in self._calls.items()}
-        # After an error, torch aborts NCCL's communicator. By default it would end the process, too.
-        os.environ.setdefault("TORCH_NCCL_ASYNC_ERROR_HANDLING", "2")
-        # Closing a group waits for its watchdog, which sleeps four times this long after an error.
-        os.environ.setdefault("TORCH_NCCL_WAIT_TIMEOUT_DUMP_MILSEC", "50")
-        # A blocking communicator would wait without an end for a worker that is lost while it connects.
-        os.environ.setdefault("TORCH_NCCL_USE_COMM_NONBLOCKING", "1")
-        os.environ.setdefault("TORCH_NCCL_NONBLOCKING_TIMEOUT", "45")
-
-    def _find_place(self, number: int) -> str:
-        """Returns the path of this group's folder, and deletes those of earlier groups."""
-        name = f"torch.{number}"
-        for path in glob.glob(os.path.join(glob.escape(self._task.directory), "torch.*")):
-            if self._task.rank == 0 and os.path.basename(path) != name:
-                shutil.rmtree(path, ignore_errors=True)
-        return os.path.join(self._task.directory, name)
+        torch_private.let_nccl_fail()
 
     def open(self, number: int) -> None:
         """Makes a new group. `number` is the same on all workers, and no other group has it."""
         self.is_broken = False
-        self._store = Store(self._task, self._find_place(number))
+        task = self._task
+        self._store = Store(find_folder(task.directory, number, task.rank), task.rank,
+                            lambda: bool(task._library.poll(task._handle)))
         torch_private.reset_group_count()
         dist.init_process_group(self.backend, store=self._store, rank=self._task.rank,
                                 world_size=self._task.workers, timeout=self._timeout)

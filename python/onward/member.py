@@ -35,6 +35,12 @@ def _text(value: Setting) -> str:
     return {True: "yes", False: "no"}[value] if isinstance(value, bool) else str(value)
 
 
+def _check_backend(name: Optional[Setting]) -> Optional[str]:
+    if name not in (None, "mpi", "gloo", "nccl"):
+        raise ValueError(f"backend is {name!r}; expected \"mpi\", \"gloo\" or \"nccl\"")
+    return None if name is None else str(name)
+
+
 def number(value: Any) -> float:
     """A tensor or any other number as a float. float() warns of a tensor that needs a gradient."""
     return float(value.item() if hasattr(value, "item") else value)
@@ -48,6 +54,7 @@ class Member:
         self.parts, self.seed, self.step_count = parts, seed, steps
         # Whether pickled objects of any class may be read from a checkpoint.
         self.pickled = bool(settings.pop("pickled", False)) or os.environ.get("ONWARD_PICKLED") == "yes"
+        self.backend = _check_backend(settings.pop("backend", None))
         self.lost = False  # a worker was lost in this step, which will be discarded
         self._role = library.Role(rank=-1)
         self._handle = library.Handle()

@@ -6,13 +6,16 @@ import json
 import math
 import struct
 import sys
-from typing import Any, Callable, Dict, List, Tuple, Union
+from typing import Any, Callable, Dict, List, Optional, Tuple, Union
 
 from . import tree
 
 FORMAT = 1
 _LENGTH = struct.Struct("<Q")
 _ALIGNMENT = 64
+# Tensors of PyTorch may travel apart from the bytes (handover.py). These get a path and a tensor:
+SetApart = Callable[[str, Any], Optional[int]]  # returns a number for a tensor that is left out
+Fill = Callable[[int, str, Any], None]  # gets that number first, and gives the tensor its values
 
 
 def _aligned(size: int) -> int:
@@ -45,13 +48,17 @@ def _describe(value: Any) -> Tuple[Dict[str, Any], Any]:
     return {"owner": owner, "type": kind, "shape": list(array.shape), "bytes": array.nbytes}, array
 
 
-def pack(value: Any, allocate: Callable[[int], memoryview]) -> memoryview:
+def pack(value: Any, allocate: Callable[[int], memoryview],
+         set_apart: Optional[SetApart] = None) -> memoryview:
     """Returns `value` as bytes, in the memory that allocate(size) gives."""
     places: List[Dict[str, Any]] = []
     tensors: List[Any] = []
 
     def take(path: str, each: Any) -> int:
         place, tensor = _describe(each)
+        number = set_apart(path, tensor) if set_apart and place["owner"] == "torch" else None
+        if number is not None:
+            place.update(apart=number, bytes=0)
         end = places[-1]["at"] + places[-1]["bytes"] if places else 0
         places.append({"path": path, "at": _aligned(end), **place})
         tensors.append(tensor)
@@ -79,7 +86,7 @@ def _read_array(place: Dict[str, Any], content: memoryview) -> Any:
     return numpy.frombuffer(content, dtype).reshape(place["shape"]).copy()
 
 
-def _read(place: Dict[str, Any], content: memoryview, to_device: bool) -> Any:
+def _read(place: Dict[str, Any], content: memoryview, to_device: bool, fill: Optional[Fill]) -> Any:
     owner, _, key_kind = place["owner"].partition(" ")
     if owner in ("jax", "key") and "jax" in sys.modules:
         jax = sys.modules["jax"]
@@ -93,13 +100,16 @@ def _read(place: Dict[str, Any], content: memoryview, to_device: bool) -> Any:
         return _read_array(place, content)
     dtype, device = getattr(torch, place["type"]), place["device"] if to_device else "cpu"
     tensor = torch.empty_strided(place["shape"], place["strides"], dtype=dtype, device=device)
-    if content:
+    if "apart" in place:
+        assert fill, "a state without its tensors is only for a newcomer"
+        fill(place["apart"], place["path"], tensor)
+    elif content:
         tensor.copy_(torch.frombuffer(content, dtype=dtype).view(place["shape"]))
     return tensor.to_sparse(place["sparse"]) if place["sparse"] else tensor
 
 
 def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: bool = False,
-           key: str = "") -> Any:
+           key: str = "", fill: Optional[Fill] = None) -> Any:
     """The reverse of pack(), or one `key` of a packed dict. The result shares no memory with `content`."""
     length, = _LENGTH.unpack_from(content)
     head = json.loads(bytes(content[_LENGTH.size:][:length]))
@@ -109,6 +119,6 @@ def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: boo
 
     def give(number: int) -> Any:
         place = head["tensors"][number]
-        return _read(place, tensors[place["at"]:][:place["bytes"]], to_device)
+        return _read(place, tensors[place["at"]:][:place["bytes"]], to_device, fill)
 
     return tree.whole(head["tree"][key] if key else head["tree"], give, pickled)

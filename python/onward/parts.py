@@ -1,4 +1,5 @@
 """task.split(): computes the parts of a batch until their sum is known, whatever workers are lost."""
+import ctypes as C
 import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
@@ -87,7 +88,13 @@ class Parts:
             raise RuntimeError("split: no parameters are kept; expected task.keep(model=model, "
                                "optimizer=optimizer), or split(batch, like=parameters) for JAX")
         from .torch_sum import TorchSum
-        self._of_torch = self._of_torch or TorchSum()
+        meetings = self._steps.meetings(model)
+        if meetings:
+            from .group_sum import GroupSum
+            if not isinstance(self._of_torch, GroupSum):
+                self._of_torch = GroupSum(meetings, self._member.parts)
+        elif type(self._of_torch) is not TorchSum:
+            self._of_torch = TorchSum()
         summand: Summand = self._of_torch.of(model, self._steps.position.summed)
         return summand
 
@@ -144,12 +151,29 @@ class Parts:
             if self._steps.settle(code) == library.OK:
                 return total
             looked, own_parts, has_run = time.monotonic(), member.own_parts, False
+            if not summand.begin_share(own_parts):
+                self._stay_out(summand, length)
+                continue
             for part in own_parts:
                 has_run |= yield from self._compute(call, part, not has_run and part == own_parts[-1])
                 if time.monotonic() > looked + _LOOK_S and part != own_parts[-1]:
                     if not calls.ok(member._handle):
                         break
                     looked = time.monotonic()
+            summand.end_share()
+
+    def _find_room(self, summand: Summand) -> int:
+        address: int = self._member._library.sum_buffer(self._member._handle)
+        if not address:
+            raise MemoryError(f"no memory for the sum of {summand.length} numbers")
+        return address
+
+    def _stay_out(self, summand: Summand, length: int) -> None:
+        for part in self._member.own_parts:
+            address = self._find_room(summand)
+            C.memset(address, 0, length * library.WIDTHS[summand.kind])
+            summand.write_absence(address)
+            self._member._sum_add(part, address)
 
     def _compute(self, call: _Call, part: int, must_run: bool) -> Generator[Any, None, bool]:
         """Adds one part to the sum. Returns whether it has any weight.
@@ -166,7 +190,7 @@ class Parts:
         if not 0 <= weight < math.inf:
             raise ValueError(f"split: part {part} has the weight {weight}; expected 0 or more")
         self._metrics, self._skips, self._parcel = {}, False, b""
-        summand.begin_part()
+        summand.begin_part(weight)
         if weight or must_run:
             seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
             self._summand = summand
@@ -174,9 +198,7 @@ class Parts:
             self._summand = None
         if not weight:
             items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
-        address = member._library.sum_buffer(member._handle)
-        if not address:
-            raise MemoryError(f"no memory for the sum of {summand.length} numbers")
+        address = self._find_room(summand)
         is_finite = summand.end_part(address, weight, items)
         notes.write(address + summand.length * library.WIDTHS[summand.kind], summand.kind, part, member.parts,
                     (weight, items, self._skips, is_finite, self._metrics, call.checks, len(self._parcel)))

@@ -50,7 +50,7 @@ class PytreeSum(Summand):
     def weights(self) -> Any:
         return self._like
 
-    def begin_part(self) -> None:
+    def begin_part(self, weight: float) -> None:
         self._added = []
 
     def add(self, gradient: Any) -> None:

@@ -11,7 +11,7 @@ import pickle
 import sys
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Union
 
-from . import library, packing, seeds, sources, tree, wire
+from . import handover, library, packing, seeds, sources, tree, wire
 from .kept import Kept
 from .member import Member
 
@@ -76,6 +76,8 @@ class Steps:
         self._save_error: Optional[Exception] = None
         limit = os.environ.get("ONWARD_STEPS") if self._calls.is_launched else None
         self._limit = int(limit) if limit else member.step_count
+        self._handover = handover.Handover(self.kept, self._state, self._load_handed)
+        self._meetings: Any = None
         self._limit_threads()
 
     # ---- the library -----------------------------------------------------------------------------
@@ -124,7 +126,27 @@ class Steps:
         self.begin_round("steps")
         self.open_call, self.splits, self._has_begun = "", 0, True
         self._member._note_metrics()
-        return self.settle(self._calls.next(self._handle, C.byref(self._member._role)))
+        verdict = self.settle(self._calls.next(self._handle, C.byref(self._member._role)))
+        meetings = self.meetings() if verdict == library.STEP and self.source else None
+        if meetings and self._calls.is_launched:
+            meetings.meet()
+        if self._handover.lacks:
+            self._member._drop_out("the other workers send the state over a process group; expected the "
+                                   "same backend and the same kind of device on all")
+        return verdict
+
+    def meetings(self, model: Any = None) -> Any:
+        """A meetings.Meetings if a process group sums the gradients of the kept model, or else None."""
+        torch, backend = sys.modules.get("torch"), self._member.backend
+        if not torch or backend == "mpi" or not (backend or torch.cuda.is_initialized()):
+            return None
+        from .meetings import Meetings, find_device
+        model = model or self.model()
+        device = find_device(model, backend)
+        if device is None:
+            return None
+        self._meetings = self._meetings or Meetings(self._member, self.settle, self._handover)
+        return self._meetings.use(model, device)
 
     def finish(self) -> None:
         """Ends the task, when the program has run to its end."""
@@ -166,9 +188,13 @@ class Steps:
         if self._saved:
             self._saved.close()
         memory = self._saved = wire.Memory()
+        is_for_newcomer = self._calls.is_for_newcomer(self._handle)
+        if self._handover.lacks and not is_for_newcomer:
+            self._member._drop_out("it was asked for the whole state before it had got it")
         try:
-            state = self._state()
-            size = len(packing.pack(state, allocate))
+            state, meetings = self._state(), is_for_newcomer and self.source and self.meetings()
+            set_apart = handover.set_apart(meetings.device, []) if meetings else None
+            size = len(packing.pack(state, allocate, set_apart))
             metrics = {} if self.position.is_finite else {b"not_finite": float(tree.has_nan(state["values"]))}
         except Exception as error:
             self._save_error = error
@@ -179,7 +205,7 @@ class Steps:
         assert self._arrival and self._arrival.content is not None
         if self._arrival.is_stored and not self._member.pickled:
             self._pickled = tree.classes_in(tree.plain(self.kept.dump()[0], lambda _path, _tensor: 0))
-        return packing.unpack(self._arrival.content, self._pickled, to_device=True, key=key)
+        return packing.unpack(self._arrival.content, self._pickled, True, key, self._handover.fill)
 
     def _load(self, is_whole: bool) -> None:
         model, of_torch = self.model(), self._unpack("torch")
@@ -187,6 +213,11 @@ class Steps:
             model.load(of_torch, is_whole)
         self.kept.load(self._unpack("values"), self._unpack("how"), is_whole)
         seeds.restore(self._unpack("generators"))
+
+    def _load_handed(self, content: memoryview) -> None:
+        self._arrival = library.Arrival(content, False)
+        self._load(is_whole=True)
+        self._arrival, self._member._is_joining = None, False
 
     def _share_generators(self) -> None:
         """Generators that the program has not seeded get the state of the first worker's."""
@@ -281,7 +312,7 @@ class Steps:
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
         position.parcel_bytes = goal.parcel_bytes
         self._member._metrics.clear()
-        self._arrival, self._member._is_joining = None, False
+        self._arrival, self._member._is_joining = None, self._handover.lacks
 
     def warn_of_counter(self, loop: Loop) -> None:
         """Warns once if enumerate() counts the steps."""

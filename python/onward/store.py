@@ -3,26 +3,34 @@
 Each key is a file in the run directory. torch's FileStore needs locks, which some shared file systems lack.
 """
 import datetime
+import glob
 import hashlib
 import os
+import shutil
 import time
-from typing import Any, List, Optional
+from typing import Any, Callable, List, Optional
 
 import torch.distributed as dist
-
-from .member import Member
 
 _MEETING_S = 60  # in which the workers of a new group have to find each other
 _LOOK_S = 0.002
 
 
-class Store(dist.Store):
-    """A folder with one file for each key. A loss ends each wait for a key."""
+def find_folder(directory: str, number: int, rank: int) -> str:
+    """Returns the path of a group's folder. The first worker deletes those of earlier groups."""
+    name = f"torch.{number}"
+    for path in glob.glob(os.path.join(glob.escape(directory), "torch.*")):
+        if rank == 0 and os.path.basename(path) != name:
+            shutil.rmtree(path, ignore_errors=True)
+    return os.path.join(directory, name)
 
-    def __init__(self, task: Member, folder: str) -> None:
+
+class Store(dist.Store):
+    """A folder with one file for each key. Each wait for a key ends when is_wanted() is false."""
+
+    def __init__(self, folder: str, rank: int, is_wanted: Callable[[], bool]) -> None:
         super().__init__()
-        self._task, self._folder, self._rank = task, folder, task.rank
-        os.makedirs(folder, exist_ok=True)
+        self._folder, self._rank, self._is_wanted = folder, rank, is_wanted
 
     def _names(self) -> List[str]:
         """Listing the folder makes NFS forget that a file was missing."""
@@ -34,6 +42,7 @@ class Store(dist.Store):
     def _write(self, name: str, value: bytes) -> None:
         path = os.path.join(self._folder, f"new.{self._rank}")
         try:
+            os.makedirs(self._folder, exist_ok=True)
             with open(path, "wb") as file:
                 file.write(value)
             os.replace(path, os.path.join(self._folder, name))
@@ -48,7 +57,7 @@ class Store(dist.Store):
             raise RuntimeError(str(error)) from error
 
     def _look_for_loss(self) -> None:
-        if not self._task._library.poll(self._task._handle):
+        if not self._is_wanted():
             raise RuntimeError("a worker was lost")
 
     def set(self, key: str, value: Any) -> None:

@@ -15,7 +15,17 @@ class Summand:
     def begin(self) -> None:
         """Is called before the first part."""
 
-    def begin_part(self) -> None:
+    def begin_share(self, share: range) -> bool:
+        """Is called before this worker's parts, and again after a loss. False: they cannot be computed."""
+        return True
+
+    def write_absence(self, address: int) -> None:
+        """Marks a vector of zeros, which stands for a part that cannot be computed. See widen()."""
+
+    def end_share(self) -> None:
+        """Is called after this worker's parts, or after some of them if a worker was lost."""
+
+    def begin_part(self, weight: float) -> None:
         """Is called before each part. After a loss a part may come again."""
         raise NotImplementedError
 
@@ -28,7 +38,7 @@ class Summand:
         raise NotImplementedError
 
     def widen(self, total: int) -> bool:
-        """Returns True if the vector lacked room for something. All parts are then computed again."""
+        """Returns True if all parts have to be computed again, as when the vector lacked room."""
         return False
 
     def end(self, total: int, weight: float, items: int) -> Any:

@@ -36,7 +36,9 @@ class Task(Member):
     The parts are shared out over the workers, so no more than `parts` workers can work at once. The
     result depends on `parts`, never on how many workers there are. `steps` limits the number of steps.
     `seed` seeds the random generators of the modules that are imported by now. `settings` are the fields
-    of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2.
+    of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2. The setting `backend`
+    names what sums the gradients of split(): "mpi", "gloo" or "nccl". By default that is NCCL for
+    parameters on a GPU, and otherwise MPI.
     """
 
     def __init__(self, steps: Optional[int] = None, parts: int = 8, *, seed: Optional[int] = None,

@@ -22,6 +22,16 @@ def _real(tensor: torch.Tensor) -> torch.Tensor:
     return torch.view_as_real(tensor) if tensor.is_complex() else tensor
 
 
+def write(room: torch.Tensor, value: Optional[torch.Tensor], factor: float) -> None:
+    """Puts value * factor into its room in a vector, or zeros for None."""
+    if value is None:
+        room.zero_()
+    elif value.dtype == room.dtype and value.layout == room.layout and value.device == room.device:
+        torch.mul(value, factor, out=room)
+    else:
+        room.copy_(_real(value.to_dense())).mul_(factor)
+
+
 class _Buffer:
     """A buffer of a module, such as BatchNorm's running mean. Each part begins with the same value."""
 
@@ -83,6 +93,8 @@ class _Probe:
 class TorchSum(Summand):
     """Lives from step to step, for the copies of buffers and the views of the library's vectors."""
 
+    _MORE_FLAGS = 0  # numbers of a subclass, behind the flags
+
     def __init__(self) -> None:
         self._model = Model([])
         self._summed: List[int] = []  # have room although they hardly ever need it; see _lay_out()
@@ -138,10 +150,13 @@ class TorchSum(Summand):
                                             for each in self._shapes]
         return self._views[address]
 
+    def _numbers(self, address: int) -> Any:
+        numbers: Any = library.memory(address, self.length * library.WIDTHS[self.kind])
+        return numbers.cast("f" if self.kind == library.FLOAT else "d")
+
     def _flags(self, address: int) -> Any:
         """One for each dense gradient, one for each changed buffer, and one for each sparse gradient."""
-        numbers: Any = library.memory(address, self.length * library.WIDTHS[self.kind])
-        return numbers.cast("f" if self.kind == library.FLOAT else "d")[-self._flag_count:]
+        return self._numbers(address)[:self.length - self._MORE_FLAGS][-self._flag_count:]
 
     def weights(self) -> Any:
         return [*self._model.parameters, *(each.tensor for each in self._buffers)]
@@ -155,7 +170,7 @@ class TorchSum(Summand):
         for parameter in self._model.parameters:
             parameter.grad = None
 
-    def begin_part(self) -> None:
+    def begin_part(self, weight: float) -> None:
         self._clear()
         if self._splits <= _CAREFUL_SPLITS:
             held = {id(each) for each, gradient in zip(self._model.parameters, self._held)
@@ -173,24 +188,22 @@ class TorchSum(Summand):
         if self._splits <= _CAREFUL_SPLITS and self._versions != list(map(torch_private.version,
                                                                           self._model.optimized)):
             raise RuntimeError("split: a part changed the weights; expected optimizer.step() after that loop")
-        vector, rooms = self._find(address)
         parameters = self._model.parameters
         values = [each.grad for each in parameters] + [each.take_change() for each in self._buffers]
         if not weight:
             values = [None] * len(values)
         sparse = [each is not None and each.is_sparse for each in values[:len(parameters)]]
-        for i, (room, value) in enumerate(zip(rooms, values)):
-            if room is None:
-                continue
-            if value is None:
-                room.zero_()
-            elif value.dtype == room.dtype and value.layout == room.layout and value.device == room.device:
-                torch.mul(value, weight if i < len(parameters) else items, out=room)
-            else:
-                room.copy_(_real(value.to_dense())).mul_(weight if i < len(parameters) else items)
         flags = self._flags(address)
         flags[:] = array.array(flags.format,
                                [each is not None and not each.is_sparse for each in values] + sparse)
+        return self._write(address, values, [weight] * len(parameters) + [items] * len(self._buffers))
+
+    def _write(self, address: int, values: List[Any], factors: List[float]) -> bool:
+        """Fills the vector of a part. Returns whether it is finite."""
+        vector, rooms = self._find(address)
+        for room, value, factor in zip(rooms, values, factors):
+            if room is not None:
+                write(room, value, factor)
         # A GradScaler tries out overflows on purpose, and leaves out those steps itself.
         return bool(self._model.scalers) or math.isfinite(vector.sum())
 

@@ -49,6 +49,7 @@ lab_more_tests = \
 	tests/lab/plate_pair.lab \
 	tests/lab/poison.lab \
 	tests/lab/processors.lab \
+	tests/lab/python_group.lab \
 	tests/lab/python_host.lab \
 	tests/lab/rack.lab \
 	tests/lab/resident_restart.lab \

@@ -13,6 +13,7 @@ enum {
     KEY_COUNT,
     KEY_AGENT,
     KEY_HOST_COMMAND,
+    KEY_REHEARSE,
     MAX_FAULTS = 1000000
 };
 
@@ -56,7 +57,10 @@ static bool wants(const struct drill_input *input, enum drill_kind kind)
 
 static void check_input(const struct drill_input *input)
 {
-    if (!(input->mtbf_s > 0))
+    if (input->rehearsed && (input->task.task || input->mtbf_s > 0 || input->task.json))
+        options_refuse("drill: --rehearse runs a task of its own; expected no TASK, and no other "
+                       "option");
+    if (!input->rehearsed && !(input->mtbf_s > 0))
         options_refuse("drill: expected --mtbf SECONDS, the mean time between faults");
     if (wants(input, DRILL_CUT) && !input->strike.host_command)
         options_refuse(
@@ -89,10 +93,17 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
     case KEY_HOST_COMMAND:
         input->strike.host_command = text;
         return 0;
+    case KEY_REHEARSE:
+        if (strcmp(text, "nccl") != 0 && strcmp(text, "gloo") != 0)
+            options_refuse("drill: --rehearse %s: expected nccl or gloo", text);
+        input->rehearsed = text;
+        return 0;
     case 'y':
         input->yes = true;
         return 0;
     default:
+        if (key == ARGP_KEY_SUCCESS && input->rehearsed)
+            return 0;
         return task_parse_one("drill", key, text, state, &input->task);
     }
 }
@@ -107,6 +118,8 @@ static const struct argp_option table[] = {
     {"agent", KEY_AGENT, "CMD", 0, "what reaches another host (default ssh)", 0},
     {"host-command", KEY_HOST_COMMAND, "CMD", 0,
      "what takes a host down and up: CMD kill|boot|cut|heal HOST", 0},
+    {"rehearse", KEY_REHEARSE, "BACKEND", 0,
+     "instead, lose workers of a small PyTorch task: nccl (two GPUs) or gloo", 0},
     {"yes", 'y', NULL, 0, "do not ask before it begins", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};

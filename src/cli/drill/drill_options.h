@@ -15,6 +15,7 @@ struct drill_input {
     int64_t count;        /* the most faults; 0: no limit */
     uint64_t seed;
     bool yes;
+    const char *rehearsed; /* the backend of --rehearse, or NULL */
 };
 
 /* Parses the command line. Exits with status 2 on a usage error. */

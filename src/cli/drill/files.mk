@@ -10,6 +10,8 @@ libcli_la_SOURCES += \
 	src/cli/drill/drill_options.h \
 	src/cli/drill/drill_story.c \
 	src/cli/drill/drill_story.h \
+	src/cli/drill/rehearsal.c \
+	src/cli/drill/rehearsal.h \
 	src/cli/drill/strike.c \
 	src/cli/drill/strike.h \
 	src/cli/drill/verb_drill.c

@@ -17,6 +17,7 @@
 #include "cli/drill/drill_costs.h"
 #include "cli/drill/drill_options.h"
 #include "cli/drill/drill_story.h"
+#include "cli/drill/rehearsal.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
@@ -433,6 +434,8 @@ static int drill_main(int argc, char **argv)
 {
     struct drill_input input;
     drill_options_parse(argc, argv, &input);
+    if (input.rehearsed)
+        return rehearsal_run(input.rehearsed);
     struct drill_run *run = calloc(1, sizeof *run);
     if (!run) {
         say("drill: out of memory");

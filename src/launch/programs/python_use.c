@@ -91,9 +91,9 @@ bool python_is_resident(char *const *words, uint32_t count)
            !signs.uses_mpi;
 }
 
-/* Adds this installation's onward module to PYTHONPATH, after the user's entries. Python would not
- * find the module from a virtual environment, or after the installation was moved. */
-static void add_module(void)
+/* The module comes after the user's entries. Python would not
+ * find it from a virtual environment, or after the installation was moved. */
+void python_show_module(void)
 {
     char folder[PATH_MAX], module[PATH_MAX + 16], list[2 * PATH_MAX];
     const char *given = getenv("PYTHONPATH");
@@ -111,5 +111,5 @@ void python_prepare(char *const *words, uint32_t count)
     if (!python_program(words, count))
         return;
     setenv("OMP_NUM_THREADS", "1", 0);
-    add_module();
+    python_show_module();
 }

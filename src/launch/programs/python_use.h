@@ -19,6 +19,9 @@ void python_visit_modules(char *const *words, uint32_t count,
  * ONWARD_RELAY is not "no". */
 bool python_is_resident(char *const *words, uint32_t count);
 
+/* Adds the installed module onward to PYTHONPATH, so that any Python finds it. */
+void python_show_module(void);
+
 /* Prepares the environment if the command is a Python program that imports onward.
  *
  * Each worker gets one thread, unless the user chose a number. PyTorch and NumPy would otherwise

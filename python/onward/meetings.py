@@ -1,0 +1,205 @@
+"""Keeps a process group that fits the lineup, for the loop over task.steps().
+
+A meeting is a round of the library in which each worker tells the others its parts, its GPU, and whether
+it lacks the tensors of the state. Each step begins with one, and one follows each loss.
+
+The group is only used inside a round, before this worker asks for the round's total. So the round ends
+on no worker before the transfer has ended on all. A worker that misses the end of a round has its tensors
+already, and the library brings it the rest.
+"""
+import array
+import ctypes as C
+import random
+import time
+import zlib
+from typing import Any, Callable, List, NamedTuple, Optional
+
+import torch
+
+from . import library, seeds, store, torch_private
+from .connection import Connection
+from .handover import Handover
+from .member import Member
+from .slices import Exchange
+from .torch_model import Model
+
+_LOOK_S, _CONNECT_S = 0.005, 60
+_MOST_FAILURES = 3
+
+
+class _Seat(NamedTuple):
+    """What a worker tells in a meeting."""
+
+    first: int
+    parts: int
+    token: int  # A worker that has no open connection draws a new one, and all then connect again.
+    gpu: int
+    trained: int  # numbers in the model
+    lacks: int
+
+
+def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
+    """Where a process group sums the gradients. None: the library sums them."""
+    devices = list(dict.fromkeys(each.device for each in model.parameters))
+    is_on_gpu = len(devices) == 1 and devices[0].type == "cuda"
+    if backend == "nccl" and devices and not is_on_gpu:
+        raise ValueError(f"backend is \"nccl\", and the parameters are on {', '.join(map(str, devices))}; "
+                         "expected all of them on one GPU")
+    if is_on_gpu:
+        return devices[0]
+    return torch.device("cpu") if backend and devices else None
+
+
+class Meetings:
+    """The connection of the newest meeting, and the waits for it."""
+
+    def __init__(self, member: Member, settle: Callable[[int], int], handover: Handover) -> None:
+        self._member, self._calls, self._settle, self._handover = member, member._library, settle, handover
+        self.device = torch.device("cpu")
+        self.connection: Optional[Connection] = None
+        self.exchange: Optional[Exchange] = None
+        self._lineup: Any = None  # in which this worker has last taken its seat
+        self._share = range(0)
+        self._seats: List[_Seat] = []
+        self._rank = self._token = self._gpu = self._trained = self._name = self._failures = 0
+        self._connect_until = 0.0
+        self._has_warned = False
+
+    def use(self, model: Model, device: torch.device) -> "Meetings":
+        """Is called before each meeting and each sum."""
+        if device != self.device:
+            self._close()
+            self.device = device
+            self._gpu = zlib.crc32(torch_private.name_gpu(device).encode()) if device.type == "cuda" else 0
+        self._trained = sum(each.numel() for each in model.parameters if each.requires_grad)
+        return self
+
+    def _close(self) -> None:
+        if self.connection:
+            self.connection.close()
+        self.connection = self.exchange = None
+        self._token = self._name = 0
+
+    def _current_lineup(self) -> Any:
+        """Within an epoch the size grows once the newcomers have the state."""
+        return self._calls.incarnation, self._member._role.epoch, self._member._role.size
+
+    # ---- meetings --------------------------------------------------------------------------------
+    def meet(self) -> None:
+        """Returns when all workers have the whole state. They have then begun to connect."""
+        member, length = self._member, self._member.parts * len(_Seat._fields)
+        self._seats = []
+        while not self._seats or any(each.lacks for each in self._seats):
+            while True:
+                code, total = self._calls.gather(member._handle, library.DOUBLE, length, member._role)
+                if self._settle(code) == library.OK:
+                    break
+                if self._seats and self.is_ready() and self.connection:
+                    self._hand_over()
+                self._take_seat(length)
+            self._read_seats(list(map(int, array.array("d", C.string_at(total, 8 * length)))))
+
+    def _take_seat(self, length: int) -> None:
+        member = self._member
+        if self._lineup != self._current_lineup():
+            self._close()
+        self._lineup, self._share, self._rank = self._current_lineup(), member.own_parts, member._role.rank
+        self._token = self._token or random.SystemRandom().randrange(1, 1 << 52)
+        seat = array.array("d", _Seat(self._share.start, len(self._share), self._token, self._gpu,
+                                      self._trained, self._handover.lacks)).tobytes()
+        for part in self._share:
+            address = self._calls.sum_buffer(member._handle)
+            if not address:
+                raise MemoryError(f"no memory for the sum of {length} numbers")
+            C.memset(address, 0, 8 * length)
+            if part == self._share.start:
+                C.memmove(address + self._rank * len(seat), seat, len(seat))
+            member._sum_add(part, address)
+
+    def _read_seats(self, numbers: List[int]) -> None:
+        width = len(_Seat._fields)
+        told = (_Seat(*numbers[at:at + width]) for at in range(0, len(numbers), width))
+        self._seats = seats = [each for each in told if each.parts]
+        if all(each.lacks for each in seats):
+            self._member._drop_out("all workers with the state were lost before they had sent it")
+        counts = sorted({each.trained for each in seats})
+        if len(counts) > 1:
+            raise ValueError(f"the workers train {counts[0]} and {counts[-1]} numbers; expected one model")
+        name = seeds.mix(*(each.token for each in seats))
+        if name != self._name and len(seats) > 1:
+            self._connect(name, self._rank)
+        shares = [range(each.first, each.first + each.parts) for each in seats]
+        if self.connection and (not self.exchange or self.exchange.shares != shares):
+            self.exchange = Exchange(self.connection, shares)
+
+    def _choose_backend(self, rank: int) -> str:
+        if self.device.type != "cuda" or self._member.backend == "gloo":
+            return "gloo"
+        if len({each.gpu for each in self._seats}) == len(self._seats):
+            return "nccl"
+        text = "two workers use one GPU, which NCCL refuses; expected torch.cuda.set_device(task.local_rank)"
+        if self._member.backend == "nccl":
+            raise ValueError(text)
+        if rank == 0 and not self._has_warned:
+            self._member._warn(f"{text}. The gradients pass through gloo and the host's memory")
+        self._has_warned = True
+        return "gloo"
+
+    def _connect(self, name: int, rank: int) -> None:
+        if self.connection:
+            self.connection.close()
+        folder = store.find_folder(self._member.directory, name, rank)
+        self.connection = Connection(self._choose_backend(rank), self.device, folder, rank, len(self._seats))
+        self._name, self.exchange, self._connect_until = name, None, time.monotonic() + _CONNECT_S
+
+    def _hand_over(self) -> None:
+        assert self.connection
+        self._handover.begin(self.connection, [each.lacks for each in self._seats].index(False))
+        self._handover.end(self.wait())
+
+    # ---- inside a round --------------------------------------------------------------------------
+    def is_ready(self) -> bool:
+        """Whether the newest meeting was of this lineup. If not, all workers find the same, and meet."""
+        is_alone = self._member._role.size == 1
+        if self._lineup != self._current_lineup() or is_alone:
+            self._close()
+        elif self._share != self._member.own_parts:  # The workers that keep their parts know nothing of it.
+            self._close()
+            self._interrupt("the parts were dealt out again within a step")
+        return is_alone or self.connection is not None
+
+    def wait(self) -> bool:
+        """Waits for all jobs of the connection. False: the round is lost, and the connection is closed."""
+        connection, handle = self.connection, self._member._handle
+        assert connection
+        is_idle, error = connection.finish(), None
+        if self.device.type == "cuda":  # The library counts the time of the own kernels as work.
+            torch.cuda.current_stream(self.device).synchronize()
+        while (is_wanted := self._calls.waiting(handle)) and not is_idle.wait(_LOOK_S):
+            if not connection.is_connected and time.monotonic() > self._connect_until:
+                error = f"no connection within {_CONNECT_S} s"
+                break
+        self._calls.poll(handle)
+        error = error or connection.error
+        if is_wanted and error is None:
+            self._failures = 0
+            return True
+        self._close()
+        if not is_wanted or not self._member._await_loss():
+            self._interrupt(f"{connection.backend} failed: {error}")
+        return False
+
+    def _interrupt(self, cause: str) -> None:
+        """Makes sure that this round ends on no worker. The library then begins it again."""
+        handle = self._member._handle
+        if not self._calls.ok(handle):
+            return
+        self._failures += 1
+        if self._failures == _MOST_FAILURES:
+            raise RuntimeError(f"{cause}; for the network, see doc/gpus.md")
+        limit = time.monotonic() + _CONNECT_S
+        # Without ULFM only the launcher can end a round, once it has found the lost worker.
+        while self._calls.discard(handle) != library.OK and self._calls.waiting(handle):
+            if time.monotonic() > limit:
+                raise RuntimeError(cause)
+            time.sleep(_LOOK_S)
