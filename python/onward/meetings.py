@@ -61,7 +61,8 @@ class Meetings:
         self._lineup: Any = None  # in which this worker has last taken its seat
         self._share = range(0)
         self._seats: List[_Seat] = []
-        self._rank = self._token = self._gpu = self._trained = self._name = self._failures = 0
+        self._rank = self._token = self._gpu = self._trained = self._name = 0
+        self._failures = self._handovers = 0
         self._connect_until = 0.0
         self._has_warned = False
 
@@ -153,9 +154,16 @@ class Meetings:
         self._name, self.exchange, self._connect_until = name, None, time.monotonic() + _CONNECT_S
 
     def _hand_over(self) -> None:
-        assert self.connection
-        self._handover.begin(self.connection, [each.lacks for each in self._seats].index(False))
+        """A newcomer that cannot be reached drops out. Its failures must not end the other workers."""
+        connection = self.connection
+        assert connection
+        self._handover.begin(connection, [each.lacks for each in self._seats].index(False))
+        self._failures = 0
         self._handover.end(self.wait())
+        self._failures, self._handovers = 0, self._handovers + 1
+        if self._handover.lacks and self._handovers >= _MOST_FAILURES:
+            self._member._drop_out(f"it did not get the state over {connection.backend}: "
+                                   f"{connection.error or 'the other workers gave up'}")
 
     # ---- inside a round --------------------------------------------------------------------------
     def is_ready(self) -> bool:

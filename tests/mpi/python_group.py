@@ -4,6 +4,7 @@
 
 The loop runs for STEPS steps at least, and until each FAULT has happened among three workers, one after the
 other. A fault is SIGNAL:WHO:WHEN:CALL. Each process notes the steps that it begins in the file NOTES.
+If NOTES.unplug exists, the first newcomer has no network for gloo.
 """
 import hashlib
 import os
@@ -80,6 +81,9 @@ class Net(nn.Module):
 
 
 note("start")
+if os.path.exists(NOTES + ".unplug") and next_fault() != 0:
+    os.remove(NOTES + ".unplug")
+    os.environ["GLOO_SOCKET_IFNAME"] = "missing0"
 task = onward.Task(parts=7, seed=1, backend=BACKEND)
 model = Net()
 dense = torch.optim.AdamW([*model.layers.parameters(), *model.rare.parameters()])

@@ -68,6 +68,13 @@ bool kept_is_between_steps(const struct onward *ow)
     return ow->kept->place->round > 0 && ow->kept->place->step_round == 0;
 }
 
+bool kept_may_lack_data(const struct onward *ow)
+{
+    const struct kept_arrival *arrival = &ow->kept->arrival;
+    return arrival->file.base && !arrival->is_stored && !arrival->origin.is_finished &&
+           arrival->origin.step < ow->options.step_count;
+}
+
 struct kept_origin kept_origin(const struct onward *ow)
 {
     const struct kept_place *place = ow->kept->place;
@@ -75,13 +82,12 @@ struct kept_origin kept_origin(const struct onward *ow)
 }
 
 /* A newcomer to a finished task never loads the state, but may have to write the last checkpoint.
- * Any other state of a living worker may lack data; see onward_is_for_newcomer.
  * The mark lets the launcher blame a program that hangs in its callback. */
 const void *kept_save(struct onward *ow, size_t *bytes)
 {
     struct kept *kept = ow->kept;
     if (kept->arrival.file.base && kept->arrival.origin.round == kept->place->round &&
-        (kept->arrival.is_stored || kept->arrival.origin.is_finished)) {
+        !kept_may_lack_data(ow)) {
         *bytes = kept->arrival.bytes;
         return kept->arrival.file.base;
     }

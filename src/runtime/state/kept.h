@@ -78,6 +78,9 @@ void kept_use_place(struct onward *ow, struct kept_place *place);
 int64_t kept_step(const struct onward *ow);
 /* Returns whether the program can save its state now. */
 bool kept_is_between_steps(const struct onward *ow);
+/* Returns whether the program has just got a state from a living worker, and has a step to do. That
+ * state may lack data until then; see onward_is_for_newcomer. */
+bool kept_may_lack_data(const struct onward *ow);
 /* Returns the program's state, or NULL. Call this only between two steps. */
 const void *kept_save(struct onward *ow, size_t *bytes);
 struct kept_origin kept_origin(const struct onward *ow);

@@ -198,7 +198,7 @@ static bool offer_state(struct onward *ow, struct roll *roll, size_t *bytes)
     struct kept *kept = ow->kept;
     if (!kept->is_agreed || !kept->has_newcomers || kept->holder_index != 0)
         return true;
-    kept->is_for_newcomer = !kept->place->is_finished;
+    kept->is_for_newcomer = !kept->place->is_finished && kept->place->step < ow->options.step_count;
     roll->state = kept_save(ow, bytes);
     kept->is_for_newcomer = false;
     if (!roll->state && kept->place->round > 0 && !transport_loss_seen(ow->transport))

@@ -238,7 +238,7 @@ void worker_checkpoint(struct onward *ow)
     struct message message = {.kind = MESSAGE_MISSED,
                               .step = ow->worker->checkpoint.step,
                               .attempt = ow->worker->checkpoint.attempt};
-    bool is_now = is_due(ow);
+    bool is_now = is_due(ow) && !(ow->kept && ow->role.rank == 0 && kept_may_lack_data(ow));
     ow->worker->checkpoint.step = -1;
     ow->worker->checkpoint.hold_until_ns = 0;
     worker_report(ow); /* the controller must learn the step before the shard */
