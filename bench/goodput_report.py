@@ -1,4 +1,4 @@
-"""The table of bench/goodput, and its steps and faults over time as steps.csv and faults.csv.
+"""The table of bench/goodput, and its steps and faults over time as steps.csv, faults.csv and a picture.
 
     goodput_report.py RESULTS RUN_DIRECTORY...
 
@@ -16,6 +16,9 @@ HOSTS = 4
 JITTER_S = 0.025  # Shorter pauses do not count as lost time.
 LAG_S = 1  # Workers note the same step at most so much more than a step apart.
 NEAR = 3  # A fault or a join is blamed for the longest pause within so many steps.
+
+STROKES = {"onward": 'stroke="#1f5fc8" stroke-width="2.5"', "torchrun": 'stroke="#666" stroke-width="2"',
+           "torchft": 'stroke="#d9730d" stroke-width="2" stroke-dasharray="6 4"'}
 
 
 class Step(NamedTuple):
@@ -134,10 +137,52 @@ def write_csv(runs: List[Run], results: Path) -> None:
             for run in runs for fault in run.faults)])
 
 
+def draw(runs: List[Run], path: Path) -> None:
+    """The complete steps of each system over time, and the faults of the first."""
+    left, right, top, bottom = 60, 640, 34, 270
+    seconds = runs[0].end - runs[0].begin
+    most = max(step.number - run.steps[0].number for run in runs for step in run.steps)
+
+    def x(moment: float) -> float:
+        return round(left + (right - left) * max(moment, 0) / seconds, 1)
+
+    def y(steps: float) -> float:
+        return round(bottom - (bottom - top) * steps / most, 1)
+
+    def text(at_x: float, at_y: float, words: object, more: str = 'text-anchor="middle"') -> str:
+        return f'<text x="{at_x}" y="{at_y}" {more}>{words}</text>'
+
+    shapes = [text(left, 14, "complete steps"), text((left + right) / 2, bottom + 36, "minutes")]
+    for steps in range(0, most + 1, 2 * 10 ** (len(str(most)) - 1) if most >= 10 else 1):
+        shapes += [f'<path d="M{left} {y(steps)}H{right}" stroke="#ddd"/>',
+                   text(left - 8, y(steps) + 4, steps, 'text-anchor="end"')]
+    shapes += [text(x(60 * minute), bottom + 18, minute) for minute in range(round(seconds) // 60 + 1)]
+    for fault in runs[0].faults:
+        at = x(fault["begin"] - runs[0].begin)
+        shapes += [f'<path d="M{at} {top}V{bottom}" stroke="#c9a39c" stroke-dasharray="2 3"/>',
+                   text(at, top - 4, fault["kind"], 'text-anchor="middle" font-size="11" fill="#94483c"')]
+    label_y = 0.0
+    for run in sorted(runs, key=lambda run: run.steps[0].number - run.steps[-1].number):
+        ends = [(x(step.time - run.begin), y(step.number - run.steps[0].number)) for step in run.steps]
+        points = {round(at): height for at, height in ends}
+        line = " ".join(f"{at},{height}" for at, height in points.items())
+        cost = (f"{run.left_out():,} batches left out" if run.left_out() else
+                f"{run.repeated():,} steps done again")
+        label_y = max(ends[-1][1] + 4, label_y + 32)
+        shapes += [f'<polyline points="{line}" fill="none" {STROKES[run.system]}/>',
+                   text(right + 10, label_y, run.system, 'font-weight="bold"'),
+                   text(right + 10, label_y + 14, cost, 'font-size="11"')]
+    path.write_text('<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 790 316" font-family="sans-serif" '
+                    'font-size="13" fill="#222">\n<rect width="790" height="316" fill="#fff"/>\n'
+                    + "\n".join(shapes) + "\n</svg>\n")
+
+
 def main() -> None:
     results, runs = Path(sys.argv[1]), [Run(Path(directory)) for directory in sys.argv[2:]]
     print_table(runs, [int(ms) for ms in (results / "mpirun_ms").read_text().split()])
     write_csv(runs, results)
+    for step_s in {run.step_s for run in runs}:
+        draw([run for run in runs if run.step_s == step_s], results / f"steps-{step_s:g}.svg")
 
 
 if __name__ == "__main__":
