@@ -105,7 +105,7 @@ class Parts:
         is_due = step & (step - 1) == 0 or step % _COMPARE_STEPS == 0
         if not is_due and (source.index > 0 or self._steps.position.step_loops > 2):
             return (source.checksum(),)
-        data = source.sample() if isinstance(batch, cutting.Batch) else batch
+        data = source.sample() if isinstance(batch, (cutting.Batch, range)) else batch
         return source.checksum(), digests.digest(summand.weights()), digests.digest(data)
 
     def split(self, batch: Any, weight: Weight, like: Any) -> Iterator[Any]:

@@ -104,4 +104,4 @@ class Source:
 
     def sample(self) -> Any:
         """Some of the data that split() does not see, for a comparison between the workers."""
-        return None
+        return self._batch

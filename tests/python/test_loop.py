@@ -208,7 +208,8 @@ def test_another_program_is_refused(start):
 
 
 @pytest.mark.parametrize("seeds, message", [((1, 0), "different weights"), ((0, 1), "different data")])
-def test_workers_that_differ_are_found_before_the_first_step(start, seeds, message):
+@pytest.mark.parametrize("splits_numbers", [False, True])
+def test_workers_that_differ_are_found_before_the_first_step(start, seeds, message, splits_numbers):
     def program(task, seed_of_model, seed_of_data):
         torch.manual_seed(seed_of_model)
         model = nn.Linear(2, 2)
@@ -216,8 +217,8 @@ def test_workers_that_differ_are_found_before_the_first_step(start, seeds, messa
         train, _ = torch.utils.data.random_split(torch.arange(80.0).view(40, 2), [30, 10])
         task.keep(model=model, optimizer=torch.optim.SGD(model.parameters(), lr=1))
         for batch in task.steps(torch.utils.data.DataLoader(train, batch_size=30)):
-            for x in task.split(batch):
-                model(x).mean().backward()
+            for x in task.split(range(30) if splits_numbers else batch):
+                model(batch[list(x)] if splits_numbers else x).mean().backward()
 
     first = start(2)
     program(first, 0, 0)

@@ -10,7 +10,7 @@ from typing import Any, Dict, Iterator, List, Optional
 
 import torch
 
-from .. import library, places, seeds
+from .. import places, seeds
 
 _hidden: Dict[str, str] = {}
 _holders: List[socket.socket] = []
@@ -32,20 +32,19 @@ def prepare() -> None:
     # Accelerate would take the ranks of mpirun for its own, and wait for a process group.
     for name in [name for name in os.environ if name.startswith("OMPI_COMM_WORLD_")]:
         _hidden[name] = os.environ.pop(name)
-    folder = directory()
-    if folder and library.PROGRAM_VARIABLE in os.environ and not torch.cuda.is_initialized():
-        _choose_gpu(folder)
+    if not torch.cuda.is_initialized() and torch.cuda.device_count() > 1:
+        _choose_gpu(torch.cuda.device_count())
 
 
-def _choose_gpu(folder: str) -> None:
+def _choose_gpu(count: int) -> None:
     """A trainer takes all GPUs that it sees, so each worker sees one."""
-    count = torch.cuda.device_count()
-    if count > 1:
+    folder, number = directory(), 0
+    if folder:
         number, holder = places.claim(folder)
         _holders.append(holder)
-        visible = os.environ.get("CUDA_VISIBLE_DEVICES")
-        os.environ["CUDA_VISIBLE_DEVICES"] = visible.split(",")[number % count] if visible \
-            else str(number % count)
+    visible = os.environ.get("CUDA_VISIBLE_DEVICES")
+    names = visible.split(",") if visible else list(map(str, range(count)))
+    os.environ["CUDA_VISIBLE_DEVICES"] = names[number % count]
 
 
 @contextlib.contextmanager
