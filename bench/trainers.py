@@ -15,7 +15,7 @@ from typing import Dict, List
 from turns import Job, await_true, take_turns
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-WARM, RATED = 10, 110
+WARM, RATED = 10, 70
 WAYS = ("torchrun", "onward")
 
 

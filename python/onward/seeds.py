@@ -72,7 +72,10 @@ def plant(seed: int, generators: Iterable[Any] = ()) -> None:
     if "numpy" in sys.modules:
         sys.modules["numpy"].random.seed([seed & 0xFFFFFFFF, seed >> 32])
     torch = sys.modules.get("torch")
-    if torch and any(getattr(torch.version, kind, None) for kind in ("cuda", "hip", "xpu")):
-        torch.manual_seed(seed)
-    elif torch:
-        torch.default_generator.manual_seed(seed)  # manual_seed() looks for GPUs, which takes 0.2 ms
+    if not torch:
+        return
+    # torch.manual_seed() formats the whole stack for each kind of GPU that is not in use: 5 ms in a trainer.
+    torch.default_generator.manual_seed(seed)
+    for kind in torch.cuda, getattr(torch, "xpu", None):
+        if kind and getattr(kind, "is_initialized", bool)():
+            kind.manual_seed_all(seed)

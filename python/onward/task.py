@@ -46,6 +46,8 @@ class Task(Member):
         super().__init__(steps, parts, seed or 0, settings, _calls())
         if seed is not None:
             seeds.plant(seed)
+            if "torch" in sys.modules:
+                sys.modules["torch"].manual_seed(seed)  # also for a GPU that is not yet in use
         self._steps = Steps(self)
         self._parts = Parts(self, self._steps)
 

@@ -29,6 +29,7 @@ def prepare() -> None:
     """Runs when the program imports a trainer's module."""
     if torch.initial_seed() >= 1 << 32:  # PyTorch has drawn its own seed, so each worker has another.
         seeds.plant(0)
+        torch.manual_seed(0)  # also for a GPU that is not yet in use
     # Accelerate would take the ranks of mpirun for its own, and wait for a process group.
     for name in [name for name in os.environ if name.startswith("OMPI_COMM_WORLD_")]:
         _hidden[name] = os.environ.pop(name)
