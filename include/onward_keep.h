@@ -52,6 +52,13 @@ ONWARD_API int onward_keep(struct onward *ow, onward_save *save, void *context,
 ONWARD_API int onward_total(struct onward *ow, enum onward_type type, size_t length,
                             struct onward_role *role, const void **total);
 
+/* As onward_total, but the subtasks that the survivors have added outlast a loss. ONWARD_STEP then
+ * asks only for missing subtasks: several times on some workers, and perhaps for none on others.
+ * So a contribution must depend on nothing but the state and its subtask, and the workers must not
+ * communicate while they compute. All workers use the same of the two calls for a total. */
+ONWARD_API int onward_total_piecewise(struct onward *ow, enum onward_type type, size_t length,
+                                      struct onward_role *role, const void **total);
+
 /* Lets one worker of a program with onward_keep do some work, such as writing a file. All workers
  * call it at the same point. One gets ONWARD_STEP, does the work, and calls again with a result of
  * up to ONWARD_MAX_MESSAGE_BYTES. All then get ONWARD_OK and that result, which is valid until the

@@ -93,6 +93,7 @@ _SIGNATURES = {
     "next": (C.c_int, Handle, C.POINTER(Role)),
     "keep": (C.c_int, Handle, _CSave, C.c_void_p, C.POINTER(_State)),
     "total": (C.c_int, Handle, C.c_int, C.c_size_t, C.POINTER(Role), C.POINTER(C.c_void_p)),
+    "total_piecewise": (C.c_int, Handle, C.c_int, C.c_size_t, C.POINTER(Role), C.POINTER(C.c_void_p)),
     "once": (C.c_int, Handle, C.POINTER(C.c_void_p), C.POINTER(C.c_size_t)),
     "is_for_newcomer": (C.c_bool, Handle),
     "finish": (C.c_int, Handle),
@@ -170,6 +171,10 @@ class Calls:
         """onward_total. Returns its result, and the address of the total."""
         raise NotImplementedError
 
+    def gather_pieces(self, handle: Handle, kind: int, length: int, role: Role) -> Tuple[int, int]:
+        """onward_total_piecewise."""
+        return self.gather(handle, kind, length, role)
+
     def take_turn(self, handle: Handle, result: bytes) -> Tuple[int, bytes]:
         """onward_once."""
         raise NotImplementedError
@@ -242,6 +247,10 @@ class Library(Calls):
     def gather(self, handle: Handle, kind: int, length: int, role: Role) -> Tuple[int, int]:
         total = C.c_void_p()
         return self.total(handle, kind, length, C.byref(role), C.byref(total)), total.value or 0
+
+    def gather_pieces(self, handle: Handle, kind: int, length: int, role: Role) -> Tuple[int, int]:
+        total = C.c_void_p()
+        return self.total_piecewise(handle, kind, length, C.byref(role), C.byref(total)), total.value or 0
 
     def take_turn(self, handle: Handle, result: bytes) -> Tuple[int, bytes]:
         address, size = C.cast(C.c_char_p(result), C.c_void_p), C.c_size_t(len(result))

@@ -147,7 +147,8 @@ class Parts:
         calls, length = member._library, summand.length + notes.length(member.parts)
         length += member.parts * parcels.length(summand.kind, self._steps.position.parcel_bytes)
         while True:
-            code, total = calls.gather(member._handle, summand.kind, length, member._role)
+            gather = calls.gather_pieces if summand.is_piecewise else calls.gather
+            code, total = gather(member._handle, summand.kind, length, member._role)
             if self._steps.settle(code) == library.OK:
                 return total
             looked, own_parts, has_run = time.monotonic(), member.own_parts, False

@@ -25,6 +25,8 @@ def _flatten(value: Any) -> Tuple[List[Any], Any]:
 class PytreeSum(Summand):
     """`like` has the structure, the shapes and the types of the gradient."""
 
+    is_piecewise = True
+
     def __init__(self, like: Any) -> None:
         self._like, self._structure = _flatten(like)
         if not self._like or not all(hasattr(each, "dtype") for each in self._like):

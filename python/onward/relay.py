@@ -352,8 +352,14 @@ class Relay(library.Calls):
         return self._end.code or library.ERR_LOST
 
     def gather(self, _handle: Any, kind: int, length: int, role: library.Role) -> Tuple[int, int]:
+        return self._gather(kind, length, b"", role)
+
+    def gather_pieces(self, _handle: Any, kind: int, length: int, role: library.Role) -> Tuple[int, int]:
+        return self._gather(kind, length, b"p", role)
+
+    def _gather(self, kind: int, length: int, way: bytes, role: library.Role) -> Tuple[int, int]:
         address = self._make_room_for_total(length * library.WIDTHS[kind])
-        code = self._end_round(wire.TOTAL, kind, length, b"", role)
+        code = self._end_round(wire.TOTAL, kind, length, way, role)
         if code == library.STEP:
             self._prepare_sum(kind, length)
         return code, address

@@ -7,6 +7,7 @@ class Summand:
 
     kind: int
     length: int
+    is_piecewise = False  # The library's vectors hold all of a part, so a survivor need not compute it again.
 
     def weights(self) -> Any:
         """The tensors that must be equal on all workers."""

@@ -94,6 +94,7 @@ class TorchSum(Summand):
     """Lives from step to step, for the copies of buffers and the views of the library's vectors."""
 
     _MORE_FLAGS = 0  # numbers of a subclass, behind the flags
+    is_piecewise = True
 
     def __init__(self) -> None:
         self._model = Model([])

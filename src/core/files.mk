@@ -30,6 +30,8 @@ libcore_la_SOURCES = \
 	src/core/roll.h \
 	src/core/roster.c \
 	src/core/roster.h \
+	src/core/salvage.c \
+	src/core/salvage.h \
 	src/core/sumplan.c \
 	src/core/sumplan.h \
 	src/core/sumtree.c \

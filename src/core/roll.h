@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/salvage.h"
+
 /* What a worker has come for. */
 enum roll_wish {
     WISH_STATE = 1, /* it is a newcomer */
@@ -22,6 +24,7 @@ struct roll_answer {
     int64_t bytes; /* of the total that it wants, or of the state that it offers for WISH_NEXT */
     /* These are the fields of struct kept_place: */
     int64_t round, step, is_finished, lineup, result_lineup, result_bytes;
+    struct salvage_holding holding; /* of the total that it wants */
 };
 
 enum roll_standing {

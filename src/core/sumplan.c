@@ -15,7 +15,7 @@ static size_t divide_up(size_t dividend, size_t divisor)
 uint32_t sumplan_subgroup_count(const struct sumplan *plan, struct lineup_range group)
 {
     size_t count = group.count;
-    while (count > plan->radix)
+    while (count > plan->radix && !plan->pieces)
         count = divide_up(count, plan->radix);
     return (uint32_t)count;
 }
@@ -33,7 +33,7 @@ uint32_t sumplan_groups(const struct sumplan *plan, uint32_t rank, struct lineup
 {
     uint32_t rounds = 0;
     groups[0] = (struct lineup_range){0, plan->worker_count};
-    while (groups[rounds].count > 1) {
+    while (groups[rounds].count > 1 || (plan->pieces && rounds == 0)) {
         struct lineup_range group = groups[rounds++];
         uint32_t count = sumplan_subgroup_count(plan, group);
         groups[rounds] =

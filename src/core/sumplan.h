@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/lineup.h"
+#include "core/salvage.h"
 
 /* The most rounds of a sum. Each level of the tree at least halves a group (rounding up), so 32
  * levels are enough for any uint32_t number of workers. */
@@ -20,6 +20,9 @@ struct sumplan {
     uint32_t radix; /* the largest number of subgroups of one group, at least 2 */
     /* Worker i has the subtasks from bounds[i] to before bounds[i + 1]. NULL: by lineup_split. */
     const uint32_t *bounds;
+    /* If there are pieces, they tell who has which subtasks, and all workers form one group. */
+    const struct salvage_piece *pieces;
+    uint32_t piece_count;
 };
 
 /* The elements [begin, end) of the vector; may be empty. */
@@ -27,7 +30,8 @@ struct sumplan_slice {
     size_t begin, end;
 };
 
-/* These return the number of subgroups, and one subgroup. The group needs at least two workers. */
+/* These return the number of subgroups, and one subgroup. The group needs two workers, or pieces.
+ */
 uint32_t sumplan_subgroup_count(const struct sumplan *plan, struct lineup_range group);
 struct lineup_range sumplan_subgroup(const struct sumplan *plan, struct lineup_range group,
                                      uint32_t index);

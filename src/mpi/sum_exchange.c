@@ -30,6 +30,12 @@ struct sum {
     size_t length, element_bytes;
     uint32_t subtask_count, first, count, added;
     struct sumtree_stack stack;
+    /* The ranges before the running one. Their nodes lie in the vectors below those of the stack.
+     */
+    struct salvage_holding earlier;
+    uint32_t earlier_vectors;
+    const struct salvage_piece *pieces;
+    uint32_t piece_count;
     uint32_t open_folds; /* additions that the stack counts as done, but that are still to do */
     void *vectors[SUMTREE_MAX_NODES];
     size_t vector_bytes; /* capacity of each allocated vector */
@@ -125,7 +131,8 @@ int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_co
     sum->subtask_count = subtask_count;
     sum->first = first;
     sum->count = count;
-    sum->added = sum->open_folds = 0;
+    sum->added = sum->open_folds = sum->earlier.count = sum->earlier_vectors = 0;
+    sum->pieces = NULL;
     sumtree_start(&sum->stack, subtask_count);
     return ONWARD_OK;
 }
@@ -161,14 +168,14 @@ void *sum_buffer(struct sum *sum)
 {
     if (!sum->active || sum->added == sum->count)
         return NULL;
-    return vector_at(sum, sum->stack.depth);
+    return vector_at(sum, sum->earlier_vectors + sum->stack.depth);
 }
 
 /* Adds the topmost open_folds + 1 vectors into `result`, from the top down. A piece goes through
  * all additions while it is in the cache, so memory is passed over only once. */
 static void fold(struct sum *sum, char *result)
 {
-    uint32_t bottom = sum->stack.depth - 1, folds = sum->open_folds;
+    uint32_t bottom = sum->earlier_vectors + sum->stack.depth - 1, folds = sum->open_folds;
     size_t size = sum->element_bytes;
     for (size_t begin = 0; folds > 0 && begin < sum->length; begin += PIECE_LENGTH) {
         size_t rest = sum->length - begin, length = rest < PIECE_LENGTH ? rest : PIECE_LENGTH;
@@ -180,6 +187,12 @@ static void fold(struct sum *sum, char *result)
         }
     }
     sum->open_folds = 0;
+}
+
+static void fold_in_place(struct sum *sum)
+{
+    if (sum->open_folds > 0)
+        fold(sum, sum->vectors[sum->earlier_vectors + sum->stack.depth - 1]);
 }
 
 uint32_t sum_span(const struct sum *sum, uint32_t subtask, uint32_t most)
@@ -204,8 +217,31 @@ int sum_add(struct sum *sum, uint32_t subtask, uint32_t span, const void *contri
     sum->added += span;
     /* A worker with all subtasks makes its last additions straight into the total, in sum_end. */
     if (sum->added < sum->subtask_count)
-        fold(sum, sum->vectors[sum->stack.depth - 1]);
+        fold_in_place(sum);
     return ONWARD_OK;
+}
+
+struct salvage_holding sum_holding(const struct sum *sum)
+{
+    struct salvage_holding holding = sum->earlier;
+    if (sum->added > 0) /* salvage_plan leaves room for it */
+        holding.ranges[holding.count++] = (struct lineup_range){sum->first, sum->added};
+    return holding;
+}
+
+void sum_go_on(struct sum *sum, uint32_t first, uint32_t count, const struct salvage_piece *pieces,
+               uint32_t piece_count)
+{
+    fold_in_place(sum);
+    sum->earlier = sum_holding(sum);
+    sum->earlier_vectors += sum->stack.depth;
+    sum->active = true;
+    sum->first = first;
+    sum->count = count;
+    sum->added = 0;
+    sum->pieces = pieces;
+    sum->piece_count = piece_count;
+    sumtree_start(&sum->stack, sum->subtask_count);
 }
 
 size_t sum_bytes(const struct sum *sum)
@@ -283,6 +319,24 @@ int sum_spread(struct sum *sum, MPI_Comm comm, uint64_t place, const int *ranks,
     return code;
 }
 
+/* Lists the worker's nodes in the order of their subtasks, which may not be that of its work. */
+static void list_partials(const struct sum *sum, size_t offset, void **partials)
+{
+    struct salvage_holding holding = sum_holding(sum);
+    struct sumtree_node nodes[SUMTREE_MAX_NODES];
+    uint32_t counts[SALVAGE_MOST_RANGES];
+    for (uint32_t i = 0; i < holding.count; i++)
+        counts[i] = sumtree_cover(sum->subtask_count, holding.ranges[i].first,
+                                  holding.ranges[i].count, nodes);
+    for (uint32_t i = 0, vector = 0; i < holding.count; i++) {
+        uint32_t at = 0;
+        for (uint32_t k = 0; k < holding.count; k++)
+            at += holding.ranges[k].first < holding.ranges[i].first ? counts[k] : 0;
+        for (uint32_t node = 0; node < counts[i]; node++)
+            partials[at + node] = (char *)sum->vectors[vector++] + offset;
+    }
+}
+
 static int exchange_segment(struct sum *sum, int rank, int size, size_t begin, size_t length,
                             char *total)
 {
@@ -293,9 +347,10 @@ static int exchange_segment(struct sum *sum, int rank, int size, size_t begin, s
                            .subtask_count = sum->subtask_count,
                            .worker_count = (uint32_t)size,
                            .radix = RADIX,
-                           .bounds = sum->bounds};
-    for (uint32_t i = 0; i < sum->stack.depth; i++)
-        partials[i] = (char *)sum->vectors[i] + offset;
+                           .bounds = sum->bounds,
+                           .pieces = sum->pieces,
+                           .piece_count = sum->piece_count};
+    list_partials(sum, offset, partials);
     if (!reserve_received(sum, sum_rounds_scratch_bytes(&plan, (uint32_t)rank)))
         return ONWARD_ERR_MEMORY;
     return sum_rounds_run(&plan, (uint32_t)rank, sum->messages, partials, sum->received,
@@ -316,9 +371,11 @@ int sum_end(struct sum *sum, MPI_Comm comm, uint64_t place, void *total)
         size = (int)sum->rank_count;
     }
     bool is_total = size == 1 && sum->open_folds > 0;
-    fold(sum, is_total ? total : sum->vectors[0]);
-    if (is_total)
+    if (is_total) {
+        fold(sum, total);
         return ONWARD_OK;
+    }
+    fold_in_place(sum);
     size_t most = (size_t)size * SEGMENT_BYTES_PER_WORKER / sum->element_bytes, begin = 0;
     int code;
     do {

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/pages.h"
+#include "core/salvage.h"
 #include "mpi/sum_messages.h"
 
 struct sum;
@@ -35,6 +36,13 @@ struct pages_file sum_find_file(const struct sum *sum, const void *address);
  * ONWARD_ERR_ARGUMENT if length is too large. Sums of the same size reuse the vectors. */
 int sum_begin(struct sum *sum, int is_double, size_t length, uint32_t subtask_count, uint32_t first,
               uint32_t count);
+/* Returns the ranges that were added since sum_begin. They outlast sum_cancel and a failed sum_end.
+ */
+struct salvage_holding sum_holding(const struct sum *sum);
+/* Opens the sum again for a further range of this worker's pieces, and keeps all that was added.
+ * sum_end then adds up the pieces. The list is not copied. */
+void sum_go_on(struct sum *sum, uint32_t first, uint32_t count, const struct salvage_piece *pieces,
+               uint32_t piece_count);
 /* Where the next contribution goes; NULL when all are added or memory is short. */
 void *sum_buffer(struct sum *sum);
 /* Returns how many of the worker's subtasks from `subtask` on form one node of the tree: from 1 up

@@ -18,6 +18,7 @@ struct rounds {
     char *scratch;                     /* the part that no round has used yet */
     char *partials[SUMTREE_MAX_NODES]; /* each points to the first element of the worker's slice */
     uint32_t partial_count;
+    bool is_given[SUMTREE_MAX_NODES]; /* the partial lies in a vector of the caller */
 };
 
 /* A worker adds the narrow slice for its group, after it has added the wide one for its subgroup.
@@ -26,7 +27,7 @@ struct round {
     struct lineup_range group, subgroup;
     struct sumplan_slice narrow, wide;
     size_t narrow_bytes;
-    uint32_t subgroup_count;
+    uint32_t subgroup_count, source_count;
     bool keeps; /* narrow lies within wide, so the worker sends nothing to itself */
 };
 
@@ -39,11 +40,13 @@ static struct round make_round(const struct sumplan *plan, uint32_t rank,
                           .wide = sumplan_slice(plan, groups[1], rank),
                           .subgroup_count = sumplan_subgroup_count(plan, groups[0])};
     round.narrow_bytes = (round.narrow.end - round.narrow.begin) * plan->element_bytes;
-    round.keeps = round.wide.begin <= round.narrow.begin && round.narrow.end <= round.wide.end;
+    round.source_count = plan->pieces ? plan->piece_count : round.subgroup_count;
+    round.keeps = !plan->pieces && round.wide.begin <= round.narrow.begin &&
+                  round.narrow.end <= round.wide.end;
     return round;
 }
 
-/* The nodes of the summation tree that a subgroup brings to a round. */
+/* The nodes of the summation tree that a subgroup, or the worker of a piece, brings to a round. */
 struct source {
     struct lineup_range group;
     struct sumtree_node nodes[SUMTREE_MAX_NODES];
@@ -54,8 +57,10 @@ struct source {
 static void find_source(const struct sumplan *plan, const struct round *round, uint32_t index,
                         struct source *source)
 {
-    source->group = sumplan_subgroup(plan, round->group, index);
-    struct lineup_range subtasks = sumplan_subtasks(plan, source->group);
+    const struct salvage_piece *piece = plan->pieces ? &plan->pieces[index] : NULL;
+    source->group = piece ? (struct lineup_range){piece->worker, 1}
+                          : sumplan_subgroup(plan, round->group, index);
+    struct lineup_range subtasks = piece ? piece->range : sumplan_subtasks(plan, source->group);
     source->node_count =
         sumtree_cover(plan->subtask_count, subtasks.first, subtasks.count, source->nodes);
     source->is_kept = round->keeps && source->group.first == round->subgroup.first;
@@ -68,7 +73,7 @@ size_t sum_rounds_scratch_bytes(const struct sumplan *plan, uint32_t rank)
     size_t bytes = 0;
     for (uint32_t level = sumplan_groups(plan, rank, groups); level-- > 0;) {
         struct round round = make_round(plan, rank, &groups[level]);
-        for (uint32_t i = 0; i < round.subgroup_count; i++) {
+        for (uint32_t i = 0; i < round.source_count; i++) {
             find_source(plan, &round, i, &source);
             bytes += source.is_kept ? 0 : source.node_count * round.narrow_bytes;
         }
@@ -100,7 +105,7 @@ static int scatter(const struct rounds *rounds, const struct round *round)
 {
     struct source source;
     char *next = rounds->scratch;
-    for (uint32_t i = 0; i < round->subgroup_count; i++) {
+    for (uint32_t i = 0; i < round->source_count; i++) {
         find_source(rounds->plan, round, i, &source);
         for (uint32_t node = 0; node < source.node_count && !source.is_kept; node++) {
             post_pieces(rounds, SUM_RECEIVE, source.group, round->narrow, next, false);
@@ -117,21 +122,27 @@ static int scatter(const struct rounds *rounds, const struct round *round)
 struct fold {
     struct sumtree_stack stack;
     char *operands[SUMTREE_MAX_NODES];
+    bool is_given[SUMTREE_MAX_NODES];
     size_t length, element_bytes;
     char *root; /* where the slice of the total belongs; adding into it saves a copy */
 };
 
-static void fold_node(struct fold *fold, struct sumtree_node node, char *slice)
+/* The caller's nodes are as large as can be, so no addition has two of them as its operands. The
+ * sum goes into the other operand. */
+static void fold_node(struct fold *fold, struct sumtree_node node, char *slice, bool is_given)
 {
     uint32_t top = fold->stack.depth, all = fold->stack.n;
     fold->operands[top] = slice;
+    fold->is_given[top] = is_given;
     uint32_t additions = sumtree_push(&fold->stack, node);
     struct sumtree_node first = fold->stack.nodes[0];
     bool is_root = sumtree_begin(first) == 0 && sumtree_end(first, all) == all;
     for (; additions > 0; additions--, top--) {
-        char *left = fold->operands[top - 1], *out = is_root && top == 1 ? fold->root : left;
-        vectors_add(fold->element_bytes, out, left, fold->operands[top], fold->length);
+        char *left = fold->operands[top - 1], *right = fold->operands[top];
+        char *out = is_root && top == 1 ? fold->root : fold->is_given[top - 1] ? right : left;
+        vectors_add(fold->element_bytes, out, left, right, fold->length);
         fold->operands[top - 1] = out;
+        fold->is_given[top - 1] = false;
     }
 }
 
@@ -154,13 +165,15 @@ static void fold_round(struct rounds *rounds, const struct round *round, char *t
                         .element_bytes = plan->element_bytes,
                         .root = total + round->narrow.begin * plan->element_bytes};
     sumtree_start(&fold.stack, plan->subtask_count);
-    for (uint32_t i = 0; i < round->subgroup_count && fold.length > 0; i++) {
+    for (uint32_t i = 0; i < round->source_count && fold.length > 0; i++) {
         find_source(plan, round, i, &source);
         for (uint32_t node = 0; node < source.node_count; node++)
-            fold_node(&fold, source.nodes[node], take_slice(rounds, round, &source, node));
+            fold_node(&fold, source.nodes[node], take_slice(rounds, round, &source, node),
+                      source.is_kept && rounds->is_given[node]);
     }
     rounds->partial_count = fold.stack.depth;
     memcpy(rounds->partials, fold.operands, fold.stack.depth * sizeof *fold.operands);
+    memcpy(rounds->is_given, fold.is_given, fold.stack.depth * sizeof *fold.is_given);
 }
 
 /* The worker has the narrow slice of the total, and gets the wide one. */
@@ -175,14 +188,25 @@ static int gather(const struct rounds *rounds, const struct round *round, char *
     return sum_messages_wait(rounds->messages);
 }
 
-static void take_partials(struct rounds *rounds, void *const *partials)
+static uint32_t count_nodes(const struct sumplan *plan, struct lineup_range range)
 {
     struct sumtree_node nodes[SUMTREE_MAX_NODES];
+    return sumtree_cover(plan->subtask_count, range.first, range.count, nodes);
+}
+
+static void take_partials(struct rounds *rounds, void *const *partials)
+{
     const struct sumplan *plan = rounds->plan;
-    struct lineup_range own = sumplan_subtasks(plan, (struct lineup_range){rounds->rank, 1});
-    rounds->partial_count = sumtree_cover(plan->subtask_count, own.first, own.count, nodes);
-    for (uint32_t i = 0; i < rounds->partial_count; i++)
+    if (!plan->pieces)
+        rounds->partial_count =
+            count_nodes(plan, sumplan_subtasks(plan, (struct lineup_range){rounds->rank, 1}));
+    for (uint32_t i = 0; plan->pieces && i < plan->piece_count; i++)
+        if (plan->pieces[i].worker == rounds->rank)
+            rounds->partial_count += count_nodes(plan, plan->pieces[i].range);
+    for (uint32_t i = 0; i < rounds->partial_count; i++) {
         rounds->partials[i] = partials[i];
+        rounds->is_given[i] = true;
+    }
 }
 
 int sum_rounds_run(const struct sumplan *plan, uint32_t rank, struct sum_messages *messages,

@@ -158,6 +158,7 @@ static void release(struct onward *ow)
     watchdog_destroy(ow->marks.watchdog);
     bell_close(&ow->worker->bell);
     verify_release(ow);
+    pieces_end(ow);
     deal_forget(ow);
     sums_release(ow);
     marks_close_trace(ow);

@@ -67,6 +67,7 @@ int rounds_join(struct onward *ow, struct onward_role *role)
     int32_t program = ow->occupant.pid;
     mark_place(ow, BEAT_INSIDE);
     while (kept->place->round == 0) {
+        pieces_begin(ow, false, 0); /* A relay may have partial sums of its former program. */
         int verdict = await_role(ow, program);
         if (verdict != ONWARD_STEP)
             return verdict;
@@ -117,13 +118,36 @@ static int end_sum(struct onward *ow, void *total, size_t bytes)
 {
     int code = onward_sum_end(ow, total);
     ow->kept->is_summing = false;
+    pieces_end(ow);
     if (code == ONWARD_OK)
         roll_end_round(ow, ow->kept->place->lineup, bytes);
     return code == ONWARD_ERR_LOST ? ONWARD_STEP : code;
 }
 
-int onward_total(struct onward *ow, enum onward_type type, size_t length, struct onward_role *role,
-                 const void **total)
+/* Opens the sum, with what this worker has kept if the holders have a plan for that. */
+static int begin_sum(struct onward *ow, enum onward_type type, size_t length, bool is_piecewise)
+{
+    size_t bytes = length * handle_type_bytes(type);
+    bool keeps = pieces_have_plan(ow) && pieces_holding(ow, bytes).count > 0;
+    ow->in_step = true;
+    sums_start_round(ow, ow->kept->place->round);
+    int code = sums_begin(ow, type, length, keeps);
+    ow->kept->is_summing = code == ONWARD_OK;
+    if (code != ONWARD_OK)
+        return code;
+    pieces_begin(ow, is_piecewise, bytes);
+    pieces_go_on(ow);
+    return ONWARD_STEP;
+}
+
+/* A piece that is not whole goes to onward_sum_end, which tells the loss or the mistake. */
+static bool goes_on_with_piece(struct onward *ow)
+{
+    return ow->kept->is_summing && onward_ok(ow) && !sums_lack_subtasks(ow) && pieces_go_on(ow);
+}
+
+static int find_total(struct onward *ow, enum onward_type type, size_t length, bool is_piecewise,
+                      struct onward_role *role, const void **total)
 {
     struct kept *kept = ow->kept;
     int code = check_kept(ow, "onward_total");
@@ -138,21 +162,34 @@ int onward_total(struct onward *ow, enum onward_type type, size_t length, struct
     if (!result)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "onward_total: no memory for %zu bytes",
                          bytes);
+    *total = NULL;
+    if (goes_on_with_piece(ow)) {
+        tell_role(ow, role);
+        return ONWARD_STEP;
+    }
     code = kept->is_summing ? end_sum(ow, result, bytes) : ONWARD_STEP;
     if (code == ONWARD_STEP)
         code = reach_round(ow, WISH_TOTAL, bytes);
+    if (code == ONWARD_STEP)
+        code = begin_sum(ow, type, length, is_piecewise);
     if (code < 0)
         return code;
     *total = code == ONWARD_OK ? result : NULL;
     tell_role(ow, role);
     mark_place(ow, BEAT_STEP);
-    if (code == ONWARD_OK)
-        return code;
-    ow->in_step = true;
-    sums_start_round(ow, kept->place->round);
-    code = onward_sum_begin(ow, type, length);
-    kept->is_summing = code == ONWARD_OK;
-    return code == ONWARD_OK ? ONWARD_STEP : code;
+    return code;
+}
+
+int onward_total(struct onward *ow, enum onward_type type, size_t length, struct onward_role *role,
+                 const void **total)
+{
+    return find_total(ow, type, length, false, role, total);
+}
+
+int onward_total_piecewise(struct onward *ow, enum onward_type type, size_t length,
+                           struct onward_role *role, const void **total)
+{
+    return find_total(ow, type, length, true, role, total);
 }
 
 /* After a loss the others fetch the result in the roll call of this worker's next round. */

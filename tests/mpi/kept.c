@@ -33,7 +33,8 @@ static int add_up(struct onward *ow, size_t length, double *value)
     struct onward_role role;
     const void *total;
     int code;
-    while ((code = onward_total(ow, ONWARD_DOUBLE, length, &role, &total)) == ONWARD_STEP)
+    while ((code = (length < LONG_LENGTH ? onward_total : onward_total_piecewise)(
+                ow, ONWARD_DOUBLE, length, &role, &total)) == ONWARD_STEP)
         for (uint32_t k = role.first; k < role.first + role.count; k++) {
             for (size_t i = 0; i < length; i++)
                 contribution[i] = cos(*value * (k + 1) + (double)i);

@@ -1,7 +1,7 @@
 /* paced.c - a program whose subtasks sleep, so that many workers can run at full speed on few
  * cores.
  *
- *     paced arrays|kept|sharded|fixed SUBTASKS PAUSE_US [STEPS]
+ *     paced arrays|kept|pieces|sharded|fixed SUBTASKS PAUSE_US [STEPS]
  *
  * "fixed" is "arrays" without the option `adapts'. With a negative PAUSE_US the subtasks compute
  * for that much processor time. Without STEPS, each worker compares each total with the sum tree,
@@ -11,6 +11,7 @@
  *     heavy    subtask 1 takes as long as half of all subtasks, on any worker
  *     enough   the task ends
  *
+ * "pieces" is "kept" with onward_total_piecewise, and notes each subtask in `computed'.
  * Worker 0 writes the time at which each step begins to `times'. */
 #include <math.h>
 #include <onward_keep.h>
@@ -72,15 +73,19 @@ static double term_of(uint32_t subtask)
 }
 
 /* The elements between the first and the last spread the vector over several workers' slices. */
-static void add_subtasks(const struct onward_role *role)
+static void add_subtask(uint32_t subtask)
 {
     static double contribution[LENGTH];
+    contribution[0] = contribution[LENGTH - 1] = term_of(subtask);
+    contribution[1] = subtask == 0 && is_there("enough");
+    onward_sum_add(ow, subtask, contribution);
+}
+
+static void add_subtasks(const struct onward_role *role)
+{
     work(role);
-    for (uint32_t k = role->first; k < role->first + role->count; k++) {
-        contribution[0] = contribution[LENGTH - 1] = term_of(k);
-        contribution[1] = k == 0 && is_there("enough");
-        onward_sum_add(ow, k, contribution);
-    }
+    for (uint32_t k = role->first; k < role->first + role->count; k++)
+        add_subtask(k);
 }
 
 static void take_total(const double *total)
@@ -114,6 +119,23 @@ static void step_kept(struct onward_role *role)
         take_total(total);
 }
 
+static void step_piecewise(struct onward_role *role)
+{
+    const void *total;
+    int code;
+    while ((code = onward_total_piecewise(ow, ONWARD_DOUBLE, LENGTH, role, &total)) == ONWARD_STEP)
+        for (uint32_t k = role->first; k < role->first + role->count && onward_poll(ow); k++) {
+            FILE *file = fopen(path_of("computed"), "a");
+            if (!file || fprintf(file, "%lld %u p%d\n", (long long)role->step, k, getpid()) < 0 ||
+                fclose(file) != 0)
+                abort();
+            usleep((unsigned)pause_us);
+            add_subtask(k);
+        }
+    if (code == ONWARD_OK)
+        take_total(total);
+}
+
 static void step_protected(const struct onward_role *role)
 {
     static double total[LENGTH];
@@ -143,7 +165,7 @@ static void run(const char *way)
 {
     struct onward_state given;
     struct onward_role role;
-    bool keeps = strcmp(way, "kept") == 0;
+    bool has_pieces = strcmp(way, "pieces") == 0, keeps = has_pieces || strcmp(way, "kept") == 0;
     int array;
     if (keeps && onward_keep(ow, save, NULL, &given) != ONWARD_STEP)
         return;
@@ -159,6 +181,8 @@ static void run(const char *way)
         note_time(&role);
         if (state.is_enough)
             onward_finish(ow);
+        else if (has_pieces)
+            step_piecewise(&role);
         else if (keeps)
             step_kept(&role);
         else

@@ -1,5 +1,6 @@
 mpi_tests += \
 	tests/mpi/languages.mpi \
+	tests/mpi/pieces.mpi \
 	tests/mpi/python.mpi \
 	tests/mpi/python_ddp.mpi \
 	tests/mpi/python_ddp_waits.mpi \

@@ -1,5 +1,5 @@
 """A NumPy loop whose parts sleep. It compares each gradient with that of one worker, until the file `enough'
-is in the run directory."""
+is in the run directory. It notes each part in the file `computed'."""
 import itertools
 import os
 import time
@@ -15,6 +15,8 @@ for _ in task.steps(itertools.repeat(0)):
     batch = np.random.rand(8)
     for part in task.split(batch, "sum", like=x):
         time.sleep(0.008)
+        with open(os.path.join(task.directory, "computed"), "a", encoding="utf-8") as file:
+            file.write(f"{task.step} {part[0]} p{os.getpid()}\n")
         task.add(np.cos(x * part[0]))
         task.metric("enough", os.path.exists(os.path.join(task.directory, "enough")))
     terms = [np.cos(x * each) for each in batch]

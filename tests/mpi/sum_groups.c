@@ -36,21 +36,39 @@ static float *make_vector(const struct sumplan *plan, struct sumtree_node node)
     return vector;
 }
 
+static uint32_t list_own_nodes(const struct sumplan *plan, uint32_t rank,
+                               struct sumtree_node *nodes)
+{
+    struct lineup_range own = sumplan_subtasks(plan, (struct lineup_range){rank, 1});
+    uint32_t count =
+        plan->pieces ? 0 : sumtree_cover(plan->subtask_count, own.first, own.count, nodes);
+    for (uint32_t i = 0; i < plan->piece_count; i++) {
+        own = plan->pieces[i].range;
+        if (plan->pieces[i].worker == rank)
+            count += sumtree_cover(plan->subtask_count, own.first, own.count, nodes + count);
+    }
+    return count;
+}
+
+/* The exchange must leave the partial sums as they are. */
 static bool sums_right(const struct sumplan *plan, uint32_t rank, struct sum_messages *messages)
 {
     struct sumtree_node nodes[SUMTREE_MAX_NODES];
     struct sumtree_node root = {sumtree_root_level(plan->subtask_count), 0};
     void *partials[SUMTREE_MAX_NODES];
-    struct lineup_range own = sumplan_subtasks(plan, (struct lineup_range){rank, 1});
-    uint32_t count = sumtree_cover(plan->subtask_count, own.first, own.count, nodes);
+    uint32_t count = list_own_nodes(plan, rank, nodes);
     for (uint32_t i = 0; i < count; i++)
         partials[i] = make_vector(plan, nodes[i]);
     void *scratch = allocate(sum_rounds_scratch_bytes(plan, rank));
     float *expected = make_vector(plan, root), *total = allocate(plan->length * sizeof *total);
     bool is_right = sum_rounds_run(plan, rank, messages, partials, scratch, total) == 0 &&
                     memcmp(total, expected, plan->length * sizeof *total) == 0;
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
+        float *before = make_vector(plan, nodes[i]);
+        is_right &= memcmp(partials[i], before, plan->length * sizeof *before) == 0;
+        free(before);
         free(partials[i]);
+    }
     free(scratch);
     free(expected);
     free(total);
@@ -65,11 +83,18 @@ static int try_plans(uint32_t rank, uint32_t workers, struct sum_messages *messa
     uint32_t unequal[37 + 1];
     for (uint32_t i = 0; i <= workers && workers <= 37; i++)
         unequal[i] = i + (37 - workers) * i * i / (workers * workers);
+    struct salvage_piece pieces[13];
+    for (uint32_t i = 0; i < 13; i++)
+        pieces[i] = (struct salvage_piece){lineup_split(37, 13, i), i * 7 / 2 % workers, true};
     for (int i = 0; i < 4 * 3 * 2; i++) {
         struct sumplan plan = {
             lengths[i % 4],     sizeof(float),
             subtasks[i / 12],   workers,
             radixes[i / 4 % 3], .bounds = i >= 12 && (i + i / 4) % 2 ? unequal : NULL};
+        if (i >= 20) {
+            plan.pieces = pieces;
+            plan.piece_count = 13;
+        }
         if (sums_right(&plan, rank, messages))
             continue;
         printf("wrong on rank %u of %u: %zu elements, %u subtasks, radix %u\n", rank, workers,

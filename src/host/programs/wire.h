@@ -61,7 +61,7 @@ enum wire_kind {
     WIRE_DISCARD,
     /* For a program that keeps its own state. Each answer has a struct wire_role. */
     WIRE_KEEP,  /* answer: the state's file, its size as `a`, and is_stored as `reloads` */
-    WIRE_TOTAL, /* a: type; b: length */
+    WIRE_TOTAL, /* a: type; b: length; any byte: onward_total_piecewise */
     WIRE_ONCE,  /* the result, if it is the program's turn; the answer is in its place */
     /* From a relay to its program, as the answer to any call. */
     WIRE_END = 64, /* code: the last result of onward_next; a: the exit status */

@@ -110,7 +110,8 @@ static int carry_out(struct relay *relay, const struct wire_head *call, struct o
     case WIRE_TOTAL:
         relay->program.sum_code = ONWARD_OK;
         relay->program.sum_bytes = (size_t)call->b * handle_type_bytes((int)call->a);
-        return onward_total(ow, (enum onward_type)call->a, (size_t)call->b, role, &bytes);
+        return (size > 0 ? onward_total_piecewise : onward_total)(ow, (enum onward_type)call->a,
+                                                                  (size_t)call->b, role, &bytes);
     case WIRE_ONCE:
         return onward_once(ow, &bytes, &size);
     default:

@@ -7,6 +7,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/in_step.c \
 	src/runtime/worker/leave.c \
 	src/runtime/worker/leave.h \
+	src/runtime/worker/pieces.c \
+	src/runtime/worker/pieces.h \
 	src/runtime/worker/roll_call.c \
 	src/runtime/worker/roll_call.h \
 	src/runtime/worker/speed.c \

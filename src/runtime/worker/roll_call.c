@@ -167,6 +167,12 @@ static void refuse_stray(struct onward *ow, const struct roll *roll)
     onward_give_up(ow, ONWARD_ERR_ORDER, text);
 }
 
+static enum roll_outcome refuse_for_memory(struct onward *ow)
+{
+    onward_give_up(ow, ONWARD_ERR_MEMORY, "no memory for a roll call");
+    return ROLL_AGAIN;
+}
+
 static enum roll_outcome act(struct onward *ow, struct roll *roll)
 {
     roll->verdict = roll_judge(roll->answers, roll->count);
@@ -189,6 +195,8 @@ static enum roll_outcome act(struct onward *ow, struct roll *roll)
     agree(ow, roll, hands_over);
     if (ow->kept->place->round == 0 && leader->wish == WISH_TOTAL)
         sums_stand_by(ow);
+    else if (leader->wish == WISH_TOTAL && !pieces_plan(ow, roll->answers))
+        return refuse_for_memory(ow);
     return ROLL_AGREED;
 }
 
@@ -228,11 +236,14 @@ enum roll_outcome roll_call(struct onward *ow, enum roll_wish wish, size_t bytes
                                                        place->is_finished,
                                                        place->lineup,
                                                        place->result_lineup,
-                                                       place->result_bytes};
+                                                       place->result_bytes,
+                                                       {0}};
+        if (wish == WISH_TOTAL)
+            roll.answers[roll.rank].holding = pieces_holding(ow, bytes);
         if (sums_collect(ow, roll.answers, roll.count * sizeof *roll.answers, wish == WISH_STATE))
             outcome = act(ow, &roll);
     } else {
-        onward_give_up(ow, ONWARD_ERR_MEMORY, "no memory for a roll call");
+        refuse_for_memory(ow);
     }
     free(roll.answers);
     free(roll.group);

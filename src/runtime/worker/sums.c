@@ -228,7 +228,7 @@ static void enter_subtask(struct onward *ow, uint32_t subtask)
     mark_subtask(ow, is_own ? (int64_t)subtask : TRACE_NO_SUBTASK);
 }
 
-int onward_sum_begin(struct onward *ow, enum onward_type type, size_t length)
+int sums_begin(struct onward *ow, enum onward_type type, size_t length, bool keeps)
 {
     if (!ow->in_step && !final_work_has_begun(ow))
         return error_set(&ow->error, ONWARD_ERR_ORDER,
@@ -239,8 +239,9 @@ int onward_sum_begin(struct onward *ow, enum onward_type type, size_t length)
         return refuse(ow, ONWARD_ERR_ARGUMENT,
                       "onward_sum_begin: type %d, expected ONWARD_FLOAT or ONWARD_DOUBLE",
                       (int)type);
-    int code = sum_begin(ow->worker->sums.sum, type == ONWARD_DOUBLE, length,
-                         ow->options.subtask_count, ow->role.first, ow->role.count);
+    int code = keeps ? ONWARD_OK
+                     : sum_begin(ow->worker->sums.sum, type == ONWARD_DOUBLE, length,
+                                 ow->options.subtask_count, ow->role.first, ow->role.count);
     if (code != ONWARD_OK)
         return refuse(ow, code, "onward_sum_begin of %zu elements: %s", length,
                       onward_error_message(code));
@@ -254,6 +255,27 @@ int onward_sum_begin(struct onward *ow, enum onward_type type, size_t length)
     enter_subtask(ow, ow->role.first);
     stopwatch_set_sum(&ow->marks.stopwatch, true);
     return ONWARD_OK;
+}
+
+int onward_sum_begin(struct onward *ow, enum onward_type type, size_t length)
+{
+    return sums_begin(ow, type, length, false);
+}
+
+struct salvage_holding sums_holding(const struct onward *ow)
+{
+    return sum_holding(ow->worker->sums.sum);
+}
+
+void sums_go_on(struct onward *ow, const struct salvage_piece *pieces, uint32_t count)
+{
+    sum_go_on(ow->worker->sums.sum, ow->role.first, ow->role.count, pieces, count);
+    enter_subtask(ow, ow->role.first);
+}
+
+bool sums_lack_subtasks(const struct onward *ow)
+{
+    return sum_next(ow->worker->sums.sum) != ow->role.first + ow->role.count;
 }
 
 void *onward_sum_buffer(struct onward *ow)
@@ -320,8 +342,7 @@ int onward_sum_end(struct onward *ow, void *total)
         sum_cancel(ow->worker->sums.sum);
         return lose(ow, "onward_sum_end");
     }
-    if (!sum_is_open(ow->worker->sums.sum) ||
-        sum_next(ow->worker->sums.sum) != ow->role.first + ow->role.count)
+    if (!sum_is_open(ow->worker->sums.sum) || sums_lack_subtasks(ow))
         return refuse_end(ow);
     fault_at_phase(ow, INJECT_PHASE_SUM);
     mark_place(ow, BEAT_INSIDE);

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include "base/pages.h"
+#include "core/salvage.h"
 #include "runtime/member/messages.h"
 
 enum { REFUSED_BYTES = 192 };
@@ -53,6 +54,12 @@ bool sums_spread(struct onward *ow, const int *ranks, uint32_t count, void *byte
  * sums_broadcast sends bytes from worker 0 within a sum, and returns an enum onward_error. */
 void sums_deal(struct onward *ow, const int *ranks, const uint32_t *bounds, uint32_t index);
 int sums_broadcast(struct onward *ow, void *bytes, size_t size);
+/* onward_sum_begin. With `keeps` the vectors stay as they are, and sums_go_on has to follow. */
+int sums_begin(struct onward *ow, enum onward_type type, size_t length, bool keeps);
+/* These three serve pieces.h. sums_go_on is sum_go_on for the subtasks of ow->role. */
+struct salvage_holding sums_holding(const struct onward *ow);
+bool sums_lack_subtasks(const struct onward *ow);
+void sums_go_on(struct onward *ow, const struct salvage_piece *pieces, uint32_t count);
 /* As sums_start, for a sum that is numbered by its round. */
 void sums_start_round(struct onward *ow, int64_t round);
 /* Tells the controller once a second that this worker waits after the last step. */

@@ -282,6 +282,7 @@ void worker_forget_epoch(struct onward *ow)
     worker_checkpoint_forget(ow);
     ending_forget_epoch(ow);
     sums_cancel(ow);
+    pieces_end(ow);
     deal_forget(ow);
     ow->in_step = false;
     ow->worker->telling.poll_ns = ow->worker->telling.report_ns = 0;

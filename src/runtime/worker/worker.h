@@ -6,6 +6,7 @@
 #include "runtime/member/messages.h"
 #include "runtime/worker/deal.h"
 #include "runtime/worker/ending.h"
+#include "runtime/worker/pieces.h"
 #include "runtime/worker/speed.h"
 #include "runtime/worker/sums.h"
 #include "runtime/worker/worker_checkpoint.h"
@@ -27,6 +28,7 @@ struct worker {
     struct sums sums;
     struct speed speed;
     struct deal deal;
+    struct pieces pieces;
     struct ending ending;
     struct worker_checkpoint checkpoint;
     bool has_left; /* MPI is not called any more, see onward_close */
