@@ -22,7 +22,7 @@ here = os.path.dirname(os.path.abspath(__file__))
 # torchrun saves between the second and the third.
 WARM, RATED, KILL = {"network": (50, 490, 550), "large": (10, 45, 75)}[model]
 AFTER_S, SOON = 12, 5
-WAYS = ("torchrun", "onward")
+WAYS = ("torchrun", "onward", "gloo")  # The last is onward with its sum on a process group.
 
 
 def read(log):
@@ -45,7 +45,7 @@ def command(way, log, number):
     if way == "torchrun":
         return [sys.executable, os.path.join(here, "torchrun.py"), "--nproc_per_node", "2",
                 "--max_restarts", "3", "--monitor_interval", "0.1",
-                "--master_port", str(29600 + 2 * number + WAYS.index(way)), *program]
+                "--master_port", str(29600 + len(WAYS) * number + WAYS.index(way)), *program]
     # The launcher must not take a job that waits for its turn for dead.
     return [os.path.join(build, "onward"), "run", "-q", "-n", "2", "--dir", work, "--task", f"{way}{number}",
             "--detect", "600", "--hang", "600", "--", sys.executable, *program]

@@ -1,6 +1,6 @@
-"""Trains on made-up images, and notes when each step ended: the same loop in two ways.
+"""Trains on made-up images, and notes when each step ended: the same loop in three ways.
 
-    python_train.py WAY MODEL LOG      WAY: torchrun or onward; MODEL: network or large
+    python_train.py WAY MODEL LOG      WAY: torchrun, onward or gloo; MODEL: network or large
 """
 import os
 import sys
@@ -69,7 +69,7 @@ if way == "torchrun":
             os.replace(log + ".new", log + ".pt")
 else:
     import onward
-    task = onward.Task(parts=2)
+    task = onward.Task(backend="gloo" if way == "gloo" else "mpi", parts=2)
     task.keep(model=model, optimizer=optimizer)
     for step in task.steps(range(STEPS)):
         for x, y in task.split(load(step)):

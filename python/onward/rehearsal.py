@@ -123,6 +123,7 @@ def _judge(backend: str, command: str) -> None:
 if __name__ == "__main__":
     os.environ.setdefault("CUBLAS_WORKSPACE_CONFIG", ":4096:8")  # cuBLAS needs it for equal bits
     os.environ.setdefault("OMP_NUM_THREADS", "1")  # as in the workers, since the bits depend on it
+    os.environ["ONWARD_SLOW"] = "name"  # The rehearsal waits for two workers, even if one is slow.
     if sys.argv[2] == "--work":
         _work(sys.argv[1], sys.argv[3])
     else:

@@ -111,7 +111,7 @@ for _ in task.epochs(10 ** 6):
         numbers = b"".join(each.numpy().tobytes() for each in model.state_dict().values())
         seen = hashlib.sha256(repr((seen, task.means)).encode() + numbers).hexdigest()[:16]
         if FAULTS and task.workers < 3:
-            time.sleep(0.1)
+            time.sleep(0.3)  # Each step is done again for the comparison.
     if task.step + 1 >= STEPS and task.once(lambda: not FAULTS or next_fault() is None and task.workers == 3):
         break
 assert all(each.isfinite().all() for each in model.parameters())
