@@ -124,11 +124,11 @@ def _find() -> str:
     if named:
         return named
     # PREFIX/lib/python3.11/site-packages/onward, or python/onward of a source tree. Debian has a folder
-    # below PREFIX/lib for each kind of machine.
+    # below PREFIX/lib for each kind of machine. After `pip install -e` the library is in the environment.
     machine = getattr(sys.implementation, "_multiarch", "")
     module = pathlib.Path(__file__).resolve()
     owners = (0, os.geteuid(), module.stat().st_uid)  # A parent may be shared, as /tmp is.
-    for folder in module.parents[1:6]:
+    for folder in (*module.parents[1:6], pathlib.Path(sys.prefix)):
         for place in ("", "lib", "lib64", f"lib/{machine}", "build/.libs"):
             path = folder / place / NAME
             if path.exists() and all(each.lstat().st_uid in owners
@@ -202,8 +202,8 @@ class Library(Calls):
         try:
             library = C.CDLL(path)
         except OSError as error:
-            raise ImportError(f"cannot load {path}: {error}; expected the library of `make install', "
-                              "or its path in ONWARD_LIBRARY") from None
+            raise ImportError(f"cannot load {path}: {error}; expected an installed onward, "
+                              "or its library's path in ONWARD_LIBRARY") from None
         _load_mpi()
         for name, (result, *arguments) in _SIGNATURES.items():
             try:
