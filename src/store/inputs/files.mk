@@ -2,6 +2,8 @@
 libstore_la_SOURCES += \
 	src/store/inputs/content.c \
 	src/store/inputs/content.h \
+	src/store/inputs/content_tree.c \
+	src/store/inputs/content_tree.h \
 	src/store/inputs/inputs.c \
 	src/store/inputs/inputs.h \
 	src/store/inputs/inputs_compare.c \

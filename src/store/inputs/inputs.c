@@ -181,12 +181,12 @@ void inputs_add_argument(struct inputs *inputs, const char *word)
     if (path != word) /* This fails for bytes that are not UTF-8, which no option has. */
         json_object_set_new(entry, "option", json_stringn(word, (size_t)(path - word)));
     describe(inputs, entry, "data", path);
-    if (content_is_known(entry) && is_python_file(path))
+    if (content_is_known(entry) && !json_object_get(entry, "files") && is_python_file(path))
         set(inputs, entry, "role", json_string("script"));
     else
         inputs->has_failed |=
             json_array_append_new(inputs->files,
-                                  json_pack("[O, o]", entry, json_string_nocheck(path))) != 0;
+                                  json_pack("[O, o, i]", entry, json_string_nocheck(path), 0)) != 0;
 }
 
 void inputs_add_text(struct inputs *inputs, const char *word)

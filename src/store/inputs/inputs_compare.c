@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "base/words.h"
 #include "store/inputs/content.h"
+#include "store/inputs/content_tree.h"
 #include "store/inputs/inputs_internal.h"
 #include "store/inputs/standard_input.h"
 
@@ -114,11 +115,16 @@ static void compare_contents(struct comparison *c, const char *name, const json_
              entry_has_role(is, "program") ? "the program " : "", file);
 }
 
+static bool has_too_many_files(const json_t *entry)
+{
+    return json_integer_value(json_object_get(entry, "files")) > TREE_MOST_FILES;
+}
+
 /* An output stays one in all later starts. */
 static void inherit_output(struct comparison *c, const json_t *was, json_t *is)
 {
     char brief[64];
-    c->lacks_output |= !content_is_known(is);
+    c->lacks_output |= !content_is_known(is) && !json_object_get(is, "files");
     content_forget(is);
     json_object_set_new(is, "role", json_string("output"));
     if (!json_is_true(json_object_get(was, "existed")))
@@ -147,6 +153,9 @@ static void compare_entry(struct comparison *c, const char *name, const json_t *
         note_other_text(c, name, was, is);
     else if (entry_has_role(was, "output"))
         inherit_output(c, was, is);
+    else if (has_too_many_files(was) || has_too_many_files(is))
+        note(&c->remarks, "%s has more than %d files, and is not compared",
+             shorten(relative(is, c->is_in), brief), TREE_MOST_FILES);
     else if (content_is_known(was) && !content_is_known(is))
         json_object_update(is, (json_t *)was); /* The file may come back. */
     else if (json_object_get(was, "role") && json_object_get(is, "word") && has_bytes(is))

@@ -22,7 +22,7 @@
 
 struct inputs {
     json_t *root, *entries; /* root owns entries */
-    json_t *files;          /* [[ENTRY, PATH]]: where the files of role data and output are now */
+    json_t *files;          /* [[ENTRY, PATH, NEXT_LOOK_NS]]: the files of role data and output */
     uint32_t word_count;
     uint64_t summed_bytes;
     bool has_standard_input;

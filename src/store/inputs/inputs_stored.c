@@ -8,7 +8,7 @@
 #include "store/inputs/content.h"
 #include "store/inputs/inputs_internal.h"
 
-enum { LOOK_EVERY_NS = 100000000, FILES_A_LOOK = 32 };
+enum { LOOK_EVERY_NS = 100000000, FILES_A_LOOK = 32, PAUSE_FOR_A_FILE_NS = 10000000 };
 
 static const char file_name[] = "inputs.json";
 
@@ -111,11 +111,14 @@ int inputs_start_afresh(struct rundir *rundir, const char *changes, struct error
     return ONWARD_OK;
 }
 
-static void look_at(struct inputs *inputs, const json_t *file)
+/* A directory is looked at the more rarely the more files it has, which spares the file server. */
+static void look_at(struct inputs *inputs, const json_t *file, bool is_last)
 {
-    json_t *entry = json_array_get(file, 0);
-    if (entry_has_role(entry, "output") ||
-        !content_was_written(entry, json_string_value(json_array_get(file, 1))))
+    json_t *entry = json_array_get(file, 0), *due_ns = json_array_get(file, 2);
+    if (entry_has_role(entry, "output") || (!is_last && clock_ns() < json_integer_value(due_ns)))
+        return;
+    json_integer_set(due_ns, clock_ns() + content_watched_files(entry) * PAUSE_FOR_A_FILE_NS);
+    if (!content_was_written(entry, json_string_value(json_array_get(file, 1)), is_last))
         return;
     if (json_integer_value(json_object_get(entry, "size")) > 0)
         json_object_set_new(entry, "existed", json_true());
@@ -131,6 +134,6 @@ void inputs_watch(struct inputs *inputs, const struct rundir *rundir, bool is_la
     size_t count = json_array_size(inputs->files);
     inputs->next_look_ns = clock_ns() + LOOK_EVERY_NS;
     for (size_t i = 0; i < count && (is_last || i < FILES_A_LOOK); i++)
-        look_at(inputs, json_array_get(inputs->files, inputs->next_file++ % count));
+        look_at(inputs, json_array_get(inputs->files, inputs->next_file++ % count), is_last);
     inputs_keep(inputs, rundir, NULL); /* The next look tries again. */
 }
