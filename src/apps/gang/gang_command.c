@@ -8,6 +8,7 @@
 #include "apps/gang/gang.h"
 #include "apps/gang/gang_command.h"
 #include "apps/gang/gang_logs.h"
+#include "host/setup/stored_input.h"
 
 enum { VARIABLES = 21, RUN_BYTES = 4000, VARIABLE_BYTES = RUNNER_PATH_BYTES + 64 };
 
@@ -167,6 +168,7 @@ int gang_command_prepare(void *context, const void *bytes, struct runner_launch 
     if (command->threads) /* several processes on a host share its cores */
         *command->threads = order->local_world_size > 1 ? one_thread : NULL;
     launch->environment = command->environment;
+    launch->input = getenv(INPUT_VARIABLE);
     launch->output = command->logs[GANG_LOG_OUT];
     launch->error_output = command->logs[GANG_LOG_ERR];
     launch->appends = true;

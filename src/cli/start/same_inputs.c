@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/match.h"
@@ -78,7 +79,7 @@ static void collect(struct same_inputs *same, const struct launch_options *optio
         add_variables(same->inputs, &record->mpirun);
     if (options->inputs.lines)
         inputs_add_lines(same->inputs, options->inputs.lines);
-    if (!again && (is_kind(record, "run") || is_kind(record, "plain")))
+    if (!again && (is_kind(record, "run") || is_kind(record, "plain") || is_kind(record, "gang")))
         inputs_add_standard_input(same->inputs);
 }
 
@@ -102,6 +103,7 @@ int same_inputs_collect(struct same_inputs *same, const struct launch_options *o
                    : inputs_default_rule(&same->rule, error);
     if (code != ONWARD_OK)
         return code;
+    setenv("ONWARD_DIR", base, 1); /* A directory that holds it is no input. */
     collect(same, options, record, *again);
     if (same->rule != INPUTS_AFRESH ||
         rundir_open_owned(base, record->task, NULL, &rundir, NULL) != ONWARD_OK)

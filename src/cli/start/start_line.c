@@ -141,13 +141,15 @@ static enum source find_source(void)
 }
 
 /* Every process of a program with libonward runs the code before the loop, and any worker may come
- * to be rank 0. So each gets the whole input, unless somebody would have to type it. */
+ * to be rank 0. So each gets the whole input, unless somebody would have to type it.
+ * The ranks of a gang get it from their runner. torchrun reads nothing itself, so a gang must not
+ * empty the list of a loop `while read` around it. */
 int start_line_keep_input(const struct mpirun_line *line, const struct task_record *record,
                           const struct rundir *rundir, bool again, struct error *error)
 {
     char path[PATH_MAX];
-    bool is_plain = is_kind(record, "plain");
-    const char *reader = line->input ? line->input : is_plain ? "0" : "all";
+    bool is_gang = is_kind(record, "gang"), is_plain = is_gang || is_kind(record, "plain");
+    const char *reader = is_gang ? "-1" : line->input ? line->input : is_plain ? "0" : "all";
     enum source source = find_source();
     unsetenv(INPUT_VARIABLE); /* An enclosing task may have set both. */
     unsetenv(INPUT_RANK_VARIABLE);
@@ -169,5 +171,5 @@ int start_line_keep_input(const struct mpirun_line *line, const struct task_reco
     if (setenv(INPUT_VARIABLE, path, 1) != 0 ||
         (is_plain && strcmp(reader, "all") != 0 && setenv(INPUT_RANK_VARIABLE, reader, 1) != 0))
         return error_set(error, ONWARD_ERR_MEMORY, "standard input: out of memory");
-    return is_stored ? ONWARD_OK : stored_input_keep(STDIN_FILENO, path, error);
+    return is_stored ? ONWARD_OK : stored_input_keep(STDIN_FILENO, is_gang, path, error);
 }

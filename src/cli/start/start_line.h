@@ -22,7 +22,8 @@ int start_line_apply(struct mpirun_line *line, const struct launch_options *opti
                      const struct task_record *record, struct allotment *allotment,
                      struct error *error);
 
-/* Begins to keep standard input for the programs of `onward run`, in the claimed task. A resume
+/* Begins to keep standard input for the programs of `onward run` and `gang`, in the claimed task. A
+ * resume
  * (`again`) uses the input that the task has stored. */
 int start_line_keep_input(const struct mpirun_line *line, const struct task_record *record,
                           const struct rundir *rundir, bool again, struct error *error);

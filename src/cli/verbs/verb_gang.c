@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "apps/gang/gang_streams.h"
@@ -208,13 +207,6 @@ static void name_in_job(struct task_record *record)
     record->task = task;
 }
 
-static void warn_of_input(void)
-{
-    int waiting = 0;
-    if (!isatty(STDIN_FILENO) && ioctl(STDIN_FILENO, FIONREAD, &waiting) == 0 && waiting > 0)
-        say("warning: the ranks get no standard input: name a file in their arguments");
-}
-
 static int start_gang(struct gang_options *options, bool is_torchrun, char **command,
                       uint32_t command_count)
 {
@@ -232,7 +224,6 @@ static int start_gang(struct gang_options *options, bool is_torchrun, char **com
     record.argument_count = count + command_count;
     if (is_torchrun && !options->launch.task && batch_now())
         name_in_job(&record);
-    warn_of_input();
     int exit_code = start_task(&options->launch, &record, false);
     exit_code = gang_conclude(&options->launch, &record, exit_code);
     free(arguments);

@@ -39,6 +39,7 @@ struct runner_name {
 struct runner_launch {
     char *const *arguments;
     char *const *environment;
+    const char *input;                 /* a path for stored_input_open; NULL: /dev/null */
     const char *output, *error_output; /* paths; empty output makes no file unless `appends` */
     /* If true, output is appended as it comes. Otherwise it replaces the files when the command
      * ends. */

@@ -1,4 +1,5 @@
 /* runner_spawn.c - see runner_spawn.h. */
+#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -8,20 +9,28 @@
 #include "base/process/child.h"
 #include "base/process/descendants.h"
 #include "host/runner/runner_spawn.h"
+#include "host/setup/stored_input.h"
 
 enum { LOOK_NS = 100000 };
 
 pid_t runner_spawn(const struct runner_launch *launch, int output, int error_output, int *problem)
 {
+    int input = launch->input ? stored_input_open(launch->input) : CHILD_NULL;
+    if (launch->input && input < 0) {
+        *problem = errno;
+        return -1;
+    }
     const struct child_plan plan = {.arguments = launch->arguments,
                                     .environment = launch->environment,
-                                    .input = CHILD_NULL,
+                                    .input = input,
                                     .output = output,
                                     .error_output = error_output,
                                     .keeps_ignored_signals = true};
     struct child child;
     struct error error;
     *problem = child_launch(&child, &plan, &error) == ONWARD_OK ? 0 : error.errno_value;
+    if (launch->input)
+        close(input);
     return *problem ? -1 : child.pid;
 }
 

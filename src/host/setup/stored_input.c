@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,6 +23,8 @@ enum { FIRST_PAUSE_MS = 2, LAST_PAUSE_MS = 500, NAME_BYTES = PATH_MAX + 8 };
 struct flow {
     int fd; /* the launcher's input, or the pipe to a program */
     off_t done;
+    bool is_sparing;
+    off_t start; /* where a file that is spared stood; -1 for any other input */
     char whole[NAME_BYTES], part[NAME_BYTES], wanted[NAME_BYTES];
     char bytes[CHUNK_BYTES];
 };
@@ -31,6 +34,12 @@ static void name_files(struct flow *flow, const char *path)
     snprintf(flow->whole, sizeof flow->whole, "%s", path);
     snprintf(flow->part, sizeof flow->part, "%s.part", path);
     snprintf(flow->wanted, sizeof flow->wanted, "%s.wanted", path);
+}
+
+static int longer(int pause_ms)
+{
+    pause_ms += 1 + pause_ms / 8;
+    return pause_ms < LAST_PAUSE_MS ? pause_ms : LAST_PAUSE_MS;
 }
 
 /* The thread takes no signals. So a closed pipe gives EPIPE, and a terminal gives EIO while the
@@ -52,7 +61,9 @@ static int start_thread(void *(*run)(void *), struct flow *flow)
 static size_t read_input(struct flow *flow)
 {
     for (;;) {
-        ssize_t got = read(flow->fd, flow->bytes, sizeof flow->bytes);
+        ssize_t got = flow->start < 0 ? read(flow->fd, flow->bytes, sizeof flow->bytes)
+                                      : pread(flow->fd, flow->bytes, sizeof flow->bytes,
+                                              flow->start + flow->done);
         if (got >= 0)
             return (size_t)got;
         int failure = errno;
@@ -89,12 +100,42 @@ static off_t wanted_bytes(const struct flow *flow)
     return size;
 }
 
+/* Stores what a pipe holds and takes nothing out of it, until a program has begun to read. Returns
+ * true if the input has ended before that, and is stored whole. */
+static bool store_copy_of_pipe(struct flow *flow)
+{
+    struct stat status;
+    int copy[2];
+    ssize_t stored = 0;
+    bool is_whole = false;
+    if (fstat(flow->fd, &status) != 0 || !S_ISFIFO(status.st_mode) || pipe2(copy, O_CLOEXEC) != 0)
+        return false;
+    for (int pause_ms = 0; !is_whole && wanted_bytes(flow) == 0;) {
+        struct pollfd end = {.fd = flow->fd};
+        int held = 0;
+        poll(NULL, 0, pause_ms);
+        poll(&end, 1, 0);
+        ioctl(flow->fd, FIONREAD, &held);
+        if (held > stored && tee(flow->fd, copy[1], sizeof flow->bytes, SPLICE_F_NONBLOCK) > 0) {
+            ssize_t size = read(copy[0], flow->bytes, sizeof flow->bytes);
+            stored = size > stored && store(flow, (size_t)size) ? size : stored;
+        }
+        is_whole = (end.revents & POLLHUP) && held <= stored && store(flow, 0);
+        pause_ms = longer(pause_ms);
+    }
+    close(copy[0]);
+    close(copy[1]);
+    return is_whole;
+}
+
 /* The programs wait while the disk is full, since they must not take a part for the whole. */
 static void *keep(void *context)
 {
     struct flow *flow = context;
     size_t size;
     bool has_warned = false;
+    if (flow->is_sparing && store_copy_of_pipe(flow))
+        return NULL;
     do {
         while (flow->done > AHEAD_BYTES && flow->done > AHEAD_BYTES + wanted_bytes(flow))
             poll(NULL, 0, LAST_PAUSE_MS / 10);
@@ -122,10 +163,12 @@ int stored_input_forget(const char *path, struct error *error)
     return ONWARD_OK;
 }
 
-int stored_input_keep(int fd, const char *path, struct error *error)
+int stored_input_keep(int fd, bool is_sparing, const char *path, struct error *error)
 {
     static struct flow flow;
     flow.fd = fd;
+    flow.is_sparing = is_sparing;
+    flow.start = is_sparing && !isatty(fd) ? lseek(fd, 0, SEEK_CUR) : -1;
     name_files(&flow, path);
     int code = stored_input_forget(path, error);
     if (code != ONWARD_OK)
@@ -170,7 +213,7 @@ static bool pass_on(struct flow *flow, int file)
 static void *follow(void *context)
 {
     struct flow *flow = context;
-    bool goes_on = true;
+    bool goes_on = true, has_begun = false;
     for (int pause_ms = FIRST_PAUSE_MS; goes_on;) {
         off_t before = flow->done;
         int whole = open(flow->whole, O_RDONLY | O_CLOEXEC);
@@ -178,10 +221,12 @@ static void *follow(void *context)
         goes_on = file < 0 || (pass_on(flow, file) && whole < 0);
         if (file >= 0)
             close(file);
-        if (goes_on && flow->done > MARK_BYTES)
+        int unread = 0;
+        bool begins = !has_begun && ioctl(flow->fd, FIONREAD, &unread) == 0 && unread < flow->done;
+        if (goes_on && (begins || flow->done > MARK_BYTES))
             ask_for_more(flow);
-        pause_ms = flow->done > before ? FIRST_PAUSE_MS : pause_ms + 1 + pause_ms / 8;
-        pause_ms = pause_ms < LAST_PAUSE_MS ? pause_ms : LAST_PAUSE_MS;
+        has_begun |= begins;
+        pause_ms = flow->done > before ? FIRST_PAUSE_MS : longer(pause_ms);
         goes_on = goes_on && poll(&(struct pollfd){flow->fd, 0, 0}, 1, pause_ms) <= 0;
     }
     close(flow->fd);

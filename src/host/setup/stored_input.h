@@ -19,8 +19,9 @@
 #define INPUT_RANK_VARIABLE "ONWARD_STDIN_RANK"
 
 /* For the launcher: forgets any earlier input at `path`, and starts a thread that stores the input
- * of `fd` there. A process may call this once. */
-int stored_input_keep(int fd, const char *path, struct error *error);
+ * of `fd` there. A process may call this once. If is_sparing, a file or pipe keeps its bytes for
+ * the next command of the user's script, as long as no program reads. */
+int stored_input_keep(int fd, bool is_sparing, const char *path, struct error *error);
 int stored_input_forget(const char *path, struct error *error);
 
 /* For the launcher: takes the part that an earlier launcher stored as the whole input. Returns
