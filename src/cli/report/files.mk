@@ -18,12 +18,10 @@ libcli_la_SOURCES += \
 # The page is one text in the program: report.html, in which @FILE@ alone in a line stands for a file.
 report_page = src/cli/report/page
 report_page_files = \
-	$(report_page)/uplot/LICENSE \
-	$(report_page)/uplot/uPlot.css \
-	$(report_page)/uplot/uPlot.iife.js \
 	$(report_page)/report.css \
 	$(report_page)/facts.js \
 	$(report_page)/words.js \
+	$(report_page)/plot.js \
 	$(report_page)/curves.js \
 	$(report_page)/timeline.js \
 	$(report_page)/tables.js \

@@ -1,12 +1,15 @@
 // words.js - numbers as people say them, and the only way in which the page makes elements.
 
 // Text is set as text, whatever is in it. Children are elements, texts, or null for none.
-function element(tag, attributes, ...children) {
-    const made = document.createElement(tag);
+function filled(made, attributes, children) {
     for (const [name, value] of Object.entries(attributes || {}))
         if (value !== null && value !== undefined) made.setAttribute(name, value);
     made.append(...children.flat(Infinity).filter(child => child !== null && child !== undefined));
     return made;
+}
+
+function element(tag, attributes, ...children) {
+    return filled(document.createElement(tag), attributes, children);
 }
 
 function duration(seconds) {
