@@ -14,8 +14,8 @@ AM_CFLAGS = $(plain_cflags) $(SANITIZER_CFLAGS)
 AM_LDFLAGS = -Wl,--as-needed $(SANITIZER_CFLAGS)
 
 includes = -I$(srcdir)/include -I$(srcdir)/src
-store_cflags = $(HDF5_CFLAGS) $(JANSSON_CFLAGS) $(CYAML_CFLAGS) $(XXHASH_CFLAGS) $(ZLIB_CFLAGS)
-store_libs = $(HDF5_LIBS) $(JANSSON_LIBS) $(CYAML_LIBS) $(XXHASH_LIBS) $(ZLIB_LIBS)
+store_cflags = $(HDF5_CFLAGS) $(JANSSON_CFLAGS) $(YAML_CFLAGS) $(XXHASH_CFLAGS) $(ZLIB_CFLAGS)
+store_libs = $(HDF5_LIBS) $(JANSSON_LIBS) $(YAML_LIBS) $(XXHASH_LIBS) $(ZLIB_LIBS)
 
 # Everything without flags of its own (tests of core, say) is compiled so.
 AM_CPPFLAGS = -DONWARD_WITHOUT_MPI $(includes) -I$(srcdir)/tests/unit
@@ -29,7 +29,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/torchrun.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md doc/mpirun.md \
 	doc/accelerate.md doc/gpus.md doc/trainers.md doc/kept.md doc/python.md doc/python-batches.md doc/python-processes.md \
 	doc/recovery.md doc/report.png doc/scale.md doc/slow.md doc/slurm.md doc/start.md doc/sum.md \
-	doc/checkpoints.md doc/copies.md doc/inputs.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
+	doc/checkpoints.md doc/copies.md doc/inputs.md doc/install.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
 slurmdir = $(pkgdatadir)/slurm

@@ -1,7 +1,11 @@
 # ONWARD_HDF5: the serial HDF5 (never the parallel one: a death inside a collective write cannot be
 # survived). HDF5_CFLAGS, HDF5_LIBS.
 AC_DEFUN([ONWARD_HDF5], [
-ONWARD_PKG_NEEDED([HDF5], [hdf5-serial hdf5], [-lhdf5], [hdf5.h], [H5Pset_virtual], [libhdf5-dev])
+ONWARD_PKG_NEEDED([HDF5], [hdf5-serial hdf5], [-lhdf5], [hdf5.h], [H5Pset_virtual], [libhdf5-dev], [hdf5-devel], [hdf5])
+])
+
+# ONWARD_HDF5_FITS: checks the HDF5 that was found, and learns its name. HDF5_SONAME.
+AC_DEFUN([ONWARD_HDF5_FITS], [
 AC_MSG_CHECKING([that this HDF5 is a serial one])
 onward_saved_CPPFLAGS=$CPPFLAGS
 CPPFLAGS="$CPPFLAGS $HDF5_CFLAGS"

@@ -18,9 +18,13 @@ if test -z "$MPI_CFLAGS$MPI_LIBS"; then
     MPI_CFLAGS=`$PKG_CONFIG --cflags ompi-c`
     MPI_LIBS=`$PKG_CONFIG --libs ompi-c`
   else
-    AC_MSG_ERROR([Open MPI is needed (Debian: libopenmpi-dev); scripts/setup installs everything])
+    ONWARD_LACKS([libopenmpi-dev openmpi-bin], [openmpi-devel], [openmpi])
   fi
 fi
+])
+
+# ONWARD_MPI_LINKS: proves the flags.
+AC_DEFUN([ONWARD_MPI_LINKS], [
 AC_MSG_CHECKING([for MPI_Init_thread])
 onward_saved_CPPFLAGS=$CPPFLAGS
 onward_saved_LIBS=$LIBS

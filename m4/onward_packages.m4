@@ -19,6 +19,6 @@ AC_SUBST([RPM_DATE])
 AM_SUBST_NOTMAKE([PACKAGE_DESCRIPTION])
 AM_SUBST_NOTMAKE([DEBIAN_DESCRIPTION])
 AC_CONFIG_FILES([packaging/debian/changelog packaging/debian/control packaging/onward.spec packaging/onward.def
-  packaging/easybuild/onward.eb packaging/spack/package.py])
+  packaging/easybuild/onward.eb packaging/spack/package.py packaging/conda/recipe.yaml])
 AC_CONFIG_FILES([packaging/modulefiles/]AC_PACKAGE_VERSION[:packaging/modulefile.in])
 ])

@@ -31,10 +31,21 @@ LIBS=$onward_saved_LIBS
 AC_MSG_RESULT([$onward_have_$1])
 ])
 
-# ONWARD_PKG_NEEDED(same arguments, DEBIAN-PACKAGE): as ONWARD_PKG; ends configure where it is absent.
+# ONWARD_PKG_NEEDED(same arguments, DEBIAN-PACKAGE, FEDORA-PACKAGE, CONDA-PACKAGE): as ONWARD_PKG, for a library
+# that onward cannot do without.
 AC_DEFUN([ONWARD_PKG_NEEDED], [
 ONWARD_PKG([$1], [$2], [$3], [$4], [$5])
-if test "$onward_have_$1" = no; then
-  AC_MSG_ERROR([$2 is needed (Debian: $6); scripts/setup installs everything])
+AS_IF([test "$onward_have_$1" = no], [ONWARD_LACKS([$6], [$7], [$8])])
+])
+
+# ONWARD_LACKS(DEBIAN-PACKAGE, FEDORA-PACKAGE, CONDA-PACKAGE) notes a missing library.
+AC_DEFUN([ONWARD_LACKS], [
+onward_debian="$onward_debian $1" onward_fedora="$onward_fedora $2" onward_conda="$onward_conda $3"
+])
+
+# ONWARD_END_IF_LACKING ends configure with one line that names all missing libraries.
+AC_DEFUN([ONWARD_END_IF_LACKING], [
+if test -n "$onward_debian"; then
+  AC_MSG_ERROR([libraries are missing. Install$onward_debian (Debian, Ubuntu), or$onward_fedora (Fedora, RHEL), or$onward_conda (conda-forge)])
 fi
 ])

@@ -4,9 +4,9 @@ include src/apps/train/data/files.mk
 # but main() is a library, which the tests link. No contraction: every compiler makes the same bits.
 # clang would warn of loops left scalar where optimization is low, as under the sanitizers.
 libtrain_la_CPPFLAGS = -D_GNU_SOURCE $(includes) $(MPI_CFLAGS) \
-	$(BLAS_CFLAGS) $(CYAML_CFLAGS) $(ZLIB_CFLAGS) $(JANSSON_CFLAGS)
+	$(BLAS_CFLAGS) $(ZLIB_CFLAGS) $(JANSSON_CFLAGS)
 libtrain_la_CFLAGS = $(AM_CFLAGS) -fopenmp-simd -ffp-contract=off -fno-math-errno -Wno-pass-failed
-libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) $(CYAML_LIBS) -lm
+libtrain_la_LIBADD = libimport.la $(BLAS_LIBS) -lm
 libtrain_la_SOURCES = \
 	src/apps/train/base/blas_core.h \
 	src/apps/train/base/config_keys.c \

@@ -14,6 +14,9 @@ libstore_la_SOURCES += \
 	src/store/io/image.h \
 	src/store/io/read_queue.c \
 	src/store/io/read_queue.h \
+	src/store/io/record.h \
+	src/store/io/record_read.c \
+	src/store/io/record_write.c \
 	src/store/io/sum_helper.c \
 	src/store/io/sum_helper.h \
 	src/store/io/summed_file.c \

@@ -1,96 +1,47 @@
-/* rundir_task.c - reads and writes task.yaml with libcyaml. */
-#include <cyaml/cyaml.h>
-#include <stdio.h>
+/* rundir_task.c - reads and writes task.yaml. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "store/io/hash.h"
+#include "store/io/record.h"
 #include "store/rundir/rundir_internal.h"
 
-enum { MAX_ARGUMENTS = 65536 };
+#define AT(member) .offset = offsetof(struct task_record, member)
+#define COUNTED_BY(member) .count_offset = offsetof(struct task_record, member)
 
-static const cyaml_schema_value_t argument_schema = {
-    CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, CYAML_UNLIMITED),
-};
-
-#define TEXT(name)                                                                                 \
-    CYAML_FIELD_STRING_PTR(#name, CYAML_FLAG_POINTER, struct task_record, name, 0, CYAML_UNLIMITED)
-/* Records of older releases lack the optional fields, which are then NULL or 0. */
-#define OPTIONAL_TEXT(key, name)                                                                   \
-    CYAML_FIELD_STRING_PTR(key, CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL, struct task_record,      \
-                           name, 0, CYAML_UNLIMITED)
-#define COUNT(name) CYAML_FIELD_UINT(#name, CYAML_FLAG_DEFAULT, struct task_record, name)
-
-static const cyaml_schema_field_t record_fields[] = {
-    TEXT(task),
-    TEXT(program),
-    CYAML_FIELD_SEQUENCE_COUNT("arguments", CYAML_FLAG_POINTER, struct task_record, arguments,
-                               argument_count, &argument_schema, 0, MAX_ARGUMENTS),
-    TEXT(config),
-    TEXT(directory),
-    COUNT(workers),
-    COUNT(min_workers),
-    COUNT(max_workers),
-    COUNT(spares),
-    COUNT(subtask_count),
-    CYAML_FIELD_INT("step_count", CYAML_FLAG_DEFAULT, struct task_record, step_count),
-    TEXT(checkpoint),
-    CYAML_FIELD_UINT("checkpoint_keep", CYAML_FLAG_DEFAULT, struct task_record, keep.newest),
-    CYAML_FIELD_INT("checkpoint_keep_every", CYAML_FLAG_OPTIONAL, struct task_record, keep.every),
-    OPTIONAL_TEXT("checkpoint_keep_best", keep.best),
-    OPTIONAL_TEXT("hosts", hosts),
-    OPTIONAL_TEXT("agent", agent),
-    OPTIONAL_TEXT("local_dir", local_dir),
-    OPTIONAL_TEXT("replace", replace),
-    OPTIONAL_TEXT("recovery", recovery),
-    OPTIONAL_TEXT("verify", verify),
-    CYAML_FIELD_FLOAT("wait_s", CYAML_FLAG_OPTIONAL, struct task_record, wait_s),
-    OPTIONAL_TEXT("restart_command", plain.restart_command),
-    OPTIONAL_TEXT("restart_file", plain.restart_file),
-    OPTIONAL_TEXT("done_file", plain.done_file),
-    OPTIONAL_TEXT("no_restart_on", plain.final_statuses),
-    CYAML_FIELD_SEQUENCE_COUNT("mpirun_options", CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL,
-                               struct task_record, mpirun.words, mpirun.count, &argument_schema, 0,
-                               MAX_ARGUMENTS),
-    TEXT(created),
-    TEXT(version),
-    CYAML_FIELD_END};
-
-static const cyaml_schema_value_t record_schema = {
-    CYAML_VALUE_MAPPING(CYAML_FLAG_POINTER, struct task_record, record_fields),
-};
-
-static char **text_of(struct task_record *record, const cyaml_schema_field_t *field)
-{
-    return (void *)((char *)record + field->data_offset);
-}
-
-/* Keeps the first message and the place that libcyaml names after it. */
-struct yaml_problem {
-    char text[256];
-    int lines;
-};
-
-static void note_problem(cyaml_log_t level, void *context, const char *format, va_list arguments)
-{
-    struct yaml_problem *problem = context;
-    if (level < CYAML_LOG_ERROR || problem->lines++ > 2)
-        return;
-    size_t used = strlen(problem->text);
-    vsnprintf(problem->text + used, sizeof problem->text - used, format, arguments);
-    for (char *c = problem->text; *c; c++)
-        if (*c == '\n')
-            *c = ' ';
-}
-
-static cyaml_config_t yaml_config(struct yaml_problem *problem)
-{
-    return (cyaml_config_t){.log_fn = note_problem,
-                            .log_ctx = problem,
-                            .mem_fn = cyaml_mem,
-                            .log_level = CYAML_LOG_ERROR,
-                            .flags = CYAML_CFG_NO_ALIAS | CYAML_CFG_DOCUMENT_DELIM};
-}
+/* Records of older releases lack the fields that are not needed, which are then NULL or 0.
+ * A program that has the libonward.a of such a release in it reads this file, too. */
+static const struct record_field task_fields[] = {
+    {"task", RECORD_TEXT, AT(task), .is_needed = true},
+    {"program", RECORD_TEXT, AT(program), .is_needed = true},
+    {"arguments", RECORD_TEXTS, AT(arguments), COUNTED_BY(argument_count), .is_needed = true},
+    {"config", RECORD_TEXT, AT(config), .is_needed = true},
+    {"directory", RECORD_TEXT, AT(directory), .is_needed = true},
+    {"workers", RECORD_COUNT, AT(workers), .is_needed = true},
+    {"min_workers", RECORD_COUNT, AT(min_workers), .is_needed = true},
+    {"max_workers", RECORD_COUNT, AT(max_workers), .is_needed = true},
+    {"spares", RECORD_COUNT, AT(spares), .is_needed = true},
+    {"subtask_count", RECORD_COUNT, AT(subtask_count), .is_needed = true},
+    {"step_count", RECORD_INTEGER, AT(step_count), .is_needed = true},
+    {"checkpoint", RECORD_TEXT, AT(checkpoint), .is_needed = true},
+    {"checkpoint_keep", RECORD_COUNT, AT(keep.newest), .is_needed = true},
+    {"checkpoint_keep_every", RECORD_INTEGER, AT(keep.every)},
+    {"checkpoint_keep_best", RECORD_TEXT, AT(keep.best)},
+    {"hosts", RECORD_TEXT, AT(hosts)},
+    {"agent", RECORD_TEXT, AT(agent)},
+    {"local_dir", RECORD_TEXT, AT(local_dir)},
+    {"replace", RECORD_TEXT, AT(replace)},
+    {"recovery", RECORD_TEXT, AT(recovery)},
+    {"verify", RECORD_TEXT, AT(verify)},
+    {"wait_s", RECORD_NUMBER, AT(wait_s)},
+    {"restart_command", RECORD_TEXT, AT(plain.restart_command)},
+    {"restart_file", RECORD_TEXT, AT(plain.restart_file)},
+    {"done_file", RECORD_TEXT, AT(plain.done_file)},
+    {"no_restart_on", RECORD_TEXT, AT(plain.final_statuses), .is_new = true},
+    {"mpirun_options", RECORD_TEXTS, AT(mpirun.words), COUNTED_BY(mpirun.count), .is_new = true},
+    {"created", RECORD_TEXT, AT(created), .is_needed = true},
+    {"version", RECORD_TEXT, AT(version), .is_needed = true},
+    {.key = NULL}};
 
 int rundir_load_task(const char *path, struct task_record *record, struct error *error)
 {
@@ -99,47 +50,30 @@ int rundir_load_task(const char *path, struct task_record *record, struct error 
     int code = rundir_read_bytes(path, &bytes, &size, error);
     if (code != ONWARD_OK)
         return code;
-    struct yaml_problem problem = {"", 0};
-    cyaml_config_t config = yaml_config(&problem);
-    struct task_record *loaded = NULL;
-    cyaml_err_t failed = cyaml_load_data((const uint8_t *)bytes, size, &config, &record_schema,
-                                         (cyaml_data_t **)&loaded, NULL);
+    struct task_record loaded = {.task = NULL};
+    code = record_read(&(struct record_source){path, bytes, size}, task_fields, &loaded, error);
     free(bytes);
-    if (failed != CYAML_OK || !loaded)
-        return error_set(error, ONWARD_ERR_CORRUPT, "%s: %s", path,
-                         problem.text[0] ? problem.text : cyaml_strerror(failed));
-    *record = *loaded;
-    free(loaded); /* *record owns the strings now */
-    return ONWARD_OK;
+    if (code == ONWARD_OK) {
+        *record = loaded;
+        return ONWARD_OK;
+    }
+    task_record_clear(&loaded);
+    if (code == ONWARD_ERR_INPUT)
+        code = ONWARD_ERR_CORRUPT;
+    if (error)
+        error->code = code;
+    return code;
 }
 
 int rundir_save_task(const char *path, const struct task_record *record, struct error *error)
 {
     struct task_record whole = *record;
-    char empty[] = "";
-    for (const cyaml_schema_field_t *field = record_fields; field->key; field++)
-        if (field->value.type == CYAML_STRING && !*text_of(&whole, field))
-            *text_of(&whole, field) = empty;
-    char *no_arguments[] = {NULL}; /* libcyaml refuses a sequence without an address */
-    if (!whole.arguments)
-        whole.arguments = no_arguments;
     char created[40];
-    if (!*whole.created) {
+    if (!whole.created || !*whole.created) {
         time_text(created, sizeof created);
         whole.created = created;
     }
-    struct yaml_problem problem = {"", 0};
-    cyaml_config_t config = yaml_config(&problem);
-    char *yaml = NULL;
-    size_t size = 0;
-    cyaml_err_t failed =
-        cyaml_save_data(&yaml, &size, &config, &record_schema, (cyaml_data_t *)&whole, 0);
-    if (failed != CYAML_OK)
-        return error_set(error, ONWARD_ERR_ARGUMENT, "%s: %s", path,
-                         problem.text[0] ? problem.text : cyaml_strerror(failed));
-    int code = file_replace(path, yaml, size, error);
-    cyaml_mem(NULL, yaml, 0);
-    return code;
+    return record_write(path, task_fields, &whole, error);
 }
 
 int rundir_read_task(const struct rundir *rundir, struct task_record *record, struct error *error)
@@ -214,15 +148,7 @@ int rundir_update_command(const struct rundir *rundir, const struct task_record 
 
 void task_record_clear(struct task_record *record)
 {
-    for (uint32_t i = 0; i < record->argument_count; i++)
-        free(record->arguments[i]);
-    free(record->arguments);
-    for (uint32_t i = 0; i < record->mpirun.count; i++)
-        free(record->mpirun.words[i]);
-    free(record->mpirun.words);
-    for (const cyaml_schema_field_t *field = record_fields; field->key; field++)
-        if (field->value.type == CYAML_STRING)
-            free(*text_of(record, field));
+    record_clear(task_fields, record);
     memset(record, 0, sizeof *record);
 }
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "apps/train/base/config_yaml.h"
 #include "base/memory.h"
+#include "store/io/record.h"
 
 enum { PLACE_BYTES = 320 };
 
@@ -37,7 +37,7 @@ static bool beside_config(const struct config *config, char *path)
 /* Formats "FILE:LINE: KEY", or "FILE: KEY" if the key is absent from the config. */
 static const char *place(const struct config *config, const char *key, char *text, size_t bytes)
 {
-    unsigned line = config_yaml_line(config->text, strlen(config->text), key);
+    unsigned line = record_line(config->text, strlen(config->text), key);
     if (line)
         snprintf(text, bytes, "%.250s:%u: %s", config->path, line, key);
     else

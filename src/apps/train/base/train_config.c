@@ -32,16 +32,11 @@ static const struct {
 #undef BESIDE
 };
 
-/* The config's name and text, which give a message its file and line. */
-struct source {
-    const char *name, *text;
-    size_t size;
-};
-
 /* "FILE:LINE: KEY", or "FILE: KEY" for a key that does not stand in it. */
-static const char *place(const struct source *source, const char *path, char *out, size_t bytes)
+static const char *place(const struct record_source *source, const char *path, char *out,
+                         size_t bytes)
 {
-    unsigned line = config_yaml_line(source->text, source->size, path);
+    unsigned line = record_line(source->text, source->size, path);
     if (line)
         snprintf(out, bytes, "%s:%u: %s", source->name, line, path);
     else
@@ -49,7 +44,7 @@ static const char *place(const struct source *source, const char *path, char *ou
     return out;
 }
 
-static int refuse(const struct source *source, const char *path, struct error *error,
+static int refuse(const struct record_source *source, const char *path, struct error *error,
                   const char *problem, const char *value)
 {
     char where[256];
@@ -177,7 +172,7 @@ static const char *expected(const struct key *key, char *out, size_t bytes)
     return out;
 }
 
-static int other_trainer(const struct source *source, const char *path, int trainer,
+static int other_trainer(const struct record_source *source, const char *path, int trainer,
                          struct error *error)
 {
     char where[256];
@@ -186,7 +181,7 @@ static int other_trainer(const struct source *source, const char *path, int trai
                      config_trainers[!trainer]);
 }
 
-static int convert_key(const struct source *source, const struct key *key,
+static int convert_key(const struct record_source *source, const struct key *key,
                        const struct config_yaml *yaml, struct config *config, struct error *error)
 {
     char where[256], wanted[128];
@@ -204,7 +199,7 @@ static int convert_key(const struct source *source, const struct key *key,
                      place(source, key->path, where, sizeof where), text, wanted);
 }
 
-static int convert_hidden(const struct source *source, const struct config_yaml *yaml,
+static int convert_hidden(const struct record_source *source, const struct config_yaml *yaml,
                           struct config *config, struct error *error)
 {
     char where[256];
@@ -228,7 +223,7 @@ static int convert_hidden(const struct source *source, const struct config_yaml 
     return ONWARD_OK;
 }
 
-static int convert_lambdas(const struct source *source, const struct config_yaml *yaml,
+static int convert_lambdas(const struct record_source *source, const struct config_yaml *yaml,
                            struct config *config, struct error *error)
 {
     char where[256];
@@ -237,7 +232,7 @@ static int convert_lambdas(const struct source *source, const struct config_yaml
     config->lambda_count = count;
     if (config->trainer != TRAINER_RIDGE)
         return yaml->train.lambda ? other_trainer(source, path, TRAINER_RIDGE, error) : ONWARD_OK;
-    if (count < 1) /* libcyaml does not tell these apart */
+    if (count < 1)
         return refuse(source, path, error, "is missing or empty, expected a list of numbers", NULL);
     if (count > CONFIG_MAX_LAMBDAS)
         return error_set(error, ONWARD_ERR_INPUT, "%s: %u numbers, expected a list of 1 to %d",
@@ -251,7 +246,7 @@ static int convert_lambdas(const struct source *source, const struct config_yaml
     return ONWARD_OK;
 }
 
-static int check_companions(const struct source *source, const struct config_yaml *yaml,
+static int check_companions(const struct record_source *source, const struct config_yaml *yaml,
                             const struct config *config, struct error *error)
 {
     char where[256];
@@ -268,7 +263,7 @@ static int check_companions(const struct source *source, const struct config_yam
     return ONWARD_OK;
 }
 
-static int check_mlp(const struct source *source, const struct config_yaml *yaml,
+static int check_mlp(const struct record_source *source, const struct config_yaml *yaml,
                      const struct config *config, struct error *error)
 {
     if (config->epochs > 0 && config->steps > 0)
@@ -287,7 +282,7 @@ static int check_mlp(const struct source *source, const struct config_yaml *yaml
     return check_companions(source, yaml, config, error);
 }
 
-static int check_ridge(const struct source *source, const struct config_yaml *yaml,
+static int check_ridge(const struct record_source *source, const struct config_yaml *yaml,
                        const struct config *config, struct error *error)
 {
     bool fourier = config->features == FEATURES_FOURIER;
@@ -306,7 +301,7 @@ static int check_ridge(const struct source *source, const struct config_yaml *ya
     return ONWARD_OK;
 }
 
-static int check_together(const struct source *source, const struct config_yaml *yaml,
+static int check_together(const struct record_source *source, const struct config_yaml *yaml,
                           const struct config *config, struct error *error)
 {
     char where[256];
@@ -337,7 +332,7 @@ static void forget_nulls(struct config_yaml *yaml)
     }
 }
 
-static int convert_all(const struct source *source, const struct config_yaml *yaml,
+static int convert_all(const struct record_source *source, const struct config_yaml *yaml,
                        struct config *config, struct error *error)
 {
     for (size_t i = 0; i < config_key_count; i++)
@@ -354,16 +349,17 @@ static int convert_all(const struct source *source, const struct config_yaml *ya
 int config_parse(const char *text, size_t size, const char *name, struct config *config,
                  struct error *error)
 {
-    struct source source = {name, text, size};
-    struct config_yaml *yaml;
-    int code = config_yaml_parse(text, size, name, &yaml, error);
-    if (code != ONWARD_OK)
-        return code;
-    forget_nulls(yaml);
+    struct record_source source = {name, text, size};
+    struct config_yaml yaml = {.trainer = NULL};
     struct config *made = calloc(1, sizeof *made);
-    code = made ? convert_all(&source, yaml, made, error)
-                : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
-    config_yaml_free(yaml);
+    if (!made)
+        return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
+    int code = record_read(&source, config_yaml_fields, &yaml, error);
+    if (code == ONWARD_OK) {
+        forget_nulls(&yaml);
+        code = convert_all(&source, &yaml, made, error);
+    }
+    record_clear(config_yaml_fields, &yaml);
     if (code == ONWARD_OK &&
         (!to_text(name, made->path, sizeof made->path) || size > CONFIG_MAX_BYTES))
         code = error_set(error, ONWARD_ERR_INPUT, "%.80s: name or text is too long", name);

@@ -72,6 +72,42 @@ START_TEST(keeps_what_was_started)
 }
 END_TEST
 
+START_TEST(keeps_words_that_mean_something_in_yaml)
+{
+    char *words[] = {"",
+                     "~",
+                     "null",
+                     "- a",
+                     "a: b",
+                     " #x ",
+                     "*a",
+                     "'\"",
+                     "a\n\n",
+                     "\t\r",
+                     "\x1b[",
+                     "---",
+                     "\xc2\x85 \xc3\xa4",
+                     "[1, {2}]",
+                     "010",
+                     "\\n"};
+    struct task_record given = record_of("t"), record;
+    struct rundir *rundir;
+    given.arguments = words;
+    given.argument_count = sizeof words / sizeof *words;
+    given.wait_s = 0.1;
+    given.keep.every = INT64_MAX;
+    ck_assert_int_eq(rundir_open(base, "t", &given, &rundir, &error), ONWARD_OK);
+    ck_assert_int_eq(rundir_read_task(rundir, &record, &error), ONWARD_OK);
+    ck_assert_uint_eq(record.argument_count, given.argument_count);
+    for (uint32_t i = 0; i < given.argument_count; i++)
+        ck_assert_str_eq(record.arguments[i], words[i]);
+    ck_assert_double_eq(record.wait_s, 0.1);
+    ck_assert_int_eq(record.keep.every, INT64_MAX);
+    task_record_clear(&record);
+    rundir_close(rundir);
+}
+END_TEST
+
 START_TEST(opens_nothing_that_is_not_there)
 {
     struct rundir *rundir;
@@ -291,6 +327,7 @@ static TCase *opening_tests(void)
     LOOP(tests, checks_task_ids, task_ids);
     tcase_add_test(tests, takes_the_base_from_argument_environment_or_default);
     tcase_add_test(tests, keeps_what_was_started);
+    tcase_add_test(tests, keeps_words_that_mean_something_in_yaml);
     tcase_add_test(tests, opens_nothing_that_is_not_there);
     LOOP(tests, refuses_another_task_in_the_same_place, second_starts);
     tcase_add_test(tests, refuses_the_directory_of_another_task);
