@@ -85,4 +85,4 @@ uninstall-hook:
 	rm -f '$(DESTDIR)$(pkgdatadir)/python/onward'
 endif
 EXTRA_DIST += $(python_trainers_files) $(python_lightning_files) $(python_transformers_files)
-EXTRA_DIST += $(python_files) python/build_module.py python/pyproject.toml python/setup.cfg
+EXTRA_DIST += $(python_files) python/pyproject.toml python/setup.cfg

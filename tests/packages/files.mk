@@ -1,1 +1,1 @@
-EXTRA_DIST += tests/packages/use tests/packages/check
+EXTRA_DIST += tests/packages/use tests/packages/check tests/packages/ways

@@ -148,7 +148,7 @@ int find_mpirun(const char *given, char *path, size_t path_bytes, struct error *
         given = variable;
     if (given)
         return find_program(given, path, path_bytes, error);
-    if (found_in("", 0, ONWARD_MPIRUN, path, path_bytes))
+    if (find_program(ONWARD_MPIRUN, path, path_bytes, NULL) == ONWARD_OK)
         return ONWARD_OK;
     return find_program("mpirun", path, path_bytes, error);
 }
