@@ -46,6 +46,7 @@ struct launch_job {
 struct launch_inputs {
     const char *if_changed; /* a rule of inputs_parse_rule */
     const char *lines;      /* a trainer's inputs, for inputs_add_lines */
+    const char *commands;   /* a farm's first commands, for inputs_add_mentioned */
 };
 
 /* A verb adds its own actions through these hooks. Each may be NULL. */

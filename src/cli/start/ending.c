@@ -186,9 +186,9 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
         return true;
     }
     char text[PROGRESS_LINE_BYTES + PATH_MAX];
-    snprintf(text, sizeof text, "task %s is complete already: %lld %ss, %s", record->task,
+    snprintf(text, sizeof text, "task %s is complete already: %lld %s%s, %s", record->task,
              (long long)completion.step, strcmp(record->program, "farm") ? "step" : "command",
-             place);
+             completion.step == 1 ? "" : "s", place);
     *exit_code = print_line(record, text, result.exit_code);
     return true;
 }

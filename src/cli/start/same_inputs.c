@@ -77,6 +77,8 @@ static void collect(struct same_inputs *same, const struct launch_options *optio
     add_command(same->inputs, record);
     if (is_kind(record, "run") || is_kind(record, "plain"))
         add_variables(same->inputs, &record->mpirun);
+    if (options->inputs.commands)
+        inputs_add_mentioned(same->inputs, options->inputs.commands);
     if (options->inputs.lines)
         inputs_add_lines(same->inputs, options->inputs.lines);
     if (!again && (is_kind(record, "run") || is_kind(record, "plain") || is_kind(record, "gang")))

@@ -25,6 +25,9 @@ static int publish(void *farm_options, const char *run, struct error *error)
 
 static int start_farm(struct farm_options *options)
 {
+    static char beginning[1 << 16];
+    commands_beginning(options->commands, beginning, sizeof beginning);
+    options->launch.inputs.commands = beginning;
     struct task_record record = new_task(&options->launch, "farm", "farm");
     record.arguments = options->passed.words;
     record.argument_count = options->passed.count;

@@ -1,5 +1,6 @@
 /* inputs.c - collects the inputs of a start. */
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/match.h"
@@ -8,6 +9,8 @@
 
 /* A start reads at most this much. The files beyond it are compared by samples. */
 static const uint64_t most_summed_bytes = (uint64_t)2 << 30;
+
+enum { MOST_MENTIONED = 1000 };
 
 bool inputs_parse_rule(const char *text, enum inputs_rule *rule)
 {
@@ -170,13 +173,56 @@ void inputs_add_program(struct inputs *inputs, const char *word, const char *pat
         describe(inputs, entry, is_python_file(path) ? "script" : "program", path);
 }
 
+static bool is_of_the_system(const char *path)
+{
+    static const char *const folders[] = {"/dev/std", "/dev/fd/", "/proc/", "/sys/", NULL};
+    return begins_with_any(path, folders);
+}
+
+static void watch(struct inputs *inputs, json_t *entry, const char *path)
+{
+    json_t *file = json_pack("[O, o, i]", entry, json_string_nocheck(path), 0);
+    inputs->has_failed |= json_array_append_new(inputs->files, file) != 0;
+}
+
+static void add_mentioned_file(struct inputs *inputs, const char *path)
+{
+    char key[PATH_MAX + 8];
+    struct stat status;
+    snprintf(key, sizeof key, "file %s", path);
+    if (json_object_get(inputs->entries, key) || is_of_the_system(path) || interpreter_of(path) ||
+        stat(path, &status) != 0 || !S_ISREG(status.st_mode))
+        return;
+    inputs->mentioned_count++;
+    json_t *entry = add(inputs, key, path);
+    if (!entry)
+        return;
+    describe(inputs, entry, "script", path);
+    watch(inputs, entry, path);
+}
+
+/* A word behind > names an output. */
+void inputs_add_mentioned(struct inputs *inputs, const char *text)
+{
+    static const char between[] = " \t\n;&|()<>'\"`=,";
+    char word[PATH_MAX];
+    while (inputs && *text && inputs->mentioned_count < MOST_MENTIONED) {
+        size_t gap = strspn(text, between), length = strcspn(text + gap, between);
+        snprintf(word, sizeof word, "%.*s", (int)length, text + gap);
+        if (!memchr(text, '>', gap))
+            add_mentioned_file(inputs, word);
+        text += gap + length;
+    }
+}
+
 void inputs_add_argument(struct inputs *inputs, const char *word)
 {
     const char *equals = strchr(word, '=');
     const char *path = equals && access(word, F_OK) != 0 ? equals + 1 : word;
     json_t *entry = add_word(inputs, word);
-    if (!entry || !*path || begins_with(path, "/dev/std") || begins_with(path, "/dev/fd/") ||
-        begins_with(path, "/proc/") || begins_with(path, "/sys/"))
+    if (strpbrk(word, " \n,") && access(path, F_OK) != 0)
+        inputs_add_mentioned(inputs, word);
+    if (!entry || !*path || is_of_the_system(path))
         return;
     if (path != word) /* This fails for bytes that are not UTF-8, which no option has. */
         json_object_set_new(entry, "option", json_stringn(word, (size_t)(path - word)));
@@ -184,9 +230,7 @@ void inputs_add_argument(struct inputs *inputs, const char *word)
     if (content_is_known(entry) && !json_object_get(entry, "files") && is_python_file(path))
         set(inputs, entry, "role", json_string("script"));
     else
-        inputs->has_failed |=
-            json_array_append_new(inputs->files,
-                                  json_pack("[O, o, i]", entry, json_string_nocheck(path), 0)) != 0;
+        watch(inputs, entry, path);
 }
 
 void inputs_add_text(struct inputs *inputs, const char *word)

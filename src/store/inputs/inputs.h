@@ -37,6 +37,9 @@ void inputs_add_lines(struct inputs *inputs, const char *lines);
 void inputs_add_program(struct inputs *inputs, const char *word, const char *path);
 void inputs_add_argument(struct inputs *inputs, const char *word);
 void inputs_add_text(struct inputs *inputs, const char *word);
+/* Adds the files that a text of several words mentions, such as a script of `sh -c`. That is a
+ * guess, so a change of such a file counts as the edit of a Python file does. */
+void inputs_add_mentioned(struct inputs *inputs, const char *text);
 /* Adds a Python file that the program imports. */
 void inputs_add_module(struct inputs *inputs, const char *name, const char *path);
 /* Adds standard input, if it is a pipe, or a file that nobody has begun to read. */

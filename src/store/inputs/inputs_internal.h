@@ -23,7 +23,7 @@
 struct inputs {
     json_t *root, *entries; /* root owns entries */
     json_t *files;          /* [[ENTRY, PATH, NEXT_LOOK_NS]]: the files of role data and output */
-    uint32_t word_count;
+    uint32_t word_count, mentioned_count;
     uint64_t summed_bytes;
     bool has_standard_input;
     bool has_failed; /* memory ran out */

@@ -73,6 +73,19 @@ int commands_print(struct commands_writer *writer, FILE *to, struct error *error
     return ferror(writer->file) ? fail_write(error) : ONWARD_OK;
 }
 
+void commands_beginning(struct commands_writer *writer, char *text, size_t text_bytes)
+{
+    fflush(writer->file); /* A failure stays with the file, and commands_publish reports it. */
+    ssize_t size = pread(fileno(writer->file), text, text_bytes - 1, HEAD_BYTES);
+    ssize_t end = 0;
+    for (ssize_t i = 0; i < size; i++)
+        if (text[i] == '\0') {
+            text[i] = '\n';
+            end = i + 1;
+        }
+    text[end] = '\0';
+}
+
 void commands_discard(struct commands_writer *writer)
 {
     if (writer && writer->file)
@@ -130,7 +143,7 @@ int commands_publish(struct commands_writer *writer, const char *path, struct er
     bool same;
     if (fseek(writer->file, 0, SEEK_SET) != 0 ||
         fprintf(writer->file, head_format, writer->count) != HEAD_BYTES ||
-        fflush(writer->file) != 0)
+        fflush(writer->file) != 0 || ferror(writer->file))
         return fail_write(error);
     int from = fileno(writer->file);
     if (access(path, F_OK) == 0)

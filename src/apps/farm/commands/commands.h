@@ -30,6 +30,8 @@ uint32_t commands_added(const struct commands_writer *writer);
 int commands_publish(struct commands_writer *writer, const char *path, struct error *error);
 /* Prints each command, followed by a newline. */
 int commands_print(struct commands_writer *writer, FILE *to, struct error *error);
+/* Copies the first commands that fit into text, each followed by a newline. */
+void commands_beginning(struct commands_writer *writer, char *text, size_t text_bytes);
 void commands_discard(struct commands_writer *writer); /* NULL is allowed */
 
 /* Builds the path RUN/logs/T/N.KIND of a subtask's output. N is the subtask, counted from 1 here,
