@@ -20,7 +20,7 @@ class Page(html.parser.HTMLParser):
         self.facts += data if self.is_facts else ""
 page = Page()
 page.feed(open(f"{sys.argv[1]}/page.html", encoding="utf-8").read())
-assert page.scripts == 3, page.scripts
+assert page.scripts == 2, page.scripts
 json.dump(json.loads(page.facts), open(f"{sys.argv[1]}/facts.json", "w"))
 END
 }
