@@ -8,6 +8,7 @@
 #include <random>
 #include <vector>
 
+#define OMPI_SKIP_MPICXX // The mpi.h of Open MPI 4 would otherwise need its library for C++.
 #include "onward.h"
 
 namespace
