@@ -51,18 +51,17 @@ int rundir_load_task(const char *path, struct task_record *record, struct error 
     if (code != ONWARD_OK)
         return code;
     struct task_record loaded = {.task = NULL};
-    code = record_read(&(struct record_source){path, bytes, size}, task_fields, &loaded, error);
+    struct error problem;
+    code = record_read(&(struct record_source){"its text", bytes, size}, task_fields, &loaded,
+                       &problem);
     free(bytes);
     if (code == ONWARD_OK) {
         *record = loaded;
         return ONWARD_OK;
     }
     task_record_clear(&loaded);
-    if (code == ONWARD_ERR_INPUT)
-        code = ONWARD_ERR_CORRUPT;
-    if (error)
-        error->code = code;
-    return code;
+    return error_set(error, code == ONWARD_ERR_INPUT ? ONWARD_ERR_CORRUPT : code, "%s: %s", path,
+                     problem.text);
 }
 
 int rundir_save_task(const char *path, const struct task_record *record, struct error *error)
