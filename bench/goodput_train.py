@@ -65,9 +65,10 @@ def with_onward() -> None:
     for step in task.steps(range(10**7)):
         batch = [torch.cat(each) for each in zip(*(load(step, host) for host in range(HOSTS)))]
         optimizer.zero_grad()
+        part_s = STEP_S * task.workers / task.parts
         for x, y in task.split(batch):
             loss = torch.nn.functional.cross_entropy(model(x), y)
-            time.sleep(STEP_S / len(task.own_parts))
+            time.sleep(part_s)
             loss.backward()
         optimizer.step()
         note("step", step + 1, task.workers, HOSTS)
