@@ -273,6 +273,21 @@ static void half_speed(struct world *world)
     expect(world, world->moves <= 4, "%u moves", world->moves);
 }
 
+/* Under a CPU limit on a busy machine, the worker is as fast as the others in many windows. */
+static void cpu_limit(struct world *world)
+{
+    begin(world, 2 + below(world, 3), 0, ALL);
+    struct machine *slow = &world->machines[1];
+    slow->slowness = 2.5;
+    while (world->moves == 0 && world->now_s < 60)
+        step(world);
+    for (double end_s = world->now_s + 60; world->now_s < end_s && world->told[PACE_SLOW] == 0;) {
+        slow->slowness = slow->slowness == 1 ? 4 : 1;
+        run_for(world, 0.2);
+    }
+    expect(world, world->told[PACE_SLOW] > 0, "it is not named");
+}
+
 static void jitter_alone(struct world *world)
 {
     begin(world, 2 + below(world, 30), 1, ALL);
@@ -416,7 +431,7 @@ int main(int argc, char **argv)
     } stories[] = {STORY(half_speed),     STORY(jitter_alone),      STORY(busy_machine),
                    STORY(heavy_subtasks), STORY(mixed_hosts),       STORY(flapping),
                    STORY(only_named),     STORY(not_worth_keeping), STORY(spare_replaces),
-                   STORY(heavy_shard),    STORY(changing_lineups)};
+                   STORY(heavy_shard),    STORY(changing_lineups),  STORY(cpu_limit)};
     uint64_t failed = 0, count = 0;
     is_verbose = argc > 2 && strcmp(argv[1], "--seed") == 0;
     uint64_t last = argc > 1 ? strtoull(argv[argc - 1], NULL, 10) : 200;

@@ -221,7 +221,9 @@ static void follow(struct pace *pace, struct pace_worker *worker, double ratio)
         worker->streak.ratio_sum += ratio;
         worker->streak.length_ns += pace->window_ns;
     }
-    bool is_slow = belief->slowness > 1 && ratio >= PACE_NOTABLE;
+    /* The average is more lenient, which is safe only where a swap checks it before the naming. */
+    double measured = pace->remedies & REMEDY_DEAL ? worker->level : ratio;
+    bool is_slow = belief->slowness > 1 && measured >= PACE_NOTABLE;
     belief->slow_ns += is_slow ? pace->window_ns : -2 * pace->window_ns;
     belief->slow_ns = belief->slow_ns < 0         ? 0
                       : belief->slow_ns < most_ns ? belief->slow_ns
