@@ -27,7 +27,7 @@ include_HEADERS = include/onward.h include/onward_keep.h
 pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/torchrun.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md doc/mpirun.md \
-	doc/accelerate.md doc/gpus.md doc/trainers.md doc/kept.md doc/python.md doc/python-batches.md doc/python-processes.md \
+	doc/accelerate.md doc/goodput.svg doc/gpus.md doc/trainers.md doc/kept.md doc/python.md doc/python-batches.md doc/python-processes.md \
 	doc/recovery.md doc/report.png doc/scale.md doc/slow.md doc/slurm.md doc/start.md doc/sum.md \
 	doc/checkpoints.md doc/copies.md doc/inputs.md doc/install.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
 
