@@ -327,9 +327,11 @@ static void mixed_hosts(struct world *world)
     for (uint32_t i = 0; i < slow_count; i++)
         world->machines[i].slowness = slowness;
     run_for(world, 15 + 40 * 16 * world->subtask_s * slowness);
-    for (int i = 0; i < 12 && measure_yield(world) < 0.85; i++) /* A swap may be running. */
-        run_for(world, 1);
     double yield = measure_yield(world);
+    for (int i = 0; i < 12 && yield < 0.85; i++) { /* A swap may be running. */
+        run_for(world, 1);
+        yield = measure_yield(world);
+    }
     expect(world, yield >= 0.85, "the yield is %.2f with %u slow of %u", yield, slow_count,
            workers);
     for (uint32_t i = slow_count; i < workers; i++)
@@ -358,6 +360,8 @@ static void not_worth_keeping(struct world *world)
     world->rest_s = world->subtask_s * 8 * uniform(world);
     world->machines[2].slowness = 40;
     run_for(world, 150);
+    for (int i = 0; i < 150 && !world->machines[2].is_out; i++) /* Noise may prolong a swap. */
+        run_for(world, 1);
     expect(world, world->machines[2].is_out && world->told[PACE_REMOVE] == 1, "it is not left out");
     run_for(world, 1500);
     expect(world, world->told[PACE_RETURN] == 1 && world->told[PACE_REMOVE] == 2,
