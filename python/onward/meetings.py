@@ -109,9 +109,7 @@ class Meetings:
         seat = array.array("d", _Seat(self._share.start, len(self._share), self._token, self._gpu,
                                       self._trained, self._handover.lacks)).tobytes()
         for part in self._share:
-            address = self._calls.sum_buffer(member._handle)
-            if not address:
-                raise MemoryError(f"no memory for the sum of {length} numbers")
+            address = member._sum_buffer(length)
             C.memset(address, 0, 8 * length)
             if part == self._share.start:
                 C.memmove(address + self._rank * len(seat), seat, len(seat))
@@ -154,7 +152,7 @@ class Meetings:
         self._name, self.exchange, self._connect_until = name, None, time.monotonic() + _CONNECT_S
 
     def _hand_over(self) -> None:
-        """A newcomer that cannot be reached drops out. Its failures must not end the other workers."""
+        """A newcomer that cannot be reached drops out, so that the other workers go on."""
         connection = self.connection
         assert connection
         self._handover.begin(connection, [each.lacks for each in self._seats].index(False))

@@ -280,6 +280,13 @@ class Member:
     def _sum_begin(self, kind: int, length: int) -> None:
         self._library.check(self._library.sum_begin(self._handle, kind, length), self._handle)
 
+    def _sum_buffer(self, length: int) -> int:
+        """The address at which the next part's `length` numbers are built."""
+        address: int = self._library.sum_buffer(self._handle)
+        if not address:
+            raise MemoryError(f"no memory for the sum of {length} numbers")
+        return address
+
     def _sum_add(self, part: int, address: int) -> None:
         self._library.check(self._library.sum_add(self._handle, part, address), self._handle)
 

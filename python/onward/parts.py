@@ -163,15 +163,9 @@ class Parts:
                     looked = time.monotonic()
             summand.end_share()
 
-    def _find_room(self, summand: Summand) -> int:
-        address: int = self._member._library.sum_buffer(self._member._handle)
-        if not address:
-            raise MemoryError(f"no memory for the sum of {summand.length} numbers")
-        return address
-
     def _stay_out(self, summand: Summand, length: int) -> None:
         for part in self._member.own_parts:
-            address = self._find_room(summand)
+            address = self._member._sum_buffer(summand.length)
             C.memset(address, 0, length * library.WIDTHS[summand.kind])
             summand.write_absence(address)
             self._member._sum_add(part, address)
@@ -199,7 +193,7 @@ class Parts:
             self._summand = None
         if not weight:
             items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
-        address = self._find_room(summand)
+        address = self._member._sum_buffer(summand.length)
         is_finite = summand.end_part(address, weight, items)
         notes.write(address + summand.length * library.WIDTHS[summand.kind], summand.kind, part, member.parts,
                     (weight, items, self._skips, is_finite, self._metrics, call.checks, len(self._parcel)))

@@ -56,9 +56,7 @@ def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> 
             rooms = [max(size, room) for size, room in zip(sizes, rooms)]
             continue
         for part in member.own_parts:
-            content, address = compute(part), calls.sum_buffer(member._handle)
-            if not address:
-                raise MemoryError(f"no memory for {sum(rooms)} bytes of results of task.map()")
+            content, address = compute(part), member._sum_buffer(starts[-1])
             vector = parcels.numbers(address, _KIND, starts[-1])
             vector.fill(0)
             vector[part] = len(content)
