@@ -104,7 +104,7 @@ class Connection:
         while self._stream is not None and not self._stream.query():
             self._check()
             time.sleep(_NAP_S)
-        if self.backend == "nccl":  # Its kernels also end when torch aborts them after an error.
+        if self.backend == "nccl":  # NCCL's kernels also end when torch aborts them after an error.
             torch_private.check_nccl(self._group, self._works)
         self._works = []
 

@@ -56,7 +56,7 @@ class Handover:
         return 0
 
     def begin(self, connection: "Connection", giver: int) -> None:
-        """All workers call this. Those that have the state already discard what they receive."""
+        """All workers call this. A worker that has the state discards what it receives."""
         import torch
         sent: List[Any] = []
         if connection.rank == giver:

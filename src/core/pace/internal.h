@@ -18,7 +18,7 @@ struct streak {
     int64_t length_ns;
 };
 
-/* What is known of a member, whatever its rank. */
+/* The known speed of a member, whatever its rank. */
 struct belief {
     uint32_t member;
     double slowness;
@@ -90,7 +90,7 @@ double pace_median(double *values, uint32_t count); /* the lower one; sorts the 
 /* Returns the worker's costs if it had this slowness. */
 struct share_cost pace_cost_of(const struct pace *pace, uint32_t rank, double slowness);
 /* Returns the time of a step for `count` workers of pace->costs, with the best shares that the
- * remedies allow. Those are in pace->considered afterwards. */
+ * remedies allow. These workers are in pace->considered afterwards. */
 double pace_best_step_ns(const struct pace *pace, uint32_t count);
 
 /* beliefs.c */

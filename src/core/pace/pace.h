@@ -29,7 +29,7 @@ struct pace_policy {
     int64_t name_ns;   /* a worker is named after it has been slow for so long */
 };
 
-/* What one worker has measured in whole steps, since its sample before. */
+/* One worker's measurements of whole steps, since its sample before. */
 struct pace_sample {
     uint32_t deal;     /* under which these steps ran */
     uint32_t remedies; /* what the program allows */
@@ -68,7 +68,7 @@ struct pace_action {
     double step_ns, other_step_ns;
 };
 
-/* What the slow workers cost, as the time of a step. */
+/* The cost of the slow workers, as the time of a step. */
 struct pace_cost {
     double step_ns;         /* with the present shares */
     double equal_step_ns;   /* with equal shares */
