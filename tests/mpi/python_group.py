@@ -96,6 +96,8 @@ for _ in task.epochs(10 ** 6):
     for step in task.steps(range(10)):
         note(f"step {task.step}")
         has_stepped = True
+        # task.workers is that of the newest round, so a worker that dies behind it is missed until the next.
+        began_whole = next_fault() is None and task.workers == 3
         batch = torch.randint(50, (23,))
         for words in task.split(batch):
             loss = nn.functional.cross_entropy(model(words), words % 5)
@@ -112,7 +114,7 @@ for _ in task.epochs(10 ** 6):
         seen = hashlib.sha256(repr((seen, task.means)).encode() + numbers).hexdigest()[:16]
         if FAULTS and task.workers < 3:
             time.sleep(0.3)  # Each step is done again for the comparison.
-    if task.step + 1 >= STEPS and task.once(lambda: not FAULTS or next_fault() is None and task.workers == 3):
+    if task.step + 1 >= STEPS and task.once(lambda: not FAULTS or began_whole and task.workers == 3):
         break
 assert all(each.isfinite().all() for each in model.parameters())
 task.once(lambda: print(task.step + 1, seen))
