@@ -26,10 +26,42 @@ lib_LTLIBRARIES = libonward.la
 include_HEADERS = include/onward.h include/onward_keep.h
 pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
-	doc/adopt.md doc/architecture.md doc/batch.md doc/bench.md doc/compatibility.md doc/data.md doc/farm.md doc/torchrun.md doc/files.md doc/ladder.svg doc/loss.svg doc/monitor.md doc/mpirun.md \
-	doc/accelerate.md doc/goodput.svg doc/gpus.md doc/trainers.md doc/kept.md doc/python.md doc/python-batches.md doc/python-processes.md \
-	doc/recovery.md doc/report.png doc/scale.md doc/slow.md doc/slurm.md doc/start.md doc/sum.md \
-	doc/checkpoints.md doc/copies.md doc/inputs.md doc/install.md doc/open-mpi.md doc/spawn.md doc/supervisor.md doc/supervisor-states.svg
+	doc/developers/architecture.md \
+	doc/developers/checkpoints.md \
+	doc/developers/copies.md \
+	doc/developers/kept.md \
+	doc/developers/loss.svg \
+	doc/developers/open-mpi.md \
+	doc/developers/scale.md \
+	doc/developers/spawn.md \
+	doc/developers/sum.md \
+	doc/developers/supervisor-states.svg \
+	doc/developers/supervisor.md \
+	doc/users/accelerate.md \
+	doc/users/adopt.md \
+	doc/users/batch.md \
+	doc/users/bench.md \
+	doc/users/compatibility.md \
+	doc/users/data.md \
+	doc/users/farm.md \
+	doc/users/files.md \
+	doc/users/goodput.svg \
+	doc/users/gpus.md \
+	doc/users/inputs.md \
+	doc/users/install.md \
+	doc/users/ladder.svg \
+	doc/users/monitor.md \
+	doc/users/mpirun.md \
+	doc/users/python-batches.md \
+	doc/users/python-processes.md \
+	doc/users/python.md \
+	doc/users/recovery.md \
+	doc/users/report.png \
+	doc/users/slow.md \
+	doc/users/slurm.md \
+	doc/users/start.md \
+	doc/users/torchrun.md \
+	doc/users/trainers.md
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
 slurmdir = $(pkgdatadir)/slurm

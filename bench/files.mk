@@ -47,7 +47,7 @@ bench_ridge_CPPFLAGS = $(BLAS_CFLAGS)
 bench_ridge_LDADD = $(BLAS_LIBS) -lm
 bench_ridge_SOURCES = bench/ridge.c bench/bench.h
 
-# How the costs grow with the number of members and of hosts; see doc/scale.md. The hosts need root.
+# How the costs grow with the number of members and of hosts; see doc/developers/scale.md. The hosts need root.
 SCALE_HOSTS = 2 8 32 128
 bench-scale: all trial bench-empty bench-loss bench-members bench-step bench-sum
 	@$(SHELL) $(srcdir)/bench/members .
@@ -60,20 +60,20 @@ bench-data: all
 	@$(SHELL) $(srcdir)/bench/data . $(DATA_GB)
 EXTRA_DIST += bench/data
 
-# What failures cost a PyTorch training, beside torchrun and torchft; see doc/bench.md. It needs root.
+# What failures cost a PyTorch training, beside torchrun and torchft; see doc/users/bench.md. It needs root.
 bench-goodput: all bench-empty
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
-# What a slow worker costs; see doc/slow.md.
+# What a slow worker costs; see doc/users/slow.md.
 bench-slow: all paced
 	@$(SHELL) $(srcdir)/bench/slow .
 EXTRA_DIST += bench/slow
 
-# What a relay costs a resident program; see doc/python-processes.md.
+# What a relay costs a resident program; see doc/users/python-processes.md.
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .
 EXTRA_DIST += bench/relay bench/relay_train.py
 
-# Lightning and Hugging Face beside their own DDP; see doc/bench.md.
+# Lightning and Hugging Face beside their own DDP; see doc/users/bench.md.
 EXTRA_DIST += bench/trainers.py bench/trainers_train.py

@@ -1,7 +1,8 @@
-/* onward_keep.h - state on demand, in place of protected arrays (doc/kept.md). The program keeps
- * its state itself, in any form and of any size. onward_next calls `save` on one worker, and only
- * for a newcomer or a checkpoint. Such a program never repeats a step: onward_total and onward_once
- * outlast a loss. If all workers are lost, the task goes back to its newest checkpoint. */
+/* onward_keep.h - state on demand, in place of protected arrays (doc/developers/kept.md).
+ * The program keeps its state itself, in any form and of any size. onward_next calls `save` on one
+ * worker, and only for a newcomer or a checkpoint. Such a program never repeats a step:
+ * onward_total and onward_once outlast a loss. If all workers are lost, the task goes back to its
+ * newest checkpoint. */
 #ifndef ONWARD_KEEP_H
 #define ONWARD_KEEP_H
 

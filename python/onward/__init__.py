@@ -10,7 +10,7 @@
             optimizer.zero_grad()
     task.once(lambda: torch.save(model.state_dict(), "model.pt"))
 
-Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone. See doc/python.md.
+Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone. See doc/users/python.md.
 """
 from .checkpoint import Checkpoint, load, metrics
 from .library import Error

@@ -22,7 +22,7 @@ def _add(kind: int, left: Any, right: Any) -> None:
 
 
 class Alone(library.Calls):
-    """Adds in the order of the library's tree (doc/sum.md), so the result has the same bits."""
+    """Adds in the order of the library's tree (doc/developers/sum.md), so the result has the same bits."""
 
     is_launched, incarnation = False, "0"
 

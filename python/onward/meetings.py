@@ -202,7 +202,7 @@ class Meetings:
             return
         self._failures += 1
         if self._failures == _MOST_FAILURES:
-            raise RuntimeError(f"{cause}; for the network, see doc/gpus.md")
+            raise RuntimeError(f"{cause}; for the network, see doc/users/gpus.md")
         limit = time.monotonic() + _CONNECT_S
         # Without ULFM only the launcher can end a round, once it has found the lost worker.
         while self._calls.discard(handle) != library.OK and self._calls.waiting(handle):

@@ -91,7 +91,7 @@ class Member:
     def _current_role(self, name: str) -> library.Role:
         if self._phase == "start":
             raise RuntimeError(f"task.{name} is known only in the loop and after it; for work that one "
-                               "worker does before the loop, see task.once() in doc/python.md")
+                               "worker does before the loop, see task.once() in doc/users/python.md")
         return self._role
 
     @functools.cached_property
@@ -217,7 +217,7 @@ class Member:
         if self._has_open_sum or self._phase == "forward":
             raise RuntimeError("task.sum() cannot be called while gradients are summed, or with "
                                "task.steps(); expected task.metric() in task.split(), which gives "
-                               "task.means (doc/python.md)")
+                               "task.means (doc/users/python.md)")
         self._is_summing = True
         try:
             return self._sum_parts(contribution)
@@ -337,7 +337,7 @@ class Member:
         """At the end of the program. The task is complete when every worker is here."""
         if self._phase != "final":
             self._give_up(f"the program ended in step {self.step} of {self.step_count}; for `break', and "
-                          "for a task without a number of steps, see task.steps() in doc/python.md")
+                          "for a task without a number of steps, see task.steps() in doc/users/python.md")
         rank = self._role.rank
         while (verdict := self._library.next(self._handle, C.byref(self._role))) > 0:
             # The lineup changed after the loop. If this worker has rank 0 only now, the one before it may

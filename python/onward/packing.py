@@ -1,6 +1,7 @@
 """Packs nested values with tensors into bytes, for a newcomer or a checkpoint.
 
-The bytes are the length of a JSON text as 8 bytes, that text, and the tensors. doc/kept.md has the format.
+The bytes are the length of a JSON text as 8 bytes, that text, and the tensors.
+doc/developers/kept.md has the format.
 """
 import json
 import math

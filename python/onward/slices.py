@@ -1,4 +1,4 @@
-"""The canonical sum of tensors on a process group: the tree and the exchange of doc/sum.md."""
+"""The canonical sum of tensors on a process group: the tree and the exchange of doc/developers/sum.md."""
 from typing import Any, List, NamedTuple, Optional, Sequence
 
 import torch

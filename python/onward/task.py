@@ -141,7 +141,7 @@ class Task(Member):
         else:
             super()._finish()
 
-    # ---- loops that repeat a step after a loss (doc/python-batches.md) -----------------------------
+    # ---- loops that repeat a step after a loss (doc/users/python-batches.md) -----------------------------
     def batches(self, source: Any, **state: Any) -> Iterator[Any]:
         """The parts of this worker, for a body that runs once for each part. Prefer steps() and split().
 
@@ -151,7 +151,7 @@ class Task(Member):
         """
         if self._phase != "start":
             raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
-                               "epochs, expected task.epochs() and task.steps() (doc/python.md)")
+                               "epochs, expected task.epochs() and task.steps() (doc/users/python.md)")
         if self._models:
             from . import ddp
             return ddp.shared(self, self._models, source, state)

@@ -1,4 +1,5 @@
-/* salvage.h - shares out the subtasks of a round that a loss has left undone (doc/kept.md).
+/* salvage.h - shares out the subtasks of a round that a loss has left undone.
+ * See doc/developers/kept.md.
  *
  * Each worker keeps the ranges of subtasks that it has added, as nodes of the sum tree. All workers
  * get the same holdings in a roll call, and so make the same plan. */

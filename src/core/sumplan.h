@@ -1,4 +1,5 @@
-/* sumplan.h - which worker adds which part of the vector in each round of a sum (doc/sum.md).
+/* sumplan.h - which worker adds which part of the vector in each round of a sum.
+ * See doc/developers/sum.md.
  *
  * The workers form a tree of groups, each a range of ranks. In a group's round its workers cut the
  * vector into slices, and each adds one slice of the partial sums of all subgroups. */

@@ -1,4 +1,4 @@
-/* sum_exchange.c - see sum_exchange.h; doc/sum.md has the figures and the reasons.
+/* sum_exchange.c - see sum_exchange.h; doc/developers/sum.md has the figures and the reasons.
  *
  * Vectors live in a pool, as many as the tree is deep, 64-byte aligned. A contribution is built in
  * the vector above the top of the stack, so adding it costs nothing but the folds that it closes.

@@ -13,7 +13,8 @@ _CALLBACKS = (pl.callbacks.StochasticWeightAveraging, pl.callbacks.BatchSizeFind
 def _refuse(found: Dict[str, object], expected: str) -> None:
     for name, is_used in found.items():
         if is_used:
-            raise ValueError(f"OnwardStrategy does not support {name}; expected {expected} (doc/trainers.md)")
+            raise ValueError(f"OnwardStrategy does not support {name}; expected {expected} "
+                             "(doc/users/trainers.md)")
 
 
 def check_trainer(trainer: pl.Trainer, devices: List[torch.device]) -> None:

@@ -33,7 +33,7 @@ def _refuse_unsupported(args: Any) -> None:
     for name, is_used in found.items():
         if is_used:
             raise ValueError(f"onward's Trainer does not support {name}; expected a Trainer for one device, "
-                             "and a start by `onward run -n WORKERS' (doc/trainers.md)")
+                             "and a start by `onward run -n WORKERS' (doc/users/trainers.md)")
 
 
 def _on_writer(name: str) -> Callable[..., Any]:

@@ -5,7 +5,7 @@
  * tick weighs the facts, so the order of the events between two ticks does not matter.
  *
  * Some actions have an answer, which the launcher must pass in before the next tick. The launcher
- * may read the structs, but changes them only by events. doc/supervisor.md explains the states. */
+ * may read the structs, but changes them only by events. See doc/developers/supervisor.md. */
 #ifndef CORE_SUPERVISOR_H
 #define CORE_SUPERVISOR_H
 

@@ -1,7 +1,7 @@
 /* channel.h - the connection between the launcher and one keeper: a JSON object on each line.
  *
  * The connection is the standard input and output of the agent, so a login shell may add lines of
- * its own. No call blocks. doc/supervisor.md lists the messages. */
+ * its own. No call blocks. doc/developers/supervisor.md lists the messages. */
 #ifndef HOST_CHANNEL_H
 #define HOST_CHANNEL_H
 

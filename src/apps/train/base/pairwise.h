@@ -1,4 +1,4 @@
-/* pairwise.h - adds a few vectors in the order of the canonical sum (doc/sum.md). */
+/* pairwise.h - adds a few vectors in the order of the canonical sum (doc/developers/sum.md). */
 #ifndef TRAIN_PAIRWISE_H
 #define TRAIN_PAIRWISE_H
 

@@ -1,4 +1,4 @@
-/* test_figure.c - doc/supervisor-states.svg shows every state. */
+/* test_figure.c - doc/developers/supervisor-states.svg shows every state. */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,7 @@ START_TEST(the_figure_names_every_state)
     static char figure[1 << 16];
     char path[4096];
     const char *source = getenv("ONWARD_SOURCE");
-    snprintf(path, sizeof path, "%s/doc/supervisor-states.svg", source ? source : "..");
+    snprintf(path, sizeof path, "%s/doc/developers/supervisor-states.svg", source ? source : "..");
     FILE *file = fopen(path, "r");
     ck_assert_msg(file, "%s cannot be read", path);
     ck_assert_uint_gt(fread(figure, 1, sizeof figure - 1, file), 0);
