@@ -1,5 +1,5 @@
-# Makefile.am - the whole build, non-recursive. The files of a folder stand in its files.mk, the tests
-# of a room in tests/unit/ROOM.mk and tests/mpi/ROOM.mk: a new source file or test is one line there
+# Makefile.am - the whole build, non-recursive. The files of a folder stand in its files.mk, the unit
+# tests of a room in tests/unit/ROOM.mk: a new source file or test is one line there
 # (and one for a test's libraries where the default ones are not right). Compiler flags of a library reach the objects of that library
 # alone: src/core and src/launch never see MPI's, src/mpi never sees HDF5's.
 ACLOCAL_AMFLAGS = -I m4
@@ -173,32 +173,11 @@ tests_sim_supervisor_sim_SOURCES = tests/sim/supervisor/main.c tests/sim/supervi
 tests_sim_transcript_LDADD = libcore.la
 tests_sim_transcript_SOURCES = tests/sim/transcript.c tests/sim/show.c tests/sim/show.h
 
-# mpi_tests: scenarios under mpirun, shell scripts tests/mpi/NAME.mpi around the program trial. They
-# run beside each other (make -j), but for those that measure, which come last: until the others are
-# through they would wait, and hold up a job of make's.
-mpi_tests =
-include tests/mpi/runtime.mk
-include tests/mpi/launch.mk
-include tests/mpi/farm.mk
-include tests/mpi/train.mk
-include tests/mpi/soak.mk
-include tests/mpi/python.mk
-include tests/mpi/verify.mk
-mpi_tests += tests/mpi/idle.mpi
-
+include tests/mpi/files.mk
 include tests/lab/files.mk
 include tests/slurm/files.mk
 include tests/packages/files.mk
 include tests/systems/files.mk
-trial_CPPFLAGS = -I$(srcdir)/include $(MPI_CFLAGS)
-trial_LDADD = libonward.a $(store_libs) $(MPI_LIBS)
-trial_SOURCES = tests/mpi/trial.c tests/mpi/held_sync.c
-paced_CPPFLAGS = $(trial_CPPFLAGS)
-paced_LDADD = $(trial_LDADD) -lm
-paced_SOURCES = tests/mpi/paced.c
-parts_CPPFLAGS = $(trial_CPPFLAGS)
-parts_LDADD = $(trial_LDADD)
-parts_SOURCES = tests/mpi/parts.c
 # What some scenarios load before the C library, into programs of others as well: those have no
 # sanitizer in them.
 check_LTLIBRARIES = tests/unit/failing_read.la tests/unit/large_buffers.la tests/unit/no_fork.la \
@@ -219,16 +198,6 @@ tests_unit_slow_files_la_SOURCES = tests/unit/slow_files.c
 tests_unit_slow_files_la_CFLAGS = $(plain_cflags)
 tests_unit_slow_files_la_LDFLAGS = $(preload_ldflags)
 preload_ldflags = -module -avoid-version -shared -rpath '$(abs_builddir)'
-journal_CPPFLAGS = $(store_test_cppflags)
-journal_LDADD = libfarmfiles.la libstore.la libcore.la libbase.la
-journal_SOURCES = tests/mpi/journal.c
-
-heat_CPPFLAGS = $(MPI_CFLAGS)
-heat_LDADD = $(MPI_LIBS)
-heat_SOURCES = tests/mpi/heat.c
-ridge_check_CPPFLAGS = $(libtrain_la_CPPFLAGS) $(HDF5_CFLAGS)
-ridge_check_LDADD = libtrain.la libstore.la libcore.la libbase.la
-ridge_check_SOURCES = tests/mpi/ridge_check.c
 
 # examples: power links the shared library, as an installed program would.
 power_CPPFLAGS = $(trial_CPPFLAGS)
@@ -255,7 +224,7 @@ check_PROGRAMS += $(unit_tests)
 TESTS += $(unit_tests)
 endif
 TEST_EXTENSIONS = .mpi .lab .slurm
-MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/run
+MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run
 LAB_LIMIT_S = 420
 LAB_LOG_COMPILER = flock -s -o mpi-tests.lock timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 SLURM_LOG_COMPILER = timeout -k 20 400 $(SHELL)
@@ -278,8 +247,8 @@ if HAVE_CHECK
 sanitize_tests += $(unit_tests)
 endif
 sanitize_mpi_tests = \
-	tests/mpi/kill_controller.mpi \
-	tests/mpi/stencil.mpi
+	tests/mpi/recovery/kill_controller.mpi \
+	tests/mpi/sharded/stencil.mpi
 SANITIZE_CC = $(CC)
 check-sanitize: sanitized = $(sanitize_tests) $(sanitize_mpi_tests)
 check-sanitize-mpi: sanitized = $(sanitize_mpi_tests)
@@ -361,11 +330,11 @@ fuzz:
 
 # A farm of a million commands, all of which run: takes minutes.
 million: all journal
-	runs=1000000 builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/tests/mpi/farm_many.mpi
+	runs=1000000 builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/tests/mpi/farm/farm_many.mpi
 
 # A farm that is killed at 50 random instants, and resumed: takes minutes, too.
 farm-kills: all journal
-	rounds=50 builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/tests/mpi/farm_resume.mpi
+	rounds=50 builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/tests/mpi/farm/farm_resume.mpi
 
 include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
@@ -379,6 +348,6 @@ clean-local:
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
 	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
-	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/mpi/run tests/mpi/lib.sh tests/mpi/copies.sh tests/mpi/farm.sh tests/mpi/leaks.supp tests/mpi/onnx_compare.py tests/mpi/top_terminal.py tests/mpi/ridge.sh tests/mpi/ridge_data.sh tests/fuzz/inputs $(mpi_tests) \
+	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs $(mpi_tests) \
 	tests/soak/kills.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
 	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)

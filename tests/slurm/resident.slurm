@@ -8,7 +8,7 @@
 . "$srcdir/tests/lab/resident.sh"
 $python -c 'import torch' 2>/dev/null || { echo "skipped: $python has no torch"; exit 77; }
 start_slurm 4
-program=$srcdir/tests/mpi/python_train.py
+program=$srcdir/tests/mpi/python/python_train.py
 "$onward" run -q -n 1 --task reference -- $python "$program" >"$work/reference.log" 2>&1 || fail "the reference"
 
 submit power -N 3 --ntasks-per-node=1 --no-kill <<END

@@ -10,7 +10,7 @@ python=$builddir/pypi/bin/python
 LAB_LIFE_S=1500
 start_slurm 2
 for trainer in lightning transformers; do
-    program=$srcdir/tests/mpi/python_$trainer.py
+    program=$srcdir/tests/mpi/python/python_$trainer.py
     "$python" "$program" "$work/$trainer.alone" >"$work/alone.log" 2>&1 </dev/null || fail "$trainer alone"
     # The steps are slow in the first allocation alone.
     submit $trainer -N 2 --ntasks-per-node=1 --time=2 --requeue --no-kill --open-mode=append <<END

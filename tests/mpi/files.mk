@@ -1,0 +1,35 @@
+# mpi_tests: the scenarios under mpirun (README.md). They run beside each other (make -j). Those that
+# measure come last: until the others are through they would wait, and hold up a job of make's.
+mpi_tests =
+include tests/mpi/python/files.mk
+include tests/mpi/checkpoints/files.mk
+include tests/mpi/copies/files.mk
+include tests/mpi/farm/files.mk
+include tests/mpi/gang/files.mk
+include tests/mpi/launch/files.mk
+include tests/mpi/library/files.mk
+include tests/mpi/operate/files.mk
+include tests/mpi/recovery/files.mk
+include tests/mpi/relay/files.mk
+include tests/mpi/sharded/files.mk
+include tests/mpi/slow/files.mk
+include tests/mpi/train/files.mk
+include tests/mpi/verify/files.mk
+mpi_tests += tests/mpi/operate/idle.mpi
+
+include tests/mpi/programs/files.mk
+EXTRA_DIST += \
+	tests/mpi/README.md \
+	tests/mpi/lib/as_mpirun.sh \
+	tests/mpi/lib/copies.sh \
+	tests/mpi/lib/farm.sh \
+	tests/mpi/lib/leaks.supp \
+	tests/mpi/lib/lib.sh \
+	tests/mpi/lib/python.sh \
+	tests/mpi/lib/python_resident.sh \
+	tests/mpi/lib/python_trainer.sh \
+	tests/mpi/lib/ridge.sh \
+	tests/mpi/lib/ridge_data.sh \
+	tests/mpi/lib/run \
+	tests/mpi/lib/slow.sh \
+	tests/mpi/lib/vacancy.sh

@@ -1,0 +1,47 @@
+trial_CPPFLAGS = -I$(srcdir)/include $(MPI_CFLAGS)
+trial_LDADD = libonward.a $(store_libs) $(MPI_LIBS)
+trial_SOURCES = tests/mpi/programs/trial.c tests/mpi/programs/held_sync.c
+paced_CPPFLAGS = $(trial_CPPFLAGS)
+paced_LDADD = $(trial_LDADD) -lm
+paced_SOURCES = tests/mpi/programs/paced.c
+parts_CPPFLAGS = $(trial_CPPFLAGS)
+parts_LDADD = $(trial_LDADD)
+parts_SOURCES = tests/mpi/programs/parts.c
+journal_CPPFLAGS = $(store_test_cppflags)
+journal_LDADD = libfarmfiles.la libstore.la libcore.la libbase.la
+journal_SOURCES = tests/mpi/programs/journal.c
+heat_CPPFLAGS = $(MPI_CFLAGS)
+heat_LDADD = $(MPI_LIBS)
+heat_SOURCES = tests/mpi/programs/heat.c
+ridge_check_CPPFLAGS = $(libtrain_la_CPPFLAGS) $(HDF5_CFLAGS)
+ridge_check_LDADD = libtrain.la libstore.la libcore.la libbase.la
+ridge_check_SOURCES = tests/mpi/programs/ridge_check.c
+# Programs of earlier releases, which tests/mpi/library/released.mpi compiles with the header of then.
+dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c \
+	tests/data/released/1/power.h tests/data/released/1/stencil.c
+# Programs that use the library wrongly.
+noinst_PROGRAMS = mistaken
+mistaken_CPPFLAGS = $(trial_CPPFLAGS)
+mistaken_LDADD = $(trial_LDADD)
+mistaken_SOURCES = tests/mpi/programs/mistaken.c
+sum_groups_CPPFLAGS = $(libonwardmpi_la_CPPFLAGS)
+sum_groups_LDADD = libonwardmpi.la libcore.la libbase.la
+sum_groups_SOURCES = tests/mpi/programs/sum_groups.c
+kept_CPPFLAGS = $(trial_CPPFLAGS)
+kept_LDADD = $(trial_LDADD) -lm
+kept_SOURCES = tests/mpi/programs/kept.c
+stand_in_CPPFLAGS = $(includes) $(MPI_CFLAGS)
+stand_in_LDADD = $(onward_parts) $(MPI_LIBS)
+stand_in_SOURCES = tests/mpi/programs/stand_in.c
+placed_CPPFLAGS = -D_GNU_SOURCE $(MPI_CFLAGS)
+placed_LDADD = $(MPI_LIBS)
+placed_SOURCES = tests/mpi/programs/placed.c
+placed_elastic_CPPFLAGS = -D_GNU_SOURCE -DWITH_ONWARD $(trial_CPPFLAGS)
+placed_elastic_LDADD = $(trial_LDADD)
+placed_elastic_SOURCES = tests/mpi/programs/placed.c
+grid_large_CPPFLAGS = $(libridge_la_CPPFLAGS)
+grid_large_LDADD = $(onward_train_LDADD)
+grid_large_SOURCES = tests/mpi/programs/grid_large.c
+astray_CPPFLAGS = $(trial_CPPFLAGS)
+astray_LDADD = libonward.la $(MPI_LIBS) -lm
+astray_SOURCES = tests/mpi/programs/astray.c

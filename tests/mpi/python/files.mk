@@ -1,0 +1,44 @@
+mpi_tests += \
+	tests/mpi/python/python.mpi \
+	tests/mpi/python/python_as_mpirun.mpi \
+	tests/mpi/python/python_ddp.mpi \
+	tests/mpi/python/python_ddp_waits.mpi \
+	tests/mpi/python/python_ends.mpi \
+	tests/mpi/python/python_forward.mpi \
+	tests/mpi/python/python_gpu.mpi \
+	tests/mpi/python/python_group.mpi \
+	tests/mpi/python/python_habits.mpi \
+	tests/mpi/python/python_lightning.mpi \
+	tests/mpi/python/python_numpy.mpi \
+	tests/mpi/python/python_places.mpi \
+	tests/mpi/python/python_resident.mpi \
+	tests/mpi/python/python_steps.mpi \
+	tests/mpi/python/python_successors.mpi \
+	tests/mpi/python/python_transformers.mpi \
+	tests/mpi/python/python_units.mpi
+EXTRA_DIST += \
+	tests/mpi/python/python_ddp.py \
+	tests/mpi/python/python_ddp_waits.py \
+	tests/mpi/python/python_ends.py \
+	tests/mpi/python/python_forward.py \
+	tests/mpi/python/python_group.py \
+	tests/mpi/python/python_habits.py \
+	tests/mpi/python/python_lightning.py \
+	tests/mpi/python/python_numpy.py \
+	tests/mpi/python/python_places.py \
+	tests/mpi/python/python_resident.py \
+	tests/mpi/python/python_steps.py \
+	tests/mpi/python/python_train.py \
+	tests/mpi/python/python_transformers.py
+EXTRA_DIST += \
+	tests/python/conftest.py \
+	tests/python/requirements-older.txt \
+	tests/python/requirements.txt \
+	tests/python/test_batches.py \
+	tests/python/test_data.py \
+	tests/python/test_gradient.py \
+	tests/python/test_group.py \
+	tests/python/test_lightning.py \
+	tests/python/test_loop.py \
+	tests/python/test_package.py \
+	tests/python/test_transformers.py

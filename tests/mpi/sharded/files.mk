@@ -1,0 +1,12 @@
+mpi_tests += \
+	tests/mpi/sharded/no_memory.mpi \
+	tests/mpi/sharded/stencil.mpi \
+	tests/mpi/sharded/stencil_ends.mpi \
+	tests/mpi/sharded/stencil_flights.mpi \
+	tests/mpi/sharded/stencil_hosts.mpi \
+	tests/mpi/sharded/stencil_instants.mpi \
+	tests/mpi/sharded/stencil_local.mpi \
+	tests/mpi/sharded/stencil_memory.mpi \
+	tests/mpi/sharded/stencil_room.mpi \
+	tests/mpi/sharded/stencil_scale.mpi \
+	tests/mpi/sharded/stencil_spares.mpi

@@ -1,1 +1,0 @@
-mpi_tests += tests/mpi/soak.mpi
