@@ -10,6 +10,7 @@
 #include "base/inject.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
+#include "core/cadence.h"
 #include "core/rhythm.h"
 #include "launch/hosts/hosts.h"
 #include "launch/programs/find.h"
@@ -35,6 +36,7 @@ enum {
     KEY_HANG,
     KEY_RECOVERY,
     KEY_VERIFY,
+    KEY_HOST_FAILURES,
     KEY_INJECT,
     KEY_NOTIFY,
     KEY_MPIRUN,
@@ -76,7 +78,7 @@ void launch_options_init(struct launch_options *options)
                                        .hosts.wait_s = -1};
     const char *local = getenv("ONWARD_LOCAL_DIR");
     if (local && *local)
-        options->local_directory = check_local_directory("$ONWARD_LOCAL_DIR", local);
+        options->copies.directory = check_local_directory("$ONWARD_LOCAL_DIR", local);
 }
 
 void launch_options_clear(struct launch_options *options)
@@ -129,6 +131,14 @@ static const char *check_verify(const char *text)
     int64_t every;
     if (!rhythm_parse(text, &every))
         options_refuse("--verify %s: expected auto, off, or a number of steps", text);
+    return text;
+}
+
+static const char *check_host_failures(const char *text)
+{
+    int64_t count;
+    if (!cadence_parse_failures(text, &count))
+        options_refuse("--host-failures %s: expected " CADENCE_FAILURES_EXPECTED, text);
     return text;
 }
 
@@ -207,10 +217,13 @@ static bool parse_place(int key, const char *text, struct launch_options *option
         options->hosts.agent = launch_check_agent(text);
         return true;
     case KEY_LOCAL_DIRECTORY:
-        options->local_directory = check_local_directory("--local-dir", text);
+        options->copies.directory = check_local_directory("--local-dir", text);
         return true;
     case KEY_REPLACE:
         options->replace = check_replace(text);
+        return true;
+    case KEY_HOST_FAILURES:
+        options->copies.host_failures = check_host_failures(text);
         return true;
     case KEY_WAIT:
         options->hosts.wait_s =
@@ -408,6 +421,9 @@ static const struct argp_option table[] = {
     {"local-dir", KEY_LOCAL_DIRECTORY, "DIR", 0,
      "where each host keeps its own copies (default /dev/shm)", GROUP_HOSTS},
     {"replace", KEY_REPLACE, "none|spare|spawn", 0, "what takes the place of lost workers",
+     GROUP_LOSSES},
+    {"host-failures", KEY_HOST_FAILURES, "auto|N", 0,
+     "sharded state loses no step if N hosts fail at once (default auto: 1 where that is cheap)",
      GROUP_LOSSES},
     {"wait", KEY_WAIT, "SECONDS", 0, "wait so long for hosts when there are too few (default 0)",
      GROUP_LOSSES},

@@ -21,6 +21,11 @@ struct launch_checkpoints {
     const char *keep_best; /* NAME:min or NAME:max */
 };
 
+struct launch_copies {
+    const char *directory;     /* --local-dir */
+    const char *host_failures; /* auto or a number of hosts */
+};
+
 struct launch_hosts {
     char *list;         /* the hosts from --hosts or --hostfile, as NAME[:SLOTS],... */
     char *file;         /* the absolute path of the host file, or NULL */
@@ -77,7 +82,8 @@ struct launch_options {
     int max_restarts;
     double detect_s;
     double hang_s; /* 0: never; -1: not given */
-    const char *local_directory, *replace;
+    struct launch_copies copies;
+    const char *replace;
     const char *recovery; /* in-place or restart; NULL: not given */
     const char *verify;   /* auto, off or a number of steps; NULL: not given */
     const char *inject;

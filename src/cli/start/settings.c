@@ -51,7 +51,8 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_INJECTED", NULL);
     export_text("ONWARD_REPLACE", record->replace);
     export_text("ONWARD_VERIFY", record->verify);
-    export_text("ONWARD_LOCAL_DIR", record->local_dir);
+    export_text("ONWARD_HOST_FAILURES", record->copies.host_failures);
+    export_text("ONWARD_LOCAL_DIR", record->copies.directory);
     export_real("ONWARD_DETECT_S", options->detect_s);
     export_text("ONWARD_HOSTS", NULL);
     export_text("ONWARD_HOST_NAMES", NULL);

@@ -68,7 +68,7 @@ int start_open_places(struct places *places, const struct task_record *record, c
                               .keeper = keeper,
                               .task = record->task,
                               .base = base,
-                              .local_directory = record->local_dir,
+                              .local_directory = record->copies.directory,
                               .is_alone = !*record->hosts};
     int code =
         hosts_parse_list(places->is_alone ? "localhost" : record->hosts, "hosts", &hosts, error);
@@ -207,7 +207,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     int64_t incarnation;
     int exit_code;
     session_remove_strays(); /* Even this task may have left strays, if it outlived its launcher. */
-    local_remove_strays(record->local_dir);
+    local_remove_strays(record->copies.directory);
     if (!paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code))
         return exit_code;
     rundir_name_start(rundir, 1);

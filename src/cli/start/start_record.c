@@ -62,10 +62,11 @@ void start_override(const struct launch_options *options, struct task_record *re
     override_text(&record->keep.best, options->checkpoints.keep_best, "");
     override_text(&record->hosts, options->hosts.list, "");
     override_text(&record->agent, options->hosts.agent, "ssh");
-    override_text(&record->local_dir, options->local_directory, "/dev/shm");
+    override_text(&record->copies.directory, options->copies.directory, "/dev/shm");
     override_text(&record->replace, options->replace, "spawn");
     override_text(&record->recovery, options->recovery, "in-place");
     override_text(&record->verify, options->verify, "auto");
+    override_text(&record->copies.host_failures, options->copies.host_failures, "");
     override_text(&record->plain.restart_command, NULL, "");
     override_text(&record->plain.restart_file, NULL, "");
     override_text(&record->plain.done_file, NULL, "");

@@ -72,8 +72,8 @@ void standing_measure(const struct rundir *rundir, struct standing *standing)
     struct local_id id = {.run = 0};
     standing->disk_bytes = file_tree_bytes(rundir_path(rundir));
     if (rundir_read_task(rundir, &record, NULL) == ONWARD_OK &&
-        rundir_number(rundir, &id.run, NULL) == ONWARD_OK && record.local_dir) {
-        id.directory = record.local_dir;
+        rundir_number(rundir, &id.run, NULL) == ONWARD_OK && record.copies.directory) {
+        id.directory = record.copies.directory;
         id.task = record.task;
         standing->memory_bytes = local_bytes(&id);
     }

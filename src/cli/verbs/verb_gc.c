@@ -134,8 +134,8 @@ static int look_at_task(struct gc *gc, const char *task, struct error *error)
     bool keeps = record.keep.every > 0 || (record.keep.best && *record.keep.best);
     if (code == ONWARD_OK && standing.complete && (gc->removes || !standing.owned) && !keeps)
         code = look_at_checkpoints(gc, rundir_path(rundir), task, error);
-    if (record.local_dir && *record.local_dir)
-        note_local_directory(gc, record.local_dir);
+    if (record.copies.directory && *record.copies.directory)
+        note_local_directory(gc, record.copies.directory);
     task_record_clear(&record);
     rundir_close(rundir);
     return code;

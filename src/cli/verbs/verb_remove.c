@@ -75,7 +75,7 @@ static int remove_task(const char *base, const char *task)
     if (code == ONWARD_OK) {
         sweep_hosts(&record, base);
         file_remove_tree(rundir_path(rundir));
-        local_remove_strays(record.local_dir);
+        local_remove_strays(record.copies.directory);
         if (access(rundir_path(rundir), F_OK) == 0)
             code = error_set(&error, ONWARD_ERR_IO, "%s: not all of it could be removed",
                              rundir_path(rundir));

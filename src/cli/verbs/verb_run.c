@@ -125,6 +125,7 @@ static void check_plain(const struct run_input *input)
     refuse_one(launch->replace != NULL, "--replace", why);
     refuse_one(launch->recovery != NULL, "--recovery", why);
     refuse_one(launch->verify != NULL, "--verify", why);
+    refuse_one(launch->copies.host_failures != NULL, "--host-failures", why);
     refuse_one(launch->inject != NULL, "--inject", why);
 }
 

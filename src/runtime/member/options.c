@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/spawned.h"
+#include "core/cadence.h"
 #include "core/place.h"
 #include "runtime/member/options.h"
 #include "runtime/member/settings.h"
@@ -59,7 +60,8 @@ static void fill_in(struct onward_options *options)
                                        .replace = ONWARD_REPLACE_SPARE,
                                        .reform_limit_s = default_reform_limit_s(),
                                        .program = "mpirun",
-                                       .size = sizeof *options};
+                                       .size = sizeof *options,
+                                       .host_failures = CADENCE_AUTO};
     settings_read_environment(options, NULL); /* options_take reports invalid variables */
 }
 

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/cadence.h"
 #include "runtime/member/options.h"
 #include "store/checkpoint/checkpoint.h"
 
@@ -23,6 +24,7 @@ enum setting_kind {
     KIND_SWITCH,
     KIND_REPLACE,   /* a name of enum onward_replace */
     KIND_ADAPTS,    /* a switch, or "kept" */
+    KIND_FAILURES,  /* a number of hosts, or "auto" */
     KIND_METRIC,    /* NAME:min or NAME:max */
     KIND_CHECKPOINT /* three fields in one text, as the launcher's --checkpoint */
 };
@@ -64,6 +66,7 @@ static const struct setting {
     {"inject", "ONWARD_INJECT", KIND_TEXT, FIELD(inject), ANY},
     {"program", NULL, KIND_TEXT, FIELD(program), ANY},
     {"adapts", NULL, KIND_ADAPTS, FIELD(adapts), ANY},
+    {"host_failures", "ONWARD_HOST_FAILURES", KIND_FAILURES, FIELD(host_failures), ANY},
 #undef FIELD
 };
 enum { SETTING_COUNT = sizeof settings / sizeof *settings };
@@ -83,6 +86,8 @@ static const char *expected_of(const struct setting *setting)
         return "none, spare or spawn";
     case KIND_ADAPTS:
         return "yes, no or kept";
+    case KIND_FAILURES:
+        return CADENCE_FAILURES_EXPECTED;
     case KIND_METRIC:
         return "NAME:min or NAME:max";
     case KIND_CHECKPOINT:
@@ -220,6 +225,8 @@ static bool parse(struct onward_options *options, const struct setting *setting,
         return parse_replace(text, field);
     case KIND_ADAPTS:
         return parse_adapts(text, field);
+    case KIND_FAILURES:
+        return cadence_parse_failures(text, field);
     case KIND_CHECKPOINT:
         return parse_checkpoint(text, options);
     default:
@@ -268,6 +275,10 @@ int settings_check(const struct onward_options *options, struct error *error)
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "options.adapts is %lld, expected an enum onward_adapts",
                          (long long)options->adapts);
+    if (options->host_failures < CADENCE_AUTO || options->host_failures > CADENCE_MAX_FAILURES)
+        return error_set(error, ONWARD_ERR_ARGUMENT,
+                         "options.host_failures is %lld, expected -1 to %d",
+                         (long long)options->host_failures, CADENCE_MAX_FAILURES);
     if (!is_metric(options->checkpoint_keep_best))
         return error_set(error, ONWARD_ERR_ARGUMENT,
                          "options.checkpoint_keep_best is %s, expected NAME:min or NAME:max",

@@ -42,6 +42,11 @@ struct task_keep {
     char *best;      /* also the best by a metric: NAME:min or NAME:max */
 };
 
+struct task_copies {
+    char *directory;     /* the absolute path where each host keeps its copies */
+    char *host_failures; /* auto or N; unset means auto */
+};
+
 /* The options for a "plain" program, which does not use libonward. */
 struct task_plain {
     char *restart_command, *restart_file, *done_file;
@@ -68,13 +73,13 @@ struct task_record {
     int64_t step_count;     /* -1 until the program reports it */
     char *checkpoint;       /* auto, N or Ts */
     struct task_keep keep;
-    char *hosts;     /* NAME[:SLOTS],...; unset means this machine */
-    char *agent;     /* the command that reaches another host, such as ssh */
-    char *local_dir; /* the absolute path where each host keeps its copies */
-    char *replace;   /* none, spare or spawn */
-    char *recovery;  /* in-place (the default) or restart */
-    char *verify;    /* auto (the default), off or N */
-    double wait_s;   /* how long to wait for hosts when there are too few */
+    char *hosts; /* NAME[:SLOTS],...; unset means this machine */
+    char *agent; /* the command that reaches another host, such as ssh */
+    struct task_copies copies;
+    char *replace;  /* none, spare or spawn */
+    char *recovery; /* in-place (the default) or restart */
+    char *verify;   /* auto (the default), off or N */
+    double wait_s;  /* how long to wait for hosts when there are too few */
     struct task_plain plain;
     struct task_mpirun mpirun;
     char *created; /* RFC 3339 */

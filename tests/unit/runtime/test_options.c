@@ -64,6 +64,7 @@ static const struct {
     {"replace", "clone", "replace is 'clone', expected none, spare or spawn"},
     {"reform_limit_s", "5m", "reform_limit_s is '5m', expected a number of seconds"},
     {"checkpoint_keep_best", "loss", "expected NAME:min or NAME:max"},
+    {"host_failures", "9", "host_failures is '9', expected auto, or 0 to 8 hosts"},
     {"service", "x", "no setting is called 'service'"},
 };
 

@@ -84,7 +84,7 @@ START_TEST(reads_places)
     parse("--hosts n[0-1]:2,m0 --agent sh --local-dir /l --replace none --wait 0", &options);
     ck_assert_str_eq(options.hosts.list, "n0:2,n1:2,m0");
     ck_assert_str_eq(options.hosts.agent, "sh");
-    ck_assert_str_eq(options.local_directory, "/l");
+    ck_assert_str_eq(options.copies.directory, "/l");
     ck_assert_str_eq(options.replace, "none");
     ck_assert(options.hosts.wait_s == 0);
     launch_options_clear(&options);
@@ -199,6 +199,9 @@ static const char *const bad_options[] = {
     "--keep-best loss",
     "--keep-best loss:best",
     "--keep-best :min",
+    "--host-failures 9",
+    "--host-failures -1",
+    "--host-failures all",
     "--verify 0",
     "--verify -5",
     "--verify on",
