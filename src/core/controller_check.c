@@ -93,7 +93,7 @@ const char *controller_check_plain(const struct controller *state)
         return "the time is out of range";
     if (!in_range(plain->epoch_opened, 0) || !in_range(plain->epoch_given, 0) ||
         plain->epoch_opened > plain->epoch_given)
-        return "the epoch that opened is newer than the newest given out";
+        return "the lineup that opened is newer than the newest given out";
     if (!in_range(plain->resume_step, 0) || !in_range(plain->best_step, -1) ||
         plain->end.step_limit < plain->policy.step_count ||
         plain->end.step_limit > POLICY_MAX_STEP || !in_range(plain->known_step, -1) ||
@@ -101,7 +101,7 @@ const char *controller_check_plain(const struct controller *state)
         !in_range(plain->end.stop_step, -1) || plain->progress_step > plain->best_step)
         return "a step is out of range";
     if (plain->change.opening && !plain->in_change)
-        return "an epoch is opening outside of a change";
+        return "a lineup is opening outside of a change";
     if (plain->change.waits && (!plain->in_change || plain->change.opening))
         return "the members wait for programs although they have a lineup";
     if (plain->max_workers < plain->policy.min_workers)
@@ -185,7 +185,7 @@ static const char *check_lineup(const struct controller *state)
     if (ranked != found)
         return "a member has a role that the lineup does not give it";
     if (!plain->in_change && plain->started && state->lineup_size == 0)
-        return "an epoch without workers is open";
+        return "a lineup without workers is open";
     return NULL;
 }
 
@@ -235,9 +235,9 @@ static const char *check_steps(const struct controller *state)
     for (uint32_t rank = 0; rank < state->lineup_size; rank++) {
         const struct roster_member *member = roster_find(&state->roster, state->lineup[rank]);
         if (member->shown.complete_step < plain->resume_step)
-            return "a worker is behind the step that the epoch resumed from";
+            return "a worker is behind the step that the lineup resumed from";
         if (member->shown.complete_step > plain->checkpoint.front_step)
-            return "a worker is ahead of the newest step of the epoch";
+            return "a worker is ahead of the newest step of the lineup";
     }
     return NULL;
 }

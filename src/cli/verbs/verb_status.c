@@ -135,7 +135,7 @@ static int print_table(const struct rundir *rundir, const char *task,
         else if (status->step < RUNDIR_ENDLESS_STEPS)
             printf("%-12s %lld s\n", "running for", (long long)status->step);
         number_row("incarnation", status->incarnation);
-        number_row("epoch", status->epoch);
+        number_row("lineup", status->epoch);
         print_checkpoints(status, standing->owned);
         print_metrics(status);
         if (standing->owned)
@@ -176,7 +176,7 @@ static json_t *standing_json(const struct rundir *rundir, const char *task,
 static int print_members(const struct run_members *members)
 {
     bool leads = false;
-    printf("%8s %6s %-12s %8s %6s %s\n", "MEMBER", "RANK", "ROLE", "PROCESS", "EPOCH", "HOST");
+    printf("%8s %6s %-12s %8s %6s %s\n", "MEMBER", "RANK", "ROLE", "PROCESS", "LINEUP", "HOST");
     for (uint32_t i = 0; i < members->count; i++) {
         const struct run_member *one = &members->list[i];
         char rank[16] = "-", role[32];

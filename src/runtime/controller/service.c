@@ -178,7 +178,7 @@ int onward_send(struct onward *ow, uint32_t member, const void *bytes, size_t si
                          ONWARD_MAX_MESSAGE_BYTES);
     if (!service || ow->role.epoch == 0 || (member != 0 && !ow->control))
         return error_set(&ow->error, ONWARD_ERR_ORDER,
-                         "onward_send: expected a task with a service, in an epoch");
+                         "onward_send: expected a task with a service, in a lineup");
     if (transport_loss_seen(ow->transport))
         return ONWARD_ERR_LOST;
     if (member == 0 && ow->control) {

@@ -151,7 +151,7 @@ int checkpoint_check_id(const struct checkpoint_id *id, struct error *error)
                          "task ID of a checkpoint: expected 1 to %zu bytes", sizeof id->task - 1);
     if (id->step < 0 || id->epoch < 0 || id->incarnation < 0)
         return error_set(error, ONWARD_ERR_ARGUMENT,
-                         "step, epoch and incarnation of a checkpoint: expected 0 or more");
+                         "step, lineup and incarnation of a checkpoint: expected 0 or more");
     return ONWARD_OK;
 }
 
