@@ -27,37 +27,38 @@ include_HEADERS = include/onward.h include/onward_keep.h
 pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/architecture.md \
+	doc/developers/benchmarks.md \
 	doc/developers/checkpoints.md \
 	doc/developers/copies.md \
 	doc/developers/kept.md \
 	doc/developers/loss.svg \
 	doc/developers/open-mpi.md \
+	doc/developers/packaging.md \
+	doc/developers/python.md \
 	doc/developers/scale.md \
+	doc/developers/slow.md \
 	doc/developers/spawn.md \
 	doc/developers/sum.md \
 	doc/developers/supervisor-states.svg \
 	doc/developers/supervisor.md \
-	doc/users/accelerate.md \
 	doc/users/adopt.md \
-	doc/users/batch.md \
 	doc/users/bench.md \
 	doc/users/compatibility.md \
 	doc/users/data.md \
 	doc/users/farm.md \
 	doc/users/files.md \
+	doc/users/glossary.md \
 	doc/users/goodput.svg \
 	doc/users/gpus.md \
-	doc/users/inputs.md \
 	doc/users/install.md \
 	doc/users/ladder.svg \
 	doc/users/monitor.md \
 	doc/users/mpirun.md \
 	doc/users/python-batches.md \
-	doc/users/python-processes.md \
 	doc/users/python.md \
 	doc/users/recovery.md \
 	doc/users/report.png \
-	doc/users/slow.md \
+	doc/users/scr-fenix.md \
 	doc/users/slurm.md \
 	doc/users/start.md \
 	doc/users/torchrun.md \
@@ -348,6 +349,7 @@ clean-local:
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \
 	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
+	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs $(mpi_tests) \
 	tests/soak/kills.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
 	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)

@@ -65,12 +65,12 @@ bench-goodput: all bench-empty
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
-# What a slow worker costs; see doc/users/slow.md.
+# What a slow worker costs; see doc/users/bench.md.
 bench-slow: all paced
 	@$(SHELL) $(srcdir)/bench/slow .
 EXTRA_DIST += bench/slow
 
-# What a relay costs a resident program; see doc/users/python-processes.md.
+# What a relay costs a resident program; see doc/developers/python.md.
 bench-relay: all
 	@$(SHELL) $(srcdir)/bench/relay .
 EXTRA_DIST += bench/relay bench/relay_train.py

@@ -1,4 +1,4 @@
-/* pace.h - finds slow workers, and decides what is done about them (doc/users/slow.md).
+/* pace.h - finds slow workers, and decides what is done about them (doc/developers/slow.md).
  *
  * This is a state machine without I/O and without a clock. The controller tells it each lineup, and
  * the times that the workers have measured. After each call it takes the actions that are due.
