@@ -8,6 +8,17 @@
 
 #include "onward.h"
 
+enum { ONWARD_MAX_MIRRORS = 63 };
+
+/* What a worker has of a state that is cut into shards of equal size; see onward_keep_shards. */
+struct onward_offer {
+    uint64_t shard_bytes;
+    uint32_t count; /* of all shards, at most 65,536; 0: this worker has none, as a newcomer */
+    int32_t own;    /* the shard that this worker owns, or -1 */
+    uint32_t mirror_count;
+    uint32_t mirrored[ONWARD_MAX_MIRRORS]; /* further shards that it can write */
+};
+
 #ifndef ONWARD_WITHOUT_MPI
 #ifdef __cplusplus
 extern "C" {
@@ -66,6 +77,31 @@ ONWARD_API int onward_total_piecewise(struct onward *ow, enum onward_type type, 
  * next call. If that worker is lost, the next one does the work. Announce long work with
  * onward_busy. After an error only onward_close may follow. */
 ONWARD_API int onward_once(struct onward *ow, const void **result, size_t *size);
+
+/* The callbacks of onward_keep_shards. The first fills in *offer, which is preset to nothing. The
+ * second fills `room` with the shard_bytes of one offered shard. A result of false fails the
+ * checkpoint. Both may call what `save` may call, and must not communicate. */
+typedef bool onward_offer_shards(void *context, struct onward_offer *offer);
+typedef bool onward_write_shard(void *context, uint32_t shard, void *room);
+
+/* Adds shards to the checkpoints of a program with onward_keep, as the rows of the array
+ * kept.shards. Each shard is written by its owner, or else by a worker that has a mirror of it.
+ * The program itself mirrors its shards, cuts them anew, and reads them from a checkpoint.
+ *
+ * Workers then leave on request only at a step whose checkpoint is committed, and no worker counts
+ * as slow. Call this before onward_keep, or between steps at the same point on all workers.
+ * Errors: ARGUMENT. */
+ONWARD_API int onward_keep_shards(struct onward *ow, onward_offer_shards *offer,
+                                  onward_write_shard *write, void *context);
+
+/* Raises min_workers to the least number of workers in which the program's state fits. Call it at
+ * any time. Local. Errors: ARGUMENT. */
+ONWARD_API int onward_need_workers(struct onward *ow, int count);
+
+/* Gives up the state of all workers, as when shards are lost. `text` says why in the log. The
+ * launcher restarts the task from its newest checkpoint, with new processes. One worker's call is
+ * enough. It never returns. */
+ONWARD_API void onward_go_back(struct onward *ow, const char *text);
 
 #ifdef __cplusplus
 }

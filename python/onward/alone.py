@@ -4,7 +4,7 @@ import math
 import os
 import sys
 import tempfile
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Dict, List, NoReturn, Optional, Tuple
 
 from . import library
 
@@ -41,6 +41,7 @@ class Alone(library.Calls):
                 raise library.Error(f"{name} is {os.environ[name]}, and each process would train alone; "
                                     "expected a start by `onward run -n 4 -- python3 "
                                     f"{os.path.basename(sys.argv[0])}'", library.ERR_NO_FAULT_TOLERANCE)
+        self._settings = settings
         self._parts, self._step_count = int(settings["subtask_count"]), int(settings["step_count"])
         if self._parts < 1:
             raise library.Error(f"parts is {self._parts}, expected at least 1", library.ERR_ARGUMENT)
@@ -141,3 +142,12 @@ class Alone(library.Calls):
     def abandon_round(self) -> bool:
         self._is_summing = self._has_turn = False
         return True
+
+    def need_workers(self, handle: Any, count: int) -> None:
+        if count > 1:
+            raise library.Error(f"the program needs at least {count} workers; expected a start by "
+                                f"`onward run -n {count}'", library.ERR_NO_FAULT_TOLERANCE)
+
+    def go_back(self, handle: Any, text: str) -> NoReturn:
+        raise library.Error(f"{text}; a program that runs alone has no checkpoint to go back to",
+                            library.ERR_NO_FAULT_TOLERANCE)

@@ -2,13 +2,16 @@
 
     state = onward.load("fashion")
     model.load_state_dict(state["model"])
+    one = onward.load("fashion", keys=["model/0.weight"])["model"]["0.weight"]
     history = onward.metrics("fashion")
     plt.plot(history["step"], history["loss"])
 """
 import json
+import math
 import os
 import pathlib
-from typing import TYPE_CHECKING, Any, Dict, List, Optional
+import re
+from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, NamedTuple, Optional, Tuple
 
 from . import packing, tree
 
@@ -17,8 +20,9 @@ if TYPE_CHECKING:
     import numpy
 
 TEXT = "state.text"
-KEPT = "kept.bytes"
+KEPT, SHARDS = "kept.bytes", "kept.shards"
 METRICS = "metrics.jsonl"
+_MOST_OPEN_FILES, _LENGTH_BYTES = 64, 8
 
 
 class Checkpoint(Dict[str, Any]):
@@ -51,10 +55,87 @@ def _find_fault(master: pathlib.Path, file: "h5py.File") -> Optional[str]:
     return "it was marked as damaged" if master.with_suffix(".failed").exists() else None
 
 
+class ShardFile:
+    """Reads rows of the sharded tensors of one checkpoint, straight from the files that hold them.
+
+    Checksums are not verified here. The library does that when it resumes from the checkpoint.
+    """
+
+    def __init__(self, master: pathlib.Path, file: "h5py.File") -> None:
+        self.count, self.shard_bytes = map(int, file[SHARDS].shape)
+        self._datasets: Dict[int, Tuple[pathlib.Path, str]] = {}  # by shard
+        self._opened: Dict[int, Tuple[int, int]] = {}  # a descriptor, and where the shard begins there
+        names, numbers = file.attrs["shard_names"], [0] * len(file.attrs["shard_names"])
+        # kept.shards is the only sharded array. Its hyperslabs are single rows; see checkpoint.h.
+        for _, writer, shard, *_ in file.attrs["slab_table"].reshape(self.count, -1).tolist():
+            path = master.with_suffix(".shards") / _text(names[writer])
+            self._datasets[shard] = path, f"{SHARDS}/{numbers[writer]}"
+            numbers[writer] += 1
+
+    @classmethod
+    def open(cls, directory: str, step: int) -> Optional["ShardFile"]:
+        """None: the run directory has no complete checkpoint of exactly this step, or one without shards."""
+        import h5py
+        master = pathlib.Path(directory, "ckpt", f"step-{step:08}.h5")
+        if not master.is_file():
+            return None
+        with h5py.File(master, "r") as file:
+            return cls(master, file) if SHARDS in file and not _find_fault(master, file) else None
+
+    def __enter__(self) -> "ShardFile":
+        return self
+
+    def __exit__(self, *_exception: Any) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Closes the files that have been read."""
+        while self._opened:
+            os.close(self._opened.popitem()[1][0])
+
+    def _find(self, shard: int) -> Tuple[int, int]:
+        import h5py
+        if shard not in self._opened:
+            if len(self._opened) == _MOST_OPEN_FILES:
+                os.close(self._opened.popitem()[1][0])
+            path, name = self._datasets[shard]
+            with h5py.File(path, "r") as file:
+                begin = file[name].id.get_offset()
+            self._opened[shard] = os.open(path, os.O_RDONLY), begin
+        return self._opened[shard]
+
+    def read(self, shard_at: int, row_count: int, row_bytes: int, rows: range, into: memoryview) -> None:
+        """Reads `rows` of a tensor that has `row_count` rows, and begins at `shard_at` in each shard."""
+        each = -(-row_count // self.count)
+        if not rows or not row_bytes:
+            return
+        into = into.cast("B")
+        if rows.step != 1 or rows.start < 0 or rows.stop > row_count or len(into) != len(rows) * row_bytes:
+            raise ValueError(f"{rows} of {row_count} rows of {row_bytes} bytes, into {len(into)} bytes; "
+                             "expected consecutive rows of the tensor, and room for exactly those")
+        if not 0 <= shard_at <= self.shard_bytes - each * row_bytes:
+            raise ValueError(f"{each} rows of {row_bytes} bytes from {shard_at} on; expected them within a "
+                             f"shard of {self.shard_bytes} bytes")
+        row = rows.start
+        while row < rows.stop:
+            shard, first = divmod(row, each)
+            count = min(each - first, rows.stop - row)
+            fd, begin = self._find(shard)
+            room = into[(row - rows.start) * row_bytes:][:count * row_bytes]
+            at = begin + shard_at + first * row_bytes
+            while room:
+                done = os.preadv(fd, [room], at)
+                if done == 0:
+                    raise OSError(f"{self._datasets[shard][0]} ends within shard {shard}")
+                room, at = room[done:], at + done
+            row += count
+
+
 def load(task: str, step: Optional[int] = None, *, directory: Optional[str] = None,
-         pickled: bool = False) -> Checkpoint:
+         pickled: bool = False, keys: Optional[Iterable[str]] = None) -> Checkpoint:
     """The newest whole checkpoint of a task, or that of `step`.
 
+    `keys` names the parts to read, such as "model" or "model/0.weight". The result has only those.
     Tensors are PyTorch's where it is installed, else NumPy arrays. `pickled` allows what the program
     stored as pickled Python objects, which can run any code: only for checkpoints that you trust.
     """
@@ -66,7 +147,9 @@ def load(task: str, step: Optional[int] = None, *, directory: Optional[str] = No
         with h5py.File(master, "r") as file:
             fault = _find_fault(master, file)
             if not fault:
-                result = _read(file, pickled)
+                is_kept = KEPT in file
+                result = Checkpoint(_read_kept(master, file, pickled, keys) if is_kept else
+                                    _choose(_read(file, pickled), keys))
                 result.step, result.path = int(file.attrs["step"]), str(master)
                 return result
         faults.append(f"{master}: {fault}")
@@ -74,11 +157,72 @@ def load(task: str, step: Optional[int] = None, *, directory: Optional[str] = No
                             + ("" if step is None else f" of step {step}"))
 
 
+def _choose(state: Any, keys: Optional[Iterable[str]], above: str = "") -> Any:
+    """The parts of a nested dict that `keys` name. A key is a path of names, with slashes between them."""
+    if keys is None:
+        return state
+    paths = [key.partition("/") for key in ([keys] if isinstance(keys, str) else keys)]
+    names = {str(name).replace("/", "."): name for name in state} if isinstance(state, dict) else {}
+    chosen = {}
+    for first in dict.fromkeys(first for first, _, _ in paths):
+        if first not in names:
+            raise KeyError(f"the checkpoint has no {above}{first}; expected one of: "
+                           + ", ".join(above + name for name in list(names)[:20]))
+        rests = [rest for other, _, rest in paths if other == first]
+        chosen[names[first]] = _choose(state[names[first]], rests if all(rests) else None, f"{above}{first}/")
+    return chosen
+
+
+class _Unread(NamedTuple):
+    number: int
+
+
+def _fill(value: Any, read: Callable[[int], Any]) -> Any:
+    if isinstance(value, _Unread):
+        return read(value.number)
+    if type(value) is dict:
+        return {key: _fill(item, read) for key, item in value.items()}
+    return type(value)(_fill(item, read) for item in value) if type(value) in (list, tuple) else value
+
+
+def _read_sharded(shards: ShardFile, place: Dict[str, Any]) -> Any:
+    shape, bits = place["shape"], re.search(r"\d+", place["type"])  # Only "bool" has no number of bits.
+    row_bytes = math.prod(shape[1:]) * (int(bits[0]) // 8 if bits else 1)
+    content = memoryview(bytearray(shape[0] * row_bytes))
+    shards.read(place["shard_at"], shape[0], row_bytes, range(shape[0]), content)
+    dense = {"owner": "torch", "type": place["type"], "shape": shape, "bytes": len(content), "sparse": 0,
+             "strides": [math.prod(shape[i + 1:]) for i in range(len(shape))]}
+    return packing._read(dense, content, False, None)
+
+
+def _read_kept(master: pathlib.Path, file: "h5py.File", pickled: bool, keys: Optional[Iterable[str]]) -> Any:
+    """Reads the text of kept.bytes, and then only the tensors that are asked for."""
+    kept, shards = file[KEPT], ShardFile(master, file) if SHARDS in file else None
+    text_end = _LENGTH_BYTES + int.from_bytes(kept[0, :_LENGTH_BYTES].tobytes(), "little")
+    head, begin = json.loads(kept[0, _LENGTH_BYTES:text_end].tobytes()), packing._aligned(text_end)
+    if head["format"] != packing.FORMAT:
+        raise ValueError(f"{master} has format {head['format']}, expected {packing.FORMAT}: it is of a newer "
+                         "onward")
+
+    def read(number: int) -> Any:
+        place = head["tensors"][number]
+        if "shard_at" not in place:
+            at = begin + place["at"]
+            return packing._read(place, kept[0, at:at + place["bytes"]].data, False, None)
+        if not shards:
+            raise ValueError(f"{master}: {place['path']} is sharded; expected {SHARDS} in the checkpoint")
+        return _read_sharded(shards, place)
+
+    try:
+        return _fill(_choose(tree.whole(head["tree"]["values"], _Unread, pickled), keys), read)
+    finally:
+        if shards:
+            shards.close()
+
+
 def _read(file: "h5py.File", pickled: bool) -> Checkpoint:
     names = [_text(name) for name in file.attrs["array_names"]] if file.attrs["array_count"] else []
     arrays = {name: file[name][()] for name in names}
-    if KEPT in arrays:
-        return Checkpoint(packing.unpack(arrays[KEPT].reshape(-1).data, pickled, key="values"))
     text = arrays.pop(TEXT, None)
     if text is None:
         return Checkpoint(arrays)

@@ -3,10 +3,11 @@
 A resident program never loads the library. It makes the same calls through a relay; see relay.py.
 """
 import ctypes as C
+import importlib.util
 import os
 import pathlib
 import sys
-from typing import Any, Callable, Dict, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, List, NamedTuple, NoReturn, Optional, Protocol, Tuple
 
 NAME = "libonward.so.0"
 PROGRAM_VARIABLE = "PROGRAM_OF_ONWARD"
@@ -20,6 +21,7 @@ WIDTHS = {FLOAT: 4, DOUBLE: 8, INT32: 4, INT64: 8, UINT64: 8, BYTE: 1}
 REPLICATED = 1
 UNTIL_FINISH = 999999999
 MOST_RESULT_BYTES = 65000
+MOST_MIRRORS = 63
 
 Handle = C.c_void_p
 
@@ -72,6 +74,81 @@ Save = Callable[[], Optional[Saved]]  # None: saving failed
 _CSave = C.CFUNCTYPE(C.c_void_p, C.c_void_p, C.POINTER(C.c_size_t))
 
 
+class Offer(NamedTuple):
+    """What a worker has of the shards. A newcomer offers a count of 0."""
+
+    count: int  # type: ignore[assignment]
+    shard_bytes: int
+    own: Optional[int]
+    mirrored: List[int]
+
+
+class Shards(Protocol):
+    """For Calls.keep_shards(). The methods run inside of Calls.next(), and must not communicate."""
+
+    def offer(self) -> Offer:
+        """Is called on every worker at a checkpoint."""
+
+    def write(self, shard: int, room: memoryview) -> None:
+        """Fills `room` with an offered shard. The room is valid only during this call."""
+
+
+class COffer(C.Structure):
+    """struct onward_offer."""
+
+    _fields_ = [("shard_bytes", C.c_uint64), ("count", C.c_uint32), ("own", C.c_int32),
+                ("mirror_count", C.c_uint32), ("mirrored", C.c_uint32 * MOST_MIRRORS)]
+
+
+_COfferShards = C.CFUNCTYPE(C.c_bool, C.c_void_p, C.POINTER(COffer))
+_CWriteShard = C.CFUNCTYPE(C.c_bool, C.c_void_p, C.c_uint32, C.c_void_p)
+
+
+class ShardCalls:
+    """Calls the program's Shards for the library. An exception waits until the library has returned."""
+
+    def __init__(self) -> None:
+        self.shards: Optional[Shards] = None
+        self._shard_bytes = 0
+        self._error: Optional[Exception] = None
+
+    def use(self, shards: Shards) -> None:
+        """Fails now, and not at the first resume, if the shards could not be read again."""
+        if not importlib.util.find_spec("h5py"):
+            raise ImportError("a sharded state is read from its checkpoints with h5py; expected it installed")
+        self.shards = shards
+
+    def offer(self, result: COffer) -> bool:
+        """onward_offer_shards."""
+        try:
+            offer = self.shards.offer() if self.shards else Offer(0, 0, None, [])
+            if len(offer.mirrored) > MOST_MIRRORS:
+                raise ValueError(f"{len(offer.mirrored)} mirrors of shards, expected at most {MOST_MIRRORS}")
+            result.count, result.own = offer.count, -1 if offer.own is None else offer.own
+            result.shard_bytes = self._shard_bytes = offer.shard_bytes
+            result.mirror_count = len(offer.mirrored)
+            result.mirrored[:len(offer.mirrored)] = offer.mirrored
+        except Exception as error:
+            self._error = error
+        return self._error is None
+
+    def write(self, shard: int, address: int) -> bool:
+        """onward_write_shard."""
+        assert self.shards
+        try:
+            self.shards.write(shard, memory(address, self._shard_bytes))
+        except Exception as error:
+            self._error = error
+        return self._error is None
+
+    def settle(self, code: int) -> int:
+        """Returns the library's result, or raises the exception of a callback."""
+        error, self._error = self._error, None
+        if error:
+            raise error
+        return code
+
+
 def memory(address: int, size: int) -> memoryview:
     """The bytes at an address."""
     return memoryview((C.c_char * size).from_address(address)).cast("B")
@@ -115,6 +192,10 @@ _SIGNATURES = {
     "close": (C.c_int, Handle),
     "text": (C.c_char_p, Handle),
     "exit_code": (C.c_int, C.c_int),
+    # Library has methods of these names:
+    "_keep_shards": (C.c_int, Handle, _COfferShards, _CWriteShard, C.c_void_p),
+    "_need_workers": (C.c_int, Handle, C.c_int),
+    "_go_back": (None, Handle, C.c_char_p),
 }
 
 
@@ -152,6 +233,7 @@ class Calls:
 
     incarnation: str  # names the file of an exception
     is_launched = True  # False: the program runs alone
+    _settings: Dict[str, str] = {}  # of open()
 
     def __getattr__(self, name: str) -> Any:  # for type checkers; each function is an attribute
         raise AttributeError(name)
@@ -178,6 +260,21 @@ class Calls:
     def take_turn(self, handle: Handle, result: bytes) -> Tuple[int, bytes]:
         """onward_once."""
         raise NotImplementedError
+
+    def keep_shards(self, handle: Handle, shards: Shards) -> None:
+        """onward_keep_shards. A later call replaces `shards`."""
+
+    def need_workers(self, handle: Handle, count: int) -> None:
+        """onward_need_workers."""
+        raise NotImplementedError
+
+    def go_back(self, handle: Handle, text: str) -> NoReturn:
+        """onward_go_back."""
+        raise NotImplementedError
+
+    def setting(self, _handle: Handle, name: str) -> str:
+        """The value from Task(...), else that of the flag or of ONWARD_NAME. "": the default holds."""
+        return self._settings.get(name) or os.environ.get("ONWARD_" + name.upper()) or ""
 
     def abandon_round(self) -> bool:
         """Forgets a round that the program has left. False: other workers are in it, so that cannot be."""
@@ -207,13 +304,18 @@ class Library(Calls):
         _load_mpi()
         for name, (result, *arguments) in _SIGNATURES.items():
             try:
-                function = getattr(library, "onward_" + name)
+                function = getattr(library, "onward_" + name.lstrip("_"))
             except AttributeError:
-                raise ImportError(f"{path} has no onward_{name}: it is older than this module") from None
+                raise ImportError(f"{path} has no onward_{name.lstrip('_')}: it is older than this "
+                                  "module") from None
             function.restype, function.argtypes = result, arguments
             setattr(self, name, function)
+        self._shard_calls = ShardCalls()
 
     def open(self, settings: Dict[str, str], handle: Handle) -> None:
+        self._settings, settings = settings, dict(settings)
+        if "verify" in settings:  # struct onward_options has no such field.
+            os.environ["ONWARD_VERIFY"] = settings.pop("verify")
         options = self.options_create()
         try:
             self.set(options, b"adapts", b"kept")  # An older library refuses that, and keeps equal shares.
@@ -256,3 +358,24 @@ class Library(Calls):
         address, size = C.cast(C.c_char_p(result), C.c_void_p), C.c_size_t(len(result))
         code = self.once(handle, C.byref(address), C.byref(size))
         return code, C.string_at(address, size.value) if code == OK else b""
+
+    def keep_shards(self, handle: Handle, shards: Shards) -> None:
+        calls = self._shard_calls
+        is_first = calls.shards is None
+        calls.use(shards)
+        if not is_first:
+            return
+        self._callbacks = (_COfferShards(lambda _, offer: calls.offer(offer.contents)),
+                           _CWriteShard(lambda _, shard, address: calls.write(shard, address)))
+        self.check(self._keep_shards(handle, *self._callbacks, None), handle)
+        plain_next: Any = getattr(self, "next")
+        setattr(self, "next", lambda *arguments: calls.settle(plain_next(*arguments)))
+
+    def need_workers(self, handle: Handle, count: int) -> None:
+        self.check(self._need_workers(handle, count), handle)
+
+    def go_back(self, handle: Handle, text: str) -> NoReturn:
+        sys.stdout.flush()
+        sys.stderr.flush()
+        self._go_back(handle, text.encode(errors="replace"))
+        raise AssertionError("onward_go_back has returned")

@@ -69,6 +69,7 @@ class Relay(library.Calls):
         self._save: Optional[library.Save] = None
         self._total: Optional[wire.Window] = None
         self._is_for_newcomer = False
+        self._shard_calls = library.ShardCalls()
 
     def _refuse(self, code: int, text: str) -> int:
         self._text = text.encode()
@@ -88,6 +89,7 @@ class Relay(library.Calls):
         if self._declaration:
             raise library.Error("onward is open in this process already", library.ERR_ORDER)
         self._look_for_mpi()
+        self._settings = settings
         for name, value in settings.items():
             self._declare(b"set", name.encode(), value.encode())
 
@@ -175,9 +177,8 @@ class Relay(library.Calls):
                 self._relay.close()
                 self._relay, self._end = None, answer
                 break
-            if answer.kind == wire.SAVE:
-                self._is_for_newcomer = bool(answer.a)
-                self._hand_out_state(self._relay)
+            if answer.kind >= wire.SAVE:
+                self._relay.send(*self._serve(answer))
                 continue
             if answer.kind == wire.NEXT and answer.fd >= 0:
                 self._map_state(answer.fd)
@@ -228,8 +229,8 @@ class Relay(library.Calls):
             answer = self._ask_some_relay(wire.NEXT, 0, _pack(self._metrics))
             if answer:
                 self._take_role(answer, role._obj)
-                return answer.code
-        return self._end.code
+                return self._shard_calls.settle(answer.code)
+        return self._shard_calls.settle(self._end.code)
 
     def _ask_some_relay(self, kind: int, b: int = 0, content: bytes = b"",
                         a: int = 0) -> Optional[wire.Message]:
@@ -304,6 +305,7 @@ class Relay(library.Calls):
     def join(self, _handle: Any, save: library.Save, role: library.Role) -> Tuple[int, library.Arrival]:
         self._declare(b"keeps", b"", b"")
         window = self._exchange.grow(C.sizeof(wire.Place))
+        C.memmove(window.address, C.addressof(self._place), C.sizeof(wire.Place))
         self._place, self._save = wire.Place.from_address(window.address), save
         self._shared.kept_place = window.place
         self._shared.total_place = self._stage.place  # until the first total
@@ -319,10 +321,38 @@ class Relay(library.Calls):
     def is_for_newcomer(self, _handle: Any) -> bool:
         return self._is_for_newcomer
 
-    def _hand_out_state(self, relay: wire.Link) -> None:
+    def _serve(self, request: wire.Message) -> Tuple[bytes, List[int]]:
+        """Runs a callback for the relay. Returns the answer, and its descriptors."""
+        if request.kind == wire.OFFER:
+            offer = library.COffer()
+            return wire.HEAD.pack(wire.OFFERED, 0, self._shard_calls.offer(offer), 0, 0) + bytes(offer), []
+        if request.kind == wire.WRITE:
+            room = wire.Window(request.fd, wire.identify(request.fd)[1]).keep_from_children()
+            os.close(request.fd)
+            place, = struct.unpack("=q", request.content)
+            is_written = self._shard_calls.write(request.a, room.address + place)
+            room.close()
+            return wire.HEAD.pack(wire.WRITTEN, 0, is_written, 0, 0), []
+        self._is_for_newcomer = bool(request.a)
         saved = self._save() if self._save else None
         head = wire.HEAD.pack(wire.SAVED, 0, saved.size if saved else 0, 0, 0)
-        relay.send(head + _pack(saved.metrics if saved else {}), [saved.fd] if saved else [])
+        return head + _pack(saved.metrics if saved else {}), [saved.fd] if saved else []
+
+    def keep_shards(self, _handle: Any, shards: library.Shards) -> None:
+        self._shard_calls.use(shards)
+        self._place.has_shards = 1
+
+    def need_workers(self, _handle: Any, count: int) -> None:
+        if not 0 < count < 1 << 31:
+            raise library.Error(f"need_workers: expected at least 1, got {count}", library.ERR_ARGUMENT)
+        self._place.least_workers = count
+
+    def go_back(self, _handle: Any, text: str) -> NoReturn:
+        sys.stdout.flush()
+        sys.stderr.flush()
+        while not self._end:
+            self._ask_some_relay(wire.GO_BACK, 0, text.encode(errors="replace")[:255])
+        os._exit(self._end.a)
 
     def _make_room_for_total(self, size: int) -> int:
         """Another worker may still ask for the total before, so a longer window begins with that."""

@@ -11,11 +11,11 @@ import struct
 import weakref
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
-VERSION = 1
+VERSION = 2
 READY, NEEDS_MPI, RELAY, REFUSED = range(1, 5)
-SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN = range(32, 38)
-NEXT, SUM_BUFFER, SUM_END, SHARE, OK, POLL, WAITING, DISCARD, KEEP, TOTAL, ONCE = range(48, 59)
-END, SAVE = 64, 65
+SUM_BEGIN, SUM_ADD, BUSY, GIVE_UP, SAVED, WARN, OFFERED, WRITTEN = range(32, 40)
+NEXT, SUM_BUFFER, SUM_END, SHARE, OK, POLL, WAITING, DISCARD, KEEP, TOTAL, ONCE, GO_BACK = range(48, 60)
+END, SAVE, OFFER, WRITE = range(64, 68)
 HEAD = struct.Struct("=iiqqq")
 ROLE = struct.Struct("=8q")
 MOST_BYTES, MOST_QUEUED = 65536, 1024
@@ -66,7 +66,7 @@ class Place(C.Structure):
 
     _fields_ = [*((name, C.c_int64) for name in ("round", "step", "step_round", "is_finished", "has_turn",
                                                  "lineup", "result_lineup", "result_bytes")),
-                ("result", C.c_ubyte * 65000)]
+                ("result", C.c_ubyte * 65000), ("has_shards", C.c_int64), ("least_workers", C.c_int64)]
 
 
 class Link:

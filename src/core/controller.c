@@ -55,9 +55,9 @@ void controller_give_up(struct controller *state, uint8_t reason,
                         struct controller_actions *actions)
 {
     static const int exit_codes[] = {
-        [GIVE_UP_TOO_FEW] = 69,        [GIVE_UP_STOPPED] = 75,  [GIVE_UP_NO_PROGRESS] = 1,
-        [GIVE_UP_BUDGET] = 1,          [GIVE_UP_END_TIME] = 75, [GIVE_UP_NO_STATE] = 1,
-        [GIVE_UP_STATE_ON_HOSTS] = 69,
+        [GIVE_UP_TOO_FEW] = 69,        [GIVE_UP_STOPPED] = 75,   [GIVE_UP_NO_PROGRESS] = 1,
+        [GIVE_UP_BUDGET] = 1,          [GIVE_UP_END_TIME] = 75,  [GIVE_UP_NO_STATE] = 1,
+        [GIVE_UP_STATE_ON_HOSTS] = 69, [GIVE_UP_CANNOT_FIT] = 2,
     };
     struct controller_action *action = controller_act(actions, ACTION_GIVE_UP);
     action->reason = reason;
@@ -111,6 +111,7 @@ static int take_report(struct controller *state, const struct controller_event *
     if (event->step > plain->best_step)
         plain->best_step = event->step;
     change_note_step(state, member, event->step);
+    request_take_needs(state, &event->needs, actions);
     if (plain->in_change || member->shown.rank == CONTROLLER_NO_RANK)
         return 0;
     checkpoint_step_complete(state, event->step);
@@ -179,6 +180,8 @@ static bool is_work(uint8_t type)
 static void settle(struct controller *state, struct controller_actions *actions)
 {
     end_advance(state, actions);
+    if (!state->plain.ended)
+        request_advance(state, actions);
     if (!state->plain.ended)
         checkpoint_advance(state, actions);
     if (!state->plain.ended)
@@ -319,4 +322,14 @@ uint32_t controller_vacant_count(const struct controller *state)
 bool controller_hands_over(const struct controller *state)
 {
     return state->plain.end.hands_over;
+}
+
+bool controller_halts(const struct controller *state)
+{
+    return state->plain.checkpoint.flight.halts || state->plain.halt.is_reached;
+}
+
+bool controller_defers(const struct controller *state)
+{
+    return state->plain.halt.defers;
 }

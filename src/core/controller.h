@@ -24,6 +24,9 @@
  * are left until vacant members get their programs, stage 2 answers ACTION_WAIT. The change then
  * stays open, and the next ACTION_REFORM begins its next pass.
  *
+ * Workers with kept shards may leave only when a checkpoint holds their shards. A scale or drain is
+ * then deferred until all workers halt behind a checkpoint, and that checkpoint is committed.
+ *
  * When the controller dies, its successor loads the state that came with the last opening of an
  * epoch. The successor sends EVENT_OPENED if it agreed to that epoch, then EVENT_START with its own
  * member ID. EVENT_CHECKPOINT_COMMITTED follows for the newest whole checkpoint in the run
@@ -86,7 +89,13 @@ struct core_member {
     struct held_copy held[CONTROLLER_MAX_HELD];
 };
 
-/* The task's settings. Only can_spawn, sharded and initial_kept change later. */
+/* What a program with onward_keep says at run time. Neither demand is ever taken back. */
+struct program_needs {
+    uint32_t least_workers; /* raises min_workers */
+    bool has_shards;        /* a worker that leaves may take the only copy of a shard along */
+};
+
+/* The task's settings. Only min_workers, can_spawn, sharded and initial_kept change later. */
 struct controller_policy {
     uint32_t subtask_count; /* >= 1 */
     int64_t step_count;     /* >= 0 */
@@ -166,8 +175,10 @@ struct controller_event {
     bool clean, is_controller, is_vacant, in_change;
     bool is_last;     /* REPORT of a worker: its program ends the task with `step` steps */
     bool is_forsaken; /* REPORT in a change: the vacant member will get no program */
-    bool sharded; /* REPORT in a change: the program has sharded state, which it can initialise */
-    uint8_t request; /* enum request_type */
+    bool sharded;  /* REPORT in a change: the program has sharded state, which it can initialise */
+    bool restarts; /* REQUEST_STOP: resident programs go on in the next incarnation */
+    struct program_needs needs; /* REPORT */
+    uint8_t request;            /* enum request_type */
     uint32_t held_count;
     struct held_copy held[CONTROLLER_MAX_HELD];
 };
@@ -183,7 +194,8 @@ enum action_type {
     ACTION_COMPLETE, /* write the completion record, release everyone with success */
     ACTION_GIVE_UP,  /* reason, exit_code: release everyone */
     ACTION_WAIT,     /* ends the pass without an epoch: the members wait for programs */
-    ACTION_NOTE      /* for the event log: note, member, step, count */
+    ACTION_NOTE,     /* for the event log: note, member, step, count */
+    ACTION_END_HALT  /* the checkpoint behind which the workers halt has failed: let them go on */
 };
 
 enum give_up_reason {
@@ -194,7 +206,8 @@ enum give_up_reason {
     GIVE_UP_END_TIME,    /* the time of the job is nearly over; exit 75 */
     GIVE_UP_NO_STATE,    /* no whole copy of the sharded state is left; exit 1 */
     /* The newest state is only in the hosts' local copies, which a relaunch can read; exit 69. */
-    GIVE_UP_STATE_ON_HOSTS
+    GIVE_UP_STATE_ON_HOSTS,
+    GIVE_UP_CANNOT_FIT /* the program needs `count` workers, more than there may be; exit 2 */
 };
 
 enum note_type {
@@ -297,5 +310,9 @@ uint32_t controller_vacant_count(const struct controller *state); /* but for the
 bool controller_in_change(const struct controller *state);
 /* Returns whether the task stops in the next change, for a REQUEST_HANDOVER. */
 bool controller_hands_over(const struct controller *state);
+/* Returns whether the workers halt behind the checkpoint in flight, or behind the committed one. */
+bool controller_halts(const struct controller *state);
+/* Returns whether a scale or a drain waits for such a checkpoint. */
+bool controller_defers(const struct controller *state);
 
 #endif

@@ -34,6 +34,7 @@ void change_begin(struct controller *state, bool planned, struct controller_acti
         plain->change.passes = 0;
         plain->change.step = plain->progress_step;
         checkpoint_leave(state, actions);
+        plain->checkpoint.flight.halts = 0; /* the new epoch releases the workers */
         forget_epoch_work(state);
         controller_act(actions, ACTION_REFORM);
     } else if (plain->change.waits) {
@@ -159,6 +160,7 @@ int change_vacated(struct controller *state, const struct controller_event *even
     heir->shown.is_controller = lost->shown.is_controller;
     heir->shown.is_vacant = true;
     heir->is_worker = 1;
+    heir->is_leaving = lost->is_leaving;
     heir->is_forsaken = state->plain.policy.replace != REPLACE_SPAWN;
     return change_lost(state, event, actions);
 }
@@ -259,6 +261,7 @@ int change_opened(struct controller *state, const struct controller_event *event
     enter_epoch(state);
     checkpoint_epoch_opened(state);
     end_epoch_opened(plain);
+    plain->halt.is_reached &= plain->holds;
     if (again != REFORM_NO)
         change_begin(state, again == REFORM_PLANNED, actions);
     return 0;

@@ -41,6 +41,11 @@ static bool flags_are_valid(const struct controller_plain *plain)
         plain->checkpoint.flight.active,
         plain->checkpoint.flight.committing,
         plain->checkpoint.flight.ahead,
+        plain->checkpoint.flight.halts,
+        plain->halt.has_shards,
+        plain->halt.defers,
+        plain->halt.restarts,
+        plain->halt.is_reached,
     };
     for (uint32_t i = 0; i < sizeof(flags); i++)
         if (flags[i] > 1)
@@ -106,6 +111,8 @@ const char *controller_check_plain(const struct controller *state)
         return "the members wait for programs although they have a lineup";
     if (plain->max_workers < plain->policy.min_workers)
         return "the maximum of workers is below the minimum";
+    if (plain->halt.scale_count > 0 && plain->halt.scale_count < plain->policy.min_workers)
+        return "a deferred scale is below the minimum";
     if (plain->change.size_limit > 0 &&
         (!plain->in_change || plain->change.size_limit < plain->policy.min_workers))
         return "a size is refused outside of a change, or below the minimum";
@@ -130,7 +137,7 @@ static const char *check_member(const struct roster_member *member)
     }
     if (member->is_worker > 1 || member->is_forsaken > 1 || member->waited > 1 ||
         member->passed_over > 1 || member->at_end > 1 || member->shard_written > 1 ||
-        member->final_done > 1)
+        member->final_done > 1 || member->is_leaving > 1)
         return "a member's flag is neither 0 nor 1";
     return NULL;
 }

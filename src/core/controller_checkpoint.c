@@ -143,6 +143,8 @@ void checkpoint_order(struct controller *state, int64_t step, bool ahead,
     plain->checkpoint.flight = (struct checkpoint_flight){
         .active = 1,
         .ahead = ahead,
+        .halts = plain->halt.has_shards && (plain->halt.defers || plain->end.stop_requested) &&
+                 step < plain->policy.step_count,
         .step = step,
         .ordered_us = plain->now_us,
         .deadline_us = plain->now_us + patience_us(&plain->checkpoint),
@@ -183,6 +185,7 @@ static void settle_flight(struct controller *state)
     planner->duration_us =
         planner->duration_us == 0 ? took_us : (3 * planner->duration_us + took_us) / 4;
     planner->last_us = planner->flight.ordered_us;
+    state->plain.halt.is_reached = planner->flight.halts;
     planner->failures = planner->misses = planner->final_failures = 0;
     interval_observe_cost(&planner->interval, planner->flight.cost_us);
     if (planner->flight.step >= planner->requested_step)
@@ -234,6 +237,14 @@ static void count_miss(struct controller_plain *plain, uint32_t member, int64_t 
     controller_note(actions, NOTE_CHECKPOINT_MISSED, member, step, planner->misses);
 }
 
+static void fail_flight(struct controller *state, struct controller_actions *actions)
+{
+    if (state->plain.checkpoint.flight.halts)
+        controller_act(actions, ACTION_END_HALT);
+    checkpoint_leave(state, actions);
+    end_flight(state);
+}
+
 int checkpoint_failed(struct controller *state, const struct controller_event *event,
                       struct controller_actions *actions)
 {
@@ -242,8 +253,7 @@ int checkpoint_failed(struct controller *state, const struct controller_event *e
         (event->member != 0 &&
          (flight->committing || roster_find(&state->roster, event->member) == NULL)))
         return -1;
-    checkpoint_leave(state, actions);
-    end_flight(state);
+    fail_flight(state, actions);
     if (event->member != 0)
         count_miss(&state->plain, event->member, event->step, actions);
     else
@@ -266,7 +276,8 @@ static bool is_due_now(const struct controller_plain *plain)
         return true;
     if (plain->now_us < planner->not_before_us)
         return false;
-    return planner->requested || (interval > 0 && plain->now_us - planner->last_us >= interval);
+    return planner->requested || plain->halt.defers ||
+           (interval > 0 && plain->now_us - planner->last_us >= interval);
 }
 
 static void end_when_overdue(struct controller *state, struct controller_actions *actions)
@@ -276,8 +287,7 @@ static void end_when_overdue(struct controller *state, struct controller_actions
     int64_t step = flight->step;
     if (!flight->active || plain->now_us < flight->deadline_us)
         return;
-    checkpoint_leave(state, actions);
-    end_flight(state);
+    fail_flight(state, actions);
     count_failure(state, step, actions);
 }
 

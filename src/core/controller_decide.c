@@ -110,13 +110,18 @@ static void wait_for_programs(struct controller_plain *plain, const struct polic
 }
 
 /* Turns a requested hand-over into a stop. Returns whether that stop needs no checkpoint.
- * After a `scale`, the next incarnation may use only the hosts of spares, whose copies are old. */
+ * After a `scale`, the next incarnation may use only the hosts of spares, whose copies are old.
+ * Kept shards need a checkpoint if a worker is to leave, or a spare may take a worker's place. */
 static bool take_handover(struct controller_plain *plain, const struct policy_supply *supply,
                           bool is_kept)
 {
     if (plain->max_workers != plain->policy.max_workers && supply->usable > supply->survivors)
         is_kept = false;
+    if (plain->halt.has_shards &&
+        (plain->halt.defers || plain->policy.spare_count > 0 || supply->usable > supply->survivors))
+        is_kept = false;
     bool is_due = plain->end.hands_over && !plain->end.stop_requested;
+    plain->halt.restarts |= is_due;
     plain->end.hands_over = 0;
     if (is_due)
         end_ask_stop(plain);

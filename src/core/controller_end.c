@@ -124,7 +124,8 @@ static void look_at_end_time(struct controller *state, struct controller_actions
 static bool may_stop(const struct controller_plain *plain)
 {
     const struct checkpoint_planner *planner = &plain->checkpoint;
-    return restore_newest(&planner->committed) >= plain->end.stop_step ||
+    bool must_halt = plain->halt.has_shards && plain->halt.restarts && !plain->halt.is_reached;
+    return (restore_newest(&planner->committed) >= plain->end.stop_step && !must_halt) ||
            planner->failures >= FAILURE_LIMIT || planner->misses >= MISS_LIMIT;
 }
 

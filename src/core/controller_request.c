@@ -33,6 +33,11 @@ static void request_scale(struct controller *state, uint32_t count,
         change_want(state, true, actions);
 }
 
+static bool must_defer_scale(const struct controller *state, uint32_t count)
+{
+    return state->plain.halt.has_shards && count < state->lineup_size;
+}
+
 static bool is_meant(const struct roster_member *member, const struct controller_event *event)
 {
     if (!member->is_worker)
@@ -45,9 +50,11 @@ static uint32_t meant_count(const struct controller *state, const struct control
                             uint8_t member_state)
 {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < state->roster.count; i++)
-        count += is_meant(state->roster.members[i], event) &&
-                 state->roster.members[i]->shown.state == member_state;
+    for (uint32_t i = 0; i < state->roster.count; i++) {
+        const struct roster_member *member = state->roster.members[i];
+        uint8_t coming_state = member->is_leaving ? MEMBER_DRAINING : member->shown.state;
+        count += is_meant(member, event) && coming_state == member_state;
+    }
     return count;
 }
 
@@ -66,9 +73,19 @@ static void expect_fewer(struct controller *state)
 static void request_drain(struct controller *state, const struct controller_event *event,
                           struct controller_actions *actions)
 {
-    for (uint32_t i = 0; i < state->roster.count; i++)
-        if (is_meant(state->roster.members[i], event))
-            state->roster.members[i]->shown.state = MEMBER_DRAINING;
+    bool defers = false;
+    for (uint32_t i = 0; i < state->roster.count && state->plain.halt.has_shards; i++)
+        defers |= is_meant(state->roster.members[i], event) &&
+                  state->roster.members[i]->shown.rank != CONTROLLER_NO_RANK;
+    for (uint32_t i = 0; i < state->roster.count; i++) {
+        struct roster_member *member = state->roster.members[i];
+        if (is_meant(member, event) && defers)
+            member->is_leaving = 1;
+        else if (is_meant(member, event))
+            member->shown.state = MEMBER_DRAINING;
+    }
+    if (defers)
+        return;
     expect_fewer(state);
     change_want(state, true, actions);
 }
@@ -81,6 +98,7 @@ static void request_undrain(struct controller *state, const struct controller_ev
         if (!is_meant(member, event))
             continue;
         member->shown.state = MEMBER_READY;
+        member->is_leaving = 0;
         member->waited = 0; /* an undrained member counts as newly joined */
     }
     change_want(state, true, actions);
@@ -99,7 +117,7 @@ static uint64_t workers_after(const struct controller *state, const struct contr
     uint64_t left = 0;
     for (uint32_t i = 0; i < state->roster.count; i++) {
         const struct roster_member *member = state->roster.members[i];
-        left += roster_is_usable(member) && !is_meant(member, drain);
+        left += roster_is_usable(member) && !member->is_leaving && !is_meant(member, drain);
     }
     return left + (change_may_spawn(&state->plain) ? drain->count : 0);
 }
@@ -134,6 +152,21 @@ enum request_verdict controller_judge_request(const struct controller *state,
                                            : judge_members(state, event);
 }
 
+static void take_scale(struct controller *state, uint32_t count, struct controller_actions *actions)
+{
+    state->plain.halt.scale_count = must_defer_scale(state, count) ? count : 0;
+    if (state->plain.halt.scale_count == 0)
+        request_scale(state, count, actions);
+}
+
+static void note_deferred(struct controller *state)
+{
+    struct halt_progress *halt = &state->plain.halt;
+    halt->defers = halt->scale_count > 0;
+    for (uint32_t i = 0; i < state->roster.count; i++)
+        halt->defers |= state->roster.members[i]->is_leaving;
+}
+
 int request_take(struct controller *state, const struct controller_event *event,
                  struct controller_actions *actions)
 {
@@ -146,10 +179,56 @@ int request_take(struct controller *state, const struct controller_event *event,
     else if (event->request == REQUEST_HANDOVER)
         request_handover(state, actions);
     else if (event->request == REQUEST_SCALE)
-        request_scale(state, event->count, actions);
+        take_scale(state, event->count, actions);
     else if (event->request == REQUEST_DRAIN)
         request_drain(state, event, actions);
     else
         request_undrain(state, event, actions);
+    state->plain.halt.restarts |= event->request == REQUEST_STOP && event->restarts;
+    note_deferred(state);
     return 0;
+}
+
+/* The change releases the workers, so it comes even if the request was taken back meanwhile. */
+void request_advance(struct controller *state, struct controller_actions *actions)
+{
+    struct halt_progress *halt = &state->plain.halt;
+    bool drains = false;
+    if (!halt->is_reached || state->plain.in_change || state->plain.end.stop_requested)
+        return;
+    if (halt->scale_count > 0)
+        request_scale(state, halt->scale_count, actions);
+    for (uint32_t i = 0; i < state->roster.count; i++) {
+        struct roster_member *member = state->roster.members[i];
+        drains |= member->is_leaving;
+        member->shown.state = member->is_leaving ? MEMBER_DRAINING : member->shown.state;
+        member->is_leaving = 0;
+    }
+    if (drains)
+        expect_fewer(state);
+    halt->scale_count = halt->defers = 0;
+    change_want(state, true, actions);
+}
+
+void request_take_needs(struct controller *state, const struct program_needs *needs,
+                        struct controller_actions *actions)
+{
+    struct controller_plain *plain = &state->plain;
+    uint32_t least = needs->least_workers;
+    plain->halt.has_shards |= needs->has_shards;
+    if (least <= plain->policy.min_workers)
+        return;
+    if (least > policy_ceiling(&plain->policy, plain->max_workers)) {
+        controller_give_up(state, GIVE_UP_CANNOT_FIT, actions);
+        actions->items[actions->count - 1].count = least;
+        return;
+    }
+    plain->policy.min_workers = least;
+    if (plain->policy.max_workers < least) /* a scale has gone beyond it */
+        plain->policy.max_workers = least;
+    if (plain->halt.scale_count > 0 && plain->halt.scale_count < least)
+        plain->halt.scale_count = least;
+    plain->change.size_limit = 0;
+    if (state->lineup_size < least)
+        change_want(state, true, actions);
 }

@@ -29,6 +29,7 @@ struct checkpoint_flight {
     uint8_t active;
     uint8_t committing;   /* ACTION_COMMIT_CHECKPOINT was given */
     uint8_t ahead;        /* ordered in advance for a multiple of checkpoint_steps */
+    uint8_t halts;        /* the workers begin no step behind it; see struct halt_progress */
     uint32_t shard_count; /* shards written so far */
     int64_t step, ordered_us, deadline_us;
     int64_t cost_us;  /* the longest time that a shard blocked its worker */
@@ -89,6 +90,15 @@ struct end_progress {
     uint8_t final_noted;  /* NOTE_NO_FINAL_CHECKPOINT was given */
 };
 
+/* In a task with kept shards, workers leave only while all halt at the step of a checkpoint. */
+struct halt_progress {
+    uint32_t scale_count; /* of a deferred REQUEST_SCALE; 0: none */
+    uint8_t has_shards;
+    uint8_t defers;     /* a scale or a drain is deferred */
+    uint8_t restarts;   /* the requested stop is for a restart, which may leave workers out */
+    uint8_t is_reached; /* the workers halt at the step of the newest checkpoint */
+};
+
 /* The part of the state without pointers, which is saved and loaded as one block. */
 struct controller_plain {
     struct controller_policy policy;
@@ -109,6 +119,7 @@ struct controller_plain {
     struct change_progress change;
     struct spawn_progress spawn;
     struct end_progress end;
+    struct halt_progress halt;
     uint8_t started, ended;
     uint8_t in_change;  /* from the first sign of a change until OPENED */
     uint8_t has_worked; /* an epoch was opened in this incarnation */
@@ -168,6 +179,10 @@ void change_order_spawn(struct controller_plain *plain, uint32_t count,
 /* controller_request.c */
 int request_take(struct controller *state, const struct controller_event *event,
                  struct controller_actions *actions);
+/* Carries out the deferred requests, once the workers halt. */
+void request_advance(struct controller *state, struct controller_actions *actions);
+void request_take_needs(struct controller *state, const struct program_needs *needs,
+                        struct controller_actions *actions);
 
 /* controller_checkpoint.c */
 void checkpoint_epoch_opened(struct controller *state);

@@ -34,6 +34,8 @@ libcore_la_SOURCES = \
 	src/core/roster.h \
 	src/core/salvage.c \
 	src/core/salvage.h \
+	src/core/shard_plan.c \
+	src/core/shard_plan.h \
 	src/core/sumplan.c \
 	src/core/sumplan.h \
 	src/core/sumtree.c \

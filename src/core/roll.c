@@ -34,9 +34,22 @@ static bool contradicts(const struct roll_answer *one, const struct roll_answer 
     return is_in_round(one) ? other->is_finished : is_in_round(other) && one->is_finished;
 }
 
+static void judge_pause(const struct roll_answer *answers, uint32_t count,
+                        struct roll_verdict *verdict)
+{
+    verdict->saves = true;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct roll_pause *pause = &answers[i].pause;
+        verdict->has_shards |= answers[i].has_shards != 0;
+        verdict->saves &= pause->attempt != 0 && pause->attempt == answers[0].pause.attempt;
+        verdict->holds |= pause->holds != 0;
+    }
+}
+
 struct roll_verdict roll_judge(const struct roll_answer *answers, uint32_t count)
 {
     struct roll_verdict verdict = {.leader = -1, .giver = -1, .stray = -1};
+    judge_pause(answers, count, &verdict);
     int64_t front = 0;
     for (uint32_t i = 0; i < count; i++)
         if (answers[i].round > front) {

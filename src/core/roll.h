@@ -19,12 +19,20 @@ enum roll_wish {
     WISH_DELIVER   /* it has done the work of onward_once, and brings the result */
 };
 
+/* What a worker with shards brings to the roll call between two steps. */
+struct roll_pause {
+    int64_t attempt; /* of the ordered checkpoint that it is ready to write now; 0: none */
+    int64_t holds;   /* it must not go on yet */
+};
+
 struct roll_answer {
     int64_t wish;
     int64_t bytes; /* of the total that it wants, or of the state that it offers for WISH_NEXT */
     /* These are the fields of struct kept_place: */
     int64_t round, step, is_finished, lineup, result_lineup, result_bytes;
     struct salvage_holding holding; /* of the total that it wants */
+    int64_t has_shards;
+    struct roll_pause pause;
 };
 
 enum roll_standing {
@@ -35,10 +43,13 @@ enum roll_standing {
 };
 
 struct roll_verdict {
-    int32_t leader; /* the first holder in the newest round; -1: nobody has the state */
-    int32_t giver;  /* the first such holder that has the result of the round before; -1: none */
-    int32_t stray;  /* a holder whose call contradicts the leader's; -1: none */
-    bool is_agreed; /* all holders are in the same round, with the same wish */
+    int32_t leader;  /* the first holder in the newest round; -1: nobody has the state */
+    int32_t giver;   /* the first such holder that has the result of the round before; -1: none */
+    int32_t stray;   /* a holder whose call contradicts the leader's; -1: none */
+    bool is_agreed;  /* all holders are in the same round, with the same wish */
+    bool has_shards; /* some worker knows that the task has shards */
+    bool saves;      /* all workers are ready for the same checkpoint */
+    bool holds;      /* some worker must not go on yet */
 };
 
 struct roll_verdict roll_judge(const struct roll_answer *answers, uint32_t count);

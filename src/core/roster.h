@@ -12,6 +12,7 @@ struct roster_member {
     struct core_member shown;
     uint8_t is_worker;     /* registered as a worker: stays one when it takes over control */
     uint8_t is_forsaken;   /* is vacant, and will get no program */
+    uint8_t is_leaving;    /* its drain is deferred */
     uint8_t passed_over;   /* usable, but has no role in the last epoch given out */
     uint8_t waited;        /* was passed over in an epoch that opened */
     uint8_t at_end;        /* worker of this epoch that completed step_count */

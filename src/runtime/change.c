@@ -47,6 +47,7 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.seen_epoch = epoch_see(ow, 0);
     report.sharded = shards_any(ow);
     report.clean = slots_have_step(ow) && !report.sharded; /* a step may modify shards in place */
+    report.needs = kept_needs(ow);
     report.dedicated = ow->dedicated;
     report.fate = slots_are_kept(ow) ? FATE_KEPT : slots_may_leave(ow) ? FATE_MAY_LEAVE : FATE_LOST;
     if (ow->kept) {

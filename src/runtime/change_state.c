@@ -97,16 +97,22 @@ static int read_arrays(struct onward *ow, int64_t step)
     return checkpoint_read(ow->run.path, step, incoming, ow->array_count, &ow->error);
 }
 
+static int read_state(struct onward *ow, const struct pass *pass)
+{
+    return ow->kept ? kept_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank,
+                                           pass->opening.size)
+                    : read_arrays(ow, pass->opening.step);
+}
+
 static void read_checkpoint(struct onward *ow, struct pass *pass)
 {
-    int (*read)(struct onward *, int64_t) = ow->kept ? kept_read_checkpoint : read_arrays;
     if (pass->lineup_rank < 0)
         return;
     expose(ow, &pass->opening);
-    int code = read(ow, pass->opening.step);
+    int code = read_state(ow, pass);
     if (code == ONWARD_ERR_IO) { /* a file server's error may be transient */
         sleep_ns(READ_AGAIN_NS);
-        code = read(ow, pass->opening.step);
+        code = read_state(ow, pass);
     }
     if (code == ONWARD_ERR_INPUT)
         pass->flags &= ~FLAG_INPUT;

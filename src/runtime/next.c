@@ -78,7 +78,7 @@ static int decide(struct onward *ow, struct onward_role *role)
     if (way != VERIFY_GO)
         return way == VERIFY_STEP ? begin_step(ow, role) : ONWARD_DONE;
     worker_checkpoint(ow);
-    if (worker_holds(ow))
+    if (kept_has_shards(ow) ? !rounds_pause(ow) : worker_holds(ow))
         return ONWARD_DONE;
     if (ow->complete_step < ow->options.step_count)
         return begin_step(ow, role);

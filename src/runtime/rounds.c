@@ -2,10 +2,13 @@
  * so that the program never has to go back. */
 #include "runtime/rounds.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "runtime/controller/epoch.h"
 #include "runtime/member/marks.h"
+#include "runtime/state/refusals.h"
 #include "runtime/worker/roll_call.h"
 #include "runtime/worker/worker.h"
 
@@ -270,9 +273,40 @@ bool rounds_meet(struct onward *ow)
     return true;
 }
 
+/* Holders that do not agree yet are in the middle of a step, and wait there for this worker. */
+bool rounds_pause(struct onward *ow)
+{
+    struct kept *kept = ow->kept;
+    if (!kept->is_agreed || kept->has_newcomers || final_work_has_begun(ow))
+        return true;
+    if (roll_call(ow, WISH_NEXT, 0) != ROLL_AGREED)
+        return !transport_loss_seen(ow->transport) && !has_given_up(ow);
+    if (kept->verdict.saves)
+        worker_checkpoint_together(ow);
+    return !kept->verdict.saves && !kept->verdict.holds;
+}
+
 void rounds_begin_step(struct onward *ow, struct onward_role *role)
 {
     ow->kept->place->step_round = ow->kept->place->round;
     kept_drop_arrival(ow);
     tell_role(ow, role);
+}
+
+/* The report of this member in the change makes the controller end the incarnation. */
+int rounds_go_back(struct onward *ow, const char *text)
+{
+    char line[WARNING_BYTES];
+    snprintf(line, sizeof line, "%.200s; the task goes back to its newest checkpoint", text);
+    refusals_note_return(ow, line);
+    transport_interrupt(ow->transport);
+    return next_await_role(ow);
+}
+
+void onward_go_back(struct onward *ow, const char *text)
+{
+    rounds_go_back(ow, text ? text : "the program has lost its state");
+    int status = onward_exit_code(onward_close(ow));
+    fflush(NULL);
+    _exit(status);
 }

@@ -26,6 +26,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/leaks.supp \
 	tests/mpi/lib/lib.sh \
 	tests/mpi/lib/python.sh \
+	tests/mpi/lib/kept_shards.sh \
 	tests/mpi/lib/python_resident.sh \
 	tests/mpi/lib/python_trainer.sh \
 	tests/mpi/lib/ridge.sh \

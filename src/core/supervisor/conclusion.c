@@ -65,8 +65,10 @@ enum task_ending conclusion_of_outcome(const struct supervisor *s)
         return ENDING_NONE;
     if (after->is_poisoned)
         return ENDING_POISON;
-    /* A task with too few workers may find room for replacements in a restart. */
-    if (outcome == OUTCOME_ENDED && (s->stop.by_signal || !s->run.progress.is_too_few))
+    /* A task with too few workers may find room for replacements in a restart, unless the program
+     * needs more than the user has asked for. */
+    bool may_be_filled = s->run.progress.is_too_few && s->run.progress.least_workers <= s->wanted;
+    if (outcome == OUTCOME_ENDED && (s->stop.by_signal || !may_be_filled))
         return ENDING_AS_REPORTED;
     if (outcome == OUTCOME_KILLED || conclusion_must_kill(s))
         return conclusion_of_kill(s);

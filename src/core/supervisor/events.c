@@ -74,11 +74,22 @@ static void record_stop(struct supervisor *s, bool by_signal)
     stop->asked_s = s->now_s;
 }
 
+/* The user has not asked for this minimum, and so had no reason to ask for a wait either. */
+static void raise_minimum(struct supervisor_policy *policy, uint32_t least_workers)
+{
+    static const double default_wait_s = 600;
+    if (least_workers <= policy->min_workers || least_workers == 1)
+        return;
+    policy->min_workers = least_workers;
+    policy->wait_s = policy->wait_s > 0 ? policy->wait_s : default_wait_s;
+}
+
 static void record_of_run(struct supervisor *s, const struct supervisor_event *event)
 {
     switch (event->type) {
     case SUPERVISOR_PROGRESS:
         s->run.progress = event->progress;
+        raise_minimum(&s->policy, event->progress.least_workers);
         break;
     case SUPERVISOR_OUTCOME: /* The first news of an end starts the kills, whose news is moot. */
         if (s->state >= TASK_SETTLING && event->outcome > OUTCOME_ENDED)

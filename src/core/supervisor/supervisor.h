@@ -119,14 +119,15 @@ struct supervisor_policy {
 /* What the status and the heartbeats say about the running incarnation. */
 struct task_progress {
     bool has_status;
-    bool has_opened;       /* The program has opened its task. */
-    bool has_lineup;       /* The first lineup exists. */
-    bool cannot_spawn;     /* The controller cannot replace missing members. */
-    bool is_too_few;       /* The status says that the task ended for lack of workers. */
-    bool is_resumable;     /* The status says that the task stopped in order. */
-    bool have_all_left;    /* Every rank has reported its exit. */
-    uint32_t members;      /* workers and spares, including relays that wait for a program */
-    double leaves_until_s; /* Until then the members may be writing their state to their hosts. */
+    bool has_opened;        /* The program has opened its task. */
+    bool has_lineup;        /* The first lineup exists. */
+    bool cannot_spawn;      /* The controller cannot replace missing members. */
+    bool is_too_few;        /* The status says that the task ended for lack of workers. */
+    bool is_resumable;      /* The status says that the task stopped in order. */
+    bool have_all_left;     /* Every rank has reported its exit. */
+    uint32_t members;       /* workers and spares, including relays that wait for a program */
+    uint32_t least_workers; /* raises policy.min_workers for good */
+    double leaves_until_s;  /* Until then the members may be writing their state to their hosts. */
 };
 
 /* The exit of the process that took an incarnation down. */

@@ -16,7 +16,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { WIRE_VERSION = 1, WIRE_MAX_BYTES = 65536, WIRE_MAX_FDS = 8, WIRE_ADDRESS_BYTES = 64 };
+enum { WIRE_VERSION = 2, WIRE_MAX_BYTES = 65536, WIRE_MAX_FDS = 8, WIRE_ADDRESS_BYTES = 64 };
 
 enum wire_kind {
     /* From a program to the keeper; code is WIRE_VERSION, and `a` the number of the program. */
@@ -49,6 +49,8 @@ enum wire_kind {
     WIRE_GIVE_UP, /* a: error; the text */
     WIRE_SAVED,   /* answers WIRE_SAVE; a: the size; metrics; the file, unless saving failed */
     WIRE_WARN,    /* the text */
+    WIRE_OFFERED, /* answers WIRE_OFFER; a: 1 on success; a struct onward_offer */
+    WIRE_WRITTEN, /* answers WIRE_WRITE; a: 1 on success */
     /* The answer to these has their kind and their `c`, the result as code, and any error's text:
      */
     WIRE_NEXT = 48,  /* metrics, each a double and a name with its NUL; see struct wire_role */
@@ -60,12 +62,15 @@ enum wire_kind {
     WIRE_WAITING,
     WIRE_DISCARD,
     /* For a program that keeps its own state. Each answer has a struct wire_role. */
-    WIRE_KEEP,  /* answer: the state's file, its size as `a`, and is_stored as `reloads` */
-    WIRE_TOTAL, /* a: type; b: length; any byte: onward_total_piecewise */
-    WIRE_ONCE,  /* the result, if it is the program's turn; the answer is in its place */
+    WIRE_KEEP,    /* answer: the state's file, its size as `a`, and is_stored as `reloads` */
+    WIRE_TOTAL,   /* a: type; b: length; any byte: onward_total_piecewise */
+    WIRE_ONCE,    /* the result, if it is the program's turn; the answer is in its place */
+    WIRE_GO_BACK, /* the text; the program is killed in place of an answer */
     /* From a relay to its program, as the answer to any call. */
     WIRE_END = 64, /* code: the last result of onward_next; a: the exit status */
-    WIRE_SAVE      /* comes before the answer, and asks for the state; a: for a newcomer */
+    WIRE_SAVE,     /* comes before the answer, and asks for the state; a: for a newcomer */
+    WIRE_OFFER,    /* the same, and asks which shards the program has */
+    WIRE_WRITE     /* the same; a: a shard; its place as an int64_t; the file that is to hold it */
 };
 
 /* The answer to WIRE_NEXT. For each array two uint64_t follow: where to read it, and where to write

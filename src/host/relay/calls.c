@@ -129,6 +129,16 @@ void calls_take_busy(struct relay *relay)
     onward_busy(relay->ow, left_s > 0 ? left_s : 0);
 }
 
+bool calls_take_notice(struct relay *relay)
+{
+    int kind = relay->message.head.kind;
+    if (kind == WIRE_BUSY)
+        calls_take_busy(relay);
+    if (kind == WIRE_WARN)
+        onward_warn(relay->ow, relay->message.bytes);
+    return kind == WIRE_BUSY || kind == WIRE_WARN;
+}
+
 /* The module has checked the names. */
 void calls_take_metrics(struct relay *relay)
 {
@@ -225,10 +235,8 @@ static void take_call(struct relay *relay)
         answer_code(relay, onward_discard(ow));
         break;
     case WIRE_BUSY:
-        calls_take_busy(relay);
-        break;
     case WIRE_WARN:
-        onward_warn(ow, message->bytes);
+        calls_take_notice(relay);
         break;
     case WIRE_GIVE_UP:
         onward_give_up(ow, (int)message->head.a, message->bytes);

@@ -60,7 +60,9 @@ int declaration_set_options(const struct declaration *declaration, struct onward
 {
     int code = ONWARD_OK;
     for (struct entry entry = {0}; code == ONWARD_OK && next_entry(declaration, &entry);)
-        if (strcmp(entry.kind, "set") == 0)
+        if (strcmp(entry.kind, "set") == 0 && strcmp(entry.name, "verify") == 0)
+            setenv("ONWARD_VERIFY", entry.value, 1); /* struct onward_options has no such field */
+        else if (strcmp(entry.kind, "set") == 0)
             code = onward_set(options, entry.name, entry.value);
     return code;
 }

@@ -4,12 +4,14 @@
  * new relay goes on where a dead one has stopped, and the program simply repeats its call. */
 #include <errno.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "host/relay/relay.h"
 #include "runtime/controller/epoch.h"
 #include "runtime/member/marks.h"
 #include "runtime/rounds.h"
+#include "runtime/worker/worker.h"
 
 static void unmap_saved(struct relay *relay)
 {
@@ -19,12 +21,14 @@ static void unmap_saved(struct relay *relay)
 }
 
 /* The launcher bounds this wait, as it bounds the step of any member. */
-static bool await_saved(struct relay *relay)
+static bool await_answer(struct relay *relay)
 {
     enum wire_result result = WIRE_EMPTY;
     while (result == WIRE_EMPTY) {
         poll(&(struct pollfd){relay->program.socket, POLLIN, 0}, 1, -1);
         result = wire_receive(relay->program.socket, &relay->message);
+        if (result == WIRE_RECEIVED && calls_take_notice(relay))
+            result = WIRE_EMPTY;
     }
     if (result == WIRE_CLOSED && !epoch_is_changing(relay->ow))
         program_lose(relay);
@@ -38,7 +42,7 @@ static const void *save(void *context, size_t *size)
     unmap_saved(relay);
     struct wire_head ask = {.kind = WIRE_SAVE, .a = onward_is_for_newcomer(relay->ow)};
     wire_send(relay->program.socket, ask, NULL, 0, NULL, 0);
-    if (!await_saved(relay))
+    if (!await_answer(relay))
         return NULL;
     int fd = wire_take_fd(&relay->message, 0);
     void *state = head->kind == WIRE_SAVED && fd >= 0
@@ -50,6 +54,29 @@ static const void *save(void *context, size_t *size)
     calls_take_metrics(relay);
     *size = relay->saved_bytes = (size_t)head->a;
     return relay->saved = state;
+}
+
+static bool offer_shards(void *context, struct onward_offer *offer)
+{
+    struct relay *relay = context;
+    const struct wire_message *answer = &relay->message;
+    wire_send(relay->program.socket, (struct wire_head){.kind = WIRE_OFFER}, NULL, 0, NULL, 0);
+    if (!await_answer(relay) || answer->head.kind != WIRE_OFFERED || answer->size != sizeof *offer)
+        return false;
+    memcpy(offer, answer->bytes, sizeof *offer);
+    return answer->head.a != 0;
+}
+
+/* The program maps the library's memory, and writes straight into it. */
+static bool write_shard(void *context, uint32_t shard, void *room)
+{
+    struct relay *relay = context;
+    const struct pages_file *file = &relay->ow->worker->shards.room;
+    int64_t place = (char *)room - (char *)file->base;
+    wire_send(relay->program.socket, (struct wire_head){.kind = WIRE_WRITE, .a = shard}, &place,
+              sizeof place, &file->fd, 1);
+    return await_answer(relay) && relay->message.head.kind == WIRE_WRITTEN &&
+           relay->message.head.a != 0;
 }
 
 static void *find_total(void *context, size_t bytes)
@@ -64,6 +91,8 @@ void kept_calls_enable(struct relay *relay)
         calls_fail("no memory for the program's place");
     relay->ow->kept->find_total = find_total;
     relay->ow->kept->total_context = relay;
+    relay->ow->worker->shards =
+        (struct kept_shards){.offer = offer_shards, .write = write_shard, .context = relay};
 }
 
 /* The mapping of the whole exchange may move, so the place gets one of its own. */
@@ -114,6 +143,8 @@ static int carry_out(struct relay *relay, const struct wire_head *call, struct o
                                                                   (size_t)call->b, role, &bytes);
     case WIRE_ONCE:
         return onward_once(ow, &bytes, &size);
+    case WIRE_GO_BACK:
+        return rounds_go_back(ow, relay->message.bytes);
     default:
         calls_take_metrics(relay);
         return next(relay, role);
@@ -156,6 +187,12 @@ void kept_calls_take(struct relay *relay)
         program->is_proven = true;
         keeper_tell(relay, WIRE_PROVEN, "");
     }
+}
+
+void kept_calls_end(struct relay *relay)
+{
+    if (relay->ow->kept && ending_drops_program(relay->ow) && kept_step(relay->ow) >= 0)
+        keeper_tell(relay, WIRE_DROP, "");
 }
 
 int kept_calls_run(struct relay *relay)

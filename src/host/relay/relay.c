@@ -104,6 +104,7 @@ static int end_task(struct relay *relay, int verdict)
     struct onward *ow = relay->ow;
     struct wire_head end = {.kind = WIRE_END, .code = verdict, .a = onward_exit_code(verdict)};
     if (goes_on(relay, verdict)) {
+        kept_calls_end(relay);
         program_release(relay);
         wire_close(&relay->keeper);
     } else {

@@ -72,6 +72,8 @@ void kept_calls_attach(struct relay *relay);
 void kept_calls_detach(struct relay *relay);
 /* Carries out the call in relay->message. */
 void kept_calls_take(struct relay *relay);
+/* Has the program killed if the task has ended for onward_go_back. */
+void kept_calls_end(struct relay *relay);
 /* Serves one program after the other. Returns the end of the task, as onward_next does. */
 int kept_calls_run(struct relay *relay);
 
@@ -84,6 +86,8 @@ struct wire_exchange *calls_find_exchange(struct program *program);
 void calls_answer(struct relay *relay, struct wire_head head, const void *bytes, size_t size,
                   int fd);
 void calls_take_busy(struct relay *relay);
+/* Carries out relay->message if it is a WIRE_BUSY or a WIRE_WARN. Returns whether it was. */
+bool calls_take_notice(struct relay *relay);
 void calls_take_metrics(struct relay *relay);
 /* Carries out one call, if one comes within a few milliseconds. */
 void calls_await(struct relay *relay);

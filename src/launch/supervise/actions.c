@@ -112,7 +112,7 @@ static void tell_waiting(struct supervision *s, uint32_t members)
     snprintf(text, sizeof text,
              "only %u worker%s fit on the hosts that answer, expected at least %u: waiting %g s",
              members, members == 1 ? "" : "s", s->supervisor.policy.min_workers,
-             s->settings->wait_s);
+             s->supervisor.policy.wait_s);
     supervise_say(s, "%s", text);
     notify_tell(s->settings->notify, &(struct notification){.event = "waiting",
                                                             .text = text,

@@ -200,9 +200,11 @@ static void tell_progress(struct supervision *s)
         .is_resumable = status->exit_code == EXIT_RESUMABLE,
         .have_all_left = s->supervisor.state == TASK_SETTLING && have_all_left(s),
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
+        .least_workers = status->least_workers,
         .leaves_until_s = s->timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});
+    s->settings->allotment->min_workers = s->supervisor.policy.min_workers;
     if (s->watch.complete)
         supervise_tell_outcome(s, OUTCOME_COMPLETE);
     if (s->watch.seen && status->exit_code > 0)

@@ -184,7 +184,7 @@ static const char *refuse_while_waiting(const struct supervision *s,
     if (!has_hosts && strcmp(request->request, "scale") != 0)
         return "the task waits for hosts";
     if (request->count < s->settings->allotment->min_workers)
-        return "expected at least as many workers as --min";
+        return "expected at least as many workers as --min, and as the program needs";
     bool is_valid = !has_hosts || host_changes_parse(request->hosts, &hosts);
     hosts_clear(&hosts);
     return is_valid ? NULL : "expected NAME:SLOTS,...";

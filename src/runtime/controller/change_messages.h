@@ -53,7 +53,10 @@ struct change_report {
     char unread[WARNING_BYTES];
     int32_t unread_code;
     int32_t restore_code; /* why the state of the pass before could not be read */
-    uint64_t replicated_bytes, sharded_bytes; /* of the whole state */
+    struct {              /* the whole state */
+        uint64_t replicated_bytes, sharded_bytes;
+        struct program_needs needs;
+    };
     /* Why this member refuses to start: an array could not be protected, or the program is ending.
      * The text is "" if the member can start. */
     char refusal[WARNING_BYTES];
@@ -65,7 +68,8 @@ struct change_report {
 /* If is_now is set, the opening ends the task instead of starting an epoch. */
 struct opening_end {
     bool is_now;
-    bool restarts; /* the launcher starts again at once, from the copies on the hosts */
+    bool restarts;       /* the launcher starts again at once, from the copies on the hosts */
+    bool drops_programs; /* onward_go_back: resident programs must not outlive this end */
     int32_t code;
     char text[REPORT_TEXT_BYTES];
 };

@@ -28,6 +28,7 @@ static void take_report(struct onward *ow, const struct message *message)
                                                .step = message->step,
                                                .epoch = message->epoch,
                                                .is_last = message->is_last,
+                                               .needs = message->needs,
                                                .clean = true});
     bool is_of_epoch = message->epoch == controller_epoch(control->core);
     if (message->stall_s >= 0 && is_of_epoch)
@@ -250,6 +251,7 @@ static void report_all(struct onward *ow, const struct change_report *reports, i
                                                    .is_vacant = seats[i].is_vacant,
                                                    .is_forsaken = report->relay.is_forsaken,
                                                    .sharded = report->sharded,
+                                                   .needs = report->needs,
                                                    .held_count = is_held ? 1 : 0,
                                                    .held = {{held_step, 0, 1, LEVEL_LOCAL}}});
     }
@@ -341,6 +343,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
         fill_source(ow, reports, count, opening, seats);
         opening->saved = controller_checkpoint_step(control->core) >= opening->step;
         opening->state_bytes = control_state_bytes(reports, count, opening);
+        opening->state_bytes += control_verified_bytes(ow, opening);
         opening->may_shrink = may_shrink(ow, opening);
         control_tell_restore(ow, opening);
     }

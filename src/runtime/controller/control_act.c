@@ -85,9 +85,11 @@ static void note(struct onward *ow, const struct controller_action *action)
         break;
     case NOTE_WAITING:
         snprintf(text, sizeof text,
-                 "%s: %u of at least %d workers (--min) are left: waiting up to %d s for programs "
+                 "%s: %u of at least %u workers (%s) are left: waiting up to %d s for programs "
                  "that are starting",
-                 ow->control->cause, action->count, ow->options.min_workers, CONTROLLER_WAIT_S);
+                 ow->control->cause, action->count,
+                 controller_get_policy(ow->control->core)->min_workers, control_name_minimum(ow),
+                 CONTROLLER_WAIT_S);
         break;
     case NOTE_NO_FINAL_CHECKPOINT:
         control_lack_final_state(ow);
@@ -130,6 +132,9 @@ static void act(struct onward *ow, const struct controller_action *action)
     case ACTION_COMMIT_CHECKPOINT:
         control_commit(ow, action->step);
         break;
+    case ACTION_END_HALT:
+        control_order(ow, (struct message){.kind = ORDER_CHECKPOINT, .step = -1}, true);
+        break;
     case ACTION_FINISH:
         control_order(ow, (struct message){.kind = ORDER_FINISH}, true);
         break;
@@ -137,7 +142,7 @@ static void act(struct onward *ow, const struct controller_action *action)
         control_complete(ow);
         break;
     case ACTION_GIVE_UP:
-        control_give_up(ow, action->reason);
+        control_give_up(ow, action);
         break;
     case ACTION_NOTE:
         note(ow, action);

@@ -10,7 +10,9 @@
  * If a worker cannot write, the change begins at once.
  *
  * Relays, and the workers of a hand-over, wait at such a step too, but have nothing to write. No
- * program is then in the middle of the next step, and all local copies hold the same one. */
+ * program is then in the middle of the next step, and all local copies hold the same one.
+ *
+ * Workers that leave a task with kept shards have halted behind a checkpoint already. */
 #include "runtime/controller/control.h"
 
 /* FIRST_MARGIN is the first try's lead, in the units of controller_order_step(). The lead is
@@ -60,7 +62,7 @@ void control_plan_change(struct onward *ow)
     control->change.copy_tries = 0;
     bool halts = control_has_shards(control) || ow->occupant.is_relay ||
                  controller_hands_over(control->core);
-    if (halts && !ow->options.service && !epoch_is_waiting(ow))
+    if (halts && !ow->options.service && !epoch_is_waiting(ow) && !controller_halts(control->core))
         order_copy(ow);
     else
         begin(ow);

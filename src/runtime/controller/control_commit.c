@@ -315,7 +315,7 @@ static int begin_commit(struct onward *ow, int64_t step, struct error *error)
         free_commit(commit);
         return code;
     }
-    run_commit(ow, commit, write_master, controller_is_stopping(ow->control->core));
+    run_commit(ow, commit, write_master, control_behind_checkpoint(ow) != BEHIND_STEPS);
     return ONWARD_OK;
 }
 
@@ -397,7 +397,7 @@ static void sweep_attempts(struct onward *ow, int64_t newest)
 
 static bool is_last(const struct onward *ow, int64_t step)
 {
-    return controller_is_stopping(ow->control->core) || step >= control_step_count(ow);
+    return control_behind_checkpoint(ow) != BEHIND_STEPS || step >= control_step_count(ow);
 }
 
 /* Orders the workers to write. The task's last checkpoint has few retries, so it waits for a

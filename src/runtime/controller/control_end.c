@@ -82,7 +82,22 @@ static int give_up_code(uint8_t reason)
     return has_few ? ONWARD_ERR_TOO_FEW : stops ? ONWARD_ERR_STOPPED : ONWARD_ERR_GAVE_UP;
 }
 
-void control_give_up(struct onward *ow, uint8_t reason)
+const char *control_name_minimum(const struct onward *ow)
+{
+    uint32_t least = controller_get_policy(ow->control->core)->min_workers;
+    return least > (uint32_t)ow->options.min_workers ? "the program needs so many" : "--min";
+}
+
+static void end_for_need(struct onward *ow, uint8_t reason, uint32_t least)
+{
+    char text[REPORT_TEXT_BYTES];
+    snprintf(text, sizeof text, "the program needs at least %u workers, and %s", least,
+             reason == GIVE_UP_TOO_FEW ? "fewer are there"
+                                       : "the task has fewer subtasks or a lower --max");
+    control_end(ow, reason == GIVE_UP_TOO_FEW ? ONWARD_ERR_TOO_FEW : ONWARD_ERR_INPUT, text);
+}
+
+void control_give_up(struct onward *ow, const struct controller_action *action)
 {
     static const char *const reasons[] = {
         [GIVE_UP_TOO_FEW] = "fewer workers are left than the minimum (--min)",
@@ -93,7 +108,14 @@ void control_give_up(struct onward *ow, uint8_t reason)
         [GIVE_UP_NO_STATE] = "no whole copy of the state is left anywhere",
         [GIVE_UP_STATE_ON_HOSTS] = "no worker that has the newest state is left",
     };
-    control_end(ow, give_up_code(reason), reasons[reason]);
+    uint8_t reason = action->reason;
+    uint32_t least = controller_get_policy(ow->control->core)->min_workers;
+    if (reason == GIVE_UP_CANNOT_FIT)
+        end_for_need(ow, reason, action->count);
+    else if (reason == GIVE_UP_TOO_FEW && least > (uint32_t)ow->options.min_workers)
+        end_for_need(ow, reason, least);
+    else
+        control_end(ow, give_up_code(reason), reasons[reason]);
 }
 
 /* Returns whether a survivor has reported `step` or a later one in this change. Dead workers may
@@ -160,6 +182,8 @@ void control_fill_end(struct onward *ow, const struct change_report *reports, in
     choose_leavers(ow, reports, count, opening, seats);
     opening->saved = newest_is_saved(ow);
     opening->end.restarts = end->restarts && end->code == ONWARD_ERR_STOPPED;
+    for (int i = 0; i < count; i++)
+        opening->end.drops_programs |= reports[i].refusal_code == ONWARD_ERR_TOO_FEW;
     opening->end.code = end->code;
     memcpy(opening->end.text, end->text, sizeof opening->end.text);
 }
@@ -184,7 +208,7 @@ void control_note_stop(struct onward *ow, bool restarts)
 enum behind control_behind_checkpoint(const struct onward *ow)
 {
     if (!controller_is_stopping(ow->control->core))
-        return BEHIND_STEPS;
+        return controller_halts(ow->control->core) ? BEHIND_STOP : BEHIND_STEPS;
     return ow->control->end.restarts ? BEHIND_START : BEHIND_STOP;
 }
 

@@ -18,8 +18,10 @@ void control_end(struct onward *ow, int code, const char *text);
 /* Works like control_end but starts no change. Use it when a change is running or will start in
  * another way. */
 void control_end_in_change(struct onward *ow, int code, const char *text);
-/* Ends the task because the core gave up. reason is an enum give_up_reason. */
-void control_give_up(struct onward *ow, uint8_t reason);
+/* Carries out an ACTION_GIVE_UP. */
+void control_give_up(struct onward *ow, const struct controller_action *action);
+/* Returns, for a message, where the minimum of workers comes from. */
+const char *control_name_minimum(const struct onward *ow);
 /* Records the task's completion and tells all members. Call this when all work is done. */
 void control_complete(struct onward *ow);
 /* Returns whether the task is about to end, so that nothing new may begin. Members learn of the end

@@ -46,8 +46,8 @@ static void explain_below_minimum(const struct onward *ow, const struct run_requ
     const struct controller_policy *policy = controller_get_policy(ow->control->core);
     bool drains = type_of(request->request) == REQUEST_DRAIN;
     bool might_spawn = policy->can_spawn && policy->replace == REPLACE_SPAWN;
-    snprintf(reason, reason_bytes, "fewer than the minimum of %u worker%s would be left (--min)%s",
-             policy->min_workers, policy->min_workers == 1 ? "" : "s",
+    snprintf(reason, reason_bytes, "fewer than the minimum of %u worker%s would be left (%s)%s",
+             policy->min_workers, policy->min_workers == 1 ? "" : "s", control_name_minimum(ow),
              drains && might_spawn ? ", and no other host has room for them" : "");
 }
 
@@ -216,8 +216,9 @@ static void answer(struct onward *ow, struct run_request *request)
     bool fits = verdict == REQUEST_FITS, is_accepted = fits || verdict == REQUEST_ALREADY;
     if (is_accepted && request->hosts[0])
         control_take_hosts(ow, request->hosts);
+    event.restarts = strcmp(request->request, "stop") != 0;
     if (event.request == REQUEST_STOP || event.request == REQUEST_HANDOVER)
-        control_note_stop(ow, strcmp(request->request, "stop") != 0);
+        control_note_stop(ow, event.restarts);
     if (!changes_lineup(event.request)) {
         tell(ow, request, fits, false, reason);
         if (event.request == REQUEST_CHECKPOINT && ow->options.service)
@@ -232,7 +233,8 @@ static void answer(struct onward *ow, struct run_request *request)
         control_leave_slow_out(ow);
     if (fits)
         control_feed(ow, event);
-    bool changes = fits && (controller_in_change(control->core) || is_awaited(ow, request));
+    bool changes = fits && (controller_in_change(control->core) ||
+                            controller_defers(control->core) || is_awaited(ow, request));
     if (changes) {
         describe(request, cause, sizeof cause);
         control_note_cause(ow, "%s", cause);

@@ -1,6 +1,7 @@
 /* control_saved.c - finds the newest usable checkpoint in the run directory and marks unusable
  * ones. Ends the task if stored state exists but none of it can be read. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "runtime/controller/control.h"
@@ -223,6 +224,20 @@ uint64_t control_state_bytes(const struct change_report *reports, int count,
     if (opening->source == SOURCE_HELD && opening->copy.shard_count == 0)
         replicated *= 4; /* two hosts each read two copies to compare them */
     return replicated + sharded / (opening->size > 0 ? opening->size : 1);
+}
+
+uint64_t control_verified_bytes(const struct onward *ow, const struct opening *opening)
+{
+    struct checkpoint_array *arrays = NULL;
+    uint32_t count = 0;
+    uint64_t bytes = 0;
+    if (opening->source == SOURCE_CHECKPOINT)
+        checkpoint_describe(ow->run.path, opening->step, &arrays, &count, NULL);
+    for (uint32_t i = 0; i < count; i++)
+        if (strcmp(arrays[i].name, CHECKPOINT_KEPT_SHARDS) == 0)
+            bytes = (arrays[i].dims[0] / opening->size + 1) * arrays[i].dims[1];
+    free(arrays);
+    return bytes;
 }
 
 static bool is_fenced(const struct onward *ow)

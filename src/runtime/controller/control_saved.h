@@ -53,5 +53,7 @@ void control_count_restore(struct onward *ow, const struct opening *opening);
 /* Records a worker's report in this epoch. Once all workers have reported, the restore is known to
  * have killed none. */
 void control_end_restore(struct onward *ow, uint32_t member);
+/* Returns about how many bytes of kept shards each worker verifies in this opening. */
+uint64_t control_verified_bytes(const struct onward *ow, const struct opening *opening);
 
 #endif

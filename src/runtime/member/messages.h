@@ -2,6 +2,7 @@
 #ifndef RUNTIME_MESSAGES_H
 #define RUNTIME_MESSAGES_H
 
+#include "core/controller.h"
 #include "core/pace/pace.h"
 #include "onward.h"
 #include "store/checkpoint/checkpoint.h"
@@ -42,7 +43,7 @@ enum message_kind {
 /* What comes after a checkpoint that was ordered. */
 enum behind {
     BEHIND_STEPS,
-    BEHIND_STOP, /* the task stops, so a step begun meanwhile would be lost */
+    BEHIND_STOP, /* the task stops or workers leave, so no step may begin meanwhile */
     BEHIND_START /* the task stops, and the launcher restarts it at once */
 };
 
@@ -75,7 +76,8 @@ struct message {
     uint64_t state_sum; /* with a shard: checksum of all replicated state; 0: not known */
     struct run_flight partner, shared; /* in a report: the worker's transfers in progress */
     struct checkpoint_shard shard;
-    struct pace_sample pace; /* in a report: the times of the steps since the one before */
+    struct pace_sample pace;    /* in a report: the times of the steps since the one before */
+    struct program_needs needs; /* in a report */
     uint32_t metric_count, array_count, slab_count;
     uint32_t slab_first; /* number of hyperslabs sent in earlier messages */
     struct run_metric metrics[RUNDIR_METRICS];

@@ -8,6 +8,7 @@
 #include "runtime/member/marks.h"
 
 static const char bytes_name[] = "kept.bytes", origin_name[] = "kept.origin";
+static const char shards_name[] = CHECKPOINT_KEPT_SHARDS;
 
 static void *find_own_total(void *context, size_t bytes)
 {
@@ -146,15 +147,27 @@ int kept_make_arrays(struct onward *ow, struct checkpoint_array *arrays, struct 
     return ONWARD_OK;
 }
 
-static int find_length(struct onward *ow, int64_t step, size_t *bytes)
+struct checkpoint_array kept_describe_shards(uint64_t count, uint64_t shard_bytes)
+{
+    struct checkpoint_array array = {
+        .type = ONWARD_BYTE, .ndims = 2, .dims = {count, shard_bytes}, .sharded = true};
+    strcpy(array.name, shards_name);
+    return array;
+}
+
+static int find_shapes(struct onward *ow, int64_t step, size_t *bytes,
+                       struct checkpoint_array *shards)
 {
     struct checkpoint_array *stored = NULL;
     uint32_t count = 0;
     int code = checkpoint_describe(ow->run.path, step, &stored, &count, &ow->error);
     *bytes = 0;
-    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++)
+    for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
         if (strcmp(stored[i].name, bytes_name) == 0 && stored[i].ndims == 2)
             *bytes = stored[i].dims[1];
+        if (strcmp(stored[i].name, shards_name) == 0)
+            *shards = kept_describe_shards(stored[i].dims[0], stored[i].dims[1]);
+    }
     free(stored);
     if (code != ONWARD_OK || *bytes > 0)
         return code;
@@ -164,21 +177,25 @@ static int find_length(struct onward *ow, int64_t step, size_t *bytes)
                      (long long)step);
 }
 
-int kept_read_checkpoint(struct onward *ow, int64_t step)
+int kept_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank, uint32_t size)
 {
-    struct checkpoint_array arrays[KEPT_ARRAY_COUNT];
+    struct checkpoint_array arrays[KEPT_ARRAY_COUNT + 1] = {0};
     struct kept_origin origin;
     size_t bytes;
-    int code = find_length(ow, step, &bytes);
+    int code = find_shapes(ow, step, &bytes, &arrays[KEPT_ARRAY_COUNT]);
+    bool has_shards = arrays[KEPT_ARRAY_COUNT].sharded;
+    if (code == ONWARD_OK && has_shards)
+        code = checkpoint_verify_share(ow->run.path, step, rank, size, &ow->error);
     if (code != ONWARD_OK)
         return code;
     void *state = kept_expect(ow, bytes);
     if (!state)
         return ONWARD_ERR_MEMORY;
     describe(arrays, state, bytes, &origin);
-    code = checkpoint_read(ow->run.path, step, arrays, KEPT_ARRAY_COUNT, &ow->error);
+    code = checkpoint_read(ow->run.path, step, arrays, KEPT_ARRAY_COUNT + has_shards, &ow->error);
     if (code == ONWARD_OK)
         ow->kept->arrival.origin = origin;
     ow->kept->arrival.is_stored = true;
+    ow->kept->arrival.has_shards = has_shards;
     return code;
 }

@@ -11,6 +11,7 @@
 #define RUNTIME_KEPT_H
 
 #include "base/pages.h"
+#include "core/roll.h"
 #include "onward_keep.h"
 #include "runtime/member/handle.h"
 
@@ -30,6 +31,8 @@ struct kept_place {
     int64_t result_lineup; /* the lineup that summed it, or KEPT_ANY_LINEUP; 0: there is none */
     int64_t result_bytes;
     unsigned char result[ONWARD_MAX_MESSAGE_BYTES];
+    int64_t has_shards;    /* this program or another has called onward_keep_shards */
+    int64_t least_workers; /* of a resident program's onward_need_workers; 0: no call */
 };
 
 /* Where a state belongs. Checkpoints store these three numbers. */
@@ -43,6 +46,7 @@ struct kept_arrival {
     struct pages_file file;    /* holds no memory if the task begins with the initial values */
     size_t bytes;
     bool is_stored;
+    bool has_shards; /* the checkpoint has shards beside this state */
 };
 
 struct kept {
@@ -58,6 +62,7 @@ struct kept {
     struct kept_origin saved; /* an array of the checkpoint that is being written */
 
     /* What the newest roll call of this lineup found: */
+    struct roll_verdict verdict;
     int *holders; /* their ranks in the team, then those of the newcomers */
     uint32_t holder_count, holder_index;
     bool is_agreed; /* all holders are in the same round */
@@ -66,7 +71,7 @@ struct kept {
     bool is_summing;      /* the program computes its subtasks for onward_total */
 };
 
-enum { KEPT_ARRAY_COUNT = 2 };
+enum { KEPT_ARRAY_COUNT = 2 }; /* kept.shards may follow these */
 
 /* Makes ow->kept. Errors: ORDER, MEMORY. */
 int kept_create(struct onward *ow, onward_save *save, void *context);
@@ -88,8 +93,10 @@ struct kept_origin kept_origin(const struct onward *ow);
 /* Makes room for a state in ow->kept->arrival. Returns NULL if memory is short. */
 void *kept_expect(struct onward *ow, size_t bytes);
 void kept_drop_arrival(struct onward *ow);
-/* Reads a checkpoint into the arrival. Has the errors of checkpoint_read. */
-int kept_read_checkpoint(struct onward *ow, int64_t step);
+/* Reads a checkpoint into the arrival. Shards are not read, but worker `rank` of `size` verifies
+ * its share of their files. Has the errors of checkpoint_read. */
+int kept_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank, uint32_t size);
+struct checkpoint_array kept_describe_shards(uint64_t count, uint64_t shard_bytes);
 /* Fills in KEPT_ARRAY_COUNT arrays for this worker's shard of a checkpoint. */
 int kept_make_arrays(struct onward *ow, struct checkpoint_array *arrays, struct error *error);
 

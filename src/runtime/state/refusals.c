@@ -60,6 +60,12 @@ void refusals_note_end(struct onward *ow, const char *text)
     add(ow, REFUSED_ARRAY, "", ONWARD_ERR_ORDER, text);
 }
 
+void refusals_note_return(struct onward *ow, const char *text)
+{
+    refusals_release(ow);
+    add(ow, REFUSED_ARRAY, "", ONWARD_ERR_TOO_FEW, text);
+}
+
 static const struct refusal *oldest(const struct onward *ow)
 {
     const struct refusal *refusal = ow->state->refusals;

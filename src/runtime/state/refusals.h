@@ -18,6 +18,8 @@ int refusals_note(struct onward *ow, enum refused_call call, const char *name, i
 /* Records as a refusal that the program leaves before its first onward_next. The first change then
  * ends the task. */
 void refusals_note_end(struct onward *ow, const char *text);
+/* Records onward_go_back. The launcher restarts a task that ends with ONWARD_ERR_TOO_FEW. */
+void refusals_note_return(struct onward *ow, const char *text);
 /* Adds a refusal to the report, so that the controller ends the task. */
 void refusals_report(const struct onward *ow, struct change_report *report);
 /* Ends the task between two steps if a refusal is recorded. Returns false if there is none. */

@@ -120,7 +120,7 @@ void deal_apply(struct onward *ow)
 {
     struct deal *deal = &ow->worker->deal;
     struct onward_role *role = &ow->role;
-    uint32_t wanted = verify_is_doubling(ow) ? 0 : deal->taken, index = 0;
+    uint32_t wanted = verify_is_doubling(ow) || kept_has_shards(ow) ? 0 : deal->taken, index = 0;
     if (wanted == 0 && deal->applied == 0)
         return;
     struct lineup_range range =

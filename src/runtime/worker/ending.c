@@ -27,7 +27,13 @@ void ending_set_stop(struct onward *ow, const struct opening *opening)
 {
     ow->worker->ending.is_saved = opening->saved;
     ow->worker->ending.restarts = opening->end.restarts;
+    ow->worker->ending.drops_program = opening->end.drops_programs;
     ending_set(ow, opening->end.code, opening->end.text);
+}
+
+bool ending_drops_program(const struct onward *ow)
+{
+    return ow->worker->ending.drops_program;
 }
 
 bool ending_has_state(const struct onward *ow, bool *restarts)
@@ -148,6 +154,11 @@ void ending_opened(struct onward *ow)
 void final_work_order(struct onward *ow)
 {
     ow->worker->ending.final_is_ordered = true;
+}
+
+bool final_work_is_ordered(const struct onward *ow)
+{
+    return ow->worker->ending.final_is_ordered;
 }
 
 bool final_work_has_begun(const struct onward *ow)

@@ -21,6 +21,7 @@ struct ending {
     bool in_error;      /* onward_next returned an error that is not the end of the task */
     bool is_saved;      /* the newest step is in a committed checkpoint */
     bool restarts;      /* the launcher starts again at once */
+    bool drops_program; /* the task goes back, so a resident program has to end */
 };
 
 /* Records the task's outcome. Only the first outcome counts. */
@@ -32,6 +33,7 @@ bool ending_has_state(const struct onward *ow, bool *restarts);
 /* Call this when a newcomer could not join. Returns true if the task is already over; this member
  * then takes the same outcome as the others. */
 bool ending_was_missed(struct onward *ow);
+bool ending_drops_program(const struct onward *ow);
 void ending_note_error(struct onward *ow, bool in_error);
 
 /* Makes complete_step the task's number of steps. The next report tells the controller. */
@@ -42,6 +44,7 @@ void ending_opened(struct onward *ow);
 void final_work_order(struct onward *ow);
 /* Returns false if the final work is not ordered or has already begun. */
 bool final_work_begin(struct onward *ow);
+bool final_work_is_ordered(const struct onward *ow);
 bool final_work_has_begun(const struct onward *ow);
 bool final_work_is_told(const struct onward *ow); /* the controller knows that it is done */
 /* Tells the controller if this worker has finished the final work. */

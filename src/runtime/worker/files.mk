@@ -5,6 +5,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/ending.c \
 	src/runtime/worker/ending.h \
 	src/runtime/worker/in_step.c \
+	src/runtime/worker/kept_shards.c \
+	src/runtime/worker/kept_shards.h \
 	src/runtime/worker/leave.c \
 	src/runtime/worker/leave.h \
 	src/runtime/worker/pieces.c \

@@ -37,6 +37,8 @@ void roll_take_arrival(struct onward *ow)
     struct kept_place *place = ow->kept->place;
     place->step = ow->complete_step = origin->step;
     place->is_finished = origin->is_finished;
+    if (ow->kept->arrival.has_shards)
+        place->has_shards = true;
     place->round = origin->round;
 }
 
@@ -175,7 +177,9 @@ static enum roll_outcome refuse_for_memory(struct onward *ow)
 
 static enum roll_outcome act(struct onward *ow, struct roll *roll)
 {
-    roll->verdict = roll_judge(roll->answers, roll->count);
+    ow->kept->verdict = roll->verdict = roll_judge(roll->answers, roll->count);
+    if (roll->verdict.has_shards)
+        ow->kept->place->has_shards = true;
     if (roll->verdict.leader < 0) { /* The next change finds a checkpoint. */
         fail(ow);
         return ROLL_AGAIN;
@@ -229,15 +233,16 @@ enum roll_outcome roll_call(struct onward *ow, enum roll_wish wish, size_t bytes
     enum roll_outcome outcome = ROLL_AGAIN;
     if (kept->holders && roll.answers && roll.group) {
         const struct kept_place *place = kept->place;
-        roll.answers[roll.rank] = (struct roll_answer){wish,
-                                                       (int64_t)bytes,
-                                                       place->round,
-                                                       place->step,
-                                                       place->is_finished,
-                                                       place->lineup,
-                                                       place->result_lineup,
-                                                       place->result_bytes,
-                                                       {0}};
+        roll.answers[roll.rank] = (struct roll_answer){.wish = wish,
+                                                       .bytes = (int64_t)bytes,
+                                                       .round = place->round,
+                                                       .step = place->step,
+                                                       .is_finished = place->is_finished,
+                                                       .lineup = place->lineup,
+                                                       .result_lineup = place->result_lineup,
+                                                       .result_bytes = place->result_bytes,
+                                                       .has_shards = kept_has_shards(ow),
+                                                       .pause = worker_checkpoint_pause(ow)};
         if (wish == WISH_TOTAL)
             roll.answers[roll.rank].holding = pieces_holding(ow, bytes);
         if (sums_collect(ow, roll.answers, roll.count * sizeof *roll.answers, wish == WISH_STATE))

@@ -14,11 +14,15 @@ static bool adapts(const struct onward *ow)
 
 bool speed_allows_deals(const struct onward *ow)
 {
-    return adapts(ow) && !shards_any(ow) && ow->role.size > 1 && ow->role.size <= DEAL_MAX_WORKERS;
+    return adapts(ow) && !shards_any(ow) && !kept_has_shards(ow) && ow->role.size > 1 &&
+           ow->role.size <= DEAL_MAX_WORKERS;
 }
 
+/* Workers with kept shards compute in lockstep, so their times do not show which one is slow. */
 static uint32_t allowed_remedies(const struct onward *ow)
 {
+    if (kept_has_shards(ow))
+        return REMEDY_NONE;
     bool deals = speed_allows_deals(ow) && ow->worker->speed.has_summed;
     bool removes = adapts(ow) && transport_can_change(ow->transport);
     return REMEDY_NAME | (deals ? REMEDY_DEAL : 0) | (removes ? REMEDY_REMOVE : 0);

@@ -51,6 +51,7 @@ void worker_report(struct onward *ow)
     report.stall_s = epoch_take_stall(ow);
     report.shared = worker_shared_flight(ow);
     report.partner = copies_flight(ow);
+    report.needs = kept_needs(ow);
     report.pace = speed_take_sample(ow);
     worker_add_metrics(ow, &report);
     worker_send(ow, &report);

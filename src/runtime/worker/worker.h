@@ -6,6 +6,7 @@
 #include "runtime/member/messages.h"
 #include "runtime/worker/deal.h"
 #include "runtime/worker/ending.h"
+#include "runtime/worker/kept_shards.h"
 #include "runtime/worker/pieces.h"
 #include "runtime/worker/speed.h"
 #include "runtime/worker/sums.h"
@@ -31,6 +32,7 @@ struct worker {
     struct pieces pieces;
     struct ending ending;
     struct worker_checkpoint checkpoint;
+    struct kept_shards shards;
     bool has_left; /* MPI is not called any more, see onward_close */
 };
 

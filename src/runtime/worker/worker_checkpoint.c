@@ -26,12 +26,24 @@
 /* The longest time for which a worker holds back its next step. Another worker may have begun that
  * step before the order came, and would wait there for this worker. */
 enum { HOLD_NS = 1000000000 };
+/* Workers with kept shards hold together, until the controller releases them. This limit only
+ * covers a lost message. */
+static const int64_t halt_ns = 600 * (int64_t)1000000000;
 /* This epoch marks an abandoned save, whose outcome is not reported. */
 enum { NO_EPOCH = -1 };
 
 static double seconds_since(int64_t begin_ns)
 {
     return (double)(clock_ns() - begin_ns) / 1e9;
+}
+
+static uint32_t list_kept_slabs(const struct onward *ow, struct checkpoint_slab *slabs)
+{
+    const struct checkpoint_array *array = &ow->worker->checkpoint.kept_shards;
+    for (uint32_t i = 0; i < array->slab_count; i++)
+        slabs[i] =
+            (struct checkpoint_slab){KEPT_ARRAY_COUNT, (uint32_t)ow->role.rank, array->slabs[i]};
+    return array->slab_count;
 }
 
 /* Sends one message with the hyperslabs from slab_first on. Returns false if sending fails. */
@@ -46,7 +58,8 @@ static bool tell_slabs(struct onward *ow, struct message *message)
     _Static_assert(SHARDS_MAX_ENTRIES / SHARDS_ENTRIES_AT_ONCE < TRANSPORT_SEND_SLOTS / 4 * 3,
                    "all slabs are under way at once, and leave room for others");
     message->slab_count =
-        shards_entries(ow, (uint32_t)ow->role.rank, message->slab_first, sent.slabs);
+        ow->kept ? list_kept_slabs(ow, sent.slabs)
+                 : shards_entries(ow, (uint32_t)ow->role.rank, message->slab_first, sent.slabs);
     message->kind = message->slab_count < SHARDS_ENTRIES_AT_ONCE ? MESSAGE_SHARD : MESSAGE_SLABS;
     sent.message = *message;
     return worker_send_bytes(ow, &sent,
@@ -90,6 +103,7 @@ void worker_checkpoint_release(struct onward *ow)
     saving_end(ow->worker->checkpoint.saving, &shard, &error);
     ow->worker->checkpoint.saving = NULL;
     ow->worker->checkpoint.saving_bytes = 0;
+    kept_shards_free(ow);
 }
 
 struct run_flight worker_shared_flight(const struct onward *ow)
@@ -114,6 +128,7 @@ void worker_checkpoint_order(struct onward *ow, const struct message *order)
     worker_checkpoint_give_up(ow); /* the core waits for only one checkpoint at a time */
     checkpoint->step = order->step;
     checkpoint->attempt = order->attempt;
+    checkpoint->hold_until_ns = order->step < 0 ? 0 : checkpoint->hold_until_ns;
     checkpoint->waits = order->code != BEHIND_STEPS;
     checkpoint->leaves = order->code == BEHIND_START;
 }
@@ -133,6 +148,7 @@ static void look_at_saving(struct onward *ow)
     int code = saving_end(ow->worker->checkpoint.saving, &message.shard, &error);
     ow->worker->checkpoint.saving = NULL;
     ow->worker->checkpoint.saving_bytes = 0;
+    kept_shards_free(ow);
     message.took_s = seconds_since(ow->worker->checkpoint.saving_begin_ns);
     if (message.epoch == ow->role.epoch)
         tell_end(ow, &message, code, &error);
@@ -157,19 +173,33 @@ static bool begin_saving(struct onward *ow, const struct checkpoint_id *id,
     return true;
 }
 
+static int make_kept_arrays(struct onward *ow, const struct shard_plan *plan,
+                            struct checkpoint_array *arrays, struct error *error)
+{
+    struct checkpoint_array *shards = &ow->worker->checkpoint.kept_shards;
+    shards->slab_count = 0;
+    int code = kept_make_arrays(ow, arrays, error);
+    if (code == ONWARD_OK && plan->count > 0)
+        code = kept_shards_fill(ow, plan, shards, error);
+    arrays[KEPT_ARRAY_COUNT] = *shards;
+    return code;
+}
+
 /* Saves this worker's shard of complete_step, in the background if possible. */
-static void take_checkpoint(struct onward *ow, struct message *message)
+static void take_checkpoint(struct onward *ow, struct message *message,
+                            const struct shard_plan *plan)
 {
     struct checkpoint_id id = handle_checkpoint_id(ow, ow->role.epoch, ow->complete_step);
     if (ow->worker->checkpoint.leaves && /* the restart may follow the commit at once */
         seats_is_first_of_host(&ow->seats, ow->host, ow->role.rank))
         slots_leave(ow);
     int64_t begin_ns = clock_ns();
-    struct checkpoint_array of_kept[KEPT_ARRAY_COUNT];
+    struct checkpoint_array of_kept[KEPT_ARRAY_COUNT + 1];
     const struct checkpoint_array *arrays = ow->kept ? of_kept : ow->arrays;
-    uint32_t count = ow->kept ? KEPT_ARRAY_COUNT : ow->array_count;
+    uint32_t count = ow->kept ? KEPT_ARRAY_COUNT + (plan->count > 0) : ow->array_count;
     struct error error = {0};
-    if (ow->kept && kept_make_arrays(ow, of_kept, &error) != ONWARD_OK) {
+    if (ow->kept && make_kept_arrays(ow, plan, of_kept, &error) != ONWARD_OK) {
+        kept_shards_free(ow);
         tell_end(ow, message, error.code, &error);
         return;
     }
@@ -189,8 +219,11 @@ static void take_checkpoint(struct onward *ow, struct message *message)
     int code = checkpoint_write_shard(ow->run.path, &id, arrays, count, (uint32_t)ow->role.rank,
                                       (uint32_t)ow->role.size, &message->shard, &error);
     message->cost_s = message->took_s = seconds_since(begin_ns);
+    kept_shards_free(ow);
+    if (ow->worker->checkpoint.waits)
+        ow->worker->checkpoint.hold_until_ns =
+            clock_ns() + (kept_has_shards(ow) ? halt_ns : HOLD_NS);
     tell_end(ow, message, code, &error);
-    ow->worker->checkpoint.hold_until_ns = ow->worker->checkpoint.waits ? clock_ns() + HOLD_NS : 0;
 }
 
 void worker_checkpoint_hold(struct onward *ow)
@@ -229,23 +262,55 @@ bool worker_holds(const struct onward *ow)
            clock_ns() < ow->worker->checkpoint.hold_until_ns;
 }
 
+/* Returns the answer to the order, which is thereby taken. */
+static struct message take_order(struct onward *ow)
+{
+    struct message message = {.kind = MESSAGE_MISSED,
+                              .step = ow->worker->checkpoint.step,
+                              .attempt = ow->worker->checkpoint.attempt};
+    ow->worker->checkpoint.step = -1;
+    ow->worker->checkpoint.hold_until_ns = 0;
+    worker_report(ow); /* the controller must learn the step before the shard */
+    return message;
+}
+
 void worker_checkpoint(struct onward *ow)
 {
     look_at_saving(ow);
     if (ow->worker->checkpoint.step < 0 || ow->worker->checkpoint.step > ow->complete_step ||
-        is_put_off(ow))
+        is_put_off(ow) || (is_due(ow) && kept_has_shards(ow)))
         return;
-    struct message message = {.kind = MESSAGE_MISSED,
-                              .step = ow->worker->checkpoint.step,
-                              .attempt = ow->worker->checkpoint.attempt};
     bool is_now = is_due(ow) && !(ow->kept && ow->role.rank == 0 && kept_may_lack_data(ow));
-    ow->worker->checkpoint.step = -1;
-    ow->worker->checkpoint.hold_until_ns = 0;
-    worker_report(ow); /* the controller must learn the step before the shard */
+    struct message message = take_order(ow);
     if (!is_now)
         worker_send(ow, &message);
     else if (ow->worker->checkpoint.saving)
         refuse(ow, &message);
     else
-        take_checkpoint(ow, &message);
+        take_checkpoint(ow, &message, &(struct shard_plan){0});
+}
+
+/* A state that worker 0 has just received or read may not fit the shards until a step is done. At
+ * the end of the task all workers stay in their roll calls until each has its final work. */
+struct roll_pause worker_checkpoint_pause(const struct onward *ow)
+{
+    bool is_at_end = ow->complete_step >= ow->options.step_count;
+    bool is_new = ow->role.rank == 0 && ow->kept->arrival.file.base && !is_at_end;
+    bool is_ready = is_due(ow) && !is_put_off(ow) && !is_new;
+    return (struct roll_pause){.attempt = is_ready ? ow->worker->checkpoint.attempt : 0,
+                               .holds = is_at_end ? !final_work_is_ordered(ow) : worker_holds(ow)};
+}
+
+void worker_checkpoint_together(struct onward *ow)
+{
+    struct shard_plan plan = {0};
+    struct error error = {0};
+    struct message message = take_order(ow);
+    int code = kept_shards_plan(ow, &plan, &error);
+    if (code == ONWARD_OK && ow->worker->checkpoint.saving)
+        refuse(ow, &message);
+    else if (code == ONWARD_OK)
+        take_checkpoint(ow, &message, &plan);
+    else if (code == ONWARD_ERR_MEMORY || (code != ONWARD_ERR_LOST && ow->role.rank == 0))
+        tell_end(ow, &message, code, &error);
 }

@@ -3,6 +3,7 @@
 #ifndef RUNTIME_WORKER_CHECKPOINT_H
 #define RUNTIME_WORKER_CHECKPOINT_H
 
+#include "core/roll.h"
 #include "runtime/member/messages.h"
 
 struct saving; /* saving.h */
@@ -18,14 +19,16 @@ struct worker_checkpoint {
     struct saving *saving;  /* the shard being saved in the background; NULL: none */
     struct message message; /* sent to the controller when the saving ends */
     int64_t saving_begin_ns;
-    uint64_t saving_bytes; /* size of the copy being saved */
+    uint64_t saving_bytes;               /* size of the copy being saved */
+    struct checkpoint_array kept_shards; /* in the newest shard; no slabs if it had none */
 };
 
 /* Stops the thread that saves a shard, and waits for it. Call this only at shutdown, when the
  * watchdog bounds the wait. */
 void worker_checkpoint_release(struct onward *ow);
 
-/* Records an ORDER_CHECKPOINT, and abandons any save in progress. */
+/* Records an ORDER_CHECKPOINT, and abandons any save in progress. An order for step -1 only ends
+ * the wait behind a checkpoint. */
 void worker_checkpoint_order(struct onward *ow, const struct message *order);
 /* Drops the previous epoch's order, and stops holding back steps. Call this when an epoch opens. */
 void worker_checkpoint_forget(struct onward *ow);
@@ -36,8 +39,12 @@ void worker_checkpoint_give_up(struct onward *ow);
 void worker_checkpoint_hold(struct onward *ow);
 
 /* Reports a finished save, and takes the ordered checkpoint if it is due. Call this between
- * steps. */
+ * steps. Workers with kept shards take it only together, in worker_checkpoint_together. */
 void worker_checkpoint(struct onward *ow);
+/* Returns what this worker tells the others in a roll call. */
+struct roll_pause worker_checkpoint_pause(const struct onward *ow);
+/* Collective over the team, once a roll call has found all workers ready. */
+void worker_checkpoint_together(struct onward *ow);
 /* Whether the next step has to wait for the checkpoint. */
 bool worker_holds(const struct onward *ow);
 /* Describes the shard being saved. Returns zeros if there is none. */

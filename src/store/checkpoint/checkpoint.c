@@ -178,6 +178,8 @@ static int add_slab(struct image *image, const struct checkpoint_array *array, u
     H5_AUTO hid_t dataset = H5I_INVALID_HID;
     int code =
         image_array(image, name, array->type, array->ndims, dims, data, NULL, &dataset, error);
+    if (code == ONWARD_OK && array->is_lent)
+        image_borrow_last(image);
     struct checkpoint_slab_list lists[CHECKPOINT_SLAB_LISTS];
     checkpoint_slab_lists(slab, lists);
     for (int i = 0; i < CHECKPOINT_SLAB_LISTS && code == ONWARD_OK; i++)

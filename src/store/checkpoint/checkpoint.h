@@ -56,6 +56,7 @@ struct checkpoint_array {
     uint64_t dims[CHECKPOINT_MAX_DIMS];
     void *data; /* the whole array, or its slabs end to end; NULL in a mere description */
     bool sharded;
+    bool is_lent;        /* the slabs outlive a staged shard, which need not copy them */
     uint32_t slab_count; /* the normalised slabs (slab.h) in `data`, if sharded */
     const struct onward_slab *slabs;
     char labels[CHECKPOINT_LABELS_BYTES]; /* names of the dimensions, or "" */
@@ -75,6 +76,9 @@ struct checkpoint_id {
 
 /* The name of the metric that marks a checkpoint whose state has a NaN or an infinity. */
 #define CHECKPOINT_NOT_FINITE "not_finite"
+
+/* The array whose rows are the shards of a program with onward_keep_shards. */
+#define CHECKPOINT_KEPT_SHARDS "kept.shards"
 
 /* A value that the program reported, such as the loss. It selects the best checkpoint. */
 struct checkpoint_metric {
@@ -144,6 +148,9 @@ int checkpoint_list(const char *run, const char *task, struct checkpoint_entry *
 /* Reads and verifies a whole checkpoint. A NULL `task` accepts any task. Errors name the file:
  * CORRUPT, NOT_FOUND, OTHER_TASK, or INPUT for another format version. */
 int checkpoint_verify(const char *run, int64_t step, const char *task, struct error *error);
+/* Verifies the shard files that fall to worker `rank` of `size`, one block at a time. */
+int checkpoint_verify_share(const char *run, int64_t step, uint32_t rank, uint32_t size,
+                            struct error *error);
 
 /* Sets *step to the newest checkpoint that is whole and not marked as failed, or to -1. `warn` (may
  * be NULL) receives the reason for each newer checkpoint that is skipped. */

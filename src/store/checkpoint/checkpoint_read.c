@@ -89,6 +89,20 @@ int checkpoint_verify(const char *run, int64_t step, const char *task, struct er
     return checkpoint_look(run, step, task, true, &id, error);
 }
 
+int checkpoint_verify_share(const char *run, int64_t step, uint32_t rank, uint32_t size,
+                            struct error *error)
+{
+    H5_QUIET;
+    struct checkpoint_master master;
+    int code = checkpoint_master_load(run, step, &master, error);
+    if (code != ONWARD_OK)
+        return code;
+    for (uint32_t shard = rank; shard < master.shard_count && code == ONWARD_OK; shard += size)
+        code = verify_shard(run, &master, shard, true, error);
+    checkpoint_master_clear(&master);
+    return code;
+}
+
 int checkpoint_describe(const char *run, int64_t step, struct checkpoint_array **arrays,
                         uint32_t *array_count, struct error *error)
 {

@@ -111,7 +111,7 @@ int image_array(struct image *image, const char *name, int type, int ndims, cons
         return h5_fail(error, ONWARD_ERR_IO, "dataset %s has no place in the file", name);
     int code = ONWARD_OK;
     if (bytes > 0)
-        code = add_region(image, (struct image_region){place, bytes, data}, error);
+        code = add_region(image, (struct image_region){place, bytes, data, false}, error);
     if (code != ONWARD_OK)
         return code;
     if (offset)
@@ -147,18 +147,30 @@ static int lay_out(struct image *image, uint64_t *bytes, struct error *error)
     return ONWARD_OK;
 }
 
+void image_borrow_last(struct image *image)
+{
+    image->regions[image->region_count - 1].is_borrowed = true;
+}
+
 int image_take_in(struct image *image, struct error *error)
 {
     uint64_t bytes = 0;
+    uint32_t borrowed_count = 0;
+    bool borrows = false;
+    for (uint32_t i = 0; i < image->region_count; i++)
+        borrows |= image->regions[i].is_borrowed;
     int code = lay_out(image, &bytes, error);
-    if (code == ONWARD_OK)
+    if (code == ONWARD_OK && !borrows)
         code = file_reserve(image->memory_fd, bytes, "the copy of a checkpoint", error);
     for (uint32_t i = 0; i < image->region_count && code == ONWARD_OK; i++) {
         const struct image_region *region = &image->regions[i];
-        code = file_write_at(image->memory_fd, region->data, region->bytes, region->offset,
-                             "the copy of a checkpoint", error);
+        if (region->is_borrowed)
+            image->regions[borrowed_count++] = *region;
+        else
+            code = file_write_at(image->memory_fd, region->data, region->bytes, region->offset,
+                                 "the copy of a checkpoint", error);
     }
-    image->region_count = 0;
+    image->region_count = borrowed_count;
     if (code == ONWARD_OK)
         image->taken_bytes = bytes;
     return code;

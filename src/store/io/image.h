@@ -33,6 +33,7 @@ enum image_guard {
 struct image_region {
     uint64_t offset, bytes;
     const void *data;
+    bool is_borrowed; /* image_take_in leaves the data where they are */
 };
 
 struct image {
@@ -61,6 +62,9 @@ void image_close(struct image *image);
  * handle that the caller closes. All three pointers may be NULL. */
 int image_array(struct image *image, const char *name, int type, int ndims, const uint64_t *dims,
                 const void *data, uint64_t *offset, hid_t *dataset, struct error *error);
+
+/* Exempts the newest dataset, which must not be empty, from image_take_in. */
+void image_borrow_last(struct image *image);
 
 /* Copies the data of all datasets into the image, so that the caller may change its arrays.
  * Afterwards image_save, image_store and image_close make no HDF5 calls, so any thread may run

@@ -205,7 +205,10 @@ struct run_status {
     char time[40];  /* RFC 3339; rundir_write_status writes the current time instead */
     int64_t incarnation, epoch, step, step_count;
     int64_t checkpoint_step; /* -1 if there is no checkpoint */
-    uint32_t workers, members, losses;
+    struct {
+        uint32_t workers, members, losses;
+        uint32_t least_workers; /* --min, or more if the program needs more */
+    };
     struct { /* the members outside of the lineup */
         uint32_t spares, draining;
         uint32_t vacant; /* relays without a program */

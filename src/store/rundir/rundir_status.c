@@ -26,6 +26,7 @@ static const struct field {
     {"spares", COUNT, AT(spares)},
     {"draining", OPTIONAL_COUNT, AT(draining)},
     {"vacant", OPTIONAL_COUNT, AT(vacant)},
+    {"least_workers", OPTIONAL_COUNT, AT(least_workers)},
     {"members", COUNT, AT(members)},
     {"losses", COUNT, AT(losses)},
     {"spawns_barred", FLAG, AT(spawns_barred)},
