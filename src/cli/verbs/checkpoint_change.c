@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/process/captured_command.h"
 #include "base/say.h"
@@ -152,10 +153,15 @@ int ckpt_remove(const struct ckpt_input *input, const struct rundir *rundir)
     return finish_output(0);
 }
 
-static bool is_onnx(const char *path)
+static bool ends_in(const char *path, const char *wanted)
 {
     const char *ending = strrchr(path, '.');
-    return ending && strcasecmp(ending, ".onnx") == 0;
+    return ending && strcasecmp(ending, wanted) == 0;
+}
+
+bool ckpt_is_safetensors(const char *path)
+{
+    return ends_in(path, ".safetensors");
 }
 
 /* Exports a trainer's model through onward-predict, which knows the format. Without a given step,
@@ -175,10 +181,12 @@ static int export_model(const struct ckpt_input *input, const char *run, const c
     return code;
 }
 
-static int export_step(const struct ckpt_input *input, const char *run, int64_t *step,
-                       struct error *error)
+static int export_step(const struct ckpt_input *input, const char *run, const char *place,
+                       int64_t *step, struct error *error)
 {
     int code = ckpt_choose_step(input, run, step, error);
+    if (code == ONWARD_OK && ckpt_is_safetensors(input->output))
+        return checkpoint_export_model(run, *step, input->model, place, input->force, error);
     return code == ONWARD_OK ? checkpoint_export(run, *step, input->output, input->force, error)
                              : code;
 }
@@ -188,12 +196,17 @@ int ckpt_export(const struct ckpt_input *input, const struct rundir *rundir)
     const char *run = rundir_path(rundir);
     struct stat status = {0};
     struct error error;
-    char place[PATH_MAX];
+    char place[PATH_MAX], folder[PATH_MAX];
     int64_t step = -1;
+    bool is_folder_new = ckpt_is_safetensors(input->output) && /* from_pretrained takes a folder */
+                         file_parent(folder, sizeof folder, input->output, NULL) == ONWARD_OK &&
+                         mkdir(folder, 0777) == 0;
     int code = checkpoint_export_place(place, input->output, input->force, &error);
     if (code == ONWARD_OK)
-        code = is_onnx(place) ? export_model(input, run, place, &error)
-                              : export_step(input, run, &step, &error);
+        code = ends_in(place, ".onnx") ? export_model(input, run, place, &error)
+                                       : export_step(input, run, place, &step, &error);
+    if (code != ONWARD_OK && is_folder_new)
+        rmdir(folder);
     if (code != ONWARD_OK)
         return say_error(&error);
     stat(input->output, &status);

@@ -11,6 +11,7 @@ struct ckpt_input {
     int64_t *steps; /* in the order given, each once */
     size_t step_count;
     const char *output; /* NULL: not given */
+    const char *model;  /* NULL: not given */
     bool force;
 };
 
@@ -18,6 +19,8 @@ struct ckpt_input {
  * skips. */
 int ckpt_choose_step(const struct ckpt_input *input, const char *run, int64_t *step,
                      struct error *error);
+
+bool ckpt_is_safetensors(const char *path);
 
 /* Both return the exit status. */
 int ckpt_remove(const struct ckpt_input *input, const struct rundir *rundir);

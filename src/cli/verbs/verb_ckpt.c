@@ -14,7 +14,7 @@
 #include "store/checkpoint/checkpoint.h"
 #include "store/io/h5.h"
 
-enum { KEY_STEP = 256, MAX_STEPS = 10000 };
+enum { KEY_STEP = 256, KEY_MODEL, MAX_STEPS = 10000 };
 
 struct subverb {
     const char *name;
@@ -47,6 +47,9 @@ static error_t parse_ckpt(int key, char *text, struct argp_state *state)
     case 'o':
         input->output = text;
         return 0;
+    case KEY_MODEL:
+        input->model = text;
+        return 0;
     case 'f':
         input->force = true;
         return 0;
@@ -63,6 +66,7 @@ static error_t parse_ckpt(int key, char *text, struct argp_state *state)
 static const struct argp_option table[] = {
     {"step", KEY_STEP, "N", 0, "the same as the argument STEP", 0},
     {"output", 'o', "FILE", 0, "export: the file to write", 0},
+    {"model", KEY_MODEL, "NAME", 0, "export: which kept model a .safetensors FILE gets", 0},
     {"force", 'f', NULL, 0, "rm: the last whole one too; export: replace a plain FILE", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
@@ -70,11 +74,11 @@ static const struct argp ckpt_argp = {
     .options = table,
     .parser = parse_ckpt,
     .args_doc = "ls TASK\nshow TASK [STEP]\nsum TASK [STEP]\nverify TASK [STEP]\nrm TASK "
-                "STEP...\nexport TASK [STEP] -o FILE.h5|FILE.npz|FILE.onnx",
+                "STEP...\nexport TASK [STEP] -o FILE.h5|FILE.npz|FILE.onnx|FILE.safetensors",
     .doc = "Lists the checkpoints of TASK, shows what one holds, prints the xxHash128 of each "
            "array and of all, reads everything to verify it, removes some, or writes one to a "
            "plain HDF5 file, or to an .npz file for numpy.load, or the trained model to an .onnx "
-           "file. Without STEP it is the newest "
+           "or .safetensors file. Without STEP it is the newest "
            "whole one (verify: all). `complete' "
            "says that every file is there with its length; only verify tells whether what they "
            "hold is whole.",
@@ -352,7 +356,9 @@ static void check_input(const struct ckpt_input *input, const struct subverb *su
     if (removes && input->step_count == 0)
         options_refuse("ckpt rm: expected one or more STEPs; `onward ckpt ls' lists them");
     if (exports && !input->output)
-        options_refuse("ckpt export: expected -o FILE.h5, FILE.npz or FILE.onnx");
+        options_refuse("ckpt export: expected -o FILE.h5, FILE.npz, FILE.onnx or FILE.safetensors");
+    if (input->model && !(exports && ckpt_is_safetensors(input->output)))
+        options_refuse("ckpt %s: --model: only export to FILE.safetensors has it", subverb->name);
     if (input->output && !exports)
         options_refuse("ckpt %s: -o: only export has it", subverb->name);
     if (input->force && !exports && !removes)
@@ -372,7 +378,8 @@ static int ckpt_main(int argc, char **argv)
     struct ckpt_input input = {.subverb = ""};
     struct rundir *rundir;
     struct error error;
-    static const char *const valued[] = {"-d", "--dir", "-o", "--output", "--step", NULL};
+    static const char *const valued[] = {"-d",     "--dir",   "-o", "--output",
+                                         "--step", "--model", NULL};
     bool is_help = options_ask_help(argc, argv);
     bool has_word = !is_help && options_word_first(argc, argv, valued);
     const struct subverb *subverb = has_word ? find_subverb(argv[1]) : NULL;

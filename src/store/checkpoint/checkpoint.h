@@ -77,7 +77,8 @@ struct checkpoint_id {
 /* The name of the metric that marks a checkpoint whose state has a NaN or an infinity. */
 #define CHECKPOINT_NOT_FINITE "not_finite"
 
-/* The array whose rows are the shards of a program with onward_keep_shards. */
+/* The arrays with what a program with onward_keep has saved, and with its shards as rows. */
+#define CHECKPOINT_KEPT_BYTES "kept.bytes"
 #define CHECKPOINT_KEPT_SHARDS "kept.shards"
 
 /* A value that the program reported, such as the loss. It selects the best checkpoint. */
@@ -215,6 +216,11 @@ int checkpoint_export_place(char *place, const char *path, bool replace, struct 
  * memory. */
 int checkpoint_export(const char *run, int64_t step, const char *path, bool replace,
                       struct error *error);
+
+/* Writes the kept model `name` of a Python program as a safetensors file, and its config.json
+ * beside that if it has one. `name` may be NULL. `place` is from checkpoint_export_place. */
+int checkpoint_export_model(const char *run, int64_t step, const char *name, const char *place,
+                            bool replace, struct error *error);
 
 /* Returns ONWARD_ERR_INPUT if the master's path is a directory, or the shards' path is not one. */
 int checkpoint_check_removal(const char *run, int64_t step, struct error *error);

@@ -16,6 +16,7 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_part.h \
 	src/store/checkpoint/checkpoint_read.c \
 	src/store/checkpoint/checkpoint_retain.c \
+	src/store/checkpoint/checkpoint_safetensors.c \
 	src/store/checkpoint/copy.c \
 	src/store/checkpoint/copy.h \
 	src/store/checkpoint/slab.c \
