@@ -98,9 +98,9 @@ ONWARD_API int onward_keep_shards(struct onward *ow, onward_offer_shards *offer,
  * any time. Local. Errors: ARGUMENT. */
 ONWARD_API int onward_need_workers(struct onward *ow, int count);
 
-/* Gives up the state of all workers, as when shards are lost. `text` says why in the log. The
- * launcher restarts the task from its newest checkpoint, with new processes. One worker's call is
- * enough. It never returns. */
+/* Gives up the state of all workers, as when shards are lost. The log gets `text` behind "since".
+ * The launcher restarts the task from its newest checkpoint, with new processes. One worker's call
+ * is enough. It never returns. */
 ONWARD_API void onward_go_back(struct onward *ow, const char *text);
 
 #ifdef __cplusplus

@@ -297,7 +297,7 @@ void rounds_begin_step(struct onward *ow, struct onward_role *role)
 int rounds_go_back(struct onward *ow, const char *text)
 {
     char line[WARNING_BYTES];
-    snprintf(line, sizeof line, "%.200s; the task goes back to its newest checkpoint", text);
+    snprintf(line, sizeof line, "the task goes back, since %.220s", text);
     refusals_note_return(ow, line);
     transport_interrupt(ow->transport);
     return next_await_role(ow);

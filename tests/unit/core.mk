@@ -6,6 +6,7 @@ unit_tests += \
 	tests/unit/apps/farm/schedule/test_queue \
 	tests/unit/core/test_roll \
 	tests/unit/core/test_salvage \
+	tests/unit/core/test_shards \
 	tests/unit/core/test_sumplan \
 	tests/unit/core/test_verdict
 unit_tests += tests/unit/core/supervisor/test_budget tests/unit/core/supervisor/test_refill

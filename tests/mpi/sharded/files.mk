@@ -1,6 +1,7 @@
 EXTRA_DIST += tests/mpi/sharded/kept_shards.py
 mpi_tests += \
 	tests/mpi/sharded/kept_checkpoints.mpi \
+	tests/mpi/sharded/kept_lineups.mpi \
 	tests/mpi/sharded/no_memory.mpi \
 	tests/mpi/sharded/stencil.mpi \
 	tests/mpi/sharded/stencil_ends.mpi \

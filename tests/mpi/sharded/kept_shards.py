@@ -1,7 +1,7 @@
 """A program with calls.keep_shards(), and without PyTorch. Its state is a table that is cut by rows.
 
-    kept_shards.py FILES [LEAST]   runs until FILES.end exists; LEAST goes to need_workers()
-    kept_shards.py check RUN       checks the newest checkpoint, and prints its step and its count of shards
+    kept_shards.py FILES [LEAST]        runs until FILES.end exists; LEAST goes to need_workers()
+    kept_shards.py check RUN [FOLDER]   checks the newest checkpoint and its export; prints its step and count
 
 Each worker owns one shard and mirrors the next. A step's total shows which rows are left anywhere.
 FILES.one kills worker 1 in mid-step, and FILES.two workers 0 and 1. FILES.last names workers that die behind
@@ -20,7 +20,7 @@ import numpy
 import onward
 from onward import checkpoint, library, wire
 
-ROWS, WIDTH, PRIME, PARTS, SHARD_AT = 10, 20000, 1000003, 4, 64
+ROWS, WIDTH, PRIME, PARTS, SHARD_AT = 10, 20000, 1000003, 6, 64
 ROW_BYTES = 8 * WIDTH
 
 
@@ -54,11 +54,16 @@ class Shards:
 
 
 def save():
-    places = [{"path": "values/table", "owner": "torch", "type": "int64", "shape": [ROWS, WIDTH], "at": 0,
-               "bytes": 0, "shard_at": SHARD_AT}]
-    text = json.dumps({"format": 1, "tensors": places,
-                       "tree": {"values": {"table": {"?": "tensor", "=": 0}}}}).encode()
+    """Writes the format of packing.py."""
+    bias = {"path": "", "owner": "numpy", "type": "<i2", "shape": [3], "at": 0, "bytes": 6}
+    table = {"path": "", "owner": "torch", "type": "int64", "shape": [ROWS, WIDTH], "at": 64, "bytes": 0,
+             "shard_at": SHARD_AT}
+    model = {"bias": {"?": "tensor", "=": 0}, "table": {"?": "tensor", "=": 1}}
+    values = {"net": model, "best": float("inf"), "seed": 1 << 100}
+    text = json.dumps({"format": 1, "tensors": [bias, table],
+                       "tree": {"values": values, "configs": {"net": '{"NaN": "\\""}'}}}).encode()
     content = len(text).to_bytes(8, "little") + text
+    content += bytes(-len(content) % 64) + numpy.array([1, 2, 3], "<i2").tobytes()
     address = memory.grow(len(content)).address if not memory.windows else memory.windows[0].address
     C.memmove(address, content, len(content))
     return library.Saved(memory.fd, address, len(content), {})
@@ -117,18 +122,36 @@ def take_step():
     return ends
 
 
-def check(run):
+def check_export(folder, table):
+    content = (folder / "model.safetensors").read_bytes()
+    begin = 8 + int.from_bytes(content[:8], "little")
+    assert json.loads(content[8:begin]) == {
+        "__metadata__": {"format": "pt"},
+        "table": {"dtype": "I64", "shape": [ROWS, WIDTH], "data_offsets": [0, table.nbytes]},
+        "bias": {"dtype": "I16", "shape": [3], "data_offsets": [table.nbytes, table.nbytes + 6]}}
+    assert begin % 8 == 0 and content[begin:] == table.tobytes() + b"\1\0\2\0\3\0"
+    assert json.loads((folder / "config.json").read_text()) == {"NaN": '"'}
+
+
+def check(run, folder=None):
     sys.modules["torch"] = None  # NumPy loads faster.
     state, values = onward.load(run), [0] * ROWS
     for step in range(state.step):
         values = [advance(value, row, step) for row, value in enumerate(values)]
-    assert (state["table"] == [widen(value) for value in values]).all(), state["table"][:, 0]
+    table = numpy.array([widen(value) for value in values])
+    assert (state["net"]["table"] == table).all(), state["net"]["table"][:, 0]
     with checkpoint.ShardFile.open(run, state.step) as file:
         print(state.step, file.count)
+    assert checkpoint.ShardFile.open(run, state.step + 1) is None
+    if folder:
+        check_export(pathlib.Path(folder), table)
+    checkpoint.ShardFile.read = None  # No shard is needed for these.
+    some = onward.load(run, keys=["net/bias", "seed"])
+    assert some.pop("net").pop("bias").tolist() == [1, 2, 3] and some == {"seed": 1 << 100}
 
 
 if sys.argv[1] == "check":
-    check(sys.argv[2])
+    check(*sys.argv[2:])
     sys.exit()
 files, shards, memory = sys.argv[1], Shards(), wire.Memory()
 task = onward.Task(parts=PARTS, verify="7")
