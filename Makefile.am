@@ -37,6 +37,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/python.md \
 	doc/developers/scale.md \
 	doc/developers/slow.md \
+	doc/developers/sharding.md \
 	doc/developers/spawn.md \
 	doc/developers/sum.md \
 	doc/developers/supervisor-states.svg \
@@ -59,6 +60,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/recovery.md \
 	doc/users/report.png \
 	doc/users/scr-fenix.md \
+	doc/users/sharded.md \
 	doc/users/slurm.md \
 	doc/users/start.md \
 	doc/users/torchrun.md \
@@ -341,7 +343,7 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-slow
+.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-sharded bench-slow
 
 clean-local:
 	rm -f mpi-tests.lock
@@ -351,5 +353,5 @@ EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/la
 	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
 	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs $(mpi_tests) \
-	tests/soak/kills.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
+	tests/soak/kills.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/fsdp.sh tests/lab/README.md $(lab_tests) $(lab_more_tests) \
 	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)

@@ -65,6 +65,11 @@ bench-goodput: all bench-empty
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
 EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
+# FSDP2 under onward beside plain FSDP2; see doc/users/bench.md. It needs root.
+bench-sharded: all
+	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/sharded
+EXTRA_DIST += bench/sharded bench/sharded_train.py
+
 # What a slow worker costs; see doc/users/bench.md.
 bench-slow: all paced
 	@$(SHELL) $(srcdir)/bench/slow .

@@ -19,5 +19,6 @@ nobase_dist_doc_DATA += examples/snakemake/Snakefile examples/snakemake/rings.cs
 # They are installed beside the pages that speak of them.
 nobase_dist_doc_DATA += examples/Makefile examples/fashion-mnist.yaml examples/fashion-ridge.yaml \
 	examples/fashion_cnn.py examples/jax_spiral.py examples/accelerate_loop.py examples/finetune_gpt2.py \
+	examples/fsdp_gpt2.py \
 	examples/lightning_mlp.py examples/heat.f90 examples/kmeans.cpp examples/orbits.c examples/power.c examples/power.h \
 	examples/power_plain.c examples/pytorch-ddp.py examples/stencil.c

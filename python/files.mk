@@ -52,6 +52,25 @@ python_trainers_files = \
 	python/onward/trainers/lookahead.py \
 	python/onward/trainers/process.py \
 	python/onward/trainers/session.py
+python_sharded_files = \
+	python/onward/sharded/__init__.py \
+	python/onward/sharded/collectives.py \
+	python/onward/sharded/cut.py \
+	python/onward/sharded/first_values.py \
+	python/onward/sharded/fsdp.py \
+	python/onward/sharded/gradient_sum.py \
+	python/onward/sharded/journal.py \
+	python/onward/sharded/kernels.py \
+	python/onward/sharded/memory.py \
+	python/onward/sharded/mirroring.py \
+	python/onward/sharded/operations.py \
+	python/onward/sharded/optimizer.py \
+	python/onward/sharded/private.py \
+	python/onward/sharded/recut.py \
+	python/onward/sharded/state.py \
+	python/onward/sharded/tensor.py \
+	python/onward/sharded/transfer.py \
+	python/onward/sharded/verifier.py
 python_lightning_files = \
 	python/onward/lightning/__init__.py \
 	python/onward/lightning/effects.py \
@@ -73,6 +92,8 @@ onwardpythondir = $(pythondir)/onward
 onwardpython_DATA = $(python_files)
 onwardtrainersdir = $(onwardpythondir)/trainers
 onwardtrainers_DATA = $(python_trainers_files)
+onwardshardeddir = $(onwardpythondir)/sharded
+onwardsharded_DATA = $(python_sharded_files)
 onwardlightningdir = $(onwardpythondir)/lightning
 onwardlightning_DATA = $(python_lightning_files)
 onwardtransformersdir = $(onwardpythondir)/transformers
@@ -84,5 +105,5 @@ install-data-hook:
 uninstall-hook:
 	rm -f '$(DESTDIR)$(pkgdatadir)/python/onward'
 endif
-EXTRA_DIST += $(python_trainers_files) $(python_lightning_files) $(python_transformers_files)
+EXTRA_DIST += $(python_sharded_files) $(python_trainers_files) $(python_lightning_files) $(python_transformers_files)
 EXTRA_DIST += $(python_files) python/pyproject.toml python/setup.cfg

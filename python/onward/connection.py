@@ -72,9 +72,10 @@ class Connection:
             threading.Thread(target=self._abort, name="onward-abort", daemon=True).start()
 
     # ---- for jobs --------------------------------------------------------------------------------
-    def all_to_all(self, received: torch.Tensor, sent: torch.Tensor, counts: List[int]) -> Any:
-        """Begins to send equal slices of `sent`, and to receive counts[rank] numbers from each worker."""
-        slices = [len(sent) // self.size] * self.size
+    def all_to_all(self, received: torch.Tensor, sent: torch.Tensor, counts: List[int],
+                   slices: Optional[List[int]] = None) -> Any:
+        """Begins to receive counts[rank] numbers from each worker, and to send `slices`, or equal ones."""
+        slices = slices or [len(sent) // self.size] * self.size
         return self._note(torch_private.all_to_all(self._group, received, sent, counts, slices))
 
     def all_gather(self, whole: torch.Tensor, own: torch.Tensor) -> Any:

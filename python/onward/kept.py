@@ -127,6 +127,10 @@ class Kept:
                                  f"name, as in keep({name}={name}), or `state = task.keep(...)' and "
                                  f"state.{name}")
 
+    def named(self) -> Dict[str, Any]:
+        """The kept values by their names."""
+        return {name: each.get() for name, each in self._variables.items()}
+
     def objects(self) -> List[Any]:
         """The kept values. Dicts and lists of models, optimizers or tensors give their items instead."""
         found = []

@@ -10,6 +10,7 @@ already, and the library brings it the rest.
 import array
 import ctypes as C
 import random
+import socket
 import time
 import zlib
 from typing import Any, Callable, List, NamedTuple, Optional
@@ -36,6 +37,9 @@ class _Seat(NamedTuple):
     gpu: int
     trained: int  # numbers in the model
     lacks: int
+    host: int
+    shard: int  # its number from 1, if the worker owns one
+    least_workers: int  # on which the sharded state would fit into this worker's memory
 
 
 def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
@@ -60,11 +64,15 @@ class Meetings:
         self.exchange: Optional[Exchange] = None
         self._lineup: Any = None  # in which this worker has last taken its seat
         self._share = range(0)
-        self._seats: List[_Seat] = []
-        self._rank = self._token = self._gpu = self._trained = self._name = 0
+        self.seats: List[_Seat] = []
+        self.rank = self._token = self._gpu = self._trained = self._name = 0
         self._failures = self._handovers = 0
         self._connect_until = 0.0
         self._has_warned = False
+        # These are for sharded state:
+        self.shard: Optional[int] = None
+        self.least_workers = 1
+        self.after_meeting: Callable[[], None] = lambda: None
 
     def use(self, model: Model, device: torch.device) -> "Meetings":
         """Is called before each meeting and each sum."""
@@ -89,36 +97,40 @@ class Meetings:
     def meet(self) -> None:
         """Returns when all workers have the whole state. They have then begun to connect."""
         member, length = self._member, self._member.parts * len(_Seat._fields)
-        self._seats = []
-        while not self._seats or any(each.lacks for each in self._seats):
+        self.seats = []
+        while not self.seats or any(each.lacks for each in self.seats):
             while True:
                 code, total = self._calls.gather(member._handle, library.DOUBLE, length, member._role)
                 if self._settle(code) == library.OK:
                     break
-                if self._seats and self.is_ready() and self.connection:
+                if self.seats and self.is_ready() and self.connection:
                     self._hand_over()
                 self._take_seat(length)
             self._read_seats(list(map(int, array.array("d", C.string_at(total, 8 * length)))))
+        self.after_meeting()
 
     def _take_seat(self, length: int) -> None:
         member = self._member
         if self._lineup != self._current_lineup():
             self._close()
-        self._lineup, self._share, self._rank = self._current_lineup(), member.own_parts, member._role.rank
+        self._lineup, self._share, self.rank = self._current_lineup(), member.own_parts, member._role.rank
         self._token = self._token or random.SystemRandom().randrange(1, 1 << 52)
         seat = array.array("d", _Seat(self._share.start, len(self._share), self._token, self._gpu,
-                                      self._trained, self._handover.lacks)).tobytes()
+                                      self._trained, self._handover.lacks,
+                                      zlib.crc32(socket.gethostname().encode()),
+                                      0 if self.shard is None else self.shard + 1,
+                                      self.least_workers)).tobytes()
         for part in self._share:
             address = member._sum_buffer(length)
             C.memset(address, 0, 8 * length)
             if part == self._share.start:
-                C.memmove(address + self._rank * len(seat), seat, len(seat))
+                C.memmove(address + self.rank * len(seat), seat, len(seat))
             member._sum_add(part, address)
 
     def _read_seats(self, numbers: List[int]) -> None:
         width = len(_Seat._fields)
         told = (_Seat(*numbers[at:at + width]) for at in range(0, len(numbers), width))
-        self._seats = seats = [each for each in told if each.parts]
+        self.seats = seats = [each for each in told if each.parts]
         if all(each.lacks for each in seats):
             self._member._drop_out("all workers with the state were lost before they had sent it")
         counts = sorted({each.trained for each in seats})
@@ -126,7 +138,7 @@ class Meetings:
             raise ValueError(f"the workers train {counts[0]} and {counts[-1]} numbers; expected one model")
         name = seeds.mix(*(each.token for each in seats))
         if name != self._name and len(seats) > 1:
-            self._connect(name, self._rank)
+            self._connect(name, self.rank)
         shares = [range(each.first, each.first + each.parts) for each in seats]
         if self.connection and (not self.exchange or self.exchange.shares != shares):
             self.exchange = Exchange(self.connection, shares)
@@ -134,7 +146,7 @@ class Meetings:
     def _choose_backend(self, rank: int) -> str:
         if self.device.type != "cuda" or self._member.backend == "gloo":
             return "gloo"
-        if len({each.gpu for each in self._seats}) == len(self._seats):
+        if len({each.gpu for each in self.seats}) == len(self.seats):
             return "nccl"
         text = "two workers use one GPU, which NCCL refuses; expected torch.cuda.set_device(task.local_rank)"
         if self._member.backend == "nccl":
@@ -148,14 +160,14 @@ class Meetings:
         if self.connection:
             self.connection.close()
         folder = store.find_folder(self._member.directory, name, rank)
-        self.connection = Connection(self._choose_backend(rank), self.device, folder, rank, len(self._seats))
+        self.connection = Connection(self._choose_backend(rank), self.device, folder, rank, len(self.seats))
         self._name, self.exchange, self._connect_until = name, None, time.monotonic() + _CONNECT_S
 
     def _hand_over(self) -> None:
         """A newcomer that cannot be reached drops out, so that the other workers go on."""
         connection = self.connection
         assert connection
-        self._handover.begin(connection, [each.lacks for each in self._seats].index(False))
+        self._handover.begin(connection, [each.lacks for each in self.seats].index(False))
         self._failures = 0
         self._handover.end(self.wait())
         self._failures, self._handovers = 0, self._handovers + 1

@@ -55,6 +55,7 @@ class Member:
         # Whether pickled objects of any class may be read from a checkpoint.
         self.pickled = bool(settings.pop("pickled", False)) or os.environ.get("ONWARD_PICKLED") == "yes"
         self.backend = _check_backend(settings.pop("backend", None))
+        self.shard_optimizer = bool(settings.pop("shard_optimizer", False))
         self.lost = False  # a worker was lost in this step, which will be discarded
         self._role = library.Role(rank=-1)
         self._handle = library.Handle()

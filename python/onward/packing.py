@@ -29,6 +29,9 @@ def _is_torch(value: Any) -> bool:
 
 def _describe(value: Any) -> Tuple[Dict[str, Any], Any]:
     """Returns the description of a tensor, and the dense tensor or NumPy array to be stored."""
+    if _is_torch(value) and hasattr(value, "cell"):  # Its rows are in the shards (sharded/tensor.py).
+        return {"owner": "torch", "type": str(value.dtype).split(".")[1], "shape": list(value.shape),
+                "bytes": 0, "device": value.device.type, "shard_at": value.cell.shard_at}, None
     if _is_torch(value):
         import torch
         tensor = value.detach().to_dense() if value.is_sparse else value.detach()
@@ -57,7 +60,7 @@ def pack(value: Any, allocate: Callable[[int], memoryview],
 
     def take(path: str, each: Any) -> int:
         place, tensor = _describe(each)
-        number = set_apart(path, tensor) if set_apart and place["owner"] == "torch" else None
+        number = set_apart(path, tensor) if set_apart and "strides" in place else None
         if number is not None:
             place.update(apart=number, bytes=0)
         end = places[-1]["at"] + places[-1]["bytes"] if places else 0
@@ -110,8 +113,12 @@ def _read(place: Dict[str, Any], content: memoryview, to_device: bool, fill: Opt
 
 
 def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: bool = False,
-           key: str = "", fill: Optional[Fill] = None) -> Any:
-    """The reverse of pack(), or one `key` of a packed dict. The result shares no memory with `content`."""
+           key: str = "", fill: Optional[Fill] = None,
+           sharded: Optional[Callable[[Dict[str, Any]], Any]] = None) -> Any:
+    """The reverse of pack(), or one `key` of a packed dict. The result shares no memory with `content`.
+
+    sharded(place) makes each tensor whose rows are in the shards.
+    """
     length, = _LENGTH.unpack_from(content)
     head = json.loads(bytes(content[_LENGTH.size:][:length]))
     if head["format"] != FORMAT:
@@ -120,6 +127,8 @@ def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: boo
 
     def give(number: int) -> Any:
         place = head["tensors"][number]
+        if sharded and "shard_at" in place:
+            return sharded(place)
         return _read(place, tensors[place["at"]:][:place["bytes"]], to_device, fill)
 
     return tree.whole(head["tree"][key] if key else head["tree"], give, pickled)

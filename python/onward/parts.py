@@ -89,7 +89,9 @@ class Parts:
                                "optimizer=optimizer), or split(batch, like=parameters) for JAX")
         from .torch_sum import TorchSum
         meetings = self._steps.meetings(model)
-        if meetings:
+        if self._steps.sharded:
+            self._of_torch = self._steps.sharded.summand()
+        elif meetings:
             from .group_sum import GroupSum
             if not isinstance(self._of_torch, GroupSum):
                 self._of_torch = GroupSum(meetings, self._member.parts)
@@ -155,9 +157,10 @@ class Parts:
             if not summand.begin_share(own_parts):
                 self._stay_out(summand, length)
                 continue
-            for part in own_parts:
-                has_run |= yield from self._compute(call, part, not has_run and part == own_parts[-1])
-                if time.monotonic() > looked + _LOOK_S and part != own_parts[-1]:
+            for part, must_run in summand.deal(own_parts):
+                is_last = part == own_parts[-1]
+                has_run |= yield from self._compute(call, part, length, must_run or is_last and not has_run)
+                if time.monotonic() > looked + _LOOK_S and not is_last:
                     if not calls.ok(member._handle):
                         break
                     looked = time.monotonic()
@@ -170,14 +173,17 @@ class Parts:
             summand.write_absence(address)
             self._member._sum_add(part, address)
 
-    def _compute(self, call: _Call, part: int, must_run: bool) -> Generator[Any, None, bool]:
+    def _compute(self, call: _Call, dealt: Optional[int], length: int,
+                 must_run: bool) -> Generator[Any, None, bool]:
         """Adds one part to the sum. Returns whether it has any weight.
 
         The code after split() may read variables of the body. So a worker whose parts are all empty runs the
         body on the first part, and discards the result.
         """
         member, steps, summand = self._member, self._steps, call.summand
-        items = len(range(call.item_count)[cutting.span(call.item_count, part, member.parts)])
+        part = dealt or 0
+        items = 0 if dealt is None else len(range(call.item_count)[cutting.span(call.item_count, part,
+                                                                                member.parts)])
         piece = cutting.cut(call.batch, call.item_count, part if items else 0, member.parts) \
             if items or must_run else None
         weight = items and (number(call.weight(piece)) if callable(call.weight) else
@@ -202,7 +208,7 @@ class Parts:
             rooms.fill(0)
             if len(self._parcel) <= steps.position.parcel_bytes:
                 parcels.write(rooms[part], summand.kind, self._parcel)
-        member._sum_add(part, address)
+        summand.hand_in(member, dealt, address, length)
         return bool(weight)
 
     def _read_notes(self, total: int, summand: Summand) -> List[_Note]:

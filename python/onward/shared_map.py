@@ -18,25 +18,48 @@ def shared_map(member: Member, steps: Steps, work: Callable[[Any], Any], items: 
     seed = seeds.mix(steps.position.seed or 0, member.step, steps.splits, -1)
     steps.splits += 1
 
+    def result_of(index: int) -> Any:
+        seeds.plant(seeds.mix(seed, index))
+        return work(items[index])
+
     def compute(part: int) -> bytes:
         if part not in packed:
             member.busy(BUSY_S)
-            results = []
-            for index in range(len(items))[cutting.span(len(items), part, member.parts)]:
-                seeds.plant(seeds.mix(seed, index))
-                results.append(work(items[index]))
-            packed[part] = parcels.wrap(results)
+            indices = range(len(items))[cutting.span(len(items), part, member.parts)]
+            packed[part] = parcels.wrap(list(map(result_of, indices)))
         return packed[part]
 
     try:
         if steps.is_arriving:  # The other workers are past this call.
             pieces = [parcels.unwrap(compute(part)) for part in range(member.parts)]
+        elif steps.sharded and steps.sharded.units and steps.position.cut:
+            pieces = [_in_turns(member, steps, result_of, len(items))]
         else:
             pieces = _exchange(member, steps, compute)
     finally:
         seeds.restore(outside)
     member.busy(BUSY_S)
     return [result for piece in pieces for result in piece]
+
+
+def _in_turns(member: Member, steps: Steps, result_of: Callable[[int], Any], count: int) -> List[Any]:
+    """Under FSDP2 all workers run the model together, each with an item of its own."""
+    if steps.open_call:
+        steps.begin_round("map")  # says what is wrong
+    collectives = steps.sharded.collectives
+    results: Dict[int, Any] = {}
+    while missing := [index for index in range(count) if index not in results]:
+        collectives.meetings.meet()
+        rank, size, own = collectives.meetings.rank, len(collectives.meetings.seats), {}
+        for first in range(0, len(missing), size):
+            member.busy(BUSY_S)
+            index = missing[min(first + rank, len(missing) - 1)]
+            own[index] = result_of(index)
+            collectives.in_round(lambda: collectives.meet_at("the end of an item of task.map()"))
+        for each in _exchange(member, steps, lambda part: parcels.wrap(
+                own if part == member.own_parts.start else {})):
+            results.update(each)
+    return [results[index] for index in range(count)]
 
 
 def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> List[Any]:

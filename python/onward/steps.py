@@ -30,6 +30,7 @@ class Position:
     summed: List[int] = dataclasses.field(default_factory=list)  # see torch_sum.py
     is_finite: bool = True  # no gradient was found that is not
     parcel_bytes: int = 0  # the room of each part for task.collect()
+    cut: List[int] = dataclasses.field(default_factory=list)  # of sharded state: host failures, then hosts
 
 
 class Loop:
@@ -78,6 +79,7 @@ class Steps:
         self._limit = int(limit) if limit else member.step_count
         self._handover = handover.Handover(self.kept, self._state, self._load_handed)
         self._meetings: Any = None
+        self.sharded: Any = None  # a sharded.state.ShardedState
         self._limit_threads()
 
     # ---- the library -----------------------------------------------------------------------------
@@ -128,7 +130,9 @@ class Steps:
         self._member._note_metrics()
         verdict = self.settle(self._calls.next(self._handle, C.byref(self._member._role)))
         meetings = self.meetings() if verdict == library.STEP and self.source else None
-        if meetings and self._calls.is_launched:
+        if meetings and self.sharded:
+            self.sharded.begin_step()
+        elif meetings and self._calls.is_launched:
             meetings.meet()
         if self._handover.lacks:
             self._member._drop_out("the other workers send the state over a process group; expected the "
@@ -137,16 +141,34 @@ class Steps:
 
     def meetings(self, model: Any = None) -> Any:
         """A meetings.Meetings if a process group sums the gradients of the kept model, or else None."""
-        torch, backend = sys.modules.get("torch"), self._member.backend
+        torch, backend = sys.modules.get("torch"), self._member.backend or self.sharded and "gloo"
         if not torch or backend == "mpi" or not (backend or torch.cuda.is_initialized()):
             return None
-        from .meetings import Meetings, find_device
+        from .meetings import find_device
         model = model or self.model()
         device = find_device(model, backend)
         if device is None:
             return None
+        return self.all_meetings().use(model, device)
+
+    def all_meetings(self) -> Any:
+        """The one meetings.Meetings of the task."""
+        from .meetings import Meetings
         self._meetings = self._meetings or Meetings(self._member, self.settle, self._handover)
-        return self._meetings.use(model, device)
+        return self._meetings
+
+    def shard(self) -> Any:
+        """The sharded state, which the first call makes."""
+        if not self.sharded:
+            from .sharded import private
+            private.check()
+            from .sharded.state import ShardedState
+            self.sharded = ShardedState(self._member, self)
+        return self.sharded
+
+    def _adopt_shards(self) -> None:
+        if self.sharded or self._member.shard_optimizer:
+            self.shard().adopt()
 
     def finish(self) -> None:
         """Ends the task, when the program has run to its end."""
@@ -171,12 +193,17 @@ class Steps:
         if "torch" not in sys.modules:
             return None
         from .torch_model import Model
+        if self.sharded:
+            self.sharded.reshard()
         return Model(self.kept.objects())
 
     def _state(self) -> Dict[str, Any]:
-        values, how = self.kept.dump()
         model = self.model()
-        return {"values": values, "how": how, "position": dataclasses.asdict(self.position),
+        values, how = self.kept.dump()
+        configs = {name: each.config.to_json_string() for name, each in self.kept.named().items()
+                   if hasattr(getattr(each, "config", None), "to_json_string")}  # for `onward ckpt export'
+        return {"configs": configs, "shards": self.sharded and self.sharded.describe(),
+                "values": values, "how": how, "position": dataclasses.asdict(self.position),
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
                 "generators": seeds.snapshot()}
 
@@ -205,14 +232,21 @@ class Steps:
         assert self._arrival and self._arrival.content is not None
         if self._arrival.is_stored and not self._member.pickled:
             self._pickled = tree.classes_in(tree.plain(self.kept.dump()[0], lambda _path, _tensor: 0))
-        return packing.unpack(self._arrival.content, self._pickled, True, key, self._handover.fill)
+        return packing.unpack(self._arrival.content, self._pickled, True, key, self._handover.fill,
+                              sharded=self.sharded.stand_in if self.sharded else _refuse_shards)
 
     def _load(self, is_whole: bool) -> None:
+        self._adopt_shards()
+        if self.sharded:
+            self.sharded.arrive(self._goal.cut)
         model, of_torch = self.model(), self._unpack("torch")
         if model and of_torch:
             model.load(of_torch, is_whole)
         self.kept.load(self._unpack("values"), self._unpack("how"), is_whole)
         seeds.restore(self._unpack("generators"))
+        if is_whole and self.sharded and self._goal.cut and self.sharded.describe() != self._unpack("shards"):
+            raise ValueError("the task has other sharded tensors than this program; expected the same names, "
+                             "shapes and types")
 
     def _load_handed(self, content: memoryview) -> None:
         self._arrival = library.Arrival(content, False)
@@ -278,6 +312,7 @@ class Steps:
         """See Task.steps()."""
         self.join()
         self.kept.check()
+        self._adopt_shards()
         self.position.step_loops += 1
         self._onces, mark = 0, None
         if self._is_over() or self._arrival and self.position.step_loops < self._goal.step_loops:
@@ -354,6 +389,8 @@ class Steps:
             return result
 
         self.join()
+        if self.sharded:
+            self.sharded.reshard()  # The work does that on one worker, and all must stay alike.
         key = "" if self.source else self._key_of_once()
         if self._arrival:
             stored = self._goal.results.get(key)
@@ -364,6 +401,11 @@ class Steps:
         if not self.source:
             self._member.busy(BUSY_S)
         return result
+
+
+def _refuse_shards(place: Dict[str, Any]) -> Any:
+    raise ValueError(f"{place['path']} is sharded in the task, and not in this program; expected the same "
+                     "fully_shard() or shard_optimizer")
 
 
 def _pickle(result: Any) -> bytes:

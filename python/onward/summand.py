@@ -1,5 +1,7 @@
 """What task.split() needs of a framework: the gradient of a part as one vector."""
-from typing import Any
+from typing import Any, Iterator, Optional, Tuple
+
+from .member import Member
 
 
 class Summand:
@@ -20,6 +22,13 @@ class Summand:
         """Is called before this worker's parts, and again after a loss. False: they cannot be computed."""
         return True
 
+    def deal(self, share: range) -> Iterator[Tuple[Optional[int], bool]]:
+        """The parts that this worker computes, and for each whether the body runs even if it is empty.
+
+        None stands for a run of the body that counts for no part.
+        """
+        return ((part, False) for part in share)
+
     def write_absence(self, address: int) -> None:
         """Marks a vector of zeros, which stands for a part that cannot be computed. See widen()."""
 
@@ -37,6 +46,11 @@ class Summand:
     def end_part(self, address: int, weight: float, items: int) -> bool:
         """Writes the part's gradient times `weight`, or zeros for no weight. Returns whether it is finite."""
         raise NotImplementedError
+
+    def hand_in(self, member: Member, part: Optional[int], address: int, length: int) -> None:
+        """Gives the library a part's vector, which has `length` numbers with the notes."""
+        assert part is not None
+        member._sum_add(part, address)
 
     def widen(self, total: int) -> bool:
         """Returns True if all parts have to be computed again, as when the vector lacked room."""

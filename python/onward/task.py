@@ -38,7 +38,8 @@ class Task(Member):
     `seed` seeds the random generators of the modules that are imported by now. `settings` are the fields
     of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2. The setting `backend`
     names what sums the gradients of split(): "mpi", "gloo" or "nccl". By default that is NCCL for
-    parameters on a GPU, and otherwise MPI.
+    parameters on a GPU, and otherwise MPI. With shard_optimizer=True each worker has only a shard of the
+    state of the kept optimizers (ZeRO-1).
     """
 
     def __init__(self, steps: Optional[int] = None, parts: int = 8, *, seed: Optional[int] = None,
@@ -58,6 +59,22 @@ class Task(Member):
         attribute of the result, too.
         """
         return self._steps.kept.add(named, sys._getframe(1))
+
+    @property
+    def mesh(self) -> Any:
+        """The DeviceMesh for fully_shard(module, mesh=task.mesh). It is on a GPU if there is one.
+
+        The model is cut into shards when the first step begins, and again when the lineup has changed.
+        """
+        return self._steps.shard().make_mesh()
+
+    def initialize(self, model: Any, function: Callable[[Any], Any]) -> None:
+        """For a sharded model on the meta device: function(model) will fill its parameters and buffers.
+
+        The function sees whole parameters, but only those in use have memory. It may be called more than
+        once. Without it, reset_parameters() of each module is called.
+        """
+        self._steps.shard().initialize(model, function)
 
     def epochs(self, count: Any) -> Iterable[int]:
         """range(count), or the given range. A worker that joins later begins in the epoch of the others."""

@@ -133,11 +133,12 @@ class TorchSum(Summand):
                     for i, each in enumerate(self._buffers)]
         shapes = [None if each is None else _real(each).shape for each in tensors]
         dtype = torch.float64 if is_double else torch.float32
-        if shapes != self._shapes or dtype != self._dtype:
+        if shapes != self._shapes or dtype != self._dtype or not shapes:
             self._shapes, self._dtype, self._views = shapes, dtype, {}
             self.kind = library.DOUBLE if is_double else library.FLOAT
             self._flag_count = len(shapes) + len(self._model.parameters)
-            self.length = sum(each.numel() for each in shapes if each is not None) + self._flag_count
+            self.length = sum(each.numel() for each in shapes if each is not None) + self._flag_count \
+                + self._MORE_FLAGS
 
     def _find(self, address: int) -> Tuple[torch.Tensor, List[Any]]:
         """Returns a vector without its flags, and the room of each parameter and buffer in it."""
@@ -145,7 +146,7 @@ class TorchSum(Summand):
             if len(self._views) == _MOST_VECTORS:
                 self._views.clear()
             vector = torch.frombuffer(library.memory(address, self.length * library.WIDTHS[self.kind]),
-                                      dtype=self._dtype)[:-self._flag_count]
+                                      dtype=self._dtype)[:-self._flag_count - self._MORE_FLAGS]
             pieces = iter(vector.split([each.numel() for each in self._shapes if each is not None] + [0]))
             self._views[address] = vector, [None if each is None else next(pieces).view(each)
                                             for each in self._shapes]
@@ -157,7 +158,7 @@ class TorchSum(Summand):
 
     def _flags(self, address: int) -> Any:
         """One for each dense gradient, one for each changed buffer, and one for each sparse gradient."""
-        return self._numbers(address)[:self.length - self._MORE_FLAGS][-self._flag_count:]
+        return self._numbers(address)[self.length - self._MORE_FLAGS - self._flag_count:][:self._flag_count]
 
     def weights(self) -> Any:
         return [*self._model.parameters, *(each.tensor for each in self._buffers)]

@@ -113,7 +113,10 @@ def has_nan(value: Any) -> bool:
         return 0
 
     plain(value, take)
-    return any(bool((each != each).any()) for each in tensors if not getattr(each, "is_sparse", False))
+    # Of a sharded tensor, only this worker's rows are at hand.
+    own = (each.cell.rows if hasattr(each, "cell") else each for each in tensors)
+    return any(bool((each != each).any()) for each in own
+               if each is not None and not getattr(each, "is_sparse", False))
 
 
 def dump(value: Any) -> bytes:

@@ -12,6 +12,9 @@ lab_tests = \
 	tests/lab/plate_sizes.lab \
 	tests/lab/forward.lab \
 	tests/lab/trainers.lab \
+	tests/lab/fsdp_hosts.lab \
+	tests/lab/fsdp_memory.lab \
+	tests/lab/fsdp_points.lab \
 	tests/lab/resident.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/train.lab \

@@ -1,8 +1,9 @@
-EXTRA_DIST += tests/mpi/sharded/kept_shards.py
+EXTRA_DIST += tests/mpi/sharded/kept_shards.py tests/mpi/sharded/python_fsdp.py
 mpi_tests += \
 	tests/mpi/sharded/kept_checkpoints.mpi \
 	tests/mpi/sharded/kept_lineups.mpi \
 	tests/mpi/sharded/no_memory.mpi \
+	tests/mpi/sharded/python_fsdp.mpi \
 	tests/mpi/sharded/stencil.mpi \
 	tests/mpi/sharded/stencil_ends.mpi \
 	tests/mpi/sharded/stencil_flights.mpi \

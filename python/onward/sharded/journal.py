@@ -1,0 +1,49 @@
+"""The operations that the program did to its shard since the mirrors were sent.
+
+All workers do the same operations. So a partner can repeat its own on a mirror, and then has the rows that
+the owner has, or had when it was lost. Without a loss the journal is only thrown away.
+"""
+import collections
+from typing import Any, Deque, List, NamedTuple, Sequence
+
+import torch
+
+from . import kernels
+from .tensor import Mirrors
+
+_MOST_ENTRIES = 1 << 17  # for a program that calls task.split() rarely
+
+
+class _Entry(NamedTuple):
+    operation: Any
+    named: kernels.Named  # has Mirrors in place of the operands that are cut by rows
+    results: List[Mirrors]
+
+
+class Journal:
+    """Keeps no rows of the own shard alive."""
+
+    def __init__(self, shards: Sequence[int]) -> None:
+        self.shards = list(shards)  # which this worker mirrors
+        self._entries: Deque[_Entry] = collections.deque()
+
+    def note(self, operation: Any, named: kernels.Named, results: List[Mirrors]) -> None:
+        """Adds an operation."""
+        self._entries.append(_Entry(operation, named, results))
+        if len(self._entries) > _MOST_ENTRIES:
+            self.replay()
+
+    def clear(self) -> None:
+        """Is called when newer mirrors have arrived."""
+        self._entries.clear()
+
+    @torch.no_grad()  # type: ignore[misc]
+    def replay(self) -> None:
+        """Brings all mirrors up to date."""
+        while self._entries:
+            entry = self._entries.popleft()
+            for shard in self.shards:
+                named = kernels.replace(entry.named, lambda _name, _index, each: kernels.Rows(
+                    each.rows[shard], each.device) if isinstance(each, Mirrors) else each)
+                for i, rows in enumerate(kernels.compute(entry.operation, named)):
+                    entry.results[i].rows[shard] = rows.cpu()

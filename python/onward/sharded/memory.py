@@ -1,0 +1,47 @@
+"""How much memory this worker can still take."""
+import contextlib
+import pathlib
+import re
+import resource
+from typing import Iterator, Optional
+
+import torch
+
+_CGROUPS = (("", "memory.max", "anon shmem"), ("memory", "memory.limit_in_bytes", "total_rss total_shmem"))
+
+
+def _field(text: str, name: str) -> int:
+    found = re.search(rf"^{name}:?\s+(\d+)", text, re.MULTILINE)
+    return int(found[1]) if found else 0
+
+
+def _free_in_cgroups() -> Iterator[int]:
+    """Batch systems and containers set their limit on the process's cgroup, or on one above it."""
+    for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines():
+        _, controllers, path = line.split(":", 2)
+        for controller, limit, used in _CGROUPS:
+            own = pathlib.PurePath(path.lstrip("/"))
+            for folder in (own, *own.parents) if controller in controllers.split(",") else ():
+                with contextlib.suppress(OSError, ValueError):  # "max" is no limit.
+                    group = pathlib.Path("/sys/fs/cgroup", controller, folder)
+                    most, statistics = int((group / limit).read_text()), (group / "memory.stat").read_text()
+                    yield most - sum(_field(statistics, name) for name in used.split())
+
+
+def free_host_bytes(workers_on_host: int) -> int:
+    """This worker's share of what is free on the host, within its limits."""
+    available = _field(pathlib.Path("/proc/meminfo").read_text(), "MemAvailable") << 10
+    free = min([available, *_free_in_cgroups()]) // workers_on_host
+    status = pathlib.Path("/proc/self/status").read_text()
+    for limit, name in ((resource.RLIMIT_AS, "VmSize"), (resource.RLIMIT_DATA, "VmData")):
+        if (most := resource.getrlimit(limit)[0]) != resource.RLIM_INFINITY:
+            free = min(free, most - (_field(status, name) << 10))
+    return max(0, free)
+
+
+def free_gpu_bytes(device: torch.device) -> Optional[int]:
+    """What the steps so far have left free at their peak. None: the device is no GPU."""
+    if device.type != "cuda":
+        return None
+    usable = torch.cuda.mem_get_info(device)[0] + torch.cuda.memory_reserved(device)
+    return max(0, int(usable - torch.cuda.max_memory_allocated(device)))

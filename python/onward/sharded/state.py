@@ -1,0 +1,332 @@
+"""The sharded tensors of a task on one worker: their cut, their mirrors, and their way through a step."""
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, NoReturn, Optional
+
+import torch
+from torch.distributed.tensor import DTensor
+
+from .. import library, tree
+from ..member import Member
+from . import first_values, fsdp, memory, optimizer, private, tensor
+from .collectives import Collectives
+from .cut import Cut
+from .gradient_sum import OptimizerShardSum, ShardSum
+from .journal import Journal
+from .mirroring import describe
+from .recut import Recut
+from .tensor import Cell, ShardedTensor
+from .transfer import as_bytes
+from .verifier import Verifier
+
+if TYPE_CHECKING:
+    from ..steps import Steps
+
+Transform = Callable[[torch.Tensor], torch.Tensor]  # makes each row from the same row alone
+_WHOLE = Cut([0], 0)  # Until the first step, the one shard is what the program has made.
+_BUSY_S = 3600
+_ALIGNMENT = 64
+
+
+class ShardedState:
+    """Is made by task.mesh, or for Task(shard_optimizer=True)."""
+
+    def __init__(self, member: Member, steps: "Steps") -> None:
+        if member.backend == "mpi":
+            raise ValueError("backend is \"mpi\"; sharded state needs \"gloo\" or \"nccl\"")
+        private.allow_foreach(ShardedTensor)
+        self.member, self._steps, self.position = member, steps, steps.position
+        calls, handle = member._library, member._handle
+        self._host_failures = int(calls.setting(handle, "host_failures").replace("auto", "") or 1)
+        self.verifier = Verifier(self, calls.setting(handle, "verify") == "yes")
+        self.cut, self.shard, self.journal, self.generation = _WHOLE, 0, Journal([]), 0
+        self.mesh_device = torch.device("cpu")
+        self.mesh: Any = None  # of the cut
+        self.first_mesh: Any = None
+        self.collectives = Collectives(member, steps.settle, steps.all_meetings())
+        self.collectives.meetings.after_meeting = self._find_holders
+        self.units: List[fsdp.Unit] = []
+        self.running_sum: Optional[ShardSum] = None  # while a part runs
+        self.lent: List[torch.Tensor] = []  # by to_local()
+        self._modules: List[Any] = []
+        self._optimizers: List[Any] = []
+        self._initializers: Dict[torch.nn.Module, first_values.Initialize] = {}
+        self._on_meta: List[torch.nn.Module] = []
+        self._sum: Any = None
+        self._is_cutting = False
+        self._least_workers = 1
+        self.collectives.meetings.shard = 0
+        calls.keep_shards(handle, self)
+
+    # ---- before the first step -------------------------------------------------------------------
+    def make_mesh(self) -> Any:
+        """See Task.mesh."""
+        if self.first_mesh is None:
+            if torch.cuda.is_available() and (torch.cuda.is_initialized() or self.member.backend != "gloo"):
+                if not torch.cuda.is_initialized():
+                    torch.cuda.set_device(self.member.local_rank % torch.cuda.device_count())
+                self.mesh_device = torch.device("cuda", torch.cuda.current_device())
+            self.first_mesh = self.mesh = fsdp.Mesh(self.mesh_device.type, 0, 1)
+        return self.first_mesh
+
+    def initialize(self, model: torch.nn.Module, function: first_values.Initialize) -> None:
+        """See Task.initialize()."""
+        self._initializers[model] = function
+
+    def adopt(self) -> None:
+        """Takes charge of what the program has sharded and kept."""
+        objects = self._steps.kept.objects()
+        modules = [each for each in fsdp.find_modules(objects) if each not in self._modules]
+        if modules and self.cut is not _WHOLE:
+            raise RuntimeError("a model was sharded and kept after the first step; expected that before it")
+        for module in modules:
+            module.reshard()
+            self._modules.append(module)
+            for group in private.parameter_groups(module):
+                self.units.append(fsdp.Unit(self, module, group, len(self.units)))
+        for each in objects:
+            if self.member.shard_optimizer and hasattr(each, "param_groups") and each not in self._optimizers:
+                self._optimizers.append(each)
+                optimizer.shard_state(self, each)
+        if self.cut is not _WHOLE:
+            return
+        for each in self._kept_tensors().values():
+            if not isinstance(each, ShardedTensor):
+                tensor.adopt(self, each)
+        for model in objects if modules else ():
+            if isinstance(model, torch.nn.Module) and first_values.is_on_meta(model):
+                self._on_meta.append(model)
+                first_values.fill_unsharded(model, self._initializer(model), self.mesh_device)
+
+    def _initializer(self, model: torch.nn.Module) -> first_values.Initialize:
+        return self._initializers.get(model, first_values.reset_parameters)
+
+    def arrive(self, cut: List[int]) -> None:
+        """This worker takes up the state of others, or of a checkpoint. Its own rows are not the task's."""
+        self.position.cut = cut
+        self.collectives.meetings.shard = None
+
+    def stand_in(self, place: Dict[str, Any]) -> ShardedTensor:
+        """For packing.unpack(): a tensor that gets its rows in the next step."""
+        device = torch.empty(0, device=place["device"]).device
+        return ShardedTensor(Cell(self, place["shape"], getattr(torch, place["type"]), device, None))
+
+    # ---- the kept tensors ------------------------------------------------------------------------
+    def reshard(self) -> None:
+        """After forward() alone, a module may still have its whole parameters."""
+        for module in self._modules:
+            module.reshard()
+
+    def _kept_tensors(self) -> Dict[str, Any]:
+        found: Dict[str, Any] = {}
+
+        def take(path: str, each: Any) -> int:
+            if isinstance(each, DTensor):
+                found[path] = each
+            return 0
+
+        model = self._steps.model()
+        tree.plain({"values": self._steps.kept.dump()[0], "parameters": model.parameters,
+                    "gradients": [each.grad for each in model.parameters]}, take)
+        return found
+
+    def kept_cells(self) -> Dict[str, Cell]:
+        """By their paths, in the same order on every worker."""
+        if any(each._version for each in self.lent):
+            raise RuntimeError("a result of to_local() was changed, which the shard's mirrors would miss; "
+                               "expected the operation on the sharded tensor itself")
+        self.lent.clear()
+        paths: Dict[Cell, str] = {}
+        for path, each in sorted(self._kept_tensors().items()):
+            if not isinstance(each, ShardedTensor):
+                raise ValueError(f"keep: {path} is a DTensor that no kept model or optimizer has made")
+            paths.setdefault(each.cell, path)
+        self.check_use(list(paths), "task.keep")
+        return {path: cell for cell, path in paths.items()}
+
+    def renew(self, kept: Dict[str, Cell]) -> None:
+        """From now on only the kept tensors have mirrors, so the others cannot be used any more."""
+        self.generation += 1
+        for cell in kept.values():
+            cell.generation = self.generation
+
+    def check_use(self, cells: List[Cell], what: str) -> None:
+        """Refuses an operation that a partner could not repeat."""
+        if self.running_sum or self._steps.open_call in ("once", "map"):
+            self._refuse_call(f"{what}() of a sharded tensor")
+        if any(each.generation != self.generation for each in cells):
+            raise RuntimeError(f"{what}(): a sharded tensor is from before task.split() or an earlier step; "
+                               "expected that task.keep() names it")
+
+    def check_forward(self) -> None:
+        """With one shard FSDP2 would allow what has to fail with more."""
+        if self._steps.open_call in ("once", "map") and self.cut is not _WHOLE:
+            self._refuse_call("a sharded model")
+
+    def _refuse_call(self, what: str) -> NoReturn:
+        raise RuntimeError(f"{what} was called inside task.{self._steps.open_call}(); expected it outside, "
+                           "where all workers run it")
+
+    def rows_of(self, cell: Cell, shard: int) -> torch.Tensor:
+        """The present rows of a shard that this worker holds."""
+        if shard != self.shard:
+            self.journal.replay()
+            return cell.mirrors.rows[shard]
+        return cell.make_rows(cell.shape[0], cell.device) if cell.rows is None else cell.rows
+
+    def padded(self, cell: Cell, shard: int, transform: Optional[Transform]) -> torch.Tensor:
+        """transform(rows) on the tensor's device, with as many rows as the first shard has."""
+        rows = self.rows_of(cell, shard).to(cell.device)
+        rows = transform(rows) if transform else rows
+        missing = self.cut.most_rows(cell.shape[0]) - len(rows)
+        return torch.cat([rows, rows.new_zeros((missing, *rows.shape[1:]))]) if missing else rows.contiguous()
+
+    # ---- calls with all workers ------------------------------------------------------------------
+    def all_gather(self, whole: torch.Tensor, piece_of: Callable[[int], torch.Tensor], what: str) -> None:
+        """Collectives.all_gather(), in a round of its own unless a part is running."""
+        if self.running_sum:
+            return self.collectives.all_gather(whole, piece_of, what)
+        if self._steps.open_call:
+            self._refuse_call(f"a gathering of {what}")
+        self.collectives.in_round(lambda: self.collectives.all_gather(whole, piece_of, what))
+
+    def gather(self, cells: List[Cell], what: str,
+               transform: Optional[Transform] = None) -> List[torch.Tensor]:
+        """The whole tensors, or all rows that `transform` makes of theirs."""
+        self.check_use(cells, what.rstrip("()"))
+        with torch.no_grad():
+            own = [self.padded(each, self.shard, transform) for each in cells]
+            if self.cut is _WHOLE:
+                return [each.clone() for each in own]
+
+            def piece_of(shard: int) -> torch.Tensor:
+                pieces = own if shard == self.shard else [self.padded(one, shard, transform) for one in cells]
+                return torch.cat([as_bytes(each).to(whole.device) for each in pieces])
+
+            sizes = [len(as_bytes(each)) for each in own]
+            whole = torch.empty((self.cut.size, sum(sizes)), dtype=torch.uint8,
+                                device=self.collectives.meetings.device)
+            self.all_gather(whole, piece_of, what)
+            results = [each.new_empty((self.cut.size * len(each), *each.shape[1:])) for each in own]
+            for result, columns in zip(results, whole.split(sizes, dim=1)):
+                as_bytes(result).view(columns.shape).copy_(columns)
+            return [each[:cell.shape[0]] for each, cell in zip(results, cells)]
+
+    def reduce(self, unit: fsdp.Unit, gradients: torch.Tensor) -> None:
+        """FSDP2 calls this in backward()."""
+        if not self.running_sum:
+            raise RuntimeError("backward() of a sharded model was called outside of task.split(); expected "
+                               "it in that body")
+        self.running_sum.reduce(unit, gradients)
+
+    def summand(self) -> Any:
+        """What sums the gradients of task.split()."""
+        self._sum = self._sum or (ShardSum if self.units else OptimizerShardSum)(self)
+        return self._sum
+
+    # ---- losses, and new cuts --------------------------------------------------------------------
+    def _task_cut(self) -> Cut:
+        """A worker that lacks its rows knows the cut of the others from the state."""
+        told = self.position.cut
+        return self.cut if self.cut is not _WHOLE or not told else Cut(told[1:], told[0])
+
+    def _living_holders(self) -> List[List[int]]:
+        seats = self.collectives.meetings.seats
+        return self._task_cut().living_holders([each.shard - 1 if each.shard else None for each in seats])
+
+    def _find_holders(self) -> None:
+        """Within a step, partners serve the shards of lost workers."""
+        if not self._is_cutting:
+            holders = self._living_holders()
+            self.collectives.set_holders(holders if all(holders) else self.give_up_shards(holders))
+
+    def give_up_shards(self, holders: List[List[int]]) -> NoReturn:
+        """Ends all programs. The task goes on from its newest checkpoint."""
+        shard = [bool(each) for each in holders].index(False)
+        self.member._library.go_back(self.member._handle, f"shard {shard} was lost with all its mirrors, and "
+                                     f"--host-failures is {self._task_cut().host_failures}")
+        raise AssertionError("go_back() does not return")
+
+    def begin_step(self) -> None:
+        """Holds the step's meeting, and cuts anew if the lineup is not that of the cut."""
+        meetings, cells = self.collectives.meetings, self.kept_cells()
+        self._is_cutting = True
+        meetings.meet()
+        if self.cut is _WHOLE or [each.shard - 1 for each in meetings.seats] != list(range(self.cut.size)):
+            cells = self.kept_cells()  # A newcomer has loaded the state again.
+            self._cut_anew(cells)
+        else:
+            self.collectives.set_holders(self.cut.holders)
+            self._ask_for_workers(cells)
+        self._is_cutting = False
+        self.renew(cells)
+
+    def _cut_anew(self, cells: Dict[str, Cell]) -> None:
+        meetings = self.collectives.meetings
+        attempts: List[Recut] = []
+
+        def attempt() -> None:
+            attempts.clear()
+            self.member.busy(_BUSY_S)
+            new = Cut([each.host for each in meetings.seats], self._host_failures)
+            attempts.append(recut := Recut(self, cells, self._task_cut(), self._living_holders(), new))
+            recut.fetch([cell for model in self._on_meta if not self.position.cut for cell in
+                         first_values.fill_shards(model, self._initializer(model), new, recut.rooms)])
+
+        self._lay_out(cells)
+        for cell in cells.values():
+            cell.mirrors.spare = {}
+        self.collectives.in_round(attempt)
+        recut = attempts.pop()
+        recut.commit()
+        self.cut, self.shard, meetings.shard = recut.cut, recut.shard, recut.shard
+        self.journal = Journal(self.cut.mirrored_by(self.shard))
+        self.position.cut = [self.cut.host_failures, *self.cut.hosts]
+        self.collectives.set_holders(self.cut.holders)
+        self.mesh = fsdp.Mesh(meetings.device.type, self.shard, self.cut.size)
+        for unit in self.units if meetings.device.type != "cpu" else ():
+            unit.repoint()  # FSDP2 lets go of the old rows.
+        recut.upload()
+        for unit in self.units:
+            unit.repoint()
+
+    def _ask_for_workers(self, cells: Dict[str, Cell]) -> None:
+        """Tells the library how many workers the state needs. The next meeting has this worker's opinion."""
+        meetings = self.collectives.meetings
+        least = max(each.least_workers for each in meetings.seats)
+        if least != self._least_workers:
+            self.member._library.need_workers(self.member._handle, least)
+            self._least_workers = least
+        gradients = (each.cell for unit in self.units for each in unit.parameters
+                     if each.requires_grad and each.grad is None)
+        size = sum(each.shape[0] * each.row_bytes for each in (*cells.values(), *gradients))
+        free = memory.free_host_bytes(self.cut.hosts.count(self.cut.hosts[self.shard]))
+        meetings.least_workers = self.cut.least_workers(size, free, memory.free_gpu_bytes(meetings.device))
+
+    # ---- checkpoints -----------------------------------------------------------------------------
+    def _lay_out(self, cells: Dict[str, Cell]) -> int:
+        """Gives each tensor its place in a shard of a checkpoint, and returns the size of a shard."""
+        cut, size = self._task_cut(), 0
+        for cell in cells.values():
+            cell.shard_at = size
+            size += -(-cut.most_rows(cell.shape[0]) * cell.row_bytes // _ALIGNMENT) * _ALIGNMENT
+        return size
+
+    def describe(self) -> int:
+        """Lays the tensors out, and returns a checksum that a program with the same tensors has, too."""
+        cells = self.kept_cells()
+        self._lay_out(cells)
+        return describe(cells)
+
+    def offer(self) -> library.Offer:
+        """The library asks which shards this worker can write."""
+        size = self._lay_out(self.kept_cells())
+        if not self.position.cut or not size:
+            return library.Offer(0, 0, None, [])
+        return library.Offer(self._task_cut().size, size, None if self.cut is _WHOLE else self.shard,
+                             self.journal.shards)
+
+    def write(self, shard: int, room: memoryview) -> None:
+        """The library asks for a shard."""
+        target = torch.frombuffer(room, dtype=torch.uint8).zero_()
+        for cell in self.kept_cells().values():
+            rows = as_bytes(self.rows_of(cell, shard))
+            target[cell.shard_at:][:len(rows)].copy_(rows)
