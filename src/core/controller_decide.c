@@ -97,12 +97,21 @@ static bool may_wait(const struct controller_plain *plain, const struct policy_s
            !plain->end.stop_requested;
 }
 
+/* Shards are not read into fewer workers than are coming: the first of them might not have room. */
+static bool awaits_readers(const struct controller_plain *plain, const struct policy_supply *supply,
+                           const struct restore_choice *choice)
+{
+    return plain->halt.has_shards && choice->source != SOURCE_MEMBER && supply->coming > 0 &&
+           !plain->end.stop_requested;
+}
+
 static void wait_for_programs(struct controller_plain *plain, const struct policy_supply *supply,
                               struct controller_actions *actions)
 {
     if (plain->change.wait_until_us == 0) {
         plain->change.wait_until_us = plain->now_us + CONTROLLER_WAIT_S * (int64_t)1000000;
-        controller_note(actions, NOTE_WAITING, 0, plain->best_step, supply->usable);
+        if (supply->usable < plain->policy.min_workers)
+            controller_note(actions, NOTE_WAITING, 0, plain->best_step, supply->usable);
     }
     plain->change.waits = 1;
     plain->change.passes--; /* the wait has its own bound */
@@ -282,7 +291,7 @@ int change_gathered(struct controller *state, const struct controller_event *eve
         controller_give_up(state, GIVE_UP_STOPPED, actions);
     else if (is_better_relaunched(plain, &choice))
         controller_give_up(state, GIVE_UP_STATE_ON_HOSTS, actions);
-    else if (may_wait(plain, &supply))
+    else if (may_wait(plain, &supply) || awaits_readers(plain, &supply, &choice))
         wait_for_programs(plain, &supply, actions);
     else if (spawn > 0)
         change_order_spawn(plain, spawn, actions);

@@ -12,7 +12,8 @@
  * Relays, and the workers of a hand-over, wait at such a step too, but have nothing to write. No
  * program is then in the middle of the next step, and all local copies hold the same one.
  *
- * Workers that leave a task with kept shards have halted behind a checkpoint already. */
+ * Workers that leave a task with kept shards have halted behind a checkpoint already. A lineup
+ * that the program has found too small does not wait for a later step either. */
 #include "runtime/controller/control.h"
 
 /* FIRST_MARGIN is the first try's lead, in the units of controller_order_step(). The lead is
@@ -62,7 +63,10 @@ void control_plan_change(struct onward *ow)
     control->change.copy_tries = 0;
     bool halts = control_has_shards(control) || ow->occupant.is_relay ||
                  controller_hands_over(control->core);
-    if (halts && !ow->options.service && !epoch_is_waiting(ow) && !controller_halts(control->core))
+    bool is_urgent =
+        controller_halts(control->core) ||
+        controller_worker_count(control->core) < controller_get_policy(control->core)->min_workers;
+    if (halts && !is_urgent && !ow->options.service && !epoch_is_waiting(ow))
         order_copy(ow);
     else
         begin(ow);

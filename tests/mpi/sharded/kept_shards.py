@@ -160,6 +160,7 @@ with open(files + ".starts", "a") as starts:
     print(os.getpid(), calls.setting(handle, "verify"), calls.setting(handle, "host_failures"), file=starts)
 if sys.argv[2:]:
     calls.need_workers(handle, int(sys.argv[2]))
+    calls.keep_shards(handle, shards)  # The other tasks call it only after join().
 task._phase = "forward"
 if calls.join(handle, save, role)[0] == library.STEP:
     calls.keep_shards(handle, shards)

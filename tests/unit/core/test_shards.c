@@ -207,6 +207,21 @@ START_TEST(the_need_of_the_program_is_the_minimum)
 }
 END_TEST
 
+START_TEST(a_checkpoint_is_read_only_once_all_programs_are_there)
+{
+    ask(REQUEST_CHECKPOINT, 0, 0);
+    commit();
+    report_all((struct controller_event){.step = -1, .in_change = true});
+    feed((struct controller_event){
+        .type = EVENT_REPORT, .member = 5, .step = -1, .in_change = true, .is_vacant = true});
+    feed((struct controller_event){.type = EVENT_GATHERED});
+    ck_assert_ptr_nonnull(find_action(ACTION_WAIT));
+    feed((struct controller_event){.type = EVENT_OCCUPIED, .member = 5});
+    change_at(-1);
+    ck_assert_uint_eq(controller_worker_count(core), 4);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core shards");
@@ -219,6 +234,7 @@ int main(void)
     tcase_add_loop_test(cases, a_restart_waits_until_the_workers_halt, 0, 2);
     tcase_add_loop_test(cases, a_handover_needs_a_checkpoint_only_if_a_worker_leaves, 0, 2);
     tcase_add_test(cases, the_need_of_the_program_is_the_minimum);
+    tcase_add_test(cases, a_checkpoint_is_read_only_once_all_programs_are_there);
     suite_add_tcase(suite, cases);
     return run_suite(suite);
 }
