@@ -7,7 +7,7 @@ import itertools
 import multiprocessing
 import weakref
 import zlib
-from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Optional
+from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Optional, Sequence
 
 import torch
 from torch.utils.data import DataLoader, DistributedSampler, IterableDataset
@@ -123,7 +123,7 @@ def _fetch_now(loader: "DataLoader[Any]", request: _Request) -> Dict[Optional[in
 
 class _Batch(cutting.Batch):
     def __init__(self, loader: "DataLoader[Any]", request: _Request,
-                 loaded: Dict[Optional[int], Any], own_parts: Callable[[], range]) -> None:
+                 loaded: Dict[Optional[int], Any], own_parts: Callable[[], Sequence[int]]) -> None:
         super().__init__(len(request.indices))
         self._loader, self._request, self._loaded, self._own_parts = loader, request, loaded, own_parts
 
@@ -141,7 +141,7 @@ class Loader(sources.Source):
     """One pass over a DataLoader for which has_indices() is true, in the order that it would have itself."""
 
     def __init__(self, loader: "DataLoader[Any]", seed: int, parts: int,
-                 own_parts: Callable[[], range]) -> None:
+                 own_parts: Callable[[], Sequence[int]]) -> None:
         super().__init__(loader)
         self._seed, self._parts, self._own_parts = seed, parts, own_parts
         self._request = _Request([], 0, parts, [])

@@ -305,8 +305,9 @@ class Steps:
         if not loaders.has_indices(data):
             return sources.Source(data)
         seed = seeds.mix(self.position.seed or 0, -1, self.position.step_loops)
+        is_in_turns = self.sharded and self.sharded.units
         return loaders.Loader(data, seed, self._member.parts,  # type: ignore[arg-type]
-                              lambda: self._member.own_parts)
+                              self.sharded.dealt_parts if is_in_turns else lambda: self._member.own_parts)
 
     def batches(self, data: Iterable[Any]) -> Iterator[Any]:
         """See Task.steps()."""

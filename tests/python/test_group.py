@@ -236,7 +236,7 @@ def on_gpu(make_tasks, monkeypatch):
     def gather(self, handle, kind, length, role):
         if self._is_summing and kind == library.DOUBLE:  # the other worker's seat
             _, _, token, gpu, trained = self.team.added[0][0][:5]
-            self.team.added[0][0][6:11] = 3, 1, token, gpu + seen.other_gpu, trained
+            self.team.added[0][0][9:14] = 3, 1, token, gpu + seen.other_gpu, trained
         elif self._is_summing:  # its note
             self.team.added[0][-1][-384:] = self.team.added[0][-1][-768:-384]
         return inner_gather(self, handle, kind, length, role)

@@ -145,8 +145,6 @@ class Collectives:
                 for shard in shards:
                     transfer.receive(other, whole[shard])
             self.move(transfer, what)
-        if self.is_broken:
-            whole.zero_()  # The rest of the pass must not raise an error for what the memory held.
 
     def scatter(self, rows: torch.Tensor, what: str) -> torch.Tensor:
         """Sends row i to the server of shard i. Returns the rows that each rank sent to this one."""

@@ -44,7 +44,8 @@ class _Call:
         self._call = call
 
     def allocate(self, size: Any, *, dtype: torch.dtype, device: torch.device) -> torch.Tensor:
-        return torch.empty(size, dtype=dtype, device=device)
+        with torch.inference_mode(False):  # The connection's thread is not in that mode, and writes here.
+            return torch.empty(size, dtype=dtype, device=device)
 
     def __call__(self, output_tensor: torch.Tensor, input_tensor: torch.Tensor, **_others: Any) -> None:
         self._call(output_tensor, input_tensor)

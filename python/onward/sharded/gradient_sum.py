@@ -21,11 +21,12 @@ from .fsdp import Unit
 from .mirroring import Mirroring
 from .tensor import Cell, ShardedTensor
 from .transfer import Transfer
+from .verifier import NUMBERS_OF_A_PART
 
 if TYPE_CHECKING:
     from .state import ShardedState
 
-_UNMET = -1  # the place of one more flag
+_UNMET = -1  # the place of one more flag. Before it, each part has numbers for the verifier.
 
 
 class OptimizerShardSum(GroupSum):
@@ -47,9 +48,9 @@ class OptimizerShardSum(GroupSum):
         return not collectives.is_broken and super().begin_share(share)
 
     def end(self, total: int, weight: float, items: int) -> None:
+        super().end(total, weight, items)
         self._state.verifier.check_mirrors(self._mirroring)
         self._mirroring.commit()
-        super().end(total, weight, items)
 
     def drop(self) -> None:
         self._mirroring.commit()
@@ -69,12 +70,12 @@ class _Tree:
 class ShardSum(TorchSum):
     """The sum for a model under FSDP2. The library's vectors have its buffers and its other parameters."""
 
-    _MORE_FLAGS = 1
     is_piecewise = False
 
     def __init__(self, state: "ShardedState") -> None:
         super().__init__()
         self._state, self._collectives, self._parts = state, state.collectives, state.member.parts
+        self._MORE_FLAGS = 1 + NUMBERS_OF_A_PART * self._parts
         self._sharded: List[ShardedTensor] = []
         self._held_shards: List[Optional[torch.Tensor]] = []  # the gradients from before split()
         self._trees: List[_Tree] = []
@@ -99,7 +100,6 @@ class ShardSum(TorchSum):
     # ---- an attempt ------------------------------------------------------------------------------
     def begin_share(self, share: range) -> bool:
         self._trees = []
-        self._state.verifier.begin_attempt()
         if not self._collectives.begin_attempt():
             return False
         self._mirroring.begin_attempt()
@@ -141,7 +141,10 @@ class ShardSum(TorchSum):
         if self._numbers(total)[_UNMET]:
             self._collectives.meetings.meet()
             return True
-        return super().widen(total) or self._state.verifier.asks_for_repeat()
+        return super().widen(total) or self._state.verifier.asks_for_repeat(self._told(total))
+
+    def _told(self, address: int) -> Any:
+        return self._numbers(address)[-self._MORE_FLAGS:_UNMET]
 
     # ---- a part ----------------------------------------------------------------------------------
     def begin_part(self, weight: float) -> None:
@@ -179,7 +182,7 @@ class ShardSum(TorchSum):
         gradients = gradients if gradients.element_size() >= 4 else gradients.float()
         gradients = gradients.mul_(self._weight) if self._weight else gradients.zero_()
         self._is_finite = self._is_finite and math.isfinite(gradients.sum())
-        self._state.verifier.note(self._turn[self._collectives.meetings.rank], gradients)
+        self._state.verifier.note(gradients)
         arrived = self._collectives.scatter(gradients.view(self._state.cut.size, -1),
                                             f"the gradients of {unit.name}")
         if self._collectives.is_broken:
@@ -200,6 +203,7 @@ class ShardSum(TorchSum):
             if self._calls < len(self._trees):
                 raise _different_parts(self._trees[self._calls].unit)
         self._numbers(address)[_UNMET] = 0
+        self._state.verifier.end_part(self._turn[self._collectives.meetings.rank], self._told(address))
         return super().end_part(address, weight, items) and (self._is_finite or bool(self._model.scalers))
 
     def hand_in(self, member: Member, part: Optional[int], address: int, length: int) -> None:

@@ -20,6 +20,14 @@ class _Entry(NamedTuple):
     results: List[Mirrors]
 
 
+def _repeat(entry: _Entry, shard: int) -> None:
+    def rows_of(_name: str, _index: int, each: Any) -> Any:
+        return kernels.Rows(each.rows[shard], each.device) if isinstance(each, Mirrors) else each
+
+    for i, rows in enumerate(kernels.compute(entry.operation, kernels.replace(entry.named, rows_of))):
+        entry.results[i].rows[shard] = rows.cpu()
+
+
 class Journal:
     """Keeps no rows of the own shard alive."""
 
@@ -37,13 +45,11 @@ class Journal:
         """Is called when newer mirrors have arrived."""
         self._entries.clear()
 
-    @torch.no_grad()  # type: ignore[misc]
     def replay(self) -> None:
-        """Brings all mirrors up to date."""
-        while self._entries:
-            entry = self._entries.popleft()
-            for shard in self.shards:
-                named = kernels.replace(entry.named, lambda _name, _index, each: kernels.Rows(
-                    each.rows[shard], each.device) if isinstance(each, Mirrors) else each)
-                for i, rows in enumerate(kernels.compute(entry.operation, named)):
-                    entry.results[i].rows[shard] = rows.cpu()
+        """Brings all mirrors up to date. The program may be in any mode, such as that of a validation."""
+        device_type = "cuda" if torch.cuda.is_initialized() else "cpu"
+        with torch.inference_mode(False), torch.no_grad(), torch.autocast(device_type, enabled=False):
+            while self._entries:
+                entry = self._entries.popleft()
+                for shard in self.shards:
+                    _repeat(entry, shard)

@@ -183,7 +183,10 @@ class ShardedState:
     def all_gather(self, whole: torch.Tensor, piece_of: Callable[[int], torch.Tensor], what: str) -> None:
         """Collectives.all_gather(), in a round of its own unless a part is running."""
         if self.running_sum:
-            return self.collectives.all_gather(whole, piece_of, what)
+            self.collectives.all_gather(whole, piece_of, what)
+            if self.collectives.is_broken:
+                whole.zero_()  # The rest of the pass must not raise an error for what the memory held.
+            return
         if self._steps.open_call:
             self._refuse_call(f"a gathering of {what}")
         self.collectives.in_round(lambda: self.collectives.all_gather(whole, piece_of, what))
@@ -192,7 +195,7 @@ class ShardedState:
                transform: Optional[Transform] = None) -> List[torch.Tensor]:
         """The whole tensors, or all rows that `transform` makes of theirs."""
         self.check_use(cells, what.rstrip("()"))
-        with torch.no_grad():
+        with torch.inference_mode(False), torch.no_grad():  # The connection's thread writes the tensors.
             own = [self.padded(each, self.shard, transform) for each in cells]
             if self.cut is _WHOLE:
                 return [each.clone() for each in own]
@@ -216,6 +219,12 @@ class ShardedState:
             raise RuntimeError("backward() of a sharded model was called outside of task.split(); expected "
                                "it in that body")
         self.running_sum.reduce(unit, gradients)
+
+    def dealt_parts(self) -> List[int]:
+        """The parts that this worker computes in turns. Without one, it runs part 0."""
+        role, parts = self.member._role, self.member.parts
+        dealt = (first + role.rank for first in range(0, parts, max(1, role.size)))
+        return [part if part < parts else 0 for part in dealt]
 
     def summand(self) -> Any:
         """What sums the gradients of task.split()."""
@@ -248,7 +257,7 @@ class ShardedState:
     def begin_step(self) -> None:
         """Holds the step's meeting, and cuts anew if the lineup is not that of the cut."""
         meetings, cells = self.collectives.meetings, self.kept_cells()
-        self._is_cutting = True
+        self._is_cutting, self.running_sum = True, None
         meetings.meet()
         if self.cut is _WHOLE or [each.shard - 1 for each in meetings.seats] != list(range(self.cut.size)):
             cells = self.kept_cells()  # A newcomer has loaded the state again.

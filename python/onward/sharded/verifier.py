@@ -1,5 +1,6 @@
 """--verify for sharded state: in a few steps, everything is computed by two workers."""
-from typing import TYPE_CHECKING, Dict, List, Optional, Tuple
+import array
+from typing import TYPE_CHECKING, Any, List, Optional, Tuple
 
 import torch
 
@@ -8,6 +9,8 @@ from .mirroring import Mirroring
 if TYPE_CHECKING:
     from .state import ShardedState
 
+NUMBERS_OF_A_PART = 3  # who computed it, and the halves of its checksum
+_EXACT = 1 << 24  # A float holds each integer below it.
 _EVERY_STEPS = 1024
 _Pass = List[Tuple[int, int]]  # for each part: the shard of the worker that computed it, and a checksum
 
@@ -31,7 +34,7 @@ class Verifier:
     def __init__(self, state: "ShardedState", is_on: bool) -> None:
         self._state, self._is_on = state, is_on
         self._passes: List[_Pass] = []
-        self._checksums: Dict[int, int] = {}  # of this worker's parts in the running pass
+        self._checksum = 0  # of the running part
         self._verified_step = 0
 
     def _is_due(self) -> bool:
@@ -45,32 +48,28 @@ class Verifier:
 
     def begin(self) -> None:
         """Is called before the first pass of a split()."""
-        self._passes, self._checksums = [], {}
+        self._passes = []
 
-    def begin_attempt(self) -> None:
-        """Is called before each pass, and again after a loss."""
-        self._checksums = {}
+    def note(self, gradients: torch.Tensor) -> None:
+        """Adds gradients to the checksum of the running part. Neither order nor padding changes that."""
+        if self._is_due():
+            self._checksum += int(gradients.view(torch.int32).sum(dtype=torch.int64))
 
-    def note(self, part: Optional[int], gradients: torch.Tensor) -> None:
-        """Adds gradients to the checksum of a part. Neither their order nor padding changes that."""
-        if part is not None and self._is_due():
-            words = int(gradients.view(torch.int32).sum(dtype=torch.int64))
-            self._checksums[part] = (self._checksums.get(part, 0) + words) % (1 << 52)
+    def end_part(self, part: Optional[int], told: Any) -> None:
+        """Fills the verifier's numbers in the vector of a part."""
+        told[:] = array.array(told.format, bytes(told.nbytes))
+        if part is not None:
+            told[NUMBERS_OF_A_PART * part:][:NUMBERS_OF_A_PART] = array.array(
+                told.format, [self._state.shard, *divmod(self._checksum % _EXACT ** 2, _EXACT)])
+        self._checksum = 0
 
-    def asks_for_repeat(self) -> bool:
-        """Is called after each pass. A worker that is outvoted ends here."""
-        state = self._state
+    def asks_for_repeat(self, told: Any) -> bool:
+        """Gets the verifier's numbers of the total, after each pass. A worker that is outvoted ends here."""
         if not self._is_due():
             return False
-        told = [0.0] * (2 * state.member.parts)
-        for part, checksum in self._checksums.items():
-            told[2 * part:2 * part + 2] = state.shard + 1, checksum
-        sums = list(map(int, state.collectives.in_round(lambda: told, len(told))))
-        results = [(worker - 1, checksum) for worker, checksum in zip(sums[::2], sums[1::2])]
-        if self._checksums and any(worker < 0 for worker, _ in results):
-            self._passes = []  # A worker was lost with its checksums.
-            return True
-        self._passes.append(results)
+        numbers = iter(map(int, told))
+        self._passes.append([(worker, high * _EXACT + low)
+                             for worker, high, low in zip(numbers, numbers, numbers)])
         differs = any(len({checksum for _, checksum in each}) > 1 for each in zip(*self._passes))
         if len(self._passes) < 2 + differs:
             return True
