@@ -27,6 +27,8 @@ hash=${hash%% *}
 export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=600 LAB_CONNECT_S=5
 work=$builddir/lab-work/$(basename "$0") # so that none is how another one begins: it is how processes are found
 export ONWARD_DIR="$work"
+# shellcheck source=tests/mpi/lib/json.sh
+. "$srcdir/tests/mpi/lib/json.sh"
 backgrounds=
 said=
 
@@ -54,6 +56,7 @@ teardown() { # ends what was launched, then the hosts with all that is on them
         echo "FAIL: the lab does not go down: $(ls -A "/run/$LAB_NAME" 2>&1); $(ip -o link show "$LAB_NAME" 2>&1)"
         status=1
     fi
+    queries_were_valid || status=1
     if [ $status = 0 ]; then rm -rf "$work"; fi
     exit $status
 }
@@ -154,12 +157,11 @@ now_ms() { date +%s%3N; }
 
 # ---- what the run directory says -------------------------------------------------------------
 
-has_event() { [ -e "$work/$1/events.jsonl" ] && [ "$(events "$1" "$2")" -ge "${3:-1}" ]; }             # TASK EVENT [COUNT]
-has_step() { [ "$(step_of "$1")" -ge "$2" ]; }                       # TASK STEP
+has_event() { is_logged "$1" "$2" true "${3:-1}"; }                  # TASK EVENT [COUNT]
+has_step() { status_is "$1" ".step >= $2"; }                         # TASK STEP
 await_event() { await "$1" has_event "$2" "$3" "${4:-1}"; }          # SECONDS TASK EVENT [COUNT]
 await_step() { await "$1" has_step "$2" "$3"; }                      # SECONDS TASK STEP
-events() { grep -c "\"event\": *\"$2\"" "$work/$1/events.jsonl" 2>/dev/null || true; }
-step_of() { sed -n 's/.*"step": *\(-\{0,1\}[0-9]*\).*/\1/p' "$work/$1/status.json"; }
+step_of() { status_of "$1" step; }
 completed() { [ -e "$work/$1/complete.json" ] || fail "$1 has no completion record"; }
 not_completed() { [ ! -e "$work/$1/complete.json" ] || fail "$1 has a completion record"; }
 sum() { "$onward" ckpt sum "$1" 2>"$work/sum.log" || fail "no sum of $1"; }
@@ -227,15 +229,13 @@ before_loss() { known=$(step_of "$1") lost_at=$(now_ms); }
 
 # kill_worker TASK HOST: the last one there, by the newest members.json; never the controller
 kill_worker() {
-    pid=$(tr -d ' \n' <"$work/$1/members.json" | grep -o '{"member":[^}]*}' |
-        grep "\"controller\":false,\"host\":\"$2\"" | sed -n 's/.*"pid":\([0-9]*\).*/\1/p' | tail -n 1)
+    pid=$(pids_of "$1" "(.controller | not) and .host == \"$2\"" | tail -n 1)
     [ -n "$pid" ] && on "$2" kill -KILL "$pid"
 }
 
 # opening TASK INCARNATION: the event of the first epoch of an incarnation
-opening() { grep '"event": *"epoch"' "$work/$1/events.jsonl" | grep "\"incarnation\": *$2," | head -n 1; }
-has_opening() { [ -n "$(opening "$@")" ]; }
-field() { sed -n "s/.*\"$1\": *\"\{0,1\}\([^\",}]*\).*/\1/p"; } # NAME: of the event in stdin
+opening() { logged "$1" epoch ".incarnation == $2" | head -n 1; }
+has_opening() { is_logged "$1" epoch ".incarnation == $2"; }
 
 # relaunched TASK INCARNATION WORKERS: it goes on in that incarnation with so many, from a step that
 # is no older than the newest one known before the loss, which it took from the hosts' memory
@@ -264,8 +264,7 @@ stalled_within() {
 }
 
 hosts_lost() { # TASK INCARNATION: as it was said when it began
-    grep '"event": *"relaunch"' "$work/$1/events.jsonl" | grep "\"incarnation\": *$2," |
-        sed 's/.*"hosts_lost": *\[\([^]]*\)\].*/\1/' | tr -d '" '
+    logged "$1" relaunch ".incarnation == $2" '.hosts_lost | join(",")'
 }
 
 # ends_well TASK [SECONDS]: in so many (90) complete, equal to the reference, and nothing of it is anywhere
@@ -356,4 +355,4 @@ goes_on() {
     [ "$(echo "$opened" | field source)" = "$4" ] || fail "not from $4: $opened"
 }
 # gave HOST LEVEL: in the newest goes_on, local or partner copies came from it
-gave() { echo "$opened" | grep -q "\"host\": *\"$1\",[^}]*\"$2\": *\[[0-9]"; }
+gave() { [ "$(echo "$opened" | query "any(.copies[]?; .host == \"$1\" and (.$2 | length > 0))")" = true ]; }

@@ -5,13 +5,10 @@ export PYTHONPATH="$srcdir/python" PYTHONDONTWRITEBYTECODE=1
 
 # program_on TASK HOST: the process of its worker there, by the newest members.json
 program_on() {
-    tr -d ' \n' <"$work/$1/members.json" | grep -o '{"member":[^}]*}' | grep "\"role\":\"worker\".*\"host\":\"$2\"" |
-        sed 's/.*"pid":\([0-9]*\).*/\1/'
+    pids_of "$1" ".role == \"worker\" and .host == \"$2\""
 }
-newest_lineup() { grep '"event": *"epoch"' "$work/$1/events.jsonl" | tail -n 1; }
 has_lineup() { # TASK WORKERS INCARNATION: that is the newest one, and it has made a step
     lineup=$(newest_lineup "$1")
     [ "$(echo "$lineup" | field workers) $(echo "$lineup" | field incarnation)" = "$2 $3" ] &&
         has_step "$1" $(($(echo "$lineup" | field resume_step) + 1))
 }
-lost_no_step() { ! grep '"steps_lost": *[1-9]' "$work/$1/events.jsonl" || fail "$1: steps were lost"; }

@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/as_mpirun.sh \
 	tests/mpi/lib/copies.sh \
 	tests/mpi/lib/farm.sh \
+	tests/mpi/lib/json.sh \
 	tests/mpi/lib/leaks.supp \
 	tests/mpi/lib/lib.sh \
 	tests/mpi/lib/python.sh \

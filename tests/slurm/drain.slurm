@@ -14,7 +14,7 @@ await_step 60 drain 50
 at_login scontrol update NodeName='n[1-2]' State=DRAIN Reason=test
 await 20 node_is n2 draining
 job_ends 150 "$job" COMPLETED 0:0
-works_with drain 3 || fail "the task left a node: $(last_epoch drain)"
+works_with drain 3 || fail "the task left a node: $(newest_lineup drain)"
 [ "$(events drain epoch)" = 1 ] || fail "the lineup has changed: $(events drain epoch) epochs"
 equal reference drain
 nothing_runs

@@ -22,11 +22,11 @@ join() { # LOG: a job with two nodes, in $joined
     [ -n "$joined" ] || fail "submit said: $answer"
     before_loss lead
     await 90 works_with lead 4
-    since "4 workers go on: $(last_epoch lead)"
+    since "4 workers go on: $(newest_lineup lead)"
 }
 left() { # LOG: two nodes again, and nothing on the others
     await 90 works_with lead 2
-    since "2 workers go on: $(last_epoch lead)"
+    since "2 workers go on: $(newest_lineup lead)"
     nothing_runs n2 n3
 }
 

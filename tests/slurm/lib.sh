@@ -68,15 +68,13 @@ at_once() { await 100 is_pending "$1"; at_login scontrol update "JobId=$1" Start
 # stopped_well TASK: it stopped with a checkpoint of its last step, which goes to $stopped_at
 stopped_well() {
     await_event 60 "$1" stopped "${2:-1}"
-    stopped_at=$(grep '"event": *"stopped"' "$work/$1/events.jsonl" | tail -n 1 | field step)
+    stopped_at=$(logged "$1" stopped true .step | tail -n 1)
     [ -e "$work/$1/ckpt/$(printf 'step-%08d.h5' "$stopped_at")" ] || fail "$1: no checkpoint of step $stopped_at"
 }
 # last_opening TASK: the event of the newest start
-last_opening() { grep '"event": *"epoch"' "$work/$1/events.jsonl" | grep '"cause": *"start"' | tail -n 1; }
+last_opening() { logged "$1" epoch '.cause == "start"' | tail -n 1; }
 goes_on_from() { [ "$(last_opening "$1" | field resume_step)" = "$2" ]; } # TASK STEP
-last_epoch() { grep '"event": *"epoch"' "$work/$1/events.jsonl" | tail -n 1; }
-works_with() { [ "$(last_epoch "$1" | field workers)" = "$2" ]; } # TASK WORKERS
-no_steps_lost() { ! grep '"steps_lost": *[1-9]' "$work/$1/events.jsonl" || fail "$1: steps were lost"; }
+works_with() { lineup_is "$1" ".workers == $2"; } # TASK WORKERS
 # clean_nodes HOST...: nothing of a task is in their memory or temporary directories
 clean_nodes() {
     for host in "$@"; do

@@ -29,7 +29,7 @@ await 150 has_lineup power 3 3
 [ "$(survivors)" = "$first" ] || fail "after the join: $(survivors), expected $first"
 
 job_ends 200 "$job" COMPLETED 0:0
-lost_no_step power
+no_steps_lost power
 equal reference power
 nothing_runs n0 n1 n3
 clean_nodes n0 n1 n3

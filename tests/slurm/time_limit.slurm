@@ -15,7 +15,7 @@ END
 await_step 60 limit 20
 at_login onward status limit | grep -q '^stops  *in .*before the job.s time is over' || fail "no end is known"
 stopped_well limit
-grep -q 's are left of the time of the job' "$work/limit/events.jsonl" || fail "not for the end of the time"
+told limit 's are left of the time of the job' || fail "not for the end of the time"
 at_login scontrol update NodeName=n2 State=DRAIN Reason=test
 at_login scontrol update "JobId=$job" TimeLimit=10
 at_once "$job"

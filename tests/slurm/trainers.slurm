@@ -18,7 +18,7 @@ export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 PAUSE_S=\$([ -n "\${SL
 exec onward run --task $trainer --requeue -- '$python' '$program' '$work/$trainer.shared'
 END
     await_step 120 $trainer 2
-    await 120 grep -q 's are left of the time of the job' "$work/$trainer/events.jsonl"
+    await 120 told "$trainer" 's are left of the time of the job'
     stopped_well $trainer
     at_login scontrol update "JobId=$job" TimeLimit=10
     at_once "$job"

@@ -8,6 +8,8 @@ name=$(basename "$0" .mpi)
 folder=$(cd "$(dirname "$0")" && pwd)
 command -v mpirun >/dev/null || { echo "no mpirun here"; exit 77; }
 mpirun --version | grep -q 'Open MPI) [5-9]' || { echo "Open MPI 5 or later is needed"; exit 77; }
+# shellcheck source=tests/mpi/lib/json.sh
+. "$folder/../lib/json.sh"
 work=$(mktemp -d "${TMPDIR:-/tmp}/onward-$name.XXXXXX")
 ONWARD_LOCAL_DIR=$(mktemp -d /dev/shm/onward-test.XXXXXX)
 unmount() { :; } # a scenario that mounts something has one of its own
@@ -17,7 +19,7 @@ end_scenario() {
     pkill -KILL -f "$work" 2>/dev/null || true
     unmount
     rm -rf "$ONWARD_LOCAL_DIR"
-    found_nothing || status=1
+    found_nothing && queries_were_valid || status=1
     [ $status != 0 ] || rm -rf "$work"
     exit $status
 }
@@ -141,10 +143,5 @@ flip() { # FILE: one bit in its middle
 completed() { [ -e "$work/$1/complete.json" ] || fail "$1 has no completion record"; }
 sum() { "$onward" ckpt sum --dir "$work" "$1" 2>"$work/sum.err" || fail "no sum of $1: $(cat "$work/sum.err")"; }
 equal() { [ "$(sum "$1")" = "$(sum "$2")" ] || fail "$1 and $2 differ"; }
-events() { grep -c "\"event\": *\"$2\"" "$work/$1/events.jsonl" || true; }
-warned() { # TASK TEXT
-    grep '"event": *"warning"' "$work/$1/events.jsonl" | grep -q -- "$2" || fail "$1: no warning: $2"
-}
 lost() { [ "$(events "$1" lost)" = "$2" ] || fail "$1 lost $(events "$1" lost) members, expected $2"; }
-no_steps_lost() { ! grep -q '"steps_lost": *[1-9]' "$work/$1/events.jsonl" || fail "$1 lost steps"; }
-steps_of() { grep -o '"step": *[0-9]*' "$work/$1/status.json" | grep -o '[0-9]*$' || echo 0; }
+steps_of() { status_of "$1" step | grep . || echo 0; }

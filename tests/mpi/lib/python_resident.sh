@@ -3,18 +3,11 @@ find_python numpy
 replace=spawn
 resident_program=${resident_program:-python_resident.py}
 
-# field TASK ROLE KEY: the values of the members with that role, from members.json
-field() {
-    "$python" -c 'import json, sys
-for member in json.load(open(sys.argv[1]))["members"]:
-    if member["role"] == sys.argv[2]:
-        print(member[sys.argv[3]])' "$work/$1/members.json" "$2" "$3"
-}
+of_workers() { json "$work/$1/members.json" ".members[] | select(.role == \"worker\") | .$2"; } # TASK KEY
 noted() { sed -n "s/^$2 //p" "$work/$1.notes" | sort -n | xargs; } # TASK start|end|mpi: the process IDs
 starts() { noted "$1" start | wc -w; }
-status_of() { grep -o "\"$2\": *[0-9]*" "$work/$1/status.json" | head -n 1 | grep -o '[0-9]*$'; } # TASK KEY
-has() { [ "$(status_of "$1" "$2")" = "$3" ]; }
-is_past() { [ "$(status_of "$1" "$2")" -gt "$3" ]; }
+has() { status_is "$1" ".$2 == $3"; }    # TASK KEY NUMBER
+is_past() { status_is "$1" ".$2 > $3"; }
 
 # begin TASK WORKERS: starts a slow task in the background, and waits for its first steps
 begin() {

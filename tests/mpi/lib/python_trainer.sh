@@ -11,10 +11,10 @@ try_trainer() {
         "$trainer" "$work/three.d"
     same three; lost three 3; no_steps_lost three
     grep -q 'a batch of 24 items is the batch of all workers. It is cut into 4 parts' "$work/three.log" || fail "three: no first line"
-    grep -q '"loss"' "$work/three/metrics.jsonl" || fail "three: no loss among the metrics"
+    [ "$(query --slurp 'any(.. | objects; has("loss"))' "$work/three/metrics.jsonl")" = true ] || fail "three: no loss among the metrics"
 
     export PAUSE_S=0.05
     options='--checkpoint 5' finish all 2 'kill:worker=0@step=33,kill:worker=1@step=33' "$trainer" "$work/all.d"
     same all
-    grep -q '"source": *"checkpoint"' "$work/all/events.jsonl" || fail "all: no checkpoint was read"
+    is_logged all epoch '.source == "checkpoint"' || fail "all: no checkpoint was read"
 }

@@ -5,18 +5,16 @@ begin() {
     task=$1; shift
     timeout -k 10 $((2 * limit_s)) "$onward" run --task "$task" "$@" >"$work/$task.out" 2>"$work/$task.log" </dev/null &
     running=$!
-    await 60 grep -q '"event": *"epoch"' "$work/$task/events.jsonl"
+    await 60 is_logged "$task" epoch
 }
 end() {
     : >"$work/$task/enough"
     wait "$running" || fail "$task ended with $?"
     completed "$task"
 }
-logged() { tr -d ' ' <"$work/$task/events.jsonl" | grep -E -- "$1" | grep -qE -- "${2:-.}"; } # PATTERN [PATTERN]
 # has_share RANK PATTERN: in the newest deal outside of a swap, the rank has such a number of subtasks
 has_share() {
-    tr -d ' ' <"$work/$task/events.jsonl" | grep '"event":"shares"' | grep '"swap":false' | tail -n 1 |
-        grep -qE "\"ranges\":\[(\[[0-9]+,[0-9]+\],){$1}\[[0-9]+,($2)\]"
+    log_holds "$task" "[$(selected shares '.swap == false')] | last.ranges[$1][1] | tostring | test(\"^($2)\$\")"
 }
-is_beyond() { [ "$(steps_of "$task")" -ge "$1" ]; }
+is_beyond() { status_is "$task" ".step >= $1"; }
 await_steps() { await 60 is_beyond $(($(steps_of "$task") + $1)); }

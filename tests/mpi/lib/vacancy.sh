@@ -20,10 +20,8 @@ ends_with() { # STATUS
 run() { begin "$@"; ends_with 0; }
 said() { grep -q -- "$1" "$work/$task.log" || fail "$task did not say: $1"; }
 counted() { [ "$(events "$task" "$1")" = "$2" ] || fail "$task has $(events "$task" "$1") events $1, expected $2"; }
-shows() { grep -q "\"$1\": *$2[,}]" "$work/$task/status.json"; }
+shows() { status_is "$task" ".$1 == $2"; }
 # The task has the bits of the reference, and took one start of mpirun for them.
 is_whole() { completed "$task"; no_steps_lost "$task"; counted relaunch 0; equal reference "$task"; }
 # pid_of RANK: the process ID that users see for that worker
-pid_of() {
-    tr -d ' \n' <"$work/$task/members.json" | grep -o "\"rank\":$1,[^}]*" | sed 's/.*"pid":\([0-9]*\).*/\1/'
-}
+pid_of() { pids_of "$task" ".rank == $1"; }
