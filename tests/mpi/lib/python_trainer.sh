@@ -13,7 +13,7 @@ try_trainer() {
     grep -q 'a batch of 24 items is the batch of all workers. It is cut into 4 parts' "$work/three.log" || fail "three: no first line"
     [ "$(query --slurp 'any(.. | objects; has("loss"))' "$work/three/metrics.jsonl")" = true ] || fail "three: no loss among the metrics"
 
-    export PAUSE_S=0.05
+    export PAUSE_S=0.4 PAUSE_UNTIL="$work/all/ckpt/step-*.h5" # a checkpoint is committed before the loss
     options='--checkpoint 5' finish all 2 'kill:worker=0@step=33,kill:worker=1@step=33' "$trainer" "$work/all.d"
     same all
     is_logged all epoch '.source == "checkpoint"' || fail "all: no checkpoint was read"

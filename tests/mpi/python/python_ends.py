@@ -1,5 +1,6 @@
 """Counts. Argument: `all` or the rank of a worker: it raises an exception in step 20. `slow`: for 10 s.
 `busy`: one worker is busy for 4 s, and another throws a step away. `stuck`: it does so each time."""
+import os
 import sys
 import time
 
@@ -19,5 +20,5 @@ for step in task:
         is_thrown = True
         task.discard()
     x += task.sum(lambda part: x * 0.01 + part)
-    if how == "slow":
-        time.sleep(0.1)
+    if how == "slow" and not os.path.exists(os.path.join(task.directory, "hurry")):
+        time.sleep(0.5)

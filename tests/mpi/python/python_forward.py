@@ -47,7 +47,7 @@ for epoch in task.epochs(40):
             task.add(np.cos(x * part.sum()) * (np.nan if is_bad else 1))
         x += 0.01 * task.gradient
         if not os.path.exists(notes + ".hurry"):
-            time.sleep(0.03)
+            time.sleep(0.03 if count < 600 else 0.5)  # The scenario may be late, on a busy machine.
         elif fault == ["nan"] and count > 850:
             time.sleep(0.01)
 task.once(save)

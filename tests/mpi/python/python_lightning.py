@@ -1,6 +1,7 @@
 """A LightningModule with dropout, logs and checkpoints. Usage: python_lightning.py FOLDER
 
 FOLDER/result.txt gets all that must not depend on the workers and their losses.
+Each step pauses for PAUSE_S, until a file matches the pattern PAUSE_UNTIL.
 """
 import glob
 import hashlib
@@ -32,7 +33,8 @@ class Net(pl.LightningModule):
         return loss
 
     def on_train_batch_end(self, *_):
-        time.sleep(pause_s)
+        if not glob.glob(os.environ.get("PAUSE_UNTIL", "")):
+            time.sleep(pause_s)
 
     def validation_step(self, batch):
         self.f1.update(self.net(batch[0]), batch[1])

@@ -38,7 +38,7 @@ for step in task:
     if step % 4 == 0:
         x += 0.01 * task.sum(lambda part: wave * x[part])[-len(x):]
     if not os.path.exists(notes + ".hurry"):
-        time.sleep(0.03)
+        time.sleep(0.03 if step < 1400 else 0.5)  # The scenario may be late, on a busy machine.
 with open("/proc/self/maps", encoding="utf-8") as maps:
     loaded = maps.read()
 note("mpi" if any(f"/lib{name}" in loaded for name in ("mpi", "hdf5", "onward")) else "end")

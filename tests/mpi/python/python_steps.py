@@ -1,7 +1,10 @@
 """A loop over task.steps() with most of what real ones have. Prints one line with a hash of all results.
 
-    python_steps.py OUT [PAUSE_S]
+    python_steps.py OUT [PATTERN]
+
+The steps are slow until a file matches PATTERN.
 """
+import glob
 import hashlib
 import os
 import random
@@ -14,7 +17,7 @@ from torch import nn
 
 import onward
 
-OUT, PAUSE_S = sys.argv[1], float(sys.argv[2]) if len(sys.argv) > 2 else 0
+OUT, AWAITED = sys.argv[1], sys.argv[2:]
 
 
 class Noisy(torch.utils.data.Dataset):
@@ -63,7 +66,8 @@ def main():
                 optimizer.step()
                 optimizer.zero_grad()
                 average.update_parameters(model)
-            time.sleep(PAUSE_S)
+            if AWAITED and not glob.glob(AWAITED[0]):
+                time.sleep(0.4)
         if epoch == 0:
             model[0].requires_grad_(True)
             optimizer.add_param_group({"params": model[0].parameters()})

@@ -1,7 +1,9 @@
 """A tiny GPT-2 with dropout, padding and checkpoints. Usage: python_transformers.py FOLDER
 
 FOLDER/result.txt gets all that must not depend on the workers and their losses.
+Each step pauses for PAUSE_S, until a file matches the pattern PAUSE_UNTIL.
 """
+import glob
 import hashlib
 import os
 import pathlib
@@ -18,7 +20,8 @@ folder, pause_s = sys.argv[1], float(os.environ.get("PAUSE_S", 0))
 
 class Pause(transformers.TrainerCallback):
     def on_step_end(self, *_, **__):
-        time.sleep(pause_s)
+        if not glob.glob(os.environ.get("PAUSE_UNTIL", "")):
+            time.sleep(pause_s)
 
 
 rows = []
