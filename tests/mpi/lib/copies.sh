@@ -4,7 +4,6 @@
 # controller. preload: what is to be loaded before the C library.
 unshare -u true 2>/dev/null || { echo "a host name of its own needs rights that are not here"; exit 77; }
 local_dirs=$ONWARD_LOCAL_DIR
-past() { [ "$(steps_of "$1")" -ge "$2" ]; }
 await_step() { # TASK STEP: for as long as the task makes progress
     await 60 past "$1" 1
     while seen=$(steps_of "$1") && [ "$seen" -lt "$2" ]; do await 60 past "$1" $((seen + 1)); done
@@ -23,7 +22,7 @@ export ONWARD_REPLACE=none ONWARD_LOCAL_STEPS=10 preload=
 # cut_short TASK WORKERS [ARGUMENT...]: killed at once as a whole, behind step 200
 cut_short() {
     task=$1 workers=$2; shift 2
-    start_in_background "$task" "$workers" '' "$@"
+    start_in_background "$task" "$workers" "$(linger 210)" "$@"
     launched=$!
     await 30 past "$task" 200
     kill_all $launched

@@ -106,6 +106,8 @@ start() {
     rm -f "$work/hung"
 }
 start_in_background() { launch "$@" & }
+# linger STEP: a fault by which a short task crawls from that step on, so that a scenario can kill it in its middle
+linger() { echo "slow=500:worker=0@step=$1"; }
 
 # await SECONDS COMMAND...: until it succeeds
 await() {
@@ -144,4 +146,5 @@ completed() { [ -e "$work/$1/complete.json" ] || fail "$1 has no completion reco
 sum() { "$onward" ckpt sum --dir "$work" "$1" 2>"$work/sum.err" || fail "no sum of $1: $(cat "$work/sum.err")"; }
 equal() { [ "$(sum "$1")" = "$(sum "$2")" ] || fail "$1 and $2 differ"; }
 lost() { [ "$(events "$1" lost)" = "$2" ] || fail "$1 lost $(events "$1" lost) members, expected $2"; }
+past() { status_is "$1" ".step >= $2"; } # TASK STEP
 steps_of() { status_of "$1" step | grep . || echo 0; }
