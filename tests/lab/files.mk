@@ -1,7 +1,13 @@
 # lab_tests, lab_more_tests: scenarios over several hosts on this machine, shell scripts
 # tests/lab/NAME.lab, run by `make check-lab'. They need root, and skip where the lab cannot run.
-# `make check-lab-quick' leaves out the second list, the longer stories.
+# `make check-lab-quick' leaves out the second list, the longer stories. The first list begins with its longest.
 lab_tests = \
+	tests/lab/fsdp_points.lab \
+	tests/lab/trainers.lab \
+	tests/lab/fsdp_hosts.lab \
+	tests/lab/fsdp_memory.lab \
+	tests/lab/resident.lab \
+	tests/lab/forward.lab \
 	tests/lab/controller_host.lab \
 	tests/lab/cut.lab \
 	tests/lab/cut_host.lab \
@@ -10,12 +16,6 @@ lab_tests = \
 	tests/lab/mpirun.lab \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
-	tests/lab/forward.lab \
-	tests/lab/trainers.lab \
-	tests/lab/fsdp_hosts.lab \
-	tests/lab/fsdp_memory.lab \
-	tests/lab/fsdp_points.lab \
-	tests/lab/resident.lab \
 	tests/lab/supervisor.lab \
 	tests/lab/train.lab \
 	tests/lab/two_hosts.lab
