@@ -354,5 +354,5 @@ goes_on() {
     [ "$(echo "$opened" | field workers)" = "$3" ] || fail "not with $3 workers: $opened"
     [ "$(echo "$opened" | field source)" = "$4" ] || fail "not from $4: $opened"
 }
-# gave HOST LEVEL: in the newest goes_on, local or partner copies came from it
-gave() { [ "$(echo "$opened" | query "any(.copies[]?; .host == \"$1\" and (.$2 | length > 0))")" = true ]; }
+# gave HOST LEVEL: in the newest goes_on, local or partner copies came from it; an empty HOST is any
+gave() { [ "$(echo "$opened" | query "any(.copies[]?; ${1:+.host == \"$1\" and} (.$2 | length > 0))")" = true ]; }
