@@ -9,8 +9,8 @@ queries_were_valid() { [ ! -s "$work/jq.log" ] || { echo "FAIL: jq: $(cat "$work
 
 field() { query "(.$1) | values"; }                        # KEY: of the JSON in standard input
 json() { [ ! -s "$1" ] || query "($2) | values" "$1"; }    # FILE VALUE
-# holds FILE CONDITION [OPTION...]. Polling is cheap: jq, which starts slowly, is not asked again until FILE changes.
-holds() {
+# file_holds FILE CONDITION [OPTION...]. Polling is cheap: jq, which starts slowly, is not asked again until FILE changes.
+file_holds() {
     [ -s "$1" ] || return 1
     json_question="$(cksum <"$1") $*" json_file=$1
     shift
