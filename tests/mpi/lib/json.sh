@@ -19,12 +19,12 @@ file_holds() {
 }
 
 status_of() { json "$work/$1/status.json" ".$2"; }                       # TASK KEY
-status_is() { holds "$work/$1/status.json" "$2"; }                       # TASK CONDITION
+status_is() { file_holds "$work/$1/status.json" "$2"; }                       # TASK CONDITION
 pids_of() { json "$work/$1/members.json" ".members[] | select(${2:-true}) | .pid"; } # TASK [CONDITION]
 
 # Lines that are no JSON objects are skipped: the last one may be half written.
 selected() { printf '%s' "inputs | fromjson? | objects ${1:+| select(.event == \"$1\")} | select(${2:-true})"; }
-log_holds() { holds "$work/$1/events.jsonl" "$2" --null-input --raw-input; }
+log_holds() { file_holds "$work/$1/events.jsonl" "$2" --null-input --raw-input; }
 # logged TASK KIND [CONDITION [VALUE]]: a line for each such event
 logged() {
     [ ! -s "$work/$1/events.jsonl" ] ||
