@@ -29,6 +29,7 @@ lab_more_tests = \
 	tests/lab/doctor.lab \
 	tests/lab/drill.lab \
 	tests/lab/ended.lab \
+	tests/lab/export_gpt2.lab \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
 	tests/lab/frozen_disk.lab \
