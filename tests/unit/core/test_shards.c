@@ -200,9 +200,11 @@ START_TEST(the_need_of_the_program_is_the_minimum)
     ask(REQUEST_DRAIN, 0, 3);
     ck_assert_int_eq(judge(REQUEST_DRAIN, 0, 3), REQUEST_ALREADY);
     ck_assert_int_eq(judge(REQUEST_DRAIN, 0, 4), REQUEST_BELOW_MINIMUM);
-    feed((struct controller_event){.type = EVENT_REPORT, .member = 2, .step = 11, .needs = {5}});
+    feed((struct controller_event){
+        .type = EVENT_REPORT, .member = 2, .step = 11, .needs = {5, true}});
     ck_assert_ptr_nonnull(find_action(ACTION_REFORM));
-    feed((struct controller_event){.type = EVENT_REPORT, .member = 2, .step = 11, .needs = {9}});
+    feed((struct controller_event){
+        .type = EVENT_REPORT, .member = 2, .step = 11, .needs = {9, true}});
     ck_assert_int_eq(find_action(ACTION_GIVE_UP)->reason, GIVE_UP_CANNOT_FIT);
 }
 END_TEST
