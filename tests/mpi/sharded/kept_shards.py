@@ -69,11 +69,15 @@ def save():
     return library.Saved(memory.fd, address, len(content), {})
 
 
-def die_once(ending, rank):
-    """Leaves a mark, so that the next worker of this rank lives."""
-    mark = pathlib.Path(f"{files}{ending}.{rank}")
-    if not mark.exists():
-        mark.touch()
+def strike(ending, victims, rank, count):
+    """Kills the victims once all workers have the step's total. Each leaves a mark, so that is done once."""
+    marks = [pathlib.Path(f"{files}{ending}.{each}") for each in range(count)]
+    if marks[rank].exists():
+        return
+    marks[rank].touch()
+    if rank in victims:
+        while not all(each.exists() for each in marks):  # The scenario's limit bounds this wait.
+            time.sleep(0.01)
         os.kill(os.getpid(), signal.SIGKILL)
 
 
@@ -109,10 +113,10 @@ def take_step():
     """Returns whether the task ends."""
     rank, total = add_up()
     count, ends, kills_one, kills_two = total[2 * ROWS:]
-    if kills_one and rank == 1:
-        die_once(".one", rank)
-    if kills_two and rank <= 1:
-        die_once(".two", rank)
+    if kills_one:
+        strike(".one", [1], rank, count)
+    if kills_two:
+        strike(".two", [0, 1], rank, count)
     old = [total[row] // total[ROWS + row] if total[ROWS + row] else read_row(row) if role.step else 0
            for row in range(ROWS)]
     shards.count, shards.own = count, rank
@@ -167,7 +171,7 @@ if calls.join(handle, save, role)[0] == library.STEP:
     while (verdict := calls.next(handle, C.byref(role))) > 0:
         if verdict == library.STEP and take_step():
             last = pathlib.Path(files + ".last")
-            if last.exists() and str(shards.own) in last.read_text().split():
-                die_once(".last", shards.own)
+            if last.exists():
+                strike(".last", list(map(int, last.read_text().split())), shards.own, shards.count)
             calls.finish(handle)
 task._leave()
