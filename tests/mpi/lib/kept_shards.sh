@@ -7,11 +7,10 @@ begin() {
     running=$!
     goes_on "$1" "$2"
 }
-holds() { jq -e "$2" "$work/$1/status.json" >/dev/null; } # TASK CONDITION
 # goes_on TASK WORKERS: waits until so many workers have done further steps
 goes_on() {
-    await 60 holds "$1" ".workers == $2 and .state == \"running\""
-    await 60 holds "$1" ".workers == $2 and .step > $(jq .step "$work/$1/status.json") + 2"
+    await 60 status_is "$1" ".workers == $2 and .state == \"running\""
+    await 60 status_is "$1" ".workers == $2 and .step > $(status_of "$1" step) + 2"
 }
 ask() { "$onward" "$@" --wait "$limit_s" >"$work/ask.log" 2>&1 || fail "onward $*"; }
 # has_shards TASK COUNT: the newest checkpoint has the right table, in so many shards
@@ -24,6 +23,6 @@ end() {
     : >"$work/$1.end"
     wait "$running" || fail "$1 ended with $?"
     completed "$1"; has_shards "$1" "$2"
-    [ "${found% *}" = "$(jq .step "$work/$1/status.json")" ] || fail "$1 lacks its last checkpoint"
+    [ "${found% *}" = "$(status_of "$1" step)" ] || fail "$1 lacks its last checkpoint"
 }
 starts() { wc -l <"$work/$1.starts"; }
