@@ -192,7 +192,7 @@ static double extra_bytes(const struct bench *bench)
 
 static double write_local_copy(const struct bench *bench)
 {
-    struct copy_place place = {.directory = bench->directory, .task = "bench", .run = 1};
+    struct saved_place place = {.directory = bench->directory, .task = "bench", .run = 1};
     struct copy_id id = {.incarnation = 1, .epoch = 1, .step = 1, .shard_count = 1};
     uint64_t bytes = 0;
     double begin_s = bench_now_s();

@@ -79,10 +79,18 @@ static int move_state(struct onward *ow, struct pass *pass)
     return code;
 }
 
-/* Queues ow->error as a warning. The next pass's report carries it to the event log. */
-static void report_error(struct onward *ow)
+/* Turns the outcome of a restore from any level into this member's votes. The next pass's report
+ * carries the reason to the event log. Of a missing copy the member that removed it tells. */
+static void take_outcome(struct onward *ow, struct pass *pass, int code)
 {
-    worker_note_warning(ow, ow->error.text);
+    if (code == ONWARD_ERR_INPUT)
+        pass->flags &= ~FLAG_INPUT;
+    if (code == ONWARD_OK || code == ONWARD_ERR_INPUT)
+        return;
+    pass->flags &= ~FLAG_STATE;
+    pass->change->restore_code = code;
+    if (code != ONWARD_ERR_NOT_FOUND || pass->opening.source == SOURCE_CHECKPOINT)
+        worker_note_warning(ow, ow->error.text);
 }
 
 static int read_arrays(struct onward *ow, int64_t step)
@@ -111,16 +119,10 @@ static void read_checkpoint(struct onward *ow, struct pass *pass)
     expose(ow, &pass->opening);
     int code = read_state(ow, pass);
     if (code == ONWARD_ERR_IO) { /* a file server's error may be transient */
-        sleep_ns(READ_AGAIN_NS);
+        handle_await_disk();
         code = read_state(ow, pass);
     }
-    if (code == ONWARD_ERR_INPUT)
-        pass->flags &= ~FLAG_INPUT;
-    else if (code != ONWARD_OK) {
-        pass->flags &= ~FLAG_STATE;
-        pass->change->restore_code = code;
-        report_error(ow);
-    }
+    take_outcome(ow, pass, code);
 }
 
 static int bring_copies(struct onward *ow, struct pass *pass)
@@ -135,34 +137,25 @@ static int bring_copies(struct onward *ow, struct pass *pass)
         return ONWARD_OK;
     expose(ow, &pass->opening);
     int code = copies_bring(ow, &plan);
-    if (code == ONWARD_OK || code == ONWARD_ERR_LOST)
+    if (code == ONWARD_ERR_LOST)
         return code;
-    if (code == ONWARD_ERR_INPUT) {
-        pass->flags &= ~FLAG_INPUT;
-        return ONWARD_OK;
-    }
-    pass->flags &= ~FLAG_STATE;
-    if (code == ONWARD_ERR_MEMORY)
-        pass->change->restore_code = code;
-    if (code != ONWARD_ERR_NOT_FOUND) /* the member that removed the copy reports why */
-        report_error(ow);
+    take_outcome(ow, pass, code);
     return ONWARD_OK;
 }
 
-static int load_held(struct onward *ow, struct pass *pass)
+static void load_held(struct onward *ow, struct pass *pass)
 {
     unsigned verdict;
+    expose(ow, &pass->opening);
     int code = held_load(ow, &verdict);
     if (code == ONWARD_ERR_IO) {
-        sleep_ns(READ_AGAIN_NS);
+        handle_await_disk();
         code = held_load(ow, &verdict);
     }
     if (code == ONWARD_ERR_IO || (code != ONWARD_OK && verdict != LOCAL_ALONE))
         unread_note(ow, code, ow->error.text);
-    if (code != ONWARD_OK && code != ONWARD_ERR_NOT_FOUND)
-        report_error(ow);
+    take_outcome(ow, pass, code);
     take_verdict(pass, verdict);
-    return code;
 }
 
 /* Lets each worker load the copy on its own host, so that only checksums cross the network.
@@ -228,11 +221,8 @@ int change_bring_state(struct onward *ow, struct pass *pass)
         return code;
     /* A source that cannot load its copy still sends its buffers, because the receivers wait for
      * them. The source then reports the failure in the agreement. */
-    if (pass->opening.source == SOURCE_HELD && is_source(pass)) {
-        expose(ow, &pass->opening);
-        if (load_held(ow, pass) != ONWARD_OK)
-            pass->flags &= ~FLAG_STATE;
-    }
+    if (pass->opening.source == SOURCE_HELD && is_source(pass))
+        load_held(ow, pass);
     if (pass->opening.source == SOURCE_FRESH && !ow->dedicated)
         shards_put_initial(ow);
     if (pass->opening.source == SOURCE_FRESH && slots_lost_initial(ow)) {

@@ -17,7 +17,7 @@ static char path[160];
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){scratch(), "fuzz", 1, 2, incarnation, ARRAYS, sizes, false};
+    return (struct local_id){{scratch(), "fuzz", 1}, 2, incarnation, ARRAYS, sizes, false};
 }
 
 static void remember_path(void)
@@ -80,11 +80,11 @@ static void look(bool is_forged)
     struct local_copy *copy;
     unsigned verdict;
     struct error error;
-    fuzz_expect(local_find(&id, NULL, NULL, &copy, &error) == ONWARD_OK, "a search");
+    fuzz_expect(local_find(&id, NULL, NULL, NULL, &copy, &error) == ONWARD_OK, "a search");
     if (!copy)
         return;
-    int64_t step = local_copy_step(copy);
-    fuzz_expect(local_copy_incarnation(copy) < 4, "an earlier incarnation");
+    int64_t step = local_copy_id(copy).step;
+    fuzz_expect(local_copy_id(copy).incarnation < 4, "an earlier incarnation");
     fuzz_expect(local_load(copy, data, &verdict, &error) == ONWARD_OK, error.text);
     fuzz_expect(is_forged || ((step == STEPS || step == STEPS - 1) && small[63] == step + 1 &&
                               large[4999] == step + 1),

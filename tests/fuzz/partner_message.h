@@ -34,8 +34,8 @@ static const struct copy_id message_held[] = {
 enum { MESSAGE_HELD = sizeof message_held / sizeof message_held[0], MESSAGE_KEPT = 2 };
 
 static struct partner message_receiver = {.listen_fd = -1, .fd = -1, .receive_fd = -1};
-static char message_held_paths[MESSAGE_HELD][COPY_PATH_BYTES];
-static char message_directory[COPY_PATH_BYTES];
+static char message_held_paths[MESSAGE_HELD][PATH_MAX];
+static char message_directory[PATH_MAX];
 
 static void message_fill_held(void)
 {
@@ -48,12 +48,12 @@ static void message_fill_held(void)
 static void message_begin(const char *directory)
 {
     struct partner *partner = &message_receiver;
-    partner->place = (struct copy_place){directory, "task-1", 9};
+    partner->place = (struct saved_place){directory, "task-1", 9};
     partner->incarnation = message_id.incarnation;
     atomic_store(&partner->newest_epoch, message_id.epoch);
     partner->address.token = message_token;
     pthread_mutex_init(&partner->placing, NULL);
-    copy_directory(&partner->place, message_directory, NULL);
+    saved_directory(&partner->place, true, message_directory, NULL);
     for (int i = 0; i < MESSAGE_HELD; i++)
         copy_path(&partner->place, &message_held[i], message_held_paths[i], NULL);
     message_fill_held();
@@ -62,7 +62,7 @@ static void message_begin(const char *directory)
 /* Puts table and foot behind size bytes, which have room for them. Returns the length of all. */
 static size_t message_seal(uint8_t *file, size_t size)
 {
-    char path[COPY_PATH_BYTES], sum[SUMMED_SUM_BYTES];
+    char path[PATH_MAX], sum[SUMMED_SUM_BYTES];
     uint64_t bytes = 0;
     struct block_sums *sums = block_sums_begin();
     snprintf(path, sizeof path, "%s/sealed", message_receiver.place.directory);
@@ -123,7 +123,7 @@ static int message_count_held(int end)
 static bool message_take_away(const uint8_t *message, size_t size)
 {
     struct partner_head head;
-    char path[COPY_PATH_BYTES];
+    char path[PATH_MAX];
     memcpy(&head, message, sizeof head);
     head.id.is_partner = 1;
     copy_path(&message_receiver.place, &head.id, path, NULL);

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/say.h"
-#include "store/copies/local.h"
+#include "store/copies/saved.h"
 #include "store/io/file.h"
 
 int standing_open(const struct task_options *options, struct rundir **rundir, struct error *error)
@@ -69,13 +69,11 @@ int standing_look(const struct task_options *options, struct rundir **rundir,
 void standing_measure(const struct rundir *rundir, struct standing *standing)
 {
     struct task_record record = {.task = NULL};
-    struct local_id id = {.run = 0};
+    uint64_t run;
     standing->disk_bytes = file_tree_bytes(rundir_path(rundir));
     if (rundir_read_task(rundir, &record, NULL) == ONWARD_OK &&
-        rundir_number(rundir, &id.run, NULL) == ONWARD_OK && record.copies.directory) {
-        id.directory = record.copies.directory;
-        id.task = record.task;
-        standing->memory_bytes = local_bytes(&id);
-    }
+        rundir_number(rundir, &run, NULL) == ONWARD_OK && record.copies.directory)
+        standing->memory_bytes =
+            saved_bytes(&(struct saved_place){record.copies.directory, record.task, run});
     task_record_clear(&record);
 }

@@ -41,7 +41,7 @@ struct change_report {
     int64_t complete_step;
     int64_t seen_epoch;
     uint64_t signature;  /* signature of the protected arrays; 0 for a dedicated controller */
-    struct held_id held; /* the copy of replicated state on the member's host */
+    struct copy_id held; /* the copy of replicated state on the member's host */
     uint32_t copy_count; /* shard copies on the host; their list follows the reports */
     struct dead_traces traces;
     bool clean, dedicated, sharded;
@@ -97,7 +97,7 @@ struct opening {
     int32_t source_seat; /* the member that sends the state */
     uint32_t size, seat_count;
     int64_t epoch, step, incarnation;
-    struct held_id held; /* the source copy, for SOURCE_HELD with replicated state */
+    struct copy_id held; /* the source copy, for SOURCE_HELD with replicated state */
     int64_t steps_lost;  /* for the event log, as are the next two */
     uint32_t source_member;
     char cause[CAUSE_BYTES];

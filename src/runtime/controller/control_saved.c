@@ -11,25 +11,9 @@
 /* The smallest state whose restore is slow enough to be announced by a "restore" event. */
 #define TELL_STATE_BYTES ((uint64_t)32 << 20)
 
-struct look {
-    struct onward *ow;
-    /* Pause only once per search: all checkpoints are on one file server, and all members are
-     * waiting. */
-    bool has_waited;
-};
-
 static void warn_of(void *context, const char *text)
 {
-    struct look *look = context;
-    control_warn(look->ow, "%s", text);
-}
-
-static void wait_once(void *context)
-{
-    struct look *look = context;
-    if (!look->has_waited)
-        sleep_ns(READ_AGAIN_NS);
-    look->has_waited = true;
+    control_warn(context, "%s", text);
 }
 
 void control_begin_saved(struct onward *ow)
@@ -55,19 +39,13 @@ void control_find_checkpoint(struct onward *ow)
     struct error error = {0};
     struct checkpoint_id newest = {.step = -1};
     struct control *control = ow->control;
-    struct look look = {.ow = ow};
     if (control->saved.is_known)
         return;
     control->saved.is_known = true;
-    struct checkpoint_wanted wanted = {ow->options.task, control->saved.tried_step, warn_of, &look,
-                                       wait_once};
+    struct checkpoint_wanted wanted = {ow->options.task, control->saved.tried_step, warn_of, ow,
+                                       handle_await_disk};
     int code =
         checkpoint_find(ow->run.path, &wanted, &newest, &control->saved.unusable_count, &error);
-    if (code == ONWARD_ERR_IO) { /* the directory could not be read */
-        wait_once(&look);
-        code =
-            checkpoint_find(ow->run.path, &wanted, &newest, &control->saved.unusable_count, &error);
-    }
     if (code == ONWARD_OK && newest.step >= 0)
         control_feed(
             ow, (struct controller_event){.type = EVENT_CHECKPOINT_COMMITTED, .step = newest.step});

@@ -25,3 +25,13 @@ struct checkpoint_id handle_checkpoint_id(const struct onward *ow, int64_t epoch
     snprintf(id.task, sizeof id.task, "%s", ow->options.task);
     return id;
 }
+
+struct saved_place handle_place(const struct onward *ow)
+{
+    return (struct saved_place){ow->options.local_directory, ow->options.task, ow->run.number};
+}
+
+void handle_await_disk(void)
+{
+    sleep_ns(duration_ns(1));
+}

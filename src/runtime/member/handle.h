@@ -21,6 +21,7 @@
 #include "runtime/member/occupant.h"
 #include "runtime/member/seats.h"
 #include "store/checkpoint/checkpoint.h"
+#include "store/copies/saved.h"
 #include "store/rundir/rundir.h"
 
 struct control; /* controller/control.h */
@@ -30,9 +31,6 @@ struct kept;    /* state/kept.h */
 struct state;   /* state/state.h */
 struct verify;  /* verify/verify.h */
 struct worker;  /* worker/worker.h */
-
-/* A failed read is retried once after this pause. */
-enum { READ_AGAIN_NS = 1000000000 };
 
 /* Identifies a run and one incarnation of it. */
 struct run_place {
@@ -55,11 +53,6 @@ struct heritage {
     void *hosts; /* NULL: as the launcher named them */
     size_t host_size;
     bool is_spawning; /* the controller is inside of a spawn, which may hang */
-};
-
-/* Identifies a local copy of replicated state. */
-struct held_id {
-    int64_t incarnation, epoch, step; /* step -1: none */
 };
 
 struct task_end {
@@ -101,5 +94,9 @@ struct onward {
 
 uint64_t handle_type_bytes(int type); /* of one element; 0: not an enum onward_type */
 struct checkpoint_id handle_checkpoint_id(const struct onward *ow, int64_t epoch, int64_t step);
+/* Returns the task's directory on this host. */
+struct saved_place handle_place(const struct onward *ow);
+/* Pauses before a failed read is tried once more, since a disk's error may be transient. */
+void handle_await_disk(void);
 
 #endif

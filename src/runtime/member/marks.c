@@ -87,10 +87,7 @@ void mark_blocked(struct onward *ow, bool is_blocked)
 
 struct local_id marks_trace_id(const struct onward *ow)
 {
-    return (struct local_id){.directory = ow->options.local_directory,
-                             .task = ow->options.task,
-                             .run = ow->run.number,
-                             .incarnation = ow->run.incarnation};
+    return (struct local_id){.place = handle_place(ow), .incarnation = ow->run.incarnation};
 }
 
 void marks_open_trace(struct onward *ow)
@@ -100,5 +97,5 @@ void marks_open_trace(struct onward *ow)
         return;
     /* If this fails, the position at which this member dies stays unknown. */
     trace_open(&id, &ow->marks.trace, NULL);
-    local_note_home(&id, ow->run.path);
+    local_note_home(&id.place, ow->run.path);
 }

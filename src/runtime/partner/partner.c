@@ -84,18 +84,18 @@ static void release(struct partner *partner)
     free(partner);
 }
 
-static int copy_strings(struct partner *partner, const struct copy_place *place,
+static int copy_strings(struct partner *partner, const struct saved_place *place,
                         struct error *error)
 {
     partner->directory = strdup(place->directory);
     partner->task = strdup(place->task);
-    partner->place = (struct copy_place){partner->directory, partner->task, place->run};
+    partner->place = (struct saved_place){partner->directory, partner->task, place->run};
     return partner->directory && partner->task
                ? ONWARD_OK
                : error_set(error, ONWARD_ERR_MEMORY, "no memory for the partner level");
 }
 
-int partner_start(const struct copy_place *place, int64_t incarnation, struct partner **result,
+int partner_start(const struct saved_place *place, int64_t incarnation, struct partner **result,
                   struct error *error)
 {
     struct partner *partner = calloc(1, sizeof *partner);

@@ -28,7 +28,7 @@ struct partner_address {
 struct partner;
 
 /* Starts listening for copies of this incarnation. The strings of `place` are copied. */
-int partner_start(const struct copy_place *place, int64_t incarnation, struct partner **partner,
+int partner_start(const struct saved_place *place, int64_t incarnation, struct partner **partner,
                   struct error *error);
 /* Stops sending and receiving copies, without waiting for the threads. This function and the next
  * two accept NULL. */

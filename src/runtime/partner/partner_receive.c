@@ -56,8 +56,9 @@ static bool take_bytes(const struct partner *partner, int fd, int file, uint64_t
 /* Selects the copies that an arriving one makes obsolete. A shard needs only its newest copy and
  * that of step drop_below. Earlier epochs are removed here too, because a host without a worker has
  * nobody else to do it. */
-static bool is_older(void *context, const struct copy_id *id)
+static bool is_older(void *context, const struct saved_file *file)
 {
+    const struct copy_id *id = &file->id;
     const struct partner_head *head = context;
     if (copy_is_before(id, head->id.incarnation, head->id.epoch))
         return head->drop_below >= 0;
@@ -78,12 +79,12 @@ static bool put_in_place(struct partner *partner, const char *temporary, const c
 static bool take_copy(struct partner *partner, int fd, struct partner_head *head)
 {
     struct copy_id id = head->id;
-    char directory[COPY_PATH_BYTES], path[COPY_PATH_BYTES], temporary[COPY_PATH_BYTES + 32];
+    char directory[PATH_MAX], path[PATH_MAX], temporary[PATH_MAX + 32];
     id.is_partner = 1;
-    if (copy_directory(&partner->place, directory, NULL) != ONWARD_OK ||
+    if (saved_directory(&partner->place, true, directory, NULL) != ONWARD_OK ||
         copy_path(&partner->place, &id, path, NULL) != ONWARD_OK)
         return false;
-    copy_sweep(&partner->place, is_older, head); /* make room first */
+    saved_prune(&partner->place, SAVED_COPIES, is_older, head, NULL); /* make room first */
     if (!copy_has_room(&partner->place, head->bytes))
         return false; /* a doomed write would take space from this host's workers */
     snprintf(temporary, sizeof temporary, "%s.tmp-%ld-partner", path, (long)getpid());

@@ -113,7 +113,7 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
 {
     struct partner_head head;
     struct stat status;
-    char path[COPY_PATH_BYTES];
+    char path[PATH_MAX];
     memset(&head, 0, sizeof head);
     memcpy(head.magic, PARTNER_MAGIC, sizeof head.magic);
     head.id = order->id;

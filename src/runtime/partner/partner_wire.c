@@ -45,12 +45,12 @@ int64_t partner_turn_limit_s(const struct partner_turn *turn)
 static bool id_fits(const struct partner *partner, const struct copy_id *id)
 {
     char name[COPY_NAME_BYTES];
-    struct copy_id parsed;
+    struct saved_file parsed;
     if (id->is_partner != 0 || id->is_unread != 0 || id->incarnation != partner->incarnation ||
         id->epoch > atomic_load(&partner->newest_epoch))
         return false;
     copy_name(name, id);
-    return copy_parse_name(name, &parsed);
+    return saved_parse(name, SAVED_SHARD, &parsed);
 }
 
 bool partner_head_fits(const struct partner *partner, const struct partner_head *head)

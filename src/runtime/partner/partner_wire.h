@@ -34,7 +34,7 @@ struct partner_order {
 };
 
 struct partner {
-    struct copy_place place;
+    struct saved_place place;
     char *directory, *task; /* own the strings of `place` */
     int64_t incarnation;
     atomic_int_fast64_t newest_epoch; /* set by partner_see_epoch */

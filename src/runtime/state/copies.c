@@ -19,12 +19,6 @@ static const int64_t NO_ROOM_COST_NS = 10000000;
  * not stopped by then may be in the next step, waiting for this one. */
 static const int64_t HOLD_NS = 500000000, MAX_MORE_HOLD_NS = 5000000000;
 
-struct copy_place copies_place(const struct onward *ow)
-{
-    return (struct copy_place){
-        .directory = ow->options.local_directory, .task = ow->options.task, .run = ow->run.number};
-}
-
 static struct copy_id own_id(const struct onward *ow, int64_t step)
 {
     return (struct copy_id){.incarnation = ow->run.incarnation,
@@ -91,7 +85,7 @@ static void tell_want_of_room(struct onward *ow)
 static void write_copy(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
-    struct copy_place place = copies_place(ow);
+    struct saved_place place = handle_place(ow);
     struct copy_id id = own_id(ow, ow->complete_step);
     struct error error = {0};
     int64_t begin_ns = clock_ns();
@@ -188,7 +182,7 @@ static int64_t hold_ns(int64_t write_ns)
 static void write_ordered(struct onward *ow, struct message *told)
 {
     struct copies *copies = &ow->state->copies;
-    struct copy_place place = copies_place(ow);
+    struct saved_place place = handle_place(ow);
     struct copy_id id = own_id(ow, ow->complete_step);
     struct error error = {0};
     int64_t begin_ns = clock_ns();
@@ -228,36 +222,27 @@ void copies_note_saved(struct onward *ow, int64_t step)
     copies->saved_step = step > copies->saved_step ? step : copies->saved_step;
 }
 
-/* Records an error if this host has shard copies although the program has no sharded array. The
- * task would otherwise ignore their state and start from the beginning. */
-static void note_copies_of_another(struct onward *ow, const struct copy_place *place)
+void copies_find(struct onward *ow, struct copy_id **ids, uint32_t *count)
 {
-    struct copy_id *list = NULL;
-    uint32_t count = 0;
-    if (copy_list(place, &list, &count, NULL) == ONWARD_OK && count > 0)
+    struct saved_place place = handle_place(ow);
+    struct saved_list list = {0};
+    struct error error = {0};
+    bool is_first = ow->role.epoch == 0 && !ow->spawned;
+    if (!ow->dedicated && (shards_any(ow) || is_first))
+        saved_list(&place, SAVED_COPIES, &list, &error);
+    /* The task would otherwise ignore the state in these copies, and start from the beginning. */
+    if (!shards_any(ow) && list.count > 0)
         unread_note(ow, ONWARD_ERR_INPUT,
                     "copies of sharded arrays are there, of which the program protects none");
-    free(list);
-}
-
-void copies_find(struct onward *ow, struct copy_id **list, uint32_t *count)
-{
-    struct copy_place place = copies_place(ow);
-    struct error error = {0};
-    *list = NULL;
-    *count = 0;
-    if (!ow->dedicated && shards_any(ow) && copy_list(&place, list, count, &error) != ONWARD_OK)
+    if (shards_any(ow) && error.code != ONWARD_OK)
         worker_note_warning(ow, error.text);
-    if (error.code == ONWARD_ERR_IO)
+    if (shards_any(ow) && error.code == ONWARD_ERR_IO)
         unread_note(ow, ONWARD_ERR_IO, error.text);
-    else if (!ow->dedicated && ow->role.epoch == 0 && !ow->spawned && !shards_any(ow))
-        note_copies_of_another(ow, &place);
-    for (uint32_t i = 0; i < *count; i++)
-        (*list)[i].is_unread = unread_has_copy(ow, &(*list)[i]);
-}
-
-void copies_remove_all(struct onward *ow)
-{
-    struct copy_place place = copies_place(ow);
-    copy_remove_all(&place);
+    *ids = shards_any(ow) ? calloc((size_t)list.count + 1, sizeof **ids) : NULL;
+    *count = *ids ? list.count : 0;
+    for (uint32_t i = 0; i < *count; i++) {
+        (*ids)[i] = list.files[i].id;
+        (*ids)[i].is_unread = unread_has_copy(ow, &list.files[i].id);
+    }
+    free(list.files);
 }

@@ -39,7 +39,6 @@ struct copies {
     int64_t hold_until_ns; /* limit of the wait for that change; 0: no wait */
 };
 
-struct copy_place copies_place(const struct onward *ow);
 /* Call this when an epoch opens with the state of complete_step. `from` is the set that supplied
  * the state. The field shard_count is 0 if the state did not come from copies. */
 void copies_opened(struct onward *ow, const struct copy_id *from);
@@ -53,12 +52,10 @@ void copies_order(struct onward *ow, int64_t step);
 bool copies_hold(struct onward *ow);
 /* Describes the running transfer to the partner. */
 struct run_flight copies_flight(const struct onward *ow);
-/* Lists this host's copies for a change. The caller frees *list. */
-void copies_find(struct onward *ow, struct copy_id **list, uint32_t *count);
+/* Lists this host's copies for a change. The caller frees *ids. */
+void copies_find(struct onward *ow, struct copy_id **ids, uint32_t *count);
 /* Records that the checkpoint of `step` is committed. */
 void copies_note_saved(struct onward *ow, int64_t step);
-/* Removes the task's copies from this host. Call this once the state is in the run directory. */
-void copies_remove_all(struct onward *ow);
 
 /* The set that a change restores, and this member's part in restoring it. */
 struct copies_plan {

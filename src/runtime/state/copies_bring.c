@@ -52,7 +52,7 @@ static int weight(int code)
  * memory or a mismatch with the program, a later start may still read it. */
 static void fail_copy(struct bringing *bringing, const struct error *error)
 {
-    struct copy_place place = copies_place(bringing->ow);
+    struct saved_place place = handle_place(bringing->ow);
     bool is_news = error->code != ONWARD_ERR_NOT_FOUND;
     bringing->failed += is_news;
     if (weight(error->code) > weight(bringing->error.code))
@@ -72,7 +72,7 @@ static int read_once(struct bringing *bringing, const struct checkpoint_array *a
                      const struct onward_slab *wanted, void *data, uint64_t *elements,
                      struct error *error)
 {
-    struct copy_place place = copies_place(bringing->ow);
+    struct saved_place place = handle_place(bringing->ow);
     int code = ONWARD_OK;
     *elements = 0;
     if (!bringing->source)
@@ -88,7 +88,7 @@ static int read_once(struct bringing *bringing, const struct checkpoint_array *a
 static void await_second_chance(struct bringing *bringing)
 {
     if (!bringing->has_waited)
-        sleep_ns(READ_AGAIN_NS);
+        handle_await_disk();
     bringing->has_waited = true;
     copy_close(bringing->source);
     bringing->source = NULL;

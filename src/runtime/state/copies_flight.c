@@ -64,7 +64,7 @@ static void choose_partner(struct onward *ow)
 void flight_listen(struct onward *ow, struct partner_address *address)
 {
     struct flight *flight = &ow->state->copies.flight;
-    struct copy_place place = copies_place(ow);
+    struct saved_place place = handle_place(ow);
     struct error error = {0};
     if (!flight->partner && !ow->dedicated && shards_any(ow) &&
         partner_start(&place, ow->run.incarnation, &flight->partner, &error) != ONWARD_OK)

@@ -10,21 +10,29 @@
 /* An earlier epoch's set is given up after this many sets in a row failed to reach the partners. */
 enum { FLIGHT_TRIES = 3 };
 
+static void prune(const struct onward *ow, saved_is_old *is_old, void *context)
+{
+    struct saved_place place = handle_place(ow);
+    saved_prune(&place, SAVED_COPIES, is_old, context, NULL);
+}
+
 static bool is_of_epoch(const struct onward *ow, const struct copy_id *id)
 {
     return id->incarnation == ow->run.incarnation && id->epoch == ow->role.epoch;
 }
 
-static bool is_of_epoch_before(void *context, const struct copy_id *id)
+static bool is_of_epoch_before(void *context, const struct saved_file *file)
 {
+    const struct copy_id *id = &file->id;
     const struct onward *ow = context;
     return copy_is_before(id, ow->run.incarnation, ow->role.epoch);
 }
 
 /* Selects this worker's copies that belong to no kept set. Also selects received copies that are
  * older than the newest fully transferred set. */
-static bool is_done_with(void *context, const struct copy_id *id)
+static bool is_done_with(void *context, const struct saved_file *file)
 {
+    const struct copy_id *id = &file->id;
     const struct onward *ow = context;
     const struct copies *copies = &ow->state->copies;
     if (!is_of_epoch(ow, id))
@@ -40,27 +48,28 @@ struct making_room {
     int64_t saved_step; /* newest checkpoint that all workers know of; -1: none */
 };
 
-static bool is_in_the_way(void *context, const struct copy_id *id)
+static bool is_in_the_way(void *context, const struct saved_file *file)
 {
+    const struct copy_id *id = &file->id;
     struct making_room *making = context;
     const struct copy_id *from = &making->ow->state->copies.from;
     bool is_of_set = from->shard_count > 0 && id->incarnation == from->incarnation &&
                      id->epoch == from->epoch && id->step == from->step;
-    return is_of_epoch_before(making->ow, id) && !(is_of_set && from->step > making->saved_step);
+    return is_of_epoch_before(making->ow, file) && !(is_of_set && from->step > making->saved_step);
 }
 
 /* Removes the sets of earlier epochs, except the set that this epoch began from. That set goes too
  * if the checkpoint of saved_step is at least as new. */
 static void remove_those_before(struct onward *ow, int64_t saved_step)
 {
-    struct copy_place place = copies_place(ow);
     struct making_room making = {ow, saved_step};
     if (!ow->state->copies.is_swept)
-        copy_sweep(&place, is_in_the_way, &making);
+        prune(ow, is_in_the_way, &making);
 }
 
-static bool is_saved(void *context, const struct copy_id *id)
+static bool is_saved(void *context, const struct saved_file *file)
 {
+    const struct copy_id *id = &file->id;
     struct making_room *making = context;
     return is_of_epoch(making->ow, id) && id->step <= making->saved_step;
 }
@@ -69,11 +78,10 @@ static bool is_saved(void *context, const struct copy_id *id)
 static void remove_those_saved(struct onward *ow, int64_t saved_step)
 {
     struct copies *copies = &ow->state->copies;
-    struct copy_place place = copies_place(ow);
     struct making_room making = {ow, saved_step};
     if (saved_step < copies->whole_step || saved_step < copies->flight.sent_step)
         return;
-    copy_sweep(&place, is_saved, &making);
+    prune(ow, is_saved, &making);
     copies->whole_step = copies->flight.sent_step = -1;
 }
 
@@ -93,7 +101,6 @@ void copies_settle(struct onward *ow, const struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
     struct flight *flight = &copies->flight;
-    struct copy_place place = copies_place(ow);
     if (copies->newest_step >= 0 && agreed->newest_is_whole)
         copies->whole_step = copies->newest_step;
     copies->newest_step = -1;
@@ -103,12 +110,12 @@ void copies_settle(struct onward *ow, const struct copies_agreement *agreed)
             flight->sent_step = flight->step;
         flight->step = -1;
     }
-    copy_sweep(&place, is_done_with, ow);
+    prune(ow, is_done_with, ow);
     bool is_alone = !flight->has_partner && !flight->lacks_partner;
     bool is_safe = copies->whole_step >= 0 &&
                    (is_alone || flight->sent_step >= 0 || flight->failures >= FLIGHT_TRIES);
     if (is_safe && !copies->is_swept) {
-        copy_sweep(&place, is_of_epoch_before, ow);
+        prune(ow, is_of_epoch_before, ow);
         copies->is_swept = true;
     }
 }

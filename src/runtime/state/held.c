@@ -65,53 +65,39 @@ static void note_problem(void *context, const struct error *problem)
         worker_note_warning(context, problem->text);
 }
 
-static void find(struct onward *ow)
+/* The search also detects another program's copies. */
+void held_find(struct onward *ow)
 {
     uint64_t bytes[ONWARD_MAX_ARRAYS];
     struct local_id id = slots_local_id(ow, bytes);
+    struct held *held = &ow->state->held;
     struct error error;
-    if (local_find(&id, note_problem, ow, &ow->state->held.copy, &error) != ONWARD_OK)
+    if (held->is_sought || ow->array_count == 0)
+        return;
+    held->is_sought = true;
+    if (local_find(&id, note_problem, ow, handle_await_disk, &held->copy, &error) != ONWARD_OK)
         worker_note_warning(ow, error.text);
-}
-
-void held_find(struct onward *ow)
-{
-    if (ow->state->held.is_sought)
-        return;
-    ow->state->held.is_sought = true;
-    if (ow->array_count == 0)
-        return;
-    find(ow);                       /* also detects another program's copies */
-    if (unread_text(ow, NULL)[0]) { /* retry once, in case the disk error was transient */
-        sleep_ns(READ_AGAIN_NS);
-        held_forget(ow);
-        unread_forget(ow);
-        find(ow);
-    }
     if (unread_text(ow, NULL)[0])
         worker_note_warning(ow, unread_text(ow, NULL));
 }
 
-static struct held_id id_of(const struct onward *ow)
+static struct copy_id id_of(const struct onward *ow)
 {
     const struct local_copy *copy = ow->state->held.copy;
-    if (!copy)
-        return (struct held_id){0, 0, -1};
-    return (struct held_id){local_copy_incarnation(copy), local_copy_epoch(copy),
-                            local_copy_step(copy)};
+    return copy ? local_copy_id(copy) : (struct copy_id){.step = -1};
 }
 
-struct held_id held_offer(const struct onward *ow)
+struct copy_id held_offer(const struct onward *ow)
 {
-    struct held_id id = id_of(ow);
+    struct copy_id id = id_of(ow);
     if (ow->state->held.is_ruled_out)
         id.step = -1;
     return id;
 }
 
-bool held_is(const struct onward *ow, const struct held_id *id)
+bool held_is(const struct onward *ow, const struct copy_id *id)
 {
-    struct held_id own = id_of(ow);
+    struct copy_id own = id_of(ow);
     return memcmp(&own, id, sizeof own) == 0;
 }
 
@@ -160,14 +146,14 @@ void held_forget(struct onward *ow)
     ow->state->held.is_ruled_out = false;
 }
 
-void held_rule_out(struct onward *ow, const struct held_id *id, bool is_of_host)
+void held_rule_out(struct onward *ow, const struct copy_id *id, bool is_of_host)
 {
     struct held *held = &ow->state->held;
     held->disputed = *id;
     held->is_ruled_out |= held->copy && is_of_host;
 }
 
-bool held_is_disputed(const struct onward *ow, const struct held_id *id)
+bool held_is_disputed(const struct onward *ow, const struct copy_id *id)
 {
     return id->incarnation > 0 && memcmp(&ow->state->held.disputed, id, sizeof *id) == 0;
 }
@@ -181,7 +167,7 @@ void held_tell_difference(struct onward *ow)
         snprintf(more, sizeof more, " (or one of %u more there)", count - 1);
     error_set(&ow->error, ONWARD_ERR_CORRUPT,
               "%.120s%s: other members hold other bits of step %lld", local_copy_path(copy), more,
-              (long long)local_copy_step(copy));
+              (long long)local_copy_id(copy).step);
     worker_note_warning(ow, ow->error.text);
     unread_note(ow, ONWARD_ERR_CORRUPT, ow->error.text);
 }

@@ -13,14 +13,14 @@ struct held {
     struct local_copy *copy; /* NULL: there is none */
     bool is_sought;
     bool is_ruled_out;       /* the copy is used only for comparison */
-    struct held_id disputed; /* a copy whose bits differ between members; zeroed: none */
+    struct copy_id disputed; /* a copy whose bits differ between members; zeroed: none */
 };
 
 /* Searches this host for a copy. Only the first call searches. */
 void held_find(struct onward *ow);
 /* Identifies the held copy. The step is -1 if there is no usable copy. */
-struct held_id held_offer(const struct onward *ow);
-bool held_is(const struct onward *ow, const struct held_id *id);
+struct copy_id held_offer(const struct onward *ow);
+bool held_is(const struct onward *ow, const struct copy_id *id);
 /* Loads the held copy into slots_incoming(). A failure leaves the state after complete_step
  * intact. */
 int held_load(struct onward *ow, unsigned *verdict);
@@ -33,8 +33,8 @@ void held_forget(struct onward *ow);
 
 /* Rules out a copy whose bits differ between members. is_of_host tells whether the copy is on this
  * host. */
-void held_rule_out(struct onward *ow, const struct held_id *id, bool is_of_host);
-bool held_is_disputed(const struct onward *ow, const struct held_id *id);
+void held_rule_out(struct onward *ow, const struct copy_id *id, bool is_of_host);
+bool held_is_disputed(const struct onward *ow, const struct copy_id *id);
 /* Warns that this host's copy differs from the incoming state. */
 void held_tell_difference(struct onward *ow);
 

@@ -31,9 +31,7 @@ struct local_id slots_local_id(const struct onward *ow, uint64_t *bytes)
 {
     for (uint32_t i = 0; i < ow->array_count; i++)
         bytes[i] = ow->state->protected[i].bytes;
-    return (struct local_id){.directory = ow->options.local_directory,
-                             .task = ow->options.task,
-                             .run = ow->run.number,
+    return (struct local_id){.place = handle_place(ow),
                              .signature = state_signature(ow),
                              .incarnation = ow->run.incarnation,
                              .array_count = ow->array_count,
@@ -72,7 +70,7 @@ int slots_create(struct onward *ow)
         ow->state->slots.outlives = false;
         worker_note_warning(ow, error.text);
     }
-    id.directory = NULL;
+    id.place.directory = NULL;
     for (uint32_t i = 0; i < ow->array_count; i++)
         if (has_no_slots(ow, i))
             bytes[i] = 0;
@@ -148,7 +146,7 @@ static void renew(struct onward *ow)
     if (local_renew(ow->state->slots.local, &id, &error) == ONWARD_OK)
         snprintf(error.text, sizeof error.text,
                  "somebody removed the copy of the state in %.100s: it is written again",
-                 id.directory);
+                 id.place.directory);
     worker_note_warning(ow, error.text);
 }
 
@@ -238,13 +236,6 @@ void slots_saved(const struct onward *ow)
 {
     if (ow->role.rank >= 0 && slots_may_leave(ow))
         remove_older(ow);
-}
-
-void slots_remove_all(const struct onward *ow)
-{
-    uint64_t bytes[ONWARD_MAX_ARRAYS];
-    struct local_id id = slots_local_id(ow, bytes);
-    local_remove_all(&id);
 }
 
 bool slots_are_there(const struct onward *ow)

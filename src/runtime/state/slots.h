@@ -72,8 +72,5 @@ void slots_leave(struct onward *ow);
 void slots_remove_older(const struct onward *ow, bool is_saved);
 /* Removes the files that earlier incarnations left. Call this when a checkpoint is committed. */
 void slots_saved(const struct onward *ow);
-/* Removes all of the task's state files from this host. Call this once the state is in the run
- * directory. */
-void slots_remove_all(const struct onward *ow);
 
 #endif

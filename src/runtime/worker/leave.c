@@ -63,13 +63,12 @@ void leave_forget_handle(void)
  * immediate restart will read them. The launcher cleans up the hosts that it stops using. */
 static void remove_copies(struct onward *ow)
 {
+    struct saved_place place = handle_place(ow);
     bool restarts;
     if (!ending_has_state(ow, &restarts))
         return;
     partner_end(flight_partner(ow)); /* otherwise a pending copy could arrive after the removal */
-    copies_remove_all(ow);
-    if (!restarts)
-        slots_remove_all(ow);
+    saved_clear(&place, restarts ? SAVED_COPIES : SAVED_ON_HOST);
 }
 
 static int end_code(const struct onward *ow)

@@ -165,7 +165,7 @@ struct checkpoint_wanted {
     int64_t below; /* only steps below this one count; INT64_MAX for all */
     void (*warn)(void *context, const char *text);
     void *context;
-    void (*wait)(void *context); /* pauses before one retry after an I/O error; NULL: no retry */
+    void (*wait)(void); /* pauses before one retry after an I/O error; NULL: no retry */
 };
 
 /* Like checkpoint_newest, for the task's owner. Array data is not verified, since the workers do

@@ -1,8 +1,6 @@
 /* checkpoint_list.c - which checkpoints a run directory has: listing, and finding the newest whole
  * one. */
-#include <dirent.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/grow.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_list.h"
@@ -18,66 +15,17 @@
 #include "store/io/file.h"
 #include "store/io/h5.h"
 
-bool checkpoint_parse_name(const char *name, const char *ending, int64_t *step)
-{
-    char canonical[64];
-    char *end = NULL;
-    if (strncmp(name, "step-", 5) != 0 || name[5] < '0' || name[5] > '9')
-        return false;
-    errno = 0;
-    *step = strtoll(name + 5, &end, 10);
-    if (errno != 0)
-        return false;
-    snprintf(canonical, sizeof canonical, "step-%08" PRId64, *step);
-    size_t length = (size_t)(end - name);
-    return strlen(canonical) == length && strncmp(canonical, name, length) == 0 &&
-           (!ending || strcmp(end, ending) == 0);
-}
-
-static int add_step(struct step_list *list, int64_t step, struct error *error)
-{
-    int64_t *grown = grow_by_one(list->steps, list->count, sizeof *grown);
-    if (!grown)
-        return error_set(error, ONWARD_ERR_MEMORY, "out of memory to list checkpoints");
-    list->steps = grown;
-    list->steps[list->count++] = step;
-    return ONWARD_OK;
-}
-
-static int compare_newest_first(const void *left, const void *right)
-{
-    int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
-    return a > b ? -1 : a < b;
-}
-
-int checkpoint_scan(const char *run, const char *ending, struct step_list *list,
-                    struct error *error)
+int checkpoint_scan(const char *run, unsigned levels, struct saved_list *list, struct error *error)
 {
     char path[PATH_MAX];
-    *list = (struct step_list){0};
+    *list = (struct saved_list){0};
     int code = checkpoint_directory(path, run, error);
-    if (code != ONWARD_OK)
-        return code;
-    DIR *directory = opendir(path);
-    if (!directory && errno == ENOENT)
-        return ONWARD_OK;
-    if (!directory && errno == ENOTDIR)
-        return error_set(error, ONWARD_ERR_INPUT, "%s: expected a directory of checkpoints", path);
-    if (!directory)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot read", path);
-    const struct dirent *entry = NULL;
-    while (code == ONWARD_OK && (entry = file_next_entry(directory)) != NULL) {
-        int64_t step = 0;
-        if (checkpoint_parse_name(entry->d_name, ending, &step))
-            code = add_step(list, step, error);
+    if (code == ONWARD_OK)
+        code = saved_list(&(struct saved_place){.directory = path}, levels, list, error);
+    if (code != ONWARD_OK) {
+        free(list->files);
+        *list = (struct saved_list){0};
     }
-    if (code == ONWARD_OK && errno != 0)
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot read", path);
-    closedir(directory);
-    if (code != ONWARD_OK)
-        free(list->steps);
-    else if (list->count > 0)
-        qsort(list->steps, list->count, sizeof *list->steps, compare_newest_first);
     return code;
 }
 
@@ -210,14 +158,14 @@ int checkpoint_listing_make(const char *run, const char *task, struct checkpoint
                             struct checkpoint_listing **listing, struct error *error)
 {
     H5_QUIET;
-    struct step_list list;
-    int code = checkpoint_scan(run, ".h5", &list, error);
+    struct saved_list list;
+    int code = checkpoint_scan(run, SAVED_CHECKPOINT, &list, error);
     if (code != ONWARD_OK)
         return code;
     struct checkpoint_listing *made = new_listing(list.count);
     for (size_t i = 0; made && i < list.count; i++)
-        look_at(run, list.steps[i], task, known, made, i);
-    free(list.steps);
+        look_at(run, list.files[i].id.step, task, known, made, i);
+    free(list.files);
     if (!made)
         return error_set(error, ONWARD_ERR_MEMORY, "out of memory to list checkpoints");
     *listing = made;
@@ -295,78 +243,81 @@ int checkpoint_list(const char *run, const char *task, struct checkpoint_entry *
 static int warn_unfinished(const char *run, int64_t newest, const struct checkpoint_wanted *wanted,
                            struct error *error)
 {
-    struct step_list list;
-    int code = wanted->warn ? checkpoint_scan(run, ".shards", &list, error) : ONWARD_OK;
-    if (code != ONWARD_OK || !wanted->warn)
-        return code;
-    for (size_t i = 0; i < list.count && list.steps[i] > newest; i++) {
+    struct saved_list list;
+    int code = checkpoint_scan(run, SAVED_FOLDER, &list, error);
+    for (size_t i = 0; i < list.count && list.files[i].id.step > newest; i++) {
         char master[PATH_MAX], text[ERROR_TEXT_BYTES];
-        if (checkpoint_master_path(master, run, list.steps[i], NULL) != ONWARD_OK ||
+        if (checkpoint_master_path(master, run, list.files[i].id.step, NULL) != ONWARD_OK ||
             access(master, F_OK) == 0)
             continue;
         snprintf(text, sizeof text, "%.600s: was never committed, its shards are skipped", master);
         wanted->warn(wanted->context, text);
     }
-    free(list.steps);
-    return ONWARD_OK;
+    free(list.files);
+    return code;
 }
 
-/* Returns ONWARD_OK if the checkpoint is usable; a marked one is not read. With `marks`, damage is
- * marked, and the array data is left for the workers to verify. */
-static int judge(const char *run, int64_t step, const char *task, bool marks,
-                 struct checkpoint_id *id, struct error *problem)
+struct search {
+    const char *run;
+    const struct checkpoint_wanted *wanted;
+    bool marks; /* damage is marked, and the array data is left for the workers to verify */
+    struct checkpoint_id newest;
+    uint32_t passed_over;
+    struct error failure; /* ends the search */
+};
+
+/* Returns ONWARD_OK if the checkpoint is usable; a marked one is not read. */
+static int check(void *context, const struct saved_file *file, struct error *problem)
 {
+    struct search *search = context;
+    const char *run = search->run;
+    int64_t step = file->id.step;
     char path[PATH_MAX], why[ERROR_TEXT_BYTES];
+    struct checkpoint_id id;
+    if (step >= search->wanted->below)
+        return ONWARD_ERR_NOT_FOUND;
     int code = checkpoint_master_path(path, run, step, problem);
     if (code == ONWARD_OK && checkpoint_is_marked(run, step, why, sizeof why))
         return error_set(problem, ONWARD_ERR_CORRUPT,
                          "%.300s: %.500s; `onward ckpt verify' clears that if it is whole", path,
                          why);
     if (code == ONWARD_OK)
-        code = checkpoint_look(run, step, task, !marks, id, problem);
-    if (code == ONWARD_ERR_CORRUPT && marks) /* if marking fails, the next start checks again */
+        code = checkpoint_look(run, step, search->wanted->task, !search->marks, &id, problem);
+    if (code == ONWARD_ERR_CORRUPT &&
+        search->marks) /* if that fails, the next start checks again */
         checkpoint_mark_failed(run, step, problem->text, NULL);
+    if (code == ONWARD_OK)
+        search->newest = id;
     return code;
 }
 
-/* Retries once after an I/O error, because falling back to an older checkpoint loses steps. */
-static int judge_twice(const char *run, int64_t step, const struct checkpoint_wanted *wanted,
-                       bool marks, struct checkpoint_id *id, struct error *problem)
+static bool take(void *context, int code, struct error *problem)
 {
-    int code = judge(run, step, wanted->task, marks, id, problem);
-    if (code != ONWARD_ERR_IO || !wanted->wait)
-        return code;
-    wanted->wait(wanted->context);
-    return judge(run, step, wanted->task, marks, id, problem);
+    struct search *search = context;
+    search->passed_over += code != ONWARD_OK;
+    if (code == ONWARD_ERR_MEMORY)
+        search->failure = *problem;
+    else if (code != ONWARD_OK && problem->text[0] && search->wanted->warn)
+        search->wanted->warn(search->wanted->context, problem->text);
+    return code != ONWARD_OK && code != ONWARD_ERR_MEMORY;
 }
 
 static int find(const char *run, const struct checkpoint_wanted *wanted, bool marks,
                 struct checkpoint_id *newest, uint32_t *passed_over, struct error *error)
 {
-    struct step_list list;
-    struct checkpoint_id best = {.step = -1}, id;
-    int code = checkpoint_scan(run, ".h5", &list, error);
-    if (code != ONWARD_OK)
-        return code;
-    *passed_over = 0;
-    for (size_t i = 0; i < list.count && best.step < 0 && code == ONWARD_OK; i++) {
-        struct error problem = {0};
-        bool is_wanted = list.steps[i] < wanted->below;
-        int found = is_wanted ? judge_twice(run, list.steps[i], wanted, marks, &id, &problem)
-                              : ONWARD_ERR_NOT_FOUND;
-        *passed_over += found != ONWARD_OK;
-        if (found == ONWARD_OK)
-            best = id;
-        else if (found == ONWARD_ERR_MEMORY)
-            code = error_set(error, found, "%s", problem.text);
-        else if (is_wanted && wanted->warn)
-            wanted->warn(wanted->context, problem.text);
-    }
-    free(list.steps);
-    if (code == ONWARD_OK && wanted->below == INT64_MAX)
-        code = warn_unfinished(run, best.step, wanted, error);
+    char path[PATH_MAX];
+    struct search search = {.run = run, .wanted = wanted, .marks = marks, .newest.step = -1};
+    const struct saved_search masters = {SAVED_CHECKPOINT, check, take, &search, wanted->wait};
+    int code = checkpoint_directory(path, run, error);
     if (code == ONWARD_OK)
-        *newest = best;
+        code = saved_search(&(struct saved_place){.directory = path}, &masters, error);
+    if (search.failure.code != ONWARD_OK)
+        code = error_set(error, search.failure.code, "%s", search.failure.text);
+    if (code == ONWARD_OK && wanted->below == INT64_MAX && wanted->warn)
+        code = warn_unfinished(run, search.newest.step, wanted, error);
+    *passed_over = search.passed_over;
+    if (code == ONWARD_OK)
+        *newest = search.newest;
     return code;
 }
 

@@ -5,15 +5,10 @@
 #include <sys/stat.h>
 
 #include "store/checkpoint/checkpoint.h"
+#include "store/copies/saved.h"
 
-struct step_list {
-    int64_t *steps; /* newest first */
-    size_t count;
-};
-/* Lists the steps N for which RUN/ckpt has a file "step-N" + ending. A missing directory gives an
- * empty list. The caller frees list->steps. */
-int checkpoint_scan(const char *run, const char *ending, struct step_list *list,
-                    struct error *error);
+/* Lists files of RUN/ckpt, as saved_list does. The list is empty after an error. */
+int checkpoint_scan(const char *run, unsigned levels, struct saved_list *list, struct error *error);
 /* Three parallel arrays, with one element per checkpoint. */
 struct checkpoint_listing {
     struct checkpoint_entry *entries;
@@ -25,7 +20,5 @@ struct checkpoint_listing {
  * the earlier listing `known` (may be NULL) instead of being read again. */
 int checkpoint_listing_make(const char *run, const char *task, struct checkpoint_listing *known,
                             struct checkpoint_listing **listing, struct error *error);
-/* Parses a name of exactly the form "step-%08d" + ending. A NULL ending matches any. */
-bool checkpoint_parse_name(const char *name, const char *ending, int64_t *step);
 
 #endif

@@ -1,7 +1,5 @@
 /* checkpoint_retain.c - removes old checkpoints and the leftovers of unfinished ones. */
-#include <dirent.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <math.h>
 #include <stdio.h>
@@ -15,51 +13,32 @@
 #include "store/checkpoint/checkpoint_list.h"
 #include "store/io/file.h"
 
-/* The shards that a master names. */
-struct named {
-    const struct checkpoint_shard *shards;
+/* The pieces of a folder that stay: those that a master names, and those of later incarnations. */
+struct needed {
+    const struct checkpoint_shard *shards; /* NULL: there is no master */
     uint32_t count;
+    int64_t incarnation;
 };
 
-static bool is_needed(const struct named *named, const char *file)
+static bool is_needless(void *context, const struct saved_file *file)
 {
-    for (uint32_t i = 0; named && i < named->count; i++)
-        if (strcmp(named->shards[i].file, file) == 0)
-            return true;
-    return false;
+    const struct needed *needed = context;
+    for (uint32_t i = 0; i < needed->count; i++)
+        if (strcmp(needed->shards[i].file, file->name) == 0)
+            return false;
+    return file->id.incarnation <= needed->incarnation;
 }
 
-/* Returns the incarnation in the name of a shard or its temporary file, or 0. */
-static int64_t written_by(const char *file)
+/* Without a master, the empty folder is removed too. */
+static int prune_folder(const char *run, int64_t step, struct needed needed, struct error *error)
 {
-    int64_t incarnation = 0;
-    return sscanf(file, "r%*u-of-%*u.i%" SCNd64, &incarnation) == 1 ? incarnation : 0;
-}
-
-/* Empties a directory of shards, except for the `named` ones and those of later incarnations. If
- * `named` is NULL, the empty directory is removed too. */
-static int sweep_shards(const char *path, const struct named *named, int64_t incarnation,
-                        struct error *error)
-{
-    int code = ONWARD_OK;
-    DIR *directory = opendir(path);
-    if (!directory && errno == ENOENT)
-        return ONWARD_OK;
-    if (!directory)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot read", path);
-    const struct dirent *entry = NULL;
-    while (code == ONWARD_OK && (entry = file_next_entry(directory)) != NULL) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            is_needed(named, entry->d_name) || written_by(entry->d_name) > incarnation)
-            continue;
-        if (unlinkat(dirfd(directory), entry->d_name, 0) != 0 && errno != ENOENT)
-            code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s/%s: cannot remove", path,
-                                   entry->d_name);
-    }
-    if (code == ONWARD_OK && errno != 0)
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot read", path);
-    closedir(directory);
-    if (code == ONWARD_OK && !named && rmdir(path) != 0 && errno != ENOENT && errno != ENOTEMPTY)
+    char path[PATH_MAX];
+    const struct saved_place folder = {.directory = path};
+    int code = checkpoint_shards_path(path, run, step, error);
+    if (code == ONWARD_OK)
+        code = saved_prune(&folder, SAVED_PIECE, is_needless, &needed, error);
+    if (code == ONWARD_OK && !needed.shards && rmdir(path) != 0 && errno != ENOENT &&
+        errno != ENOTEMPTY)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot remove", path);
     return code;
 }
@@ -101,9 +80,8 @@ int checkpoint_remove(const char *run, int64_t step, struct error *error)
     code = sync_checkpoints(run, error);
     if (code == ONWARD_OK)
         code = checkpoint_clear_mark(run, step, error);
-    if (code == ONWARD_OK)
-        code = checkpoint_shards_path(path, run, step, error);
-    return code != ONWARD_OK ? code : sweep_shards(path, NULL, INT64_MAX, error);
+    return code != ONWARD_OK ? code
+                             : prune_folder(run, step, (struct needed){NULL, 0, INT64_MAX}, error);
 }
 
 static int move_into(const char *folder, const char *path, struct error *error)
@@ -134,90 +112,62 @@ int checkpoint_set_aside(const char *run, int64_t step, const char *folder, stru
 static int sweep_step(const char *run, int64_t step, const struct checkpoint_listing *listing,
                       int64_t incarnation, struct error *error)
 {
-    char path[PATH_MAX];
-    struct named named;
-    bool has_master = false;
-    for (size_t i = 0; i < listing->count && !has_master; i++) {
-        named = (struct named){listing->shards[i], listing->entries[i].shard_count};
-        has_master = listing->entries[i].id.step == step;
+    struct needed needed = {.incarnation = incarnation};
+    for (size_t i = 0; i < listing->count; i++) {
+        if (listing->entries[i].id.step != step)
+            continue;
+        if (!listing->shards[i])
+            return ONWARD_OK;
+        needed = (struct needed){listing->shards[i], listing->entries[i].shard_count, incarnation};
     }
-    if (has_master && !named.shards)
-        return ONWARD_OK;
-    int code = checkpoint_shards_path(path, run, step, error);
-    return code == ONWARD_OK ? sweep_shards(path, has_master ? &named : NULL, incarnation, error)
-                             : code;
+    return prune_folder(run, step, needed, error);
 }
 
-/* Leftovers in RUN/ckpt are temporary files of steps below `newest`, and marks that bar no
- * checkpoint. */
-static bool is_left_over(const char *run, const char *name, int64_t newest)
-{
-    int64_t step = 0;
-    if (checkpoint_parse_name(name, ".failed", &step))
-        return checkpoint_mark_is_void(run, step);
-    return (strstr(name, ".h5.tmp-") || strstr(name, ".failed.tmp-")) &&
-           checkpoint_parse_name(name, NULL, &step) && step < newest;
-}
+struct committed {
+    const char *run;
+    int64_t step;
+};
 
-static int sweep_left_over(const char *run, int64_t newest, struct error *error)
+/* Leftovers in RUN/ckpt are unfinished files of earlier steps, and marks that bar no checkpoint. */
+static bool is_left_over(void *context, const struct saved_file *file)
 {
-    char path[PATH_MAX];
-    int code = checkpoint_directory(path, run, error);
-    if (code != ONWARD_OK)
-        return code;
-    DIR *directory = opendir(path);
-    if (!directory)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot read", path);
-    const struct dirent *entry = NULL;
-    while (code == ONWARD_OK && (entry = file_next_entry(directory)) != NULL) {
-        if (is_left_over(run, entry->d_name, newest) &&
-            unlinkat(dirfd(directory), entry->d_name, 0) != 0 && errno != ENOENT)
-            code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s/%s: cannot remove", path,
-                                   entry->d_name);
-    }
-    if (code == ONWARD_OK && errno != 0)
-        code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot read", path);
-    closedir(directory);
-    return code;
+    const struct committed *committed = context;
+    if (file->is_unfinished)
+        return file->id.step < committed->step;
+    return file->level == SAVED_MARK && checkpoint_mark_is_void(committed->run, file->id.step);
 }
 
 static int sweep(const char *run, const struct checkpoint_id *committed,
                  const struct checkpoint_listing *listing, struct error *error)
 {
-    struct step_list list;
-    int code = checkpoint_scan(run, ".shards", &list, error);
+    char path[PATH_MAX];
+    struct saved_list list;
+    int code = checkpoint_scan(run, SAVED_FOLDER, &list, error);
+    for (size_t i = 0; i < list.count && code == ONWARD_OK; i++)
+        if (list.files[i].id.step <= committed->step)
+            code = sweep_step(run, list.files[i].id.step, listing, committed->incarnation, error);
+    free(list.files);
+    if (code == ONWARD_OK)
+        code = checkpoint_directory(path, run, error);
     if (code != ONWARD_OK)
         return code;
-    for (size_t i = 0; i < list.count && code == ONWARD_OK; i++)
-        if (list.steps[i] <= committed->step)
-            code = sweep_step(run, list.steps[i], listing, committed->incarnation, error);
-    free(list.steps);
-    return code == ONWARD_OK ? sweep_left_over(run, committed->step, error) : code;
-}
-
-/* Removes the shards of a step that has no master. */
-static int sweep_unfinished(const char *run, int64_t step, int64_t incarnation, struct error *error)
-{
-    char path[PATH_MAX];
-    struct stat status;
-    int code = checkpoint_master_path(path, run, step, error);
-    if (code == ONWARD_OK && (lstat(path, &status) == 0 || errno != ENOENT))
-        return ONWARD_OK;
-    if (code == ONWARD_OK)
-        code = checkpoint_shards_path(path, run, step, error);
-    return code == ONWARD_OK ? sweep_shards(path, NULL, incarnation, error) : code;
+    return saved_prune(&(struct saved_place){.directory = path}, SAVED_CHECKPOINT | SAVED_MARK,
+                       is_left_over, &(struct committed){run, committed->step}, error);
 }
 
 int checkpoint_sweep(const char *run, int64_t incarnation, int64_t above, struct error *error)
 {
-    struct step_list list;
-    int code = checkpoint_scan(run, ".shards", &list, error);
-    if (code != ONWARD_OK)
-        return code;
-    for (size_t i = 0; i < list.count && code == ONWARD_OK; i++)
-        if (list.steps[i] > above)
-            code = sweep_unfinished(run, list.steps[i], incarnation, error);
-    free(list.steps);
+    char master[PATH_MAX];
+    struct stat status;
+    struct saved_list list;
+    int code = checkpoint_scan(run, SAVED_FOLDER, &list, error);
+    for (size_t i = 0; i < list.count && list.files[i].id.step > above && code == ONWARD_OK; i++) {
+        int64_t step = list.files[i].id.step;
+        code = checkpoint_master_path(master, run, step, error);
+        if (code == ONWARD_OK && lstat(master, &status) != 0 && errno == ENOENT)
+            code = prune_folder(run, step, (struct needed){NULL, 0, incarnation}, error);
+    }
+    free(list.files);
     return code;
 }
 

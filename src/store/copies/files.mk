@@ -6,5 +6,7 @@ libstore_la_SOURCES += \
 	src/store/copies/local_internal.h \
 	src/store/copies/local_strays.c \
 	src/store/copies/local_strays.h \
+	src/store/copies/saved.c \
+	src/store/copies/saved.h \
 	src/store/copies/trace.c \
 	src/store/copies/trace.h

@@ -75,7 +75,7 @@ int local_expect(const struct local_id *id, int64_t incarnation, struct local_he
                  struct error *error)
 {
     memset(header, 0, sizeof *header);
-    if (id->array_count > ONWARD_MAX_ARRAYS || strlen(id->task) >= LOCAL_TASK_BYTES)
+    if (id->array_count > ONWARD_MAX_ARRAYS || strlen(id->place.task) >= LOCAL_TASK_BYTES)
         return error_set(error, ONWARD_ERR_ARGUMENT, "local state: too many arrays or a long task");
     uint64_t total = (uint64_t)2 * LOCAL_PAGE_BYTES;
     for (uint32_t i = 0; i < id->array_count; i++) {
@@ -87,42 +87,13 @@ int local_expect(const struct local_id *id, int64_t incarnation, struct local_he
     memcpy(header->magic, LOCAL_MAGIC, sizeof header->magic);
     header->format = LOCAL_FORMAT;
     header->array_count = id->array_count;
-    header->run = id->run;
+    header->run = id->place.run;
     header->signature = id->signature;
     header->file_bytes = total;
     header->incarnation = incarnation;
-    snprintf(header->task, sizeof header->task, "%s", id->task);
+    snprintf(header->task, sizeof header->task, "%s", id->place.task);
     int code = read_boot(header->boot, error);
     header->sum = local_header_sum(header);
-    return code;
-}
-
-static int make_private(const char *path, struct error *error)
-{
-    struct stat status;
-    if (mkdir(path, 0700) != 0 && errno != EEXIST)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot make the directory", path);
-    if (lstat(path, &status) != 0)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot look at it", path);
-    if (!S_ISDIR(status.st_mode) || status.st_uid != geteuid() || (status.st_mode & 077) != 0)
-        return error_set(error, ONWARD_ERR_IO,
-                         "%s: expected a directory of this user that others cannot enter", path);
-    return ONWARD_OK;
-}
-
-int local_directory(const struct local_id *id, bool make, char *path, size_t path_bytes,
-                    struct error *error)
-{
-    char user[PATH_MAX], name[64 + LOCAL_TASK_BYTES];
-    snprintf(name, sizeof name, "onward-%lu", (unsigned long)geteuid());
-    int code = file_join(user, sizeof user, id->directory, name, error);
-    snprintf(name, sizeof name, "%s.%016llx", id->task, (unsigned long long)id->run);
-    if (code == ONWARD_OK)
-        code = file_join(path, path_bytes, user, name, error);
-    if (code == ONWARD_OK && make)
-        code = make_private(user, error);
-    if (code == ONWARD_OK && make)
-        code = make_private(path, error);
     return code;
 }
 
@@ -133,7 +104,7 @@ static int make_file(const struct local_id *id, char *path, int *fd, struct erro
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
         char directory[PATH_MAX], name[64];
         struct stat status;
-        int code = local_directory(id, true, directory, sizeof directory, error);
+        int code = saved_directory(&id->place, true, directory, error);
         snprintf(name, sizeof name, "i%lld.XXXXXX" LOCAL_SUFFIX, (long long)id->incarnation);
         if (code == ONWARD_OK)
             code = file_join(path, PATH_MAX, directory, name, error);
@@ -151,7 +122,7 @@ static int make_file(const struct local_id *id, char *path, int *fd, struct erro
         *fd = -1;
         unlink(path);
     }
-    return error_set(error, ONWARD_ERR_IO, "%s: cannot lock a file there", id->directory);
+    return error_set(error, ONWARD_ERR_IO, "%s: cannot lock a file there", id->place.directory);
 }
 
 static int take_room(const struct local *local, int fd, const char *directory, struct error *error)
@@ -192,7 +163,7 @@ static int map(struct local *local, bool is_mappable, struct error *error)
     return ONWARD_OK;
 }
 
-/* Allocates the handle, fills in its header, and creates its file if id->directory is set. */
+/* Allocates the handle, fills in its header, and creates its file if id->place.directory is set. */
 static int begin(const struct local_id *id, struct local **result, struct error *error)
 {
     struct local *local = calloc(1, sizeof *local);
@@ -201,7 +172,7 @@ static int begin(const struct local_id *id, struct local **result, struct error 
         return error_set(error, ONWARD_ERR_MEMORY, "no memory for the local state");
     local->fd = -1;
     int code = local_expect(id, id->incarnation, &local->header, error);
-    if (code == ONWARD_OK && id->directory)
+    if (code == ONWARD_OK && id->place.directory)
         code = make_file(id, local->path, &local->fd, error);
     return code;
 }
@@ -218,8 +189,8 @@ static int end(struct local **local, int code)
 int local_create(const struct local_id *id, struct local **local, struct error *error)
 {
     int code = begin(id, local, error);
-    if (code == ONWARD_OK && id->directory)
-        code = take_room(*local, (*local)->fd, id->directory, error);
+    if (code == ONWARD_OK && id->place.directory)
+        code = take_room(*local, (*local)->fd, id->place.directory, error);
     if (code == ONWARD_OK)
         code = map(*local, id->is_mappable, error);
     return end(local, code);
@@ -254,7 +225,7 @@ int local_renew(struct local *local, const struct local_id *id, struct error *er
     int fd = -1;
     int code = make_file(id, path, &fd, error);
     if (code == ONWARD_OK)
-        code = take_room(local, fd, id->directory, error);
+        code = take_room(local, fd, id->place.directory, error);
     if (code == ONWARD_OK)
         code = move_to(local, fd, path, error);
     if (code == ONWARD_OK) {

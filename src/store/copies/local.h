@@ -1,11 +1,8 @@
 /* local.h - local copies: the state after the newest complete step, in a mapped file that outlives
  * the process.
  *
- *     LOCALDIR/onward-UID/TASK.RUN/iINCARNATION.XXXXXX.state      one file a member
- *
- * RUN is the run directory's number in hexadecimal, which keeps two tasks of one name apart. The
- * directories have mode 0700. A member holds an flock on its file while it lives. Files from an
- * earlier boot of the host are ignored.
+ * Each member has one file of the level SAVED_SLOTS (saved.h), and holds an flock on it while it
+ * lives. Files from an earlier boot of the host are ignored.
  *
  * A file has a header, two commit records, and two slots for each array. A step reads the current
  * slots and writes the others. local_commit swaps their roles by overwriting the older record, so
@@ -27,8 +24,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/error.h"
 #include "base/pages.h"
+#include "store/copies/saved.h"
 
 enum { LOCAL_TASK_BYTES = 64 };
 
@@ -36,18 +33,16 @@ struct local;      /* the slots of this member */
 struct local_copy; /* up to three files that hold the same step */
 
 struct local_id {
-    const char *directory; /* node-local: memory, or a disk of this host; NULL: no file */
-    const char *task;
-    uint64_t run;        /* number of the run directory */
-    uint64_t signature;  /* a hash of the arrays' names, types and shapes */
-    int64_t incarnation; /* the current incarnation, from 1 */
+    struct saved_place place; /* without a directory there is no file */
+    uint64_t signature;       /* a hash of the arrays' names, types and shapes */
+    int64_t incarnation;      /* the current incarnation, from 1 */
     uint32_t array_count;
     const uint64_t *bytes; /* the size of each array */
     bool is_mappable;      /* another process maps the slots, even if there is no directory */
 };
 
 /* Creates zeroed slots. All space is reserved now, so a full disk gives ONWARD_ERR_NO_SPACE here
- * instead of SIGBUS later. Without id->directory the slots are private memory. On failure *local is
+ * instead of SIGBUS later. Without a directory the slots are private memory. On failure *local is
  * NULL and no file remains. */
 int local_create(const struct local_id *id, struct local **local, struct error *error);
 /* Returns whether the file was removed while in use. For example, systemd-logind removes a user's
@@ -83,13 +78,11 @@ void local_commit(struct local *local, int64_t epoch, int64_t step);
 void local_discard(struct local *local);
 
 /* Finds the newest state that an earlier incarnation left on this host, or sets *copy to NULL.
- * States are ranked by incarnation, then step, then epoch. Skipped files are reported to `warn`
- * (may be NULL): CORRUPT if damaged, INPUT if they hold other arrays, IO if unreadable. */
+ * Skipped files are reported to `warn` (may be NULL): CORRUPT if damaged, INPUT if they hold other
+ * arrays, IO if unreadable. `wait` is that of struct saved_search. */
 int local_find(const struct local_id *id, void (*warn)(void *context, const struct error *problem),
-               void *context, struct local_copy **copy, struct error *error);
-int64_t local_copy_incarnation(const struct local_copy *copy);
-int64_t local_copy_step(const struct local_copy *copy);
-int64_t local_copy_epoch(const struct local_copy *copy);
+               void *context, void (*wait)(void), struct local_copy **copy, struct error *error);
+struct copy_id local_copy_id(const struct local_copy *copy);
 const char *local_copy_path(const struct local_copy *copy); /* the first file's path */
 uint32_t local_copy_count(const struct local_copy *copy);   /* the number of files */
 
@@ -106,12 +99,7 @@ int local_load(const struct local_copy *copy, void *const *data, unsigned *verdi
 unsigned local_compare(const struct local_copy *copy, void *const *data);
 void local_forget(struct local_copy *copy); /* frees the handle; NULL is allowed */
 
-/* Returns the memory that the task's copies take on this host, including other hosts' shards. */
-uint64_t local_bytes(const struct local_id *id);
-
 /* Removes the files of earlier incarnations, and those of this incarnation's dead members. */
 void local_remove_older(const struct local_id *id);
-/* Removes every file of the task on this host, and the directories that are empty then. */
-void local_remove_all(const struct local_id *id);
 
 #endif

@@ -1,22 +1,16 @@
-/* local_find.c - finds, reads and removes the files that earlier members left; see local.h. */
-#include <dirent.h>
+/* local_find.c - checks, reads and compares the slots that earlier members left; see local.h. */
 #include <errno.h>
-#include <fcntl.h>
-#include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/background.h"
-#include "base/match.h"
 #include "store/copies/local_internal.h"
 #include "store/io/file.h"
 
-enum { MAX_FILES = 65536, MAX_COPIES = 3, COMPARED_BYTES = 1 << 20 };
+enum { MAX_COPIES = 3, COMPARED_BYTES = 1 << 20 };
 
 struct local_copy {
     struct local_header header;
@@ -46,41 +40,6 @@ const struct local_record *local_newest(const struct local_control *control, boo
         newest = NULL;
     *damaged = !newest && (is_used || begun != other);
     return newest;
-}
-
-int local_walk(const struct local_id *id, const char *suffix,
-               bool (*visit)(void *context, const char *path), void *context)
-{
-    char directory[PATH_MAX], path[PATH_MAX];
-    if (local_directory(id, false, directory, sizeof directory, NULL) != ONWARD_OK)
-        return ENAMETOOLONG;
-    DIR *list = opendir(directory);
-    if (!list)
-        return errno;
-    const struct dirent *entry = NULL;
-    for (int i = 0; i < MAX_FILES && (entry = file_next_entry(list)) != NULL; i++) {
-        if (ends_with(entry->d_name, suffix) &&
-            file_join(path, sizeof path, directory, entry->d_name, NULL) == ONWARD_OK &&
-            !visit(context, path))
-            break;
-    }
-    int failed = entry ? 0 : errno;
-    closedir(list);
-    return failed;
-}
-
-/* Opens a regular file that this user owns. For anything else, returns -1 and sets errno. */
-static int open_own(const char *path, struct stat *status)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0)
-        return -1;
-    int failed = fstat(fd, status) != 0 ? errno : 0;
-    if (!failed && S_ISREG(status->st_mode) && status->st_uid == geteuid())
-        return fd;
-    close(fd);
-    errno = failed ? failed : EINVAL;
-    return -1;
 }
 
 struct search {
@@ -124,8 +83,7 @@ static bool is_of_other_arrays(const struct local_header *found,
 
 /* Returns whether the file holds a usable state. Sets *problem if the reason against it deserves a
  * warning. */
-static bool examine(const struct search *search, struct local_copy *copy, const struct stat *status,
-                    struct error *problem)
+static bool examine(const struct search *search, struct local_copy *copy, struct error *problem)
 {
     struct local_header *found = &copy->header, expected;
     if (file_read_at(copy->fd, found, sizeof *found, 0, copy->path, problem) != ONWARD_OK ||
@@ -145,30 +103,26 @@ static bool examine(const struct search *search, struct local_copy *copy, const 
                       copy->path);
         return false;
     }
-    if (!fits || found->incarnation < 1 || (uint64_t)status->st_size != expected.file_bytes) {
+    if (!fits || found->incarnation < 1 ||
+        (uint64_t)lseek(copy->fd, 0, SEEK_END) != expected.file_bytes) {
         skip(copy, "is damaged", problem);
         return false;
     }
     return read_control(copy, &copy->record, problem) == ONWARD_OK;
 }
 
-/* Returns 1 if a is newer than b, -1 if it is older, and otherwise 0. A step repeated in a later
- * epoch counts as newer. */
-static int compare_age(const struct local_copy *a, const struct local_copy *b)
+struct copy_id local_copy_id(const struct local_copy *copy)
 {
-    const int64_t ages[][2] = {{a->header.incarnation, b->header.incarnation},
-                               {a->record.step, b->record.step},
-                               {a->record.epoch, b->record.epoch}};
-    for (size_t i = 0; i < sizeof ages / sizeof *ages; i++)
-        if (ages[i][0] != ages[i][1])
-            return ages[i][0] > ages[i][1] ? 1 : -1;
-    return 0;
+    return (struct copy_id){.incarnation = copy->header.incarnation,
+                            .epoch = copy->record.epoch,
+                            .step = copy->record.step};
 }
 
 /* Keeps up to MAX_COPIES files of the newest state, and closes all others. */
 static void keep(struct search *search, struct local_copy *copy)
 {
-    int age = search->best ? compare_age(copy, search->best) : 1;
+    struct copy_id id = local_copy_id(copy), best = search->best ? local_copy_id(search->best) : id;
+    int age = search->best ? saved_compare(&id, &best) : 1;
     if (age > 0)
         local_forget(search->best);
     if (age < 0 || (age == 0 && local_copy_count(search->best) == MAX_COPIES)) {
@@ -179,68 +133,49 @@ static void keep(struct search *search, struct local_copy *copy)
     search->best = copy;
 }
 
-static void warn_of(const struct search *search, struct error *problem)
-{
-    size_t used = strlen(problem->text);
-    if (problem->code != ONWARD_ERR_IO)
-        snprintf(problem->text + used, sizeof problem->text - used,
-                 "; this local copy is not used");
-    if (search->warn)
-        search->warn(search->context, problem);
-}
-
-static bool consider(void *context, const char *path)
+static int check(void *context, const struct saved_file *file, struct error *problem)
 {
     struct search *search = context;
-    struct stat status;
-    struct error problem = {0};
     struct local_copy *copy = calloc(1, sizeof *copy);
-    if (!copy)
-        return false;
-    copy->fd = open_own(path, &status);
-    int open_errno = copy->fd < 0 ? errno : 0;
-    snprintf(copy->path, sizeof copy->path, "%s", path);
-    if (copy->fd >= 0 && examine(search, copy, &status, &problem)) {
-        keep(search, copy);
-        return true;
+    if (!copy || saved_path(&search->id->place, file->name, copy->path, NULL) != ONWARD_OK) {
+        free(copy);
+        return ONWARD_OK;
     }
-    if (copy->fd < 0 && open_errno == EIO)
-        error_set_errno(&problem, ONWARD_ERR_IO, open_errno, "%s: cannot read", path);
-    if (problem.code != ONWARD_OK)
-        warn_of(search, &problem);
-    local_forget(copy);
+    copy->fd = saved_open(copy->path);
+    if (copy->fd < 0 && errno == EIO)
+        error_set_errno(problem, ONWARD_ERR_IO, EIO, "%s: cannot read", copy->path);
+    if (copy->fd >= 0 && examine(search, copy, problem))
+        keep(search, copy);
+    else
+        local_forget(copy);
+    return problem->code;
+}
+
+/* A name does not tell the step, so the search goes through all files. */
+static bool take(void *context, int code, struct error *problem)
+{
+    const struct search *search = context;
+    size_t used = strlen(problem->text);
+    if (code != ONWARD_OK && code != ONWARD_ERR_IO)
+        snprintf(problem->text + used, sizeof problem->text - used,
+                 "; this local copy is not used");
+    if (code != ONWARD_OK && search->warn)
+        search->warn(search->context, problem);
     return true;
 }
 
 int local_find(const struct local_id *id, void (*warn)(void *context, const struct error *problem),
-               void *context, struct local_copy **copy, struct error *error)
+               void *context, void (*wait)(void), struct local_copy **copy, struct error *error)
 {
     struct search search = {.id = id, .warn = warn, .context = context};
+    const struct saved_search slots = {SAVED_SLOTS, check, take, &search, wait};
     struct local_header header;
-    *copy = NULL;
+    struct error problem = {0};
     int code = local_expect(id, id->incarnation, &header, error);
-    if (code != ONWARD_OK)
-        return code;
-    int failed = local_walk(id, LOCAL_SUFFIX, consider, &search);
+    if (code == ONWARD_OK)
+        take(&search, saved_search(&id->place, &slots, &problem), &problem);
     *copy = search.best;
-    if (failed == EIO) {
-        char directory[PATH_MAX];
-        struct error problem;
-        local_directory(id, false, directory, sizeof directory, NULL);
-        error_set_errno(&problem, ONWARD_ERR_IO, failed, "%s: cannot read", directory);
-        warn_of(&search, &problem);
-    }
-    return ONWARD_OK;
-}
-
-int64_t local_copy_incarnation(const struct local_copy *copy)
-{
-    return copy->header.incarnation;
-}
-
-int64_t local_copy_step(const struct local_copy *copy)
-{
-    return copy->record.step;
+    return code;
 }
 
 /* Syncs the file. The kernel reports lost writes only once, so such a file is made read-only as a
@@ -347,11 +282,6 @@ int local_load(const struct local_copy *copy, void *const *data, unsigned *verdi
     return readable ? load_one(readable, data, error) : failed;
 }
 
-int64_t local_copy_epoch(const struct local_copy *copy)
-{
-    return copy->record.epoch;
-}
-
 const char *local_copy_path(const struct local_copy *copy)
 {
     return copy->path;
@@ -375,91 +305,15 @@ void local_forget(struct local_copy *copy)
     free(copy);
 }
 
-/* A file is a leftover if it is from an earlier incarnation, or from a dead member of this one. */
-static bool is_left_over(const struct local_id *id, int fd)
+static bool is_left_over(void *context, const struct saved_file *file)
 {
-    struct local_header header;
-    bool is_free = flock(fd, LOCK_EX | LOCK_NB) == 0;
-    if (file_read_at(fd, &header, sizeof header, 0, "", NULL) != ONWARD_OK ||
-        memcmp(header.magic, LOCAL_MAGIC, sizeof header.magic) != 0)
-        return is_free;
-    return header.incarnation < id->incarnation ||
-           (is_free && header.incarnation == id->incarnation);
-}
-
-static void *close_file(void *argument)
-{
-    close((int)(intptr_t)argument);
-    return NULL;
-}
-
-/* Closes a removed file in a background thread, so that the worker's next step need not wait. The
- * last close frees the file's space, which takes the kernel 0.2 s for 400 MB. */
-static void close_removed(int fd)
-{
-    pthread_t thread;
-    if (background_start(&thread, close_file, (void *)(intptr_t)fd, NULL) == ONWARD_OK)
-        pthread_detach(thread);
-    else
-        close(fd);
-}
-
-static bool remove_left_over(void *context, const char *path)
-{
-    struct stat status;
-    int fd = open_own(path, &status);
-    if (fd < 0)
-        return true;
-    if (is_left_over(context, fd) && unlink(path) == 0)
-        close_removed(fd);
-    else
-        close(fd);
-    return true;
+    const struct local_id *id = context;
+    return file->id.incarnation <= id->incarnation &&
+           (file->is_unowned ||
+            (file->id.incarnation > 0 && file->id.incarnation < id->incarnation));
 }
 
 void local_remove_older(const struct local_id *id)
 {
-    local_walk(id, LOCAL_SUFFIX, remove_left_over, (void *)id);
-}
-
-static bool remove_one(void *context, const char *path)
-{
-    (void)context;
-    unlink(path);
-    return true;
-}
-
-static bool remove_older_trace(void *context, const char *path)
-{
-    const struct local_id *id = context;
-    if (strtoll(strrchr(path, '/') + 2, NULL, 10) < id->incarnation) /* skip "/i" */
-        unlink(path);
-    return true;
-}
-
-void local_remove_traces(const struct local_id *id)
-{
-    local_walk(id, TRACE_SUFFIX, remove_older_trace, (void *)id);
-}
-
-void local_remove_empty(const char *path)
-{
-    char directory[PATH_MAX + 16];
-    snprintf(directory, sizeof directory, "%s", path);
-    *strrchr(directory, '/') = '\0';
-    if (rmdir(directory) != 0)
-        return;
-    strcat(directory, LOCAL_HOME_SUFFIX);
-    unlink(directory);
-    *strrchr(directory, '/') = '\0';
-    rmdir(directory);
-}
-
-void local_remove_all(const struct local_id *id)
-{
-    char path[PATH_MAX];
-    local_walk(id, LOCAL_SUFFIX, remove_one, NULL);
-    local_walk(id, TRACE_SUFFIX, remove_one, NULL);
-    if (local_directory(id, false, path, sizeof path - 2, NULL) == ONWARD_OK)
-        local_remove_empty(strcat(path, "/."));
+    saved_prune(&id->place, SAVED_SLOTS, is_left_over, (void *)id, NULL);
 }

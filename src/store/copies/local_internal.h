@@ -59,21 +59,4 @@ uint64_t local_record_sum(const struct local_record *record);
  * are damaged, which sets *damaged. */
 const struct local_record *local_newest(const struct local_control *control, bool *damaged);
 
-#define LOCAL_HOME_SUFFIX ".home" /* ends the name of the link in local_strays.h */
-
-/* Builds the path LOCALDIR/onward-UID/TASK.RUN. With `make`, also creates both directories, and
- * refuses any that other users can access. */
-int local_directory(const struct local_id *id, bool make, char *path, size_t path_bytes,
-                    struct error *error);
-
-/* Calls visit for each file of the task on this host whose name ends in `suffix`, until visit
- * returns false. Returns 0, or the errno from reading the directory. */
-int local_walk(const struct local_id *id, const char *suffix,
-               bool (*visit)(void *context, const char *path), void *context);
-
-/* Removes the traces (trace.h) of earlier incarnations. */
-void local_remove_traces(const struct local_id *id);
-/* Removes the directories TASK.RUN and onward-UID above `path`, if they are empty. */
-void local_remove_empty(const char *path);
-
 #endif

@@ -22,25 +22,16 @@
 
 enum { MAX_STRAYS = 65536 };
 
-void local_note_home(const struct local_id *id, const char *home)
+void local_note_home(const struct saved_place *place, const char *home)
 {
     char link[PATH_MAX], text[PATH_MAX];
     struct stat status;
-    if (local_directory(id, false, link, sizeof link - strlen(LOCAL_HOME_SUFFIX), NULL) !=
-            ONWARD_OK ||
-        stat(home, &status) != 0)
+    if (saved_directory(place, false, link, NULL) != ONWARD_OK || stat(home, &status) != 0)
         return;
-    strcat(link, LOCAL_HOME_SUFFIX);
+    strcat(link, SAVED_HOME_SUFFIX);
     int length = snprintf(text, sizeof text, "%llx:%s", (unsigned long long)status.st_dev, home);
     if (length > 0 && (size_t)length < sizeof text && symlink(text, link) != 0)
         return; /* another member on this host made the link first */
-}
-
-uint64_t local_bytes(const struct local_id *id)
-{
-    char path[PATH_MAX];
-    return local_directory(id, false, path, sizeof path, NULL) == ONWARD_OK ? file_tree_bytes(path)
-                                                                            : 0;
 }
 
 /* Returns whether `path` was removed from file system `device`. An unmounted file system does not
@@ -112,8 +103,8 @@ static bool is_in_use(const char *directory)
 static bool is_stray(const char *user, const char *name, char *directory)
 {
     char link[PATH_MAX], home[PATH_MAX], task[LOCAL_TASK_BYTES], *end;
-    size_t suffix = strlen(LOCAL_HOME_SUFFIX);
-    if (!ends_with(name, LOCAL_HOME_SUFFIX) ||
+    size_t suffix = strlen(SAVED_HOME_SUFFIX);
+    if (!ends_with(name, SAVED_HOME_SUFFIX) ||
         file_join(link, sizeof link, user, name, NULL) != ONWARD_OK)
         return false;
     snprintf(directory, PATH_MAX, "%.*s", (int)(strlen(link) - suffix), link);
@@ -134,7 +125,7 @@ static bool is_stray(const char *user, const char *name, char *directory)
 static bool remove_stray(char *directory)
 {
     file_remove_tree(directory);
-    strcat(directory, LOCAL_HOME_SUFFIX);
+    strcat(directory, SAVED_HOME_SUFFIX);
     return unlink(directory) == 0;
 }
 

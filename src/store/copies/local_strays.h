@@ -11,8 +11,8 @@
 
 /* local_note_home creates the .home link for an existing task directory; `home` is the run
  * directory. A directory without the link is never removed as a stray. */
-struct local_id;
-void local_note_home(const struct local_id *id, const char *home);
+struct saved_place;
+void local_note_home(const struct saved_place *place, const char *home);
 
 /* Removes this user's stray directories on this host, and returns their number. A directory is
  * stray if its task is complete or its run directory was removed. Directories that a process still

@@ -29,7 +29,7 @@ static int trace_path(const struct local_id *id, bool make, int32_t pid, char *p
                       struct error *error)
 {
     char directory[PATH_MAX], name[64];
-    int code = local_directory(id, make, directory, sizeof directory, error);
+    int code = saved_directory(&id->place, make, directory, error);
     snprintf(name, sizeof name, "i%lld.%ld" TRACE_SUFFIX, (long long)id->incarnation, (long)pid);
     return code == ONWARD_OK ? file_join(path, PATH_MAX, directory, name, error) : code;
 }
@@ -54,6 +54,12 @@ static int map(struct trace *trace, struct error *error)
     return error_set_errno(error, ONWARD_ERR_IO, problem, "%s", trace->path);
 }
 
+static bool is_older(void *context, const struct saved_file *file)
+{
+    const struct local_id *id = context;
+    return file->id.incarnation < id->incarnation;
+}
+
 int trace_open(const struct local_id *id, struct trace **result, struct error *error)
 {
     *result = NULL;
@@ -69,7 +75,7 @@ int trace_open(const struct local_id *id, struct trace **result, struct error *e
     }
     trace_subtask(trace, TRACE_NO_SUBTASK);
     memcpy(trace->file->magic, TRACE_MAGIC, sizeof trace->file->magic);
-    local_remove_traces(id);
+    saved_prune(&id->place, SAVED_TRACE, is_older, (void *)id, NULL);
     *result = trace;
     return ONWARD_OK;
 }
@@ -80,7 +86,7 @@ void trace_close(struct trace *trace)
         return;
     munmap(trace->file, sizeof *trace->file);
     unlink(trace->path);
-    local_remove_empty(trace->path);
+    saved_remove_empty(trace->path);
     free(trace);
 }
 

@@ -18,7 +18,7 @@ static struct checkpoint_array state = {
     .name = "state", .type = ONWARD_DOUBLE, .ndims = 1, .dims = {20000}};
 static const struct copy_id sent = {
     .incarnation = 2, .epoch = 7, .step = 120, .shard = 1, .shard_count = 2};
-static struct copy_place here, there;
+static struct saved_place here, there;
 static char here_path[64], there_path[64];
 static struct partner *sender, *receiver;
 static struct partner_address address;
@@ -30,7 +30,7 @@ static void make_hosts(void)
     snprintf(here_path, sizeof here_path, "%s/here", scratch);
     snprintf(there_path, sizeof there_path, "%s/there", scratch);
     ck_assert_int_eq(mkdir(here_path, 0700) | mkdir(there_path, 0700), 0);
-    here = (struct copy_place){.directory = here_path, .task = "task-1", .run = 9};
+    here = (struct saved_place){.directory = here_path, .task = "task-1", .run = 9};
     there = here;
     there.directory = there_path;
     fill_array(&state, &seed);
@@ -51,9 +51,9 @@ static void remove_hosts(void)
 
 static const char *path_there(const struct copy_id *id)
 {
-    static char path[COPY_PATH_BYTES];
-    char directory[COPY_PATH_BYTES];
-    ck_ok(copy_directory(&there, directory, &failure));
+    static char path[PATH_MAX];
+    char directory[PATH_MAX];
+    ck_ok(saved_directory(&there, true, directory, &failure));
     ck_ok(copy_path(&there, id, path, &failure));
     return path;
 }
@@ -145,8 +145,8 @@ static void announce(uint64_t bytes, char *first, char *second)
 
 static int count_there(void)
 {
-    char directory[COPY_PATH_BYTES];
-    ck_ok(copy_directory(&there, directory, &failure));
+    char directory[PATH_MAX];
+    ck_ok(saved_directory(&there, true, directory, &failure));
     return count_entries(directory);
 }
 

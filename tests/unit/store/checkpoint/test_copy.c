@@ -7,14 +7,14 @@
 
 static struct checkpoint_array state = {
     .name = "state", .type = ONWARD_DOUBLE, .ndims = 1, .dims = {100000}};
-static struct copy_place place;
+static struct saved_place place;
 static const struct copy_id first = {.incarnation = 2, .epoch = 7, .step = 120, .shard_count = 1};
 
 static void make_place(void)
 {
     uint64_t seed = 5;
     make_scratch_in_memory();
-    place = (struct copy_place){.directory = scratch, .task = "task-1", .run = 9};
+    place = (struct saved_place){.directory = scratch, .task = "task-1", .run = 9};
     fill_array(&state, &seed);
 }
 
@@ -41,11 +41,12 @@ static const struct {
 
 START_TEST(names_are_read_back)
 {
-    struct copy_id id;
+    struct saved_file file;
     char name[COPY_NAME_BYTES];
-    ck_assert_int_eq(copy_parse_name(names[_i].name, &id), names[_i].is_name);
+    ck_assert_int_eq(saved_parse(names[_i].name, SAVED_COPIES, &file), names[_i].is_name);
     if (!names[_i].is_name)
         return;
+    struct copy_id id = file.id;
     ck_assert_int_eq(id.step, 120);
     ck_assert_uint_eq(id.shard, 3);
     ck_assert_uint_eq(id.is_partner, strstr(names[_i].name, "partner") != NULL);
@@ -70,33 +71,33 @@ static int read_all(const struct copy_id *id, double *found)
 /* It is the same shard, whoever wrote it. */
 START_TEST(a_copy_is_found_wherever_it_comes_from)
 {
-    struct copy_id sent = first, *list = NULL;
-    char own_path[COPY_PATH_BYTES], sent_path[COPY_PATH_BYTES];
+    struct copy_id sent = first;
+    struct saved_list list;
+    char own_path[PATH_MAX], sent_path[PATH_MAX];
     double *found = calloc(100000, sizeof *found);
     uint64_t bytes = 0;
-    uint32_t count = 0;
     sent.is_partner = 1;
     ck_ok(copy_write(&place, &first, &state, 1, &bytes, &failure));
     ck_ok(copy_path(&place, &first, own_path, &failure));
     ck_ok(copy_path(&place, &sent, sent_path, &failure));
     if (_i == 1)
         ck_assert_int_eq(rename(own_path, sent_path), 0);
-    ck_ok(copy_list(&place, &list, &count, &failure));
-    ck_assert_uint_eq(count, 1);
-    ck_assert_uint_eq(list[0].is_partner, _i);
+    ck_ok(saved_list(&place, SAVED_COPIES, &list, &failure));
+    ck_assert_uint_eq(list.count, 1);
+    ck_assert_uint_eq(list.files[0].id.is_partner, _i);
     ck_assert_int_eq(copy_check(_i ? sent_path : own_path), ONWARD_OK);
     ck_ok(read_all(&first, found));
     ck_assert_int_eq(memcmp(found, state.data, 100000 * sizeof *found), 0);
     copy_remove(&place, &first);
     ck_assert_int_eq(read_all(&first, found), ONWARD_ERR_NOT_FOUND);
-    free(list);
+    free(list.files);
     free(found);
 }
 END_TEST
 
 START_TEST(a_damaged_copy_is_an_error)
 {
-    char path[COPY_PATH_BYTES];
+    char path[PATH_MAX];
     double *found = calloc(100000, sizeof *found);
     uint64_t bytes = 0;
     size_t size = 0;
@@ -273,7 +274,7 @@ START_TEST(a_copy_that_is_not_what_its_name_says_is_damaged)
     const struct copy_id id = {
         .incarnation = 2, .epoch = 7, .step = 120, .shard = 1, .shard_count = 4};
     struct copy_source *source = NULL;
-    char from[COPY_PATH_BYTES], to[COPY_PATH_BYTES];
+    char from[PATH_MAX], to[PATH_MAX];
     write_shard_1(&id);
     ck_ok(copy_path(&place, &id, from, &failure));
     ck_ok(copy_path(&place, &others[_i].id, to, &failure));
@@ -290,7 +291,7 @@ START_TEST(a_full_disk_leaves_nothing_and_loses_nothing)
 {
     struct checkpoint_array big = {"big", ONWARD_DOUBLE, 1, {1 << 18}, .data = NULL};
     struct copy_id next = first;
-    char path[COPY_PATH_BYTES], directory[COPY_PATH_BYTES], small[64];
+    char path[PATH_MAX], directory[PATH_MAX], small[64];
     uint64_t seed = 8, bytes = 0;
     snprintf(small, sizeof small, "%s/small", scratch);
     if (!mount_small(small, 3 * 1024))
@@ -299,7 +300,7 @@ START_TEST(a_full_disk_leaves_nothing_and_loses_nothing)
     fill_array(&big, &seed);
     ck_ok(copy_write(&place, &first, &big, 1, &bytes, &failure));
     ck_ok(copy_path(&place, &first, path, &failure));
-    ck_ok(copy_directory(&place, directory, &failure));
+    ck_ok(saved_directory(&place, true, directory, &failure));
     uint64_t free_before = free_blocks(small);
     for (next.step = first.step; next.step <= first.step + 10; next.step += 10) {
         ck_assert_int_eq(copy_write(&place, &next, &big, 1, &bytes, &failure), ONWARD_ERR_NO_SPACE);
@@ -313,10 +314,10 @@ START_TEST(a_full_disk_leaves_nothing_and_loses_nothing)
 }
 END_TEST
 
-static bool is_of_epoch_7(void *context, const struct copy_id *id)
+static bool is_of_epoch_7(void *context, const struct saved_file *file)
 {
     (void)context;
-    return id->epoch == 7;
+    return file->id.epoch == 7;
 }
 
 START_TEST(what_is_old_is_swept_with_its_temporary_files)
@@ -329,18 +330,18 @@ START_TEST(what_is_old_is_swept_with_its_temporary_files)
         "step-00000120.r000-of-001.i0002.e0007.partner.h5",
         "step-00000120.r000-of-001.i0002.e0007.partner.h5.tmp-5-partner",
         "step-00000120.r000-of-001.i0002.e0007.h5.tmp-5-abcdef01"};
-    char directory[COPY_PATH_BYTES], path[COPY_PATH_BYTES + 128];
-    ck_ok(copy_directory(&place, directory, &failure));
+    char directory[PATH_MAX], path[PATH_MAX + 128];
+    ck_ok(saved_directory(&place, true, directory, &failure));
     for (int i = 0; i < 7; i++) {
         snprintf(path, sizeof path, "%s/%s", directory, i < 3 ? kept[i] : old[i - 3]);
         write_file(path, "x", 1);
     }
-    copy_sweep(&place, is_of_epoch_7, NULL);
+    ck_ok(saved_prune(&place, SAVED_COPIES, is_of_epoch_7, NULL, &failure));
     for (int i = 0; i < 7; i++) {
         snprintf(path, sizeof path, "%s/%s", directory, i < 3 ? kept[i] : old[i - 3]);
         ck_assert_msg((access(path, F_OK) == 0) == (i < 3), "%s", path);
     }
-    copy_remove_all(&place);
+    saved_clear(&place, SAVED_COPIES);
     ck_assert_int_eq(count_entries(directory), 1);
 }
 END_TEST

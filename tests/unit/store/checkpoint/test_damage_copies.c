@@ -20,7 +20,7 @@ enum { FIELD, ROUNDS_DONE, ARRAYS, ROWS = 400, COLUMNS = 400, NUMBERS = 50, RUN 
 enum { WORKERS = 2, ROUNDS = 500 };
 
 static const uint64_t dims[] = {ROWS, COLUMNS}, number_dims[] = {NUMBERS};
-static struct copy_place place;
+static struct saved_place place;
 
 /* Both sets are of one epoch: a shard of one has the shape of the same shard of the other. */
 static struct copy_id id_of(int set, uint32_t shard)
@@ -73,7 +73,7 @@ static void make_copies(void)
         {.name = "rounds", .type = ONWARD_INT64, .ndims = 1, .dims = {NUMBERS}}};
     char directory[128];
     make_arrays(shapes, ARRAYS);
-    place = (struct copy_place){.directory = scratch, .task = "task-1", .run = RUN};
+    place = (struct saved_place){.directory = scratch, .task = "task-1", .run = RUN};
     write_set(0);
     write_set(1);
     snprintf(directory, sizeof directory, "onward-%lu/task-1.%016x", (unsigned long)geteuid(), RUN);
@@ -140,14 +140,16 @@ static int read_set(struct copy_id *id, struct reader *reader)
 static bool choose_set(struct copy_id *set)
 {
     struct copyset_entry entries[FILES];
-    struct copy_id *list = NULL;
-    uint32_t count = 0, first = 0;
-    ck_ok(copy_list(&place, &list, &count, &failure));
+    struct saved_list list;
+    ck_ok(saved_list(&place, SAVED_COPIES, &list, &failure));
+    uint32_t count = list.count, first = 0;
     ck_assert_uint_le(count, FILES);
-    for (uint32_t i = 0; i < count; i++)
-        entries[i] = (struct copyset_entry){list[i].incarnation, list[i].epoch,       list[i].step,
-                                            list[i].shard,       list[i].shard_count, 0};
-    free(list);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct copy_id *id = &list.files[i].id;
+        entries[i] = (struct copyset_entry){id->incarnation, id->epoch,       id->step,
+                                            id->shard,       id->shard_count, 0};
+    }
+    free(list.files);
     if (!copyset_choose(entries, count, 1, &first))
         return false;
     *set = (struct copy_id){.incarnation = entries[first].incarnation,

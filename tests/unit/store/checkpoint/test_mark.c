@@ -219,15 +219,14 @@ static void hide_newest(void)
 
 static int waits;
 
-static void wait_in_vain(void *context)
+static void wait_in_vain(void)
 {
-    (void)context;
     waits++;
 }
 
-static void wait_well(void *context)
+static void wait_well(void)
 {
-    wait_in_vain(context);
+    wait_in_vain();
     ck_assert_int_eq(rename(in_scratch("aside"), in_scratch("ckpt/step-00000020.h5")), 0);
 }
 

@@ -67,11 +67,11 @@ static int save_staged(const char **directory)
 
 static int write_copy(const char **directory)
 {
-    static char path[COPY_PATH_BYTES];
-    struct copy_place place = {.directory = scratch, .task = "task-1", .run = 1};
+    static char path[PATH_MAX];
+    struct saved_place place = {.directory = scratch, .task = "task-1", .run = 1};
     struct copy_id copy = {.incarnation = 1, .epoch = 1, .step = 10, .shard_count = 1};
     uint64_t bytes = 0;
-    ck_ok(copy_directory(&place, path, &failure));
+    ck_ok(saved_directory(&place, true, path, &failure));
     *directory = path + strlen(scratch) + 1;
     return copy_write(&place, &copy, &array, 1, &bytes, &failure);
 }

@@ -133,7 +133,7 @@ static int load_slots(const struct local_id *id, int64_t *number)
     struct local_copy *copy = NULL;
     unsigned verdict;
     void *data[] = {number};
-    ck_ok(local_find(id, NULL, NULL, &copy, &failure));
+    ck_ok(local_find(id, NULL, NULL, NULL, &copy, &failure));
     ck_assert_ptr_nonnull(copy);
     int code = local_load(copy, data, &verdict, &failure);
     if (code != ONWARD_OK) /* the kernel says it once, and a second try is made */
@@ -147,7 +147,7 @@ static int load_slots(const struct local_id *id, int64_t *number)
 static int leave_and_load(const char *directory, const char *failing, int64_t *number)
 {
     uint64_t bytes = sizeof *number;
-    struct local_id id = {directory, "task-1", 9, 5, 1, 1, &bytes, false};
+    struct local_id id = {{directory, "task-1", 9}, 5, 1, 1, &bytes, false};
     struct local *local = NULL;
     ck_ok(local_create(&id, &local, &failure));
     *(int64_t *)local_next(local, 0) = 42;
@@ -159,7 +159,7 @@ static int leave_and_load(const char *directory, const char *failing, int64_t *n
     unlink(wish);
     if (code != ONWARD_OK) /* nor does a later start load it */
         ck_assert_int_eq(load_slots(&id, number), code);
-    local_remove_all(&id);
+    saved_clear(&id.place, SAVED_ON_HOST);
     return code;
 }
 

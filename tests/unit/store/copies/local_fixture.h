@@ -13,7 +13,7 @@ static int warnings;
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){scratch, "task-1", RUN, 5, incarnation, ARRAYS, sizes, false};
+    return (struct local_id){{scratch, "task-1", RUN}, 5, incarnation, ARRAYS, sizes, false};
 }
 
 static const char *task_directory(void)
@@ -56,7 +56,7 @@ static struct local_copy *find(int64_t incarnation)
     struct local_copy *copy;
     struct local_id id = id_of(incarnation);
     warnings = 0;
-    ck_ok(local_find(&id, count_warning, NULL, &copy, &failure));
+    ck_ok(local_find(&id, count_warning, NULL, NULL, &copy, &failure));
     return copy;
 }
 
@@ -64,7 +64,7 @@ static void check_content(const struct local_copy *copy)
 {
     static unsigned char bytes[ARRAYS][5000];
     void *const data[ARRAYS] = {bytes[0], bytes[1], bytes[2]};
-    int64_t step = local_copy_step(copy);
+    int64_t step = local_copy_id(copy).step;
     unsigned verdict;
     ck_ok(local_load(copy, data, &verdict, &failure));
     for (uint32_t i = 0; i < ARRAYS; i++)

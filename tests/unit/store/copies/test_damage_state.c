@@ -25,7 +25,7 @@ static const struct state {
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){scratch, "task-1", RUN, 5, incarnation, SIZES, sizes, false};
+    return (struct local_id){{scratch, "task-1", RUN}, 5, incarnation, SIZES, sizes, false};
 }
 
 /* Of an array after a step. */
@@ -181,8 +181,8 @@ static void expect_warnings(uint64_t seed, int round)
  * member, or, where its newest record alone is damaged, the one before, whose slots are whole. */
 static void expect_found(const struct local_copy *copy, uint64_t seed, int round)
 {
-    int64_t incarnation = copy ? local_copy_incarnation(copy) : 0;
-    int64_t step = copy ? local_copy_step(copy) : -1;
+    int64_t incarnation = copy ? local_copy_id(copy).incarnation : 0;
+    int64_t step = copy ? local_copy_id(copy).step : -1;
     bool was_committed = !copy;
     for (int i = 0; i < STATES * STATES; i++) {
         const struct outcome *outcome = &outcomes[i / STATES];
@@ -218,8 +218,8 @@ static bool is_held_whole(const struct local_copy *copy, bool *others)
 {
     int whole = 0;
     for (int i = 0; i < STATES; i++)
-        whole += !outcomes[i].is_touched && states[i].step == local_copy_step(copy) &&
-                 states[i].incarnation == local_copy_incarnation(copy);
+        whole += !outcomes[i].is_touched && states[i].step == local_copy_id(copy).step &&
+                 states[i].incarnation == local_copy_id(copy).incarnation;
     *others = whole > 1;
     return whole > 0;
 }
@@ -244,7 +244,7 @@ static void expect_loaded(const struct local_copy *copy, uint64_t seed, int roun
         return;
     }
     for (uint32_t i = 0; i < SIZES; i++) {
-        fill(expected, i, local_copy_step(copy));
+        fill(expected, i, local_copy_id(copy).step);
         bool is_same = memcmp(found[i], expected, sizes[i]) == 0;
         ck_assert_msg(found[i][sizes[i]] == 0x77 && (is_same || is_damaged_slot(found[i], i)),
                       "seed %" PRIu64 ", round %d: array %u has wrong bytes", seed, round, i);
@@ -263,7 +263,7 @@ static void damage_once(uint64_t seed, int round)
     struct local_copy *copy = NULL;
     damage_states(&draw);
     memset(warnings_of, 0, sizeof warnings_of);
-    ck_ok(local_find(&id, take_warning, NULL, &copy, &failure));
+    ck_ok(local_find(&id, take_warning, NULL, NULL, &copy, &failure));
     expect_warnings(seed, round);
     expect_found(copy, seed, round);
     if (copy)

@@ -25,7 +25,7 @@ START_TEST(what_is_left_for_a_start_is_found)
     local_close(second);
     struct local_copy *copy = find(2);
     ck_assert_ptr_nonnull(copy);
-    ck_assert_int_eq(local_copy_step(copy), 9);
+    ck_assert_int_eq(local_copy_id(copy).step, 9);
     check_content(copy);
     local_forget(copy);
     struct local_id id = id_of(2);
@@ -40,7 +40,7 @@ START_TEST(what_is_left_takes_the_room_of_the_state)
     enum { LARGE_BYTES = 4 << 20, BLOCK_BYTES = 512 };
     uint64_t bytes[] = {LARGE_BYTES, 8};
     void *data[] = {calloc(1, LARGE_BYTES), &bytes};
-    struct local_id id = {scratch, "task-1", RUN, 5, 1, 2, bytes, false};
+    struct local_id id = {{scratch, "task-1", RUN}, 5, 1, 2, bytes, false};
     struct local *local;
     struct stat status;
     ck_assert_ptr_nonnull(data[0]);
@@ -59,7 +59,7 @@ START_TEST(a_missing_directory_is_named)
 {
     struct local_id id = id_of(1);
     struct local *local;
-    id.directory = "/nowhere/at/all";
+    id.place.directory = "/nowhere/at/all";
     ck_assert_int_eq(local_create(&id, &local, &failure), ONWARD_ERR_IO);
     ck_assert_ptr_null(local);
     ck_assert_ptr_nonnull(strstr(failure.text, "/nowhere/at/all"));

@@ -45,8 +45,8 @@ START_TEST(what_was_committed_is_found)
         do_step(local, step);
         copy = find(2);
         ck_assert_ptr_nonnull(copy);
-        ck_assert_int_eq(local_copy_step(copy), step);
-        ck_assert_int_eq(local_copy_incarnation(copy), 1);
+        ck_assert_int_eq(local_copy_id(copy).step, step);
+        ck_assert_int_eq(local_copy_id(copy).incarnation, 1);
         check_content(copy);
         local_forget(copy);
     }
@@ -76,7 +76,7 @@ START_TEST(without_a_directory_it_is_memory)
 {
     struct local_id id = id_of(1);
     struct local *local;
-    id.directory = NULL;
+    id.place.directory = NULL;
     ck_ok(local_create(&id, &local, &failure));
     do_step(local, 0);
     do_step(local, 1);
@@ -98,8 +98,8 @@ START_TEST(the_newest_incarnation_and_step_win)
     leave(7, 99);
     struct local_copy *copy = find(4); /* 4 is the present one, 7 is nobody's yet */
     ck_assert_ptr_nonnull(copy);
-    ck_assert_int_eq(local_copy_incarnation(copy), 3);
-    ck_assert_int_eq(local_copy_step(copy), 50);
+    ck_assert_int_eq(local_copy_id(copy).incarnation, 3);
+    ck_assert_int_eq(local_copy_id(copy).step, 50);
     check_content(copy);
     local_forget(copy);
     ck_assert_int_eq(warnings, 0);
@@ -112,13 +112,13 @@ START_TEST(of_another_task_or_run_or_with_other_arrays_is_not_found)
     struct local_copy *copy;
     leave(1, 5);
     struct local_id ids[4] = {id_of(2), id_of(2), id_of(2), id_of(2)};
-    ids[0].task = "task-2";
-    ids[1].run = RUN + 1;
+    ids[0].place.task = "task-2";
+    ids[1].place.run = RUN + 1;
     ids[2].signature = 6;
     ids[3].bytes = other_sizes;
     for (int i = 0; i < 4; i++) {
         warnings = 0;
-        ck_ok(local_find(&ids[i], count_warning, NULL, &copy, &failure));
+        ck_ok(local_find(&ids[i], count_warning, NULL, NULL, &copy, &failure));
         ck_assert_ptr_null(copy);
         ck_assert_int_eq(warnings, i >= 2);
         ck_assert(i < 2 || warned_code == ONWARD_ERR_INPUT);
@@ -156,7 +156,8 @@ START_TEST(damage_is_seen)
     bytes[damages[_i].offset] ^= damages[_i].offset == 40 ? 3 : 0x10;
     write_file(path, bytes, size);
     struct local_copy *copy = find(9);
-    ck_assert_msg((copy ? local_copy_step(copy) : -1) == damages[_i].found, "%s", damages[_i].what);
+    ck_assert_msg((copy ? local_copy_id(copy).step : -1) == damages[_i].found, "%s",
+                  damages[_i].what);
     ck_assert_msg(warnings == damages[_i].warned, "%s: %d warnings", damages[_i].what, warnings);
     if (copy)
         check_content(copy);
@@ -177,7 +178,7 @@ START_TEST(a_kill_between_the_words_of_the_mark_loses_nothing)
     free(bytes);
     struct local_copy *copy = find(9);
     ck_assert_ptr_nonnull(copy);
-    ck_assert_int_eq(local_copy_step(copy), 10);
+    ck_assert_int_eq(local_copy_id(copy).step, 10);
     check_content(copy);
     local_forget(copy);
     ck_assert_int_eq(warnings, 0);
@@ -318,7 +319,7 @@ START_TEST(what_two_members_have_is_right)
             ck_assert_uint_eq(loaded[1][4999], pattern(1, 7, 4999));
         local_forget(copy);
         struct local_id id = id_of(2);
-        local_remove_all(&id);
+        saved_clear(&id.place, SAVED_ON_HOST);
     }
 }
 END_TEST
@@ -332,7 +333,7 @@ START_TEST(two_members_that_differ)
     local_forget(copy);
     leave(1, 8); /* a step that one of them has alone is taken from it */
     copy = find(2);
-    ck_assert_int_eq(local_copy_step(copy), 8);
+    ck_assert_int_eq(local_copy_id(copy).step, 8);
     ck_ok(load(copy, LOCAL_ALONE));
     local_forget(copy);
 }
@@ -389,11 +390,11 @@ START_TEST(a_kill_leaves_the_newest_step_whole)
         ck_assert_int_eq(waitpid(child, NULL, 0), child);
         struct local_copy *copy = find(kill_number + 1);
         ck_assert_ptr_nonnull(copy);
-        ck_assert_int_eq(local_copy_incarnation(copy), kill_number);
-        ck_assert_int_ge(local_copy_step(copy), *reached);
-        ck_assert_int_le(local_copy_step(copy), *reached + 1);
+        ck_assert_int_eq(local_copy_id(copy).incarnation, kill_number);
+        ck_assert_int_ge(local_copy_id(copy).step, *reached);
+        ck_assert_int_le(local_copy_id(copy).step, *reached + 1);
         check_content(copy);
-        between += local_copy_step(copy) > 0;
+        between += local_copy_id(copy).step > 0;
         local_forget(copy);
         struct local_id next = id_of(kill_number + 1);
         local_remove_older(&next);
@@ -417,10 +418,10 @@ START_TEST(what_is_left_over_is_removed)
     local_close(neighbour);
     local_remove_older(&id);
     ck_assert_int_eq(count_entries(task_directory()), 2);
-    local_remove_all(&id);
+    saved_clear(&id.place, SAVED_ON_HOST);
     ck_assert_int_eq(count_entries(scratch), 1); /* not ours */
     local_close(own);
-    local_remove_all(&id);
+    saved_clear(&id.place, SAVED_ON_HOST);
 }
 END_TEST
 
@@ -432,13 +433,13 @@ START_TEST(a_full_directory_is_an_error_at_once)
     struct local *local;
     if (!mount_small(small, 512))
         return;
-    id.directory = small;
+    id.place.directory = small;
     id.array_count = 1;
     id.bytes = large;
     ck_assert_int_eq(local_create(&id, &local, &failure), ONWARD_ERR_NO_SPACE);
     ck_assert_ptr_nonnull(strstr(failure.text, small));
     ck_assert_ptr_nonnull(strstr(failure.text, "614400"));
-    local_remove_all(&id);
+    saved_clear(&id.place, SAVED_ON_HOST);
     ck_assert_int_eq(count_entries(small), 0);
     id.bytes = sizes;
     ck_ok(local_create(&id, &local, &failure));

@@ -38,7 +38,7 @@ START_TEST(is_written_again)
             commit(local, step);
         struct local_copy *copy = find(2);
         ck_assert_ptr_nonnull(copy);
-        ck_assert_int_eq(local_copy_step(copy), step);
+        ck_assert_int_eq(local_copy_id(copy).step, step);
         check_content(copy);
         local_forget(copy);
     }
@@ -53,7 +53,7 @@ START_TEST(is_given_up_where_there_is_no_place)
     ck_ok(local_create(&id, &local, &failure));
     commit(local, 0);
     remove_copies();
-    id.directory = "/nowhere";
+    id.place.directory = "/nowhere";
     ck_assert_int_ne(local_renew(local, &id, &failure), ONWARD_OK);
     ck_assert(!local_is_removed(local)); /* nobody tries again */
     commit(local, 1);

@@ -12,8 +12,7 @@ enum { RUN = 77 };
 
 static struct local_id id_of(int64_t incarnation)
 {
-    return (struct local_id){
-        .directory = scratch, .task = "task-1", .run = RUN, .incarnation = incarnation};
+    return (struct local_id){.place = {scratch, "task-1", RUN}, .incarnation = incarnation};
 }
 
 static const char *task_directory(void)
@@ -86,7 +85,7 @@ START_TEST(goes_with_the_files_of_the_task)
     pid_t pid = leave(1, 40, 5);
     local_remove_older(&id);
     expect(1, pid, 40, 5);
-    local_remove_all(&id);
+    saved_clear(&id.place, SAVED_ON_HOST);
     expect_none(1, pid);
     ck_assert_int_eq(count_entries(scratch), 0);
 }
@@ -127,7 +126,7 @@ START_TEST(names_a_directory_that_is_missing)
 {
     struct local_id id = id_of(1);
     struct trace *trace;
-    id.directory = in_scratch("nowhere");
+    id.place.directory = in_scratch("nowhere");
     ck_assert_int_eq(trace_open(&id, &trace, &failure), ONWARD_ERR_IO);
     ck_assert_ptr_null(trace);
     ck_assert_ptr_nonnull(strstr(failure.text, "nowhere"));
