@@ -1,4 +1,13 @@
-/* cadence.h - whether sharded state is copied after every step (--host-failures). */
+/* cadence.h - whether sharded state is copied after each step (--host-failures), or at intervals.
+ *
+ *     from        to          when
+ *     each step   intervals   a set was not written or did not arrive; with auto, the credit is
+ * spent intervals   each step   a set has arrived whole; with auto, it also cost under 4 % of a
+ * step
+ *
+ * With auto, each step earns 5 % of its time as credit, and copying spends it. One slow transfer
+ * therefore changes nothing, and the cost over many steps stays under 5 %. All workers judge the
+ * same samples, so all decide alike. */
 #ifndef CORE_CADENCE_H
 #define CORE_CADENCE_H
 
@@ -10,5 +19,27 @@ enum { CADENCE_AUTO = -1, CADENCE_MAX_FAILURES = 8 };
 
 /* Parses "auto" or a number of hosts. Returns false for any other text, and leaves *count. */
 bool cadence_parse_failures(const char *text, int64_t *count);
+
+struct cadence {
+    int64_t failures; /* CADENCE_AUTO, or the user's number; 0: always at intervals */
+    bool is_each_step;
+    bool has_credit; /* a step was measured */
+    int64_t credit_ns;
+};
+
+/* What the workers measured of the newest set, and of the steps since. */
+struct cadence_sample {
+    int64_t step_ns;     /* one step, without copying */
+    int64_t work_ns;     /* writing and removing files, and processor time for the transfer */
+    int64_t transfer_ns; /* from the start of the transfer to its end */
+    int64_t waited_ns;   /* for the transfer, after the step */
+    bool is_under_way;   /* the transfer has not ended */
+    bool has_failed;     /* a copy was not written, or did not arrive */
+};
+
+struct cadence cadence_begin(int64_t failures);
+/* Call this when the next set is due. Returns true if the workers must wait for the transfer, and
+ * then ask again; the cadence is unchanged in that case. */
+bool cadence_judge(struct cadence *cadence, const struct cadence_sample *sample);
 
 #endif

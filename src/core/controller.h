@@ -169,6 +169,7 @@ struct controller_event {
     uint32_t member, host, count;
     uint32_t tried; /* SPAWN_RESULT: processes attempted (0: all); the rest is ordered again */
     int64_t step, epoch, cost_us;
+    int64_t uncounted; /* REPORT: so many of the newest steps are computed, but not safe yet */
     int64_t took_us; /* SHARD: total time of the write; cost_us is how long it blocked the steps */
     int64_t end_us;  /* START: when the time of the job is over; 0: never */
     int64_t observed_us; /* START: time in which the failures were seen */
@@ -286,6 +287,8 @@ int64_t controller_best_step(const struct controller *state); /* newest reported
 /* Returns the step that the workers are at. While lost steps are repeated, it is below the best
  * step. */
 int64_t controller_current_step(const struct controller *state);
+/* The current step, less those that are neither reported as safe nor in a checkpoint. */
+int64_t controller_counted_step(const struct controller *state);
 /* Returns a step so far ahead that an order sent now should reach all workers before it. The lead
  * is `margins` (at most 64) times 50 ms. With 0, returns the estimated current step. */
 int64_t controller_order_step(const struct controller *state, uint32_t margins);

@@ -59,6 +59,14 @@ int64_t controller_current_step(const struct controller *state)
     return ahead_of_known(&state->plain, state->plain.checkpoint.front_step);
 }
 
+int64_t controller_counted_step(const struct controller *state)
+{
+    int64_t current = controller_current_step(state);
+    int64_t safe =
+        ahead_of_known(&state->plain, restore_newest(&state->plain.checkpoint.committed));
+    return safe < current ? safe : current;
+}
+
 int64_t controller_order_step(const struct controller *state, uint32_t margins)
 {
     const struct controller_plain *plain = &state->plain;

@@ -44,6 +44,7 @@ static struct change_report report_of(struct onward *ow, int restore_code)
     report.member = ow->member;
     report.pid = (uint32_t)getpid();
     report.complete_step = ow->complete_step;
+    report.uncounted = ow->complete_step - marks_counted_step(ow);
     report.seen_epoch = epoch_see(ow, 0);
     report.sharded = shards_any(ow);
     report.clean = slots_have_step(ow) && !report.sharded; /* a step may modify shards in place */

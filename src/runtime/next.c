@@ -66,8 +66,7 @@ static int decide(struct onward *ow, struct onward_role *role)
         return error_set(&ow->error, ONWARD_ERR_LOST, "the program was lost");
     if (!has_role(ow) || (ow->kept && !rounds_meet(ow)))
         return ONWARD_DONE;
-    copies_step(ow);
-    if (transport_loss_seen(ow->transport) || copies_hold(ow))
+    if (copies_step(ow) || transport_loss_seen(ow->transport) || copies_hold(ow))
         return ONWARD_DONE;
     /* If this worker is also the controller, copies_hold() can start a change: test again. */
     if (transport_loss_seen(ow->transport))

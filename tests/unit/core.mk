@@ -1,4 +1,5 @@
 unit_tests += \
+	tests/unit/core/test_cadence \
 	tests/unit/core/test_controller \
 	tests/unit/core/test_copyset \
 	tests/unit/core/test_lineup \

@@ -38,7 +38,7 @@ struct change_report {
     uint32_t member; /* 0: not registered yet */
     uint32_t pid;
     struct report_of_relay relay;
-    int64_t complete_step;
+    int64_t complete_step, uncounted; /* see struct message */
     int64_t seen_epoch;
     uint64_t signature;  /* signature of the protected arrays; 0 for a dedicated controller */
     struct copy_id held; /* the copy of replicated state on the member's host */

@@ -26,6 +26,7 @@ static void take_report(struct onward *ow, const struct message *message)
     control_feed(ow, (struct controller_event){.type = EVENT_REPORT,
                                                .member = message->member,
                                                .step = message->step,
+                                               .uncounted = message->uncounted,
                                                .epoch = message->epoch,
                                                .is_last = message->is_last,
                                                .needs = message->needs,
@@ -46,6 +47,7 @@ static void note_step(struct onward *ow, const struct message *message, int64_t 
     control_feed(ow, (struct controller_event){.type = EVENT_REPORT,
                                                .member = message->member,
                                                .step = step,
+                                               .uncounted = message->uncounted,
                                                .epoch = message->epoch,
                                                .clean = true});
 }
@@ -245,6 +247,7 @@ static void report_all(struct onward *ow, const struct change_report *reports, i
         control_feed(ow, (struct controller_event){.type = EVENT_REPORT,
                                                    .member = seats[i].member,
                                                    .step = report->complete_step,
+                                                   .uncounted = report->uncounted,
                                                    .clean = report->clean,
                                                    .epoch = report->seen_epoch,
                                                    .in_change = true,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "runtime/controller/control.h"
+#include "runtime/state/copies.h"
 
 void control_event_at(struct onward *ow, const char *event, int64_t step, json_t *extra)
 {
@@ -42,6 +43,25 @@ void control_order(struct onward *ow, struct message message, bool workers_only)
     }
 }
 
+/* `text` has WARNING_BYTES. */
+static void tell_steps_lost(const struct onward *ow, const struct controller_action *action,
+                            char *text)
+{
+    struct copy_id set;
+    char limit[96] = "";
+    bool has_set = control_chosen_copy(ow, &set) && set.step == action->step;
+    int64_t hosts = copies_host_failures(ow);
+    if (controller_get_policy(ow->control->core)->sharded && !has_set)
+        snprintf(limit, sizeof limit,
+                 "; the shards outlast the loss of %d host%s at once (--host-failures)", (int)hosts,
+                 hosts == 1 ? "" : "s");
+    snprintf(
+        text, WARNING_BYTES,
+        "%u complete steps are done again, from %sstep %lld: no copy of a newer state is left%s",
+        action->count, limit[0] && action->step > 0 ? "the checkpoint of " : "",
+        (long long)action->step, limit);
+}
+
 static void note(struct onward *ow, const struct controller_action *action)
 {
     char text[WARNING_BYTES];
@@ -53,10 +73,7 @@ static void note(struct onward *ow, const struct controller_action *action)
             return; /* the steps of a gang are seconds, and its script has the state */
         if (control_went_back(ow))
             return; /* the workers have logged the reason */
-        snprintf(text, sizeof text,
-                 "%u complete steps are done again, from step %lld: no copy of a "
-                 "newer state is left",
-                 action->count, (long long)action->step);
+        tell_steps_lost(ow, action, text);
         break;
     case NOTE_SPARE_WORKERS:
         if (ow->options.service) /* a farm may well have fewer commands than workers */

@@ -89,7 +89,7 @@ static void fill_status(struct onward *ow, struct run_status *status)
     fill_interval(ow, status);
     status->incarnation = ow->run.incarnation;
     status->epoch = controller_epoch(core);
-    status->step = controller_current_step(core) > 0 ? controller_current_step(core) : 0;
+    status->step = controller_counted_step(core) > 0 ? controller_counted_step(core) : 0;
     bool is_open = control_step_count(ow) == ONWARD_UNTIL_FINISH;
     status->step_count = is_open ? 0 : control_step_count(ow);
     status->checkpoint_step = controller_checkpoint_step(core);

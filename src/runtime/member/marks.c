@@ -53,9 +53,23 @@ void mark_subtask(struct onward *ow, int64_t subtask)
     trace_subtask(ow->marks.trace, subtask);
 }
 
+void mark_counted_limit(struct onward *ow, int64_t step)
+{
+    ow->marks.has_counted_limit = step >= 0;
+    ow->marks.counted_limit = step;
+    mark_complete_step(ow);
+}
+
+int64_t marks_counted_step(const struct onward *ow)
+{
+    bool is_limited = ow->marks.has_counted_limit && ow->marks.counted_limit < ow->complete_step;
+    return is_limited ? ow->marks.counted_limit : ow->complete_step;
+}
+
 void mark_complete_step(struct onward *ow)
 {
-    atomic_store_explicit(&ow->marks.now.complete_step, ow->complete_step, memory_order_relaxed);
+    atomic_store_explicit(&ow->marks.now.complete_step, marks_counted_step(ow),
+                          memory_order_relaxed);
 }
 
 void mark_busy(struct onward *ow, int64_t until_ns)

@@ -18,6 +18,8 @@ struct marks {
     struct heart *heart;        /* NULL: there is no launcher */
     struct trace *trace;        /* NULL: there is none */
     struct watchdog *watchdog;  /* ends this process if a change of the lineup is stuck */
+    bool has_counted_limit;
+    int64_t counted_limit;
 };
 
 int marks_begin(struct onward *ow);
@@ -33,7 +35,11 @@ void mark_without_role(struct onward *ow);
 /* Record the current step and subtask in the trace. TRACE_NO_SUBTASK means that no subtask runs. */
 void mark_step(struct onward *ow, int64_t step);
 void mark_subtask(struct onward *ow, int64_t subtask);
-/* Publishes ow->complete_step without changing the place. */
+/* Steps beyond `step` do not count yet, because their copies are not safe; -1: all steps count. */
+void mark_counted_limit(struct onward *ow, int64_t step);
+/* Returns the newest step that counts: ow->complete_step, or the limit. */
+int64_t marks_counted_step(const struct onward *ow);
+/* Publishes that step without changing the place. */
 void mark_complete_step(struct onward *ow);
 /* Tells the launcher not to take a lack of progress for a hang before until_ns. */
 void mark_busy(struct onward *ow, int64_t until_ns);

@@ -69,9 +69,10 @@ enum { SHARDS_ENTRIES_AT_ONCE = 200, SHARDS_MAX_ENTRIES = ONWARD_MAX_ARRAYS * ON
 struct message {
     uint32_t kind, member;
     int64_t epoch, step;
-    int64_t attempt; /* number of the checkpoint order; answers to other orders are ignored */
-    double cost_s;   /* how long the checkpoint held up the step */
-    double took_s;   /* how long writing the shard took */
+    int64_t uncounted; /* how many of the sender's newest steps do not count yet (marks.h) */
+    int64_t attempt;   /* number of the checkpoint order; answers to other orders are ignored */
+    double cost_s;     /* how long the checkpoint held up the step */
+    double took_s;     /* how long writing the shard took */
     double stall_s;
     uint64_t state_sum; /* with a shard: checksum of all replicated state; 0: not known */
     struct run_flight partner, shared; /* in a report: the worker's transfers in progress */

@@ -168,12 +168,17 @@ static void give_up(struct partner *partner)
     pthread_cond_broadcast(&partner->changed);
 }
 
-void partner_send(struct partner *partner, const struct partner_address *to,
+void partner_send(struct partner *partner, const struct partner_address *to, uint32_t to_count,
                   const struct copy_id *id, int64_t drop_below, struct partner_turn turn)
 {
     pthread_mutex_lock(&partner->mutex);
     give_up(partner);
-    partner->order = (struct partner_order){*to, *id, drop_below, turn, partner->order.number};
+    partner->order = (struct partner_order){.to_count = to_count,
+                                            .id = *id,
+                                            .drop_below = drop_below,
+                                            .turn = turn,
+                                            .number = partner->order.number};
+    memcpy(partner->order.to, to, to_count * sizeof *to);
     partner->has_order = partner->sends = true;
     partner->has_failed = false;
     pthread_mutex_unlock(&partner->mutex);
@@ -196,4 +201,28 @@ enum partner_state partner_look(struct partner *partner, char *text)
     memcpy(text, partner->text, sizeof partner->text);
     pthread_mutex_unlock(&partner->mutex);
     return state;
+}
+
+int64_t partner_transfer_ns(struct partner *partner)
+{
+    if (!partner)
+        return 0;
+    pthread_mutex_lock(&partner->mutex);
+    int64_t transfer_ns = partner->transfer_ns;
+    pthread_mutex_unlock(&partner->mutex);
+    return transfer_ns;
+}
+
+static int64_t processor_ns(pthread_t thread)
+{
+    clockid_t clock;
+    struct timespec used;
+    if (pthread_getcpuclockid(thread, &clock) != 0 || clock_gettime(clock, &used) != 0)
+        return 0;
+    return (int64_t)used.tv_sec * 1000000000 + used.tv_nsec;
+}
+
+int64_t partner_processor_ns(const struct partner *partner)
+{
+    return partner ? processor_ns(partner->sender) + processor_ns(partner->receiver) : 0;
 }

@@ -1,4 +1,4 @@
-/* partner.h - copies this worker's shard to the node-local directory of another host, while
+/* partner.h - copies this worker's shard to the node-local directory of other hosts, while
  * training goes on.
  *
  * Each member listens on a TCP port, and publishes its address and a random token in its seat. One
@@ -16,7 +16,7 @@
 #include "base/error.h"
 #include "store/checkpoint/copy.h"
 
-enum { PARTNER_MAX_ADDRESSES = 4 };
+enum { PARTNER_MAX_ADDRESSES = 4, PARTNER_MAX_RECEIVERS = 8 };
 
 /* Where a member receives copies. A `count` of 0 means that it receives none. */
 struct partner_address {
@@ -50,14 +50,18 @@ struct partner_turn {
 
 enum partner_state { PARTNER_IDLE, PARTNER_SENDS, PARTNER_FAILED };
 
-/* Starts sending a copy, and cancels any transfer in progress. drop_below is the newest step of
- * this epoch whose copies have all arrived, or -1. The receiver keeps that step and removes the
- * shard's other old copies. Unless drop_below is -1, copies of earlier epochs go too. */
-void partner_send(struct partner *partner, const struct partner_address *to,
+/* Starts sending a copy to each of `to` in turn, and cancels any transfer in progress. drop_below
+ * is the newest step of this epoch whose copies have all arrived, or -1. A receiver keeps that step
+ * and removes the shard's other old copies. Unless drop_below is -1, earlier epochs go too. */
+void partner_send(struct partner *partner, const struct partner_address *to, uint32_t to_count,
                   const struct copy_id *id, int64_t drop_below, struct partner_turn turn);
 /* Returns the state of the last transfer; PARTNER_IDLE if it succeeded or there was none. `text`
  * (256 bytes) receives the reason for a failure. */
 enum partner_state partner_look(struct partner *partner, char *text);
 void partner_cancel(struct partner *partner);
+/* These return how long the last finished transfer took, and the processor time that both threads
+ * have used so far. Both return 0 for NULL. */
+int64_t partner_transfer_ns(struct partner *partner);
+int64_t partner_processor_ns(const struct partner *partner);
 
 #endif

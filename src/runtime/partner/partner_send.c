@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/background.h"
+#include "base/clock.h"
 #include "runtime/partner/partner_wire.h"
 
 enum { CONNECT_LIMIT_MS = 2000, CHUNK_BYTES = 1 << 20 };
@@ -65,6 +66,8 @@ static bool hear_yes(int fd, int64_t limit_s)
 
 static bool send_file(int fd, int file, uint64_t bytes)
 {
+    if (lseek(file, 0, SEEK_SET) != 0)
+        return false;
     for (uint64_t sent = 0; sent < bytes;) {
         uint64_t chunk = bytes - sent < CHUNK_BYTES ? bytes - sent : CHUNK_BYTES;
         ssize_t done = sendfile(fd, file, NULL, chunk);
@@ -90,9 +93,8 @@ static bool send_whole(int fd, int file, uint64_t bytes)
 
 /* Tries the receiver's addresses until a process accepts the token. */
 static bool deliver(struct partner *partner, const struct partner_order *order,
-                    struct partner_head *head, int file)
+                    const struct partner_address *to, struct partner_head *head, int file)
 {
-    const struct partner_address *to = &order->to;
     head->token = to->token;
     for (int i = 0; i < to->count && i < PARTNER_MAX_ADDRESSES; i++) {
         int fd = connect_to(to, i);
@@ -124,7 +126,9 @@ static bool send_copy(struct partner *partner, const struct partner_order *order
     if (file < 0)
         return false;
     head.bytes = fstat(file, &status) == 0 ? (uint64_t)status.st_size : 0;
-    bool is_done = head.bytes > 0 && deliver(partner, order, &head, file);
+    bool is_done = head.bytes > 0;
+    for (uint32_t i = 0; i < order->to_count && is_done; i++)
+        is_done = deliver(partner, order, &order->to[i], &head, file);
     close(file);
     return is_done;
 }
@@ -150,11 +154,13 @@ void *partner_deliver(void *argument)
     while (take_order(partner)) {
         struct partner_order order = partner->order;
         pthread_mutex_unlock(&partner->mutex);
+        int64_t begin_ns = clock_ns();
         bool is_done = send_copy(partner, &order);
         pthread_mutex_lock(&partner->mutex);
         if (partner->order.number != order.number)
             continue; /* the order was cancelled or replaced */
         partner->sends = false;
+        partner->transfer_ns = clock_ns() - begin_ns;
         partner->has_failed = !is_done;
         if (!is_done)
             snprintf(partner->text, sizeof partner->text,

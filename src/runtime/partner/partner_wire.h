@@ -26,7 +26,8 @@ struct partner_head {
 };
 
 struct partner_order {
-    struct partner_address to;
+    struct partner_address to[PARTNER_MAX_RECEIVERS];
+    uint32_t to_count;
     struct copy_id id;
     int64_t drop_below;
     struct partner_turn turn;
@@ -50,6 +51,7 @@ struct partner {
     struct partner_order order; /* the newest order, which cancels older ones */
     int fd;                     /* the sender's connection, or -1 */
     int receive_fd;             /* the receiver's connection, or -1 */
+    int64_t transfer_ns;
     char text[256];
 };
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "runtime/member/marks.h"
 #include "runtime/state/copies_keep.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
@@ -31,11 +32,34 @@ static struct copy_id own_id(const struct onward *ow, int64_t step)
 static void plan_next(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
-    int64_t fixed = ow->options.local_steps;
+    int64_t fixed = copies->cadence.is_each_step ? 1 : ow->options.local_steps;
     copies->next_step =
         fixed > 0 ? (ow->complete_step / fixed + 1) * fixed : ow->complete_step + copies->interval;
     copies->begin_ns = clock_ns();
     copies->begin_step = ow->complete_step;
+}
+
+int64_t copies_host_failures(const struct onward *ow)
+{
+    return ow->options.host_failures > 1 ? ow->options.host_failures : 1;
+}
+
+/* The cadence adapts only if the user has fixed neither the failures nor the interval. */
+static struct cadence first_cadence(const struct onward *ow)
+{
+    int64_t failures = ow->options.host_failures;
+    bool is_fixed = failures == CADENCE_AUTO && ow->options.local_steps > 0;
+    return cadence_begin(is_fixed || ow->role.rank < 0 || !shards_any(ow) ? 0 : failures);
+}
+
+/* Counts the steps whose sets are safe. A step that has counted once stays counted. */
+static void count_steps(struct onward *ow)
+{
+    const struct copies *copies = &ow->state->copies;
+    const struct flight *flight = &copies->flight;
+    int64_t safe = flight_is_needless(flight) ? copies->whole_step : flight->sent_step;
+    int64_t counted = marks_counted_step(ow);
+    mark_counted_limit(ow, !copies->cadence.is_each_step ? -1 : safe > counted ? safe : counted);
 }
 
 void copies_opened(struct onward *ow, const struct copy_id *from)
@@ -52,18 +76,31 @@ void copies_opened(struct onward *ow, const struct copy_id *from)
                                         .cost_ns = ow->state->copies.cost_ns,
                                         .room_told = ow->state->copies.room_told,
                                         .flight = ow->state->copies.flight,
+                                        .cadence = first_cadence(ow),
                                         .saved_step = is_usable ? saved_step : -1};
     unread_forget(ow);
     flight_opened(ow);
+    ow->state->copies.times.processor_ns = partner_processor_ns(flight_partner(ow));
     plan_next(ow);
+    mark_counted_limit(ow, -1);
+    count_steps(ow);
+    /* After a loss a shard may be left on one host only, so the first set does not wait a step. */
+    if (ow->state->copies.cadence.failures > 0 && ow->complete_step > 0)
+        ow->state->copies.next_step = ow->complete_step;
+}
+
+static void measure_step(struct onward *ow)
+{
+    struct copies *copies = &ow->state->copies;
+    int64_t passed_ns = clock_ns() - copies->begin_ns,
+            steps = ow->complete_step - copies->begin_step;
+    copies->times.step_ns = steps > 0 && passed_ns > steps ? passed_ns / steps : 1;
 }
 
 /* Returns the number of steps between copies that keeps their cost within COST_DIVISOR's limit. */
-static int64_t wanted_interval(const struct copies *copies, int64_t steps)
+static int64_t wanted_interval(const struct copies *copies)
 {
-    int64_t passed_ns = clock_ns() - copies->begin_ns;
-    int64_t step_ns = steps > 0 && passed_ns > steps ? passed_ns / steps : 1;
-    int64_t interval = copies->cost_ns * COST_DIVISOR / step_ns + 1;
+    int64_t interval = copies->cost_ns * COST_DIVISOR / copies->times.step_ns + 1;
     return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
 }
 
@@ -110,14 +147,20 @@ static void write_copy(struct onward *ow)
 static bool agree(struct onward *ow, struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
+    const struct copies_times *times = &copies->times;
+    struct partner *partner = copies->flight.partner;
     bool is_under_way = flight_is_under_way(ow);
-    int64_t values[] = {wanted_interval(copies, ow->complete_step - copies->begin_step),
+    int64_t values[] = {wanted_interval(copies),
                         copies->has_failed,
                         is_under_way,
                         copies->flight.has_failed || copies->flight.lacks_partner,
                         copies->lacks_room,
                         -copies->saved_step,
-                        (int64_t)shards_copy_bytes(ow)};
+                        (int64_t)shards_copy_bytes(ow),
+                        times->step_ns,
+                        times->work_ns + partner_processor_ns(partner) - times->processor_ns,
+                        flight_is_needless(&copies->flight) ? 0 : partner_transfer_ns(partner),
+                        times->wait_ns > 0 ? clock_ns() - times->wait_ns : 0};
     if (transport_max(ow->transport, values, sizeof values / sizeof *values) != ONWARD_OK) {
         transport_note_loss(ow->transport);
         return false;
@@ -129,6 +172,13 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
                                         .lacks_room = values[4] != 0,
                                         .saved_step = -values[5],
                                         .bytes = (uint64_t)values[6]};
+    agreed->sample =
+        (struct cadence_sample){.step_ns = values[7],
+                                .work_ns = values[8],
+                                .transfer_ns = values[9],
+                                .waited_ns = values[10],
+                                .is_under_way = !agreed->flight_ended,
+                                .has_failed = !agreed->newest_is_whole || !agreed->flight_is_whole};
     return true;
 }
 
@@ -142,24 +192,70 @@ static void plan_settling(struct onward *ow, bool is_new)
     copies->settle_step = is_open ? ow->complete_step + copies->settle_wait : INT64_MAX;
 }
 
-void copies_step(struct onward *ow)
+/* Lets the cadence judge the newest set. Returns true if the workers must wait for its transfer. */
+static bool judge(struct onward *ow, const struct cadence_sample *sample)
+{
+    struct copies *copies = &ow->state->copies;
+    bool was_each_step = copies->cadence.is_each_step;
+    if (cadence_judge(&copies->cadence, sample)) {
+        if (copies->times.wait_ns == 0)
+            copies->times.wait_ns = clock_ns();
+        return true;
+    }
+    copies->times = (struct copies_times){.step_ns = copies->times.step_ns,
+                                          .processor_ns = partner_processor_ns(flight_partner(ow))};
+    if (was_each_step && sample->has_failed && copies->cadence.failures > 0 && ow->role.rank == 0)
+        worker_warn(ow, "--host-failures does not hold: a copy could not be written or sent. Steps "
+                        "count without their copies until all of one step arrive");
+    return false;
+}
+
+static void write_set(struct onward *ow, struct copies_agreement *agreed)
+{
+    struct copies *copies = &ow->state->copies;
+    const struct copy_id id = own_id(ow, ow->complete_step);
+    copies_make_room(ow, agreed);
+    copies->interval = agreed->interval;
+    write_copy(ow);
+    flight_begin(ow, &id, agreed->bytes);
+    /* Once any worker begins the next step, a killed process must find all copies written. */
+    if (copies->cadence.is_each_step && agree(ow, agreed))
+        copies_settle(ow, agreed);
+    plan_next(ow);
+}
+
+/* The last set has no step to overlap with. */
+static bool awaits_last_set(const struct onward *ow)
+{
+    const struct copies *copies = &ow->state->copies;
+    return copies->cadence.is_each_step && ow->complete_step >= ow->options.step_count &&
+           copies->flight.step >= 0;
+}
+
+bool copies_step(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
     struct copies_agreement agreed;
-    bool is_due = ow->complete_step >= copies->next_step;
-    if ((!is_due && ow->complete_step < copies->settle_step) ||
-        ow->complete_step >= ow->options.step_count || !shards_any(ow) || !agree(ow, &agreed))
-        return;
+    bool is_last = ow->complete_step >= ow->options.step_count;
+    bool is_due = ow->complete_step >= copies->next_step, is_judged = is_due || awaits_last_set(ow);
+    if ((!is_judged && ow->complete_step < copies->settle_step) ||
+        (is_last && !copies->cadence.is_each_step) || !shards_any(ow))
+        return false;
+    if (copies->times.wait_ns == 0 &&
+        (ow->complete_step > copies->begin_step || !copies->times.step_ns))
+        measure_step(ow);
+    if (!agree(ow, &agreed))
+        return false;
+    if (is_judged && judge(ow, &agreed.sample))
+        return true;
+    int64_t begin_ns = clock_ns();
     copies_settle(ow, &agreed);
-    if (is_due) {
-        copies_make_room(ow, &agreed);
-        copies->interval = agreed.interval;
-        write_copy(ow);
-        const struct copy_id id = own_id(ow, ow->complete_step);
-        flight_begin(ow, &id, agreed.bytes);
-        plan_next(ow);
-    }
+    if (is_due && (!is_last || copies->cadence.is_each_step))
+        write_set(ow, &agreed);
+    copies->times.work_ns += clock_ns() - begin_ns;
     plan_settling(ow, is_due);
+    count_steps(ow);
+    return awaits_last_set(ow);
 }
 
 void copies_order(struct onward *ow, int64_t step)
@@ -186,7 +282,7 @@ static void write_ordered(struct onward *ow, struct message *told)
     struct copy_id id = own_id(ow, ow->complete_step);
     struct error error = {0};
     int64_t begin_ns = clock_ns();
-    told->code = shards_any(ow)
+    told->code = shards_any(ow) && copies->whole_step != ow->complete_step
                      ? copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error)
                      : ONWARD_OK;
     if (told->code == ONWARD_OK)

@@ -7,14 +7,26 @@
  * together whether every copy was written and has reached the next host. Only then are older sets
  * removed, so one complete set always exists. Slow transfers can keep more than two sets alive.
  *
+ * If core/cadence.h says so, a set follows each step instead. Its transfer overlaps the next step,
+ * and the workers then wait for its end. A step counts only once its set has arrived.
+ *
  * Sets of earlier epochs stay until this epoch has a complete set, or room runs out. If two sets do
  * not fit, the old set is removed once a checkpoint is at least as new. */
 #ifndef RUNTIME_COPIES_H
 #define RUNTIME_COPIES_H
 
+#include "core/cadence.h"
 #include "runtime/member/handle.h"
 #include "runtime/state/copies_flight.h"
 #include "store/checkpoint/copy.h"
+
+/* This worker's measurements since the newest set was due. */
+struct copies_times {
+    int64_t step_ns;
+    int64_t work_ns;      /* spent on files and on the agreement after the write */
+    int64_t processor_ns; /* the partner's processor time when the set was due */
+    int64_t wait_ns;      /* when the wait for the transfer began; 0: no wait */
+};
 
 /* This worker's schedule and record of copies. Only the files copies*.c use the fields. */
 struct copies {
@@ -35,6 +47,8 @@ struct copies {
     uint64_t bytes;     /* of one copy */
     int64_t saved_step; /* step of the newest commit that this worker knows of; or -1 */
     struct flight flight;
+    struct cadence cadence;
+    struct copies_times times;
     int64_t ordered_step;  /* step of the copy for a planned change; -1: none */
     int64_t hold_until_ns; /* limit of the wait for that change; 0: no wait */
 };
@@ -43,8 +57,11 @@ struct copies {
  * the state. The field shard_count is 0 if the state did not come from copies. */
 void copies_opened(struct onward *ow, const struct copy_id *from);
 /* Writes this worker's copy if one is due, and removes obsolete sets. All workers call this between
- * steps. Check transport_loss_seen afterwards. */
-void copies_step(struct onward *ow);
+ * steps. Returns true if they must wait for a transfer, and call again. Check transport_loss_seen
+ * afterwards. */
+bool copies_step(struct onward *ow);
+/* Returns how many hosts get a copy of each shard, if the task has that many others. */
+int64_t copies_host_failures(const struct onward *ow);
 /* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
 /* Writes the ordered copy when it is due, and tells the controller. Call this between steps.

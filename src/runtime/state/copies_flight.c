@@ -37,28 +37,40 @@ static const char *next_host(const struct onward *ow, const char *host)
     return NULL;
 }
 
-/* Chooses this worker's partner. A host's workers are assigned round-robin to the members of the
- * next host. */
-static void choose_partner(struct onward *ow)
+/* Adds this worker's partner on a host. A host's workers are assigned round-robin to the members of
+ * the other host. */
+static void add_partner(struct onward *ow, const char *host)
 {
     struct flight *flight = &ow->state->copies.flight;
-    const char *host = next_host(ow, ow->host);
     uint32_t place = 0, count = 0, senders = 0;
-    flight->has_partner = host && flight->partner;
-    flight->lacks_partner = host && !flight->partner;
-    for (uint32_t i = 0; i < ow->seats.count && host; i++) {
+    for (uint32_t i = 0; i < ow->seats.count; i++) {
         const struct seat *seat = &ow->seats.list[i];
         bool sends = seat->rank >= 0 && strcmp(seat->host, ow->host) == 0;
         senders += sends;
         place += sends && seat->rank < ow->role.rank;
         count += takes_copies(seat) && strcmp(seat->host, host) == 0;
     }
-    for (uint32_t i = 0, at = 0; i < ow->seats.count && host; i++)
+    for (uint32_t i = 0, at = 0; i < ow->seats.count; i++)
         if (takes_copies(&ow->seats.list[i]) && strcmp(ow->seats.list[i].host, host) == 0 &&
             at++ == place % count) {
-            flight->to = ow->seats.list[i].partner;
-            flight->turn = (senders - 1 - place % count) / count;
+            flight->turn += (senders - 1 - place % count) / count + (flight->to_count > 0);
+            flight->to[flight->to_count++] = ow->seats.list[i].partner;
         }
+}
+
+_Static_assert((int)CADENCE_MAX_FAILURES <= (int)PARTNER_MAX_RECEIVERS, "a partner for each");
+
+/* Takes one partner on each of the next hosts in the ring, as many as may fail at once. */
+static void choose_partners(struct onward *ow)
+{
+    struct flight *flight = &ow->state->copies.flight;
+    const char *host = next_host(ow, ow->host);
+    flight->has_partner = host && flight->partner;
+    flight->lacks_partner = host && !flight->partner;
+    for (int64_t i = 0; i < copies_host_failures(ow) && host && strcmp(host, ow->host) != 0; i++) {
+        add_partner(ow, host);
+        host = next_host(ow, host);
+    }
 }
 
 void flight_listen(struct onward *ow, struct partner_address *address)
@@ -84,20 +96,24 @@ void flight_opened(struct onward *ow)
     if (partner)
         partner_cancel(partner);
     if (ow->role.rank >= 0 && shards_any(ow))
-        choose_partner(ow);
+        choose_partners(ow);
 }
 
 void flight_begin(struct onward *ow, const struct copy_id *id, uint64_t most_bytes)
 {
     struct flight *flight = &ow->state->copies.flight;
     const struct partner_turn turn = {flight->turn, most_bytes};
-    bool takes_part = flight->has_partner || flight->lacks_partner;
-    if (!takes_part || flight->step >= 0)
+    if (flight_is_needless(flight) || flight->step >= 0)
         return;
     flight->step = id->step;
     /* A worker that cannot send still records the step, to agree on the outcome with the others. */
     if (flight->has_partner)
-        partner_send(flight->partner, &flight->to, id, flight->sent_step, turn);
+        partner_send(flight->partner, flight->to, flight->to_count, id, flight->sent_step, turn);
+}
+
+bool flight_is_needless(const struct flight *flight)
+{
+    return !flight->has_partner && !flight->lacks_partner;
 }
 
 bool flight_is_under_way(struct onward *ow)

@@ -111,9 +111,9 @@ void copies_settle(struct onward *ow, const struct copies_agreement *agreed)
         flight->step = -1;
     }
     prune(ow, is_done_with, ow);
-    bool is_alone = !flight->has_partner && !flight->lacks_partner;
-    bool is_safe = copies->whole_step >= 0 &&
-                   (is_alone || flight->sent_step >= 0 || flight->failures >= FLIGHT_TRIES);
+    bool is_safe =
+        copies->whole_step >= 0 &&
+        (flight_is_needless(flight) || flight->sent_step >= 0 || flight->failures >= FLIGHT_TRIES);
     if (is_safe && !copies->is_swept) {
         prune(ow, is_of_epoch_before, ow);
         copies->is_swept = true;

@@ -2,6 +2,7 @@
 #ifndef RUNTIME_COPIES_KEEP_H
 #define RUNTIME_COPIES_KEEP_H
 
+#include "core/cadence.h"
 #include "runtime/member/handle.h"
 
 struct copies_agreement {
@@ -11,6 +12,7 @@ struct copies_agreement {
     bool lacks_room;    /* some worker had no room for its newest copy */
     int64_t saved_step; /* newest checkpoint that all workers know of; -1: none */
     uint64_t bytes;     /* of the largest part */
+    struct cadence_sample sample;
 };
 
 /* Records the agreement, and removes the copies that are no longer needed. */

@@ -25,6 +25,7 @@ bool worker_send(struct onward *ow, struct message *message)
 {
     message->member = ow->member;
     message->epoch = ow->role.epoch;
+    message->uncounted = ow->complete_step - marks_counted_step(ow);
     return worker_send_bytes(ow, message, sizeof *message);
 }
 

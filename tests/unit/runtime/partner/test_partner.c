@@ -78,7 +78,7 @@ static void deliver(int64_t drop_below)
 {
     struct copy_id arrived = sent;
     arrived.is_partner = 1;
-    partner_send(sender, &address, &sent, drop_below, (struct partner_turn){0});
+    partner_send(sender, &address, 1, &sent, drop_below, (struct partner_turn){0});
     ck_assert_int_eq(await_end(sender), PARTNER_IDLE);
     ck_assert(is_there(&arrived));
     ck_ok(copy_check(path_there(&arrived)));
@@ -204,7 +204,7 @@ START_TEST(those_who_send_at_once_all_arrive)
         ck_ok(partner_start(&here, sent.incarnation, &workers[i], &failure));
     }
     for (uint32_t i = 0; i < WORKERS; i++)
-        partner_send(workers[i], &address, &ids[i], -1,
+        partner_send(workers[i], &address, 1, &ids[i], -1,
                      (struct partner_turn){WORKERS - 1, state.dims[0] * sizeof(double)});
     for (uint32_t i = 0; i < WORKERS; i++) {
         ck_assert_int_eq(await_end(workers[i]), PARTNER_IDLE);
