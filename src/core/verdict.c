@@ -1,7 +1,7 @@
 /* verdict.c - see verdict.h. */
 #include "core/verdict.h"
 
-#include <stddef.h>
+#include <string.h>
 
 #include "core/lineup.h"
 
@@ -11,7 +11,8 @@ enum { DOUBLED_PASSES = 4 };
 
 static bool leaves_one_out(const struct verdict_trial *trial)
 {
-    return trial->is_doubled && trial->size > 1 && trial->size > trial->min_workers;
+    return trial->is_doubled && !trial->is_of_shards && trial->size > 1 &&
+           trial->size > trial->min_workers;
 }
 
 struct verdict_lineup verdict_plan(const struct verdict_trial *trial, uint32_t pass)
@@ -179,6 +180,21 @@ static bool is_by_lineup(const struct verdict_trial *trial)
     return true;
 }
 
+/* Returns whether all passes but one gave the same shards. */
+static bool has_one_odd_pass(const struct verdict_trial *trial)
+{
+    size_t bytes = trial->subtask_count * sizeof **trial->sums;
+    for (uint32_t model = 0; model < 2; model++) {
+        uint32_t odd = 0;
+        for (uint32_t pass = 0; pass < trial->pass_count; pass++)
+            odd += memcmp(trial->sums[pass] + trial->size, trial->sums[model] + trial->size,
+                          bytes) != 0;
+        if (odd == 1)
+            return true;
+    }
+    return false;
+}
+
 static struct verdict judge_doubled(const struct verdict_trial *trial)
 {
     struct verdict verdict = judge_step(trial);
@@ -187,6 +203,9 @@ static struct verdict judge_doubled(const struct verdict_trial *trial)
         : verdict.kind == VERDICT_UNCLEAR ? passes < VERDICT_MAX_PASSES
                                           : passes < DOUBLED_PASSES)
         verdict.kind = VERDICT_AGAIN;
+    /* Within a step, messages carry one worker's wrong bit into the shards of others. */
+    if (verdict.kind == VERDICT_PROGRAM && trial->is_of_shards && has_one_odd_pass(trial))
+        verdict.kind = VERDICT_SOMEBODY;
     if (verdict.kind == VERDICT_PROGRAM)
         verdict.by_lineup = is_by_lineup(trial);
     return verdict;

@@ -10,7 +10,10 @@
  * differs from the second pass. That worker is the suspect.
  *
  * A doubled-step trial repeats one step, with a checksum of each contribution. All values must
- * agree in at least two passes. */
+ * agree in at least two passes.
+ *
+ * Sharded state has only doubled steps. No worker is left out, and the shards move with the ranks.
+ * The checksum of each shard after the step takes the place of a subtask's contribution. */
 #ifndef CORE_VERDICT_H
 #define CORE_VERDICT_H
 
@@ -55,6 +58,7 @@ struct verdict_opinion {
 struct verdict_trial {
     uint32_t size, min_workers, subtask_count;
     bool is_doubled;
+    bool is_of_shards;  /* subtask_count is then `size`, and sum_count is 1 */
     uint32_t sum_count; /* sums of a doubled step whose contributions have checksums */
     uint32_t round;     /* number of this trial; it selects the worker to leave out */
     uint32_t suspect;   /* set in a state trial after two passes; or VERDICT_NONE */

@@ -61,6 +61,10 @@ MPI_Comm transport_team(const struct transport *transport); /* MPI_COMM_NULL: no
  * rank is this worker's new rank, or -1 to leave it out. *order receives a number from 1 to
  * TRANSPORT_MAX_ORDERS; beyond that the call returns ONWARD_ERR_LIMIT. */
 int transport_add_order(struct transport *transport, int rank, int *order);
+/* Sends bytes to worker `to` of the team, and receives others from worker `from`. The call is
+ * collective over the team. */
+int transport_swap(struct transport *transport, int to, const void *sent, size_t sent_size,
+                   int from, void *received, size_t received_size);
 /* Makes transport_team return the communicator numbered `order`, or the team itself for 0. The call
  * is local. */
 void transport_use_order(struct transport *transport, int order);

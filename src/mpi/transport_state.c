@@ -14,6 +14,11 @@ static int code_of(int mpi_code)
     return mpi_code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
 }
 
+static int chunk_at(size_t done, size_t size)
+{
+    return (int)(size - done < PUT_CHUNK_BYTES ? size - done : PUT_CHUNK_BYTES);
+}
+
 int transport_max(struct transport *transport, int64_t *values, int count)
 {
     if (gates_pass_team(transport) != ONWARD_OK)
@@ -34,10 +39,29 @@ int transport_hand_out(struct transport *transport, int rank, void *bytes, size_
     if (gates_pass_team(transport) != ONWARD_OK)
         return ONWARD_ERR_LOST;
     for (size_t done = 0; done < size && code == MPI_SUCCESS; done += PUT_CHUNK_BYTES) {
-        size_t chunk = size - done < PUT_CHUNK_BYTES ? size - done : PUT_CHUNK_BYTES;
-        code = MPI_Bcast((char *)bytes + done, (int)chunk, MPI_BYTE, rank, transport->team);
+        code =
+            MPI_Bcast((char *)bytes + done, chunk_at(done, size), MPI_BYTE, rank, transport->team);
     }
     return code_of(code);
+}
+
+int transport_swap(struct transport *transport, int to, const void *sent, size_t sent_size,
+                   int from, void *received, size_t received_size)
+{
+    bool is_fine = gates_pass_team(transport) == ONWARD_OK;
+    for (size_t done = 0; is_fine && (done < sent_size || done < received_size);
+         done += PUT_CHUNK_BYTES) {
+        MPI_Request request = MPI_REQUEST_NULL;
+        if (done < received_size)
+            is_fine = MPI_Irecv((char *)received + done, chunk_at(done, received_size), MPI_BYTE,
+                                from, STATE_TAG, transport->team, &request) == MPI_SUCCESS;
+        if (done < sent_size && is_fine)
+            is_fine = MPI_Send((const char *)sent + done, chunk_at(done, sent_size), MPI_BYTE, to,
+                               STATE_TAG, transport->team) == MPI_SUCCESS;
+        /* A failure revokes the team, which ends this wait too. */
+        is_fine = MPI_Wait(&request, MPI_STATUS_IGNORE) == MPI_SUCCESS && is_fine;
+    }
+    return is_fine ? ONWARD_OK : ONWARD_ERR_LOST;
 }
 
 /* The communicator is stored only once it is complete. The error handler may run inside the split,
@@ -100,8 +124,7 @@ int transport_gather_lists(struct transport *transport, const void *mine, size_t
 int transport_put(struct transport *transport, int rank, const void *bytes, size_t size)
 {
     for (size_t done = 0; done < size; done += PUT_CHUNK_BYTES) {
-        size_t chunk = size - done < PUT_CHUNK_BYTES ? size - done : PUT_CHUNK_BYTES;
-        if (MPI_Send((const char *)bytes + done, (int)chunk, MPI_BYTE, rank, STATE_TAG,
+        if (MPI_Send((const char *)bytes + done, chunk_at(done, size), MPI_BYTE, rank, STATE_TAG,
                      transport->candidate) != MPI_SUCCESS)
             return ONWARD_ERR_LOST;
     }
@@ -111,8 +134,7 @@ int transport_put(struct transport *transport, int rank, const void *bytes, size
 int transport_take(struct transport *transport, int rank, void *bytes, size_t size)
 {
     for (size_t done = 0; done < size; done += PUT_CHUNK_BYTES) {
-        size_t chunk = size - done < PUT_CHUNK_BYTES ? size - done : PUT_CHUNK_BYTES;
-        if (MPI_Recv((char *)bytes + done, (int)chunk, MPI_BYTE, rank, STATE_TAG,
+        if (MPI_Recv((char *)bytes + done, chunk_at(done, size), MPI_BYTE, rank, STATE_TAG,
                      transport->candidate, MPI_STATUS_IGNORE) != MPI_SUCCESS)
             return ONWARD_ERR_LOST;
     }

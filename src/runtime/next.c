@@ -66,7 +66,8 @@ static int decide(struct onward *ow, struct onward_role *role)
         return error_set(&ow->error, ONWARD_ERR_LOST, "the program was lost");
     if (!has_role(ow) || (ow->kept && !rounds_meet(ow)))
         return ONWARD_DONE;
-    if (copies_step(ow) || transport_loss_seen(ow->transport) || copies_hold(ow))
+    bool is_doubted = verify_doubts_shards(ow);
+    if (!is_doubted && (copies_step(ow) || transport_loss_seen(ow->transport) || copies_hold(ow)))
         return ONWARD_DONE;
     /* If this worker is also the controller, copies_hold() can start a change: test again. */
     if (transport_loss_seen(ow->transport))
@@ -74,7 +75,7 @@ static int decide(struct onward *ow, struct onward_role *role)
     if (deal_is_due(ow))
         verify_prepare_deal(ow);
     enum verify_way way = verify_between_steps(ow);
-    if (way != VERIFY_GO)
+    if (way != VERIFY_GO || is_doubted) /* the judged shards are copied at the next call */
         return way == VERIFY_STEP ? begin_step(ow, role) : ONWARD_DONE;
     worker_checkpoint(ow);
     if (kept_has_shards(ow) ? !rounds_pause(ow) : worker_holds(ow))

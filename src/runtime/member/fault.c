@@ -19,6 +19,7 @@
 #include "base/process.h"
 #include "base/resident.h"
 #include "runtime/member/options.h"
+#include "store/checkpoint/slab.h"
 #include "store/io/file.h"
 
 enum { MAX_FAULTS = 32 };
@@ -113,14 +114,15 @@ static void kill_daemon(void)
 
 static size_t bytes_of(const struct checkpoint_array *array)
 {
-    size_t bytes = array->sharded ? 0 : handle_type_bytes(array->type);
-    for (int i = 0; i < array->ndims; i++)
-        bytes *= array->dims[i];
-    return bytes;
+    const struct onward_slab whole = slab_whole(array->ndims, array->dims);
+    size_t elements = array->sharded ? 0 : slab_elements(&whole, array->ndims, array->dims);
+    for (uint32_t i = 0; array->sharded && i < array->slab_count; i++)
+        elements += slab_elements(&array->slabs[i], array->ndims, array->dims);
+    return elements * handle_type_bytes(array->type);
 }
 
-/* Flips a bit in the middle of the largest array. In a real number it is a high bit of the
- * mantissa, since rounding would undo a low one before the next comparison. */
+/* Flips a bit in the middle of the largest array or part. In a real number it is a high bit of
+ * the mantissa, since rounding would undo a low one before the next comparison. */
 static void flip_state(struct onward *ow)
 {
     const struct checkpoint_array *largest = ow->arrays;

@@ -217,16 +217,22 @@ void shards_release(struct onward *ow)
         drop(&ow->state->protected[i].held);
 }
 
+uint64_t shards_held_bytes(const struct onward *ow, uint32_t index)
+{
+    const struct array_part *held = ow->state->protected[index].held;
+    return held ? held->elements * handle_type_bytes(ow->arrays[index].type)
+                : state_array_bytes(ow, index);
+}
+
 uint64_t shards_copy_bytes(const struct onward *ow)
 {
     uint64_t bytes = 0, first, count;
     for (uint32_t i = 0; i < ow->array_count; i++) {
         const struct checkpoint_array *array = &ow->arrays[i];
-        const struct array_part *held = ow->state->protected[i].held;
         checkpoint_rows(array->dims[0], (uint32_t)ow->role.size, (uint32_t)ow->role.rank, &first,
                         &count);
         if (array->sharded)
-            bytes += held ? held->elements * handle_type_bytes(array->type) : 0;
+            bytes += shards_held_bytes(ow, i);
         else if (count > 0)
             bytes += ow->state->protected[i].bytes / array->dims[0] * count;
     }

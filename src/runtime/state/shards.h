@@ -36,6 +36,8 @@ void shards_commit(struct onward *ow);
 void shards_drop(struct onward *ow);
 void shards_release(struct onward *ow);
 
+/* Returns the bytes of an array that this worker holds: its part, or all of a replicated array. */
+uint64_t shards_held_bytes(const struct onward *ow, uint32_t index);
 /* Returns the bytes of state in one copy of this worker's shard. */
 uint64_t shards_copy_bytes(const struct onward *ow);
 

@@ -78,10 +78,9 @@ enum verify_way verify_fail(struct onward *ow)
     return VERIFY_WAIT;
 }
 
-/* A task with sharded state is not verified: its workers have no common checksum to compare. */
 bool verify_is_on(const struct onward *ow)
 {
-    return ow->verify && !ow->verify->lacks_room && ow->array_count > 0 && !shards_any(ow);
+    return ow->verify && !ow->verify->lacks_room && ow->array_count > 0;
 }
 
 void verify_opened(struct onward *ow)
@@ -99,8 +98,12 @@ void verify_opened(struct onward *ow)
     verify->open_ns = clock_ns();
     verify->doubled_step = ow->complete_step;
     verify_trial_reset(ow);
-    verify->next_step = verify->compare_step = ow->complete_step;
+    verify_drop_shards(ow);
+    verify->next_step = ow->complete_step;
+    verify->compare_step = shards_any(ow) ? INT64_MAX : ow->complete_step;
     verify->double_step = INT64_MAX;
+    if (shards_any(ow))
+        verify->begin_ns = 0; /* the first meeting must not take the change for a step */
 }
 
 static int64_t smaller(int64_t a, int64_t b)
@@ -109,21 +112,22 @@ static int64_t smaller(int64_t a, int64_t b)
 }
 
 /* Plans the next meeting from the agreed costs. The final state is compared whatever the
- * interval. */
+ * interval. Shards have no common checksum, so they are compared only around a doubled step. */
 static void plan(struct onward *ow)
 {
     struct verify *verify = ow->verify;
     const struct rhythm_costs *costs = &verify->agreed;
     int64_t step = ow->complete_step, talk_step = step + FIRST_TALK_STEPS;
     bool is_measured = verify->every != RHYTHM_AUTO || costs->step_ns > 0;
+    bool compares = !verify->is_by_processor && !shards_any(ow);
     verify->compare_step = verify->double_step = INT64_MAX;
     if (costs->step_ns > 0)
         talk_step = step + 1 + talk_pause_ns / costs->step_ns;
-    if (is_measured && !verify->is_by_processor)
+    if (is_measured && compares)
         verify->compare_step = rhythm_next_comparison(verify->every, verify->copy.step, costs);
     if (is_measured && !verify->is_by_lineup && !verify->has_several_kinds)
         verify->double_step = rhythm_next_doubled(verify->every, verify->doubled_step, costs);
-    if (!verify->is_by_processor)
+    if (compares)
         verify->compare_step = smaller(verify->compare_step, ow->options.step_count);
     verify->next_step = smaller(smaller(verify->compare_step, verify->double_step), talk_step);
     if (step >= ow->options.step_count)
@@ -132,9 +136,12 @@ static void plan(struct onward *ow)
     verify->begin_step = step;
 }
 
-static uint64_t log_limit(const struct verify *verify)
+static uint64_t log_limit(const struct onward *ow)
 {
+    const struct verify *verify = ow->verify;
     uint64_t bytes = (uint64_t)verify->agreed.step_ns / LOG_DIVISOR;
+    if (shards_any(ow)) /* the log serves only comparisons of states */
+        return 0;
     if (verify->every != RHYTHM_AUTO)
         return UINT64_MAX;
     return bytes < LEAST_LOG_BYTES ? 0 : bytes;
@@ -144,12 +151,12 @@ void verify_go_on(struct onward *ow)
 {
     ow->verify->is_alarmed = false;
     verify_trial_reset(ow);
-    verify_log_begin(&ow->verify->log, ow->complete_step, log_limit(ow->verify));
+    verify_log_begin(&ow->verify->log, ow->complete_step, log_limit(ow));
     plan(ow);
 }
 
 /* Keeps the agreed state as the verified one, and starts a doubled step if one is due. */
-static void end_agreed(struct onward *ow, int64_t sum_ns)
+static enum verify_way end_agreed(struct onward *ow, int64_t sum_ns)
 {
     struct verify *verify = ow->verify;
     bool was_doubled = verify->trial.core.is_doubled;
@@ -158,18 +165,24 @@ static void end_agreed(struct onward *ow, int64_t sum_ns)
     int64_t sum = verify->trial.values[0][HEAD_COUNT];
     if (verify->trial.pass > 0)
         verify_trial_leave(ow);
+    if (!doubles)
+        verify_drop_shards(ow);
+    if (!verify_return_shards(ow, verdict_plan(&verify->trial.core, verify->trial.pass).turn))
+        return verify_fail(ow);
     int64_t begin_ns = clock_ns();
-    verify_keep(ow, sum);
+    if (verify->copy.bytes)
+        verify_keep(ow, sum);
     if (was_doubled)
         verify->own.double_ns = clock_ns() - verify->trial.second_ns;
     else
         verify->own.compare_ns = sum_ns + clock_ns() - begin_ns + MEETING_NS;
     verify_go_on(ow);
     if (!doubles)
-        return;
+        return VERIFY_GO;
     verify_trial_double(ow);
     verify->doubled_step = ow->complete_step;
     verify->next_step = verify->trial.end_step;
+    return VERIFY_GO;
 }
 
 /* Fills in the first HEAD_COUNT values that the workers gather. */
@@ -178,7 +191,7 @@ static void fill_head(struct onward *ow, int64_t *values)
     const struct verify *verify = ow->verify;
     int64_t steps = ow->complete_step - verify->begin_step, now_ns = clock_ns();
     bool is_measured = verify->trial.end_step < 0 && verify->begin_ns > 0 && steps > 0;
-    values[LACKS_ROOM] = !verify_reserve(ow);
+    values[LACKS_ROOM] = !shards_any(ow) && !verify_reserve(ow);
     values[BY_LINEUP] = verify->is_by_lineup;
     values[BY_PROCESSOR] = verify->is_by_processor;
     values[PROCESSOR] = verify->processor;
@@ -222,6 +235,14 @@ bool verify_is_doubling(const struct onward *ow)
     return verify_is_in_trial(ow) && ow->verify->trial.core.is_doubled;
 }
 
+bool verify_doubts_shards(const struct onward *ow)
+{
+    if (!ow->verify || !shards_any(ow))
+        return false;
+    const struct verify_trial *trial = &ow->verify->trial;
+    return verify_is_in_trial(ow) && (trial->pass > 0 || ow->complete_step >= trial->end_step);
+}
+
 bool verify_allows_deal(const struct onward *ow)
 {
     const struct verify *verify = ow->verify;
@@ -248,7 +269,7 @@ static enum verify_way talk(struct onward *ow)
     }
     take_head(verify, values);
     if (verify->log.limit_bytes == 0) /* the log can begin once the duration of a step is known */
-        verify_log_begin(&verify->log, ow->complete_step, log_limit(verify));
+        verify_log_begin(&verify->log, ow->complete_step, log_limit(ow));
     plan(ow);
     if (verify->is_alarmed)
         verify->next_step = verify->compare_step = ow->complete_step;
@@ -264,13 +285,20 @@ static int64_t *fill_in(struct onward *ow, size_t *count)
     size_t contributions = (size_t)trial->core.sum_count * trial->core.subtask_count;
     *count = HEAD_COUNT + trial->core.size + contributions;
     int64_t *values = calloc(*count, sizeof *values);
-    if (!values || (contributions > 0 && !trial->contributions)) {
+    if (!values || (contributions > 0 && !trial->contributions && !trial->core.is_of_shards)) {
         free(values);
         return NULL;
     }
     fill_head(ow, values);
     if (verdict_rank(&trial->core, &lineup, (uint32_t)verify->home.rank) < 0)
         return values;
+    if (shards_any(ow)) {
+        values[LACKS_ROOM] = !verify_reserve(ow);
+        if (trial->core.is_of_shards)
+            values[HEAD_COUNT + trial->core.size + ow->role.rank] =
+                verify_state_sum(ow, trial->arrays[trial->pass]);
+        return values;
+    }
     values[HEAD_COUNT + verify->home.rank] = verify_state_sum(ow, trial->arrays[trial->pass]);
     if (contributions > 0)
         memcpy(values + HEAD_COUNT + trial->core.size, trial->contributions,
@@ -292,10 +320,8 @@ static enum verify_way judge(struct onward *ow, int64_t sum_ns)
         verdict.kind = VERDICT_AGAIN;
     if (transport_loss_seen(ow->transport))
         return VERIFY_WAIT;
-    if (verdict.kind == VERDICT_AGREED) {
-        end_agreed(ow, sum_ns);
-        return VERIFY_GO;
-    }
+    if (verdict.kind == VERDICT_AGREED)
+        return end_agreed(ow, sum_ns);
     if (verdict.kind != VERDICT_AGAIN)
         return verify_settle(ow, &verdict, step);
     if (verify->copy.epoch != verify->home.epoch)
@@ -329,6 +355,7 @@ static enum verify_way compare(struct onward *ow)
     take_head(verify, values);
     if (values[LACKS_ROOM]) {
         verify->lacks_room = true;
+        verify_drop_shards(ow);
         return VERIFY_GO;
     }
     if (verify->is_by_processor) { /* learned from a worker of an earlier epoch */

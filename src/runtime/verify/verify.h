@@ -13,6 +13,9 @@
  *   judge    core/verdict.h names the culprit. That worker ends itself, which is a loss like any
  *            other, and the others go on from the verified state.
  *
+ * Sharded state is only doubled. The second time each worker passes its shard to a neighbour, and
+ * each shard has to end with the same checksum. A loss goes back to the copies, as any other does.
+ *
  * A repeated step looks to the program like one after a loss. A change of the lineup ends the
  * running trial; the new epoch begins with a comparison. All workers come to each decision at the
  * same step, since it follows from values that they have gathered. */
@@ -52,6 +55,9 @@ bool verify_allows_deal(const struct onward *ow);
 /* These return whether the running step belongs to a trial, and to one of a doubled step. */
 bool verify_is_in_trial(const struct onward *ow);
 bool verify_is_doubling(const struct onward *ow);
+/* Returns whether the shards come from a doubled step that is not judged yet. They must not be
+ * copied then. */
+bool verify_doubts_shards(const struct onward *ow);
 
 /* Returns the checksum of this worker's current state, or 0 if verification is off. The call is not
  * collective. */

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "runtime/member/fault.h"
+#include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify_parts.h"
 
@@ -58,7 +59,8 @@ static uint32_t find_array(struct onward *ow)
 static void name_item(struct onward *ow, const struct verdict *verdict, char *item)
 {
     if (verdict->subtask != VERDICT_NONE) {
-        snprintf(item, ITEM_BYTES, "the contribution of subtask %u", verdict->subtask);
+        snprintf(item, ITEM_BYTES, shards_any(ow) ? "shard %u" : "the contribution of subtask %u",
+                 verdict->subtask);
         return;
     }
     uint32_t array = find_array(ow);
@@ -126,6 +128,13 @@ static enum verify_way go_on(struct onward *ow, const char *text)
     return VERIFY_GO;
 }
 
+static enum verify_way stop_doubling(struct onward *ow, const char *text)
+{
+    ow->verify->is_by_lineup = true;
+    verify_go_on(ow);
+    return go_on(ow, text);
+}
+
 static enum verify_way give_up(struct onward *ow, const char *text)
 {
     onward_give_up(ow, ONWARD_ERR_GAVE_UP, text);
@@ -152,9 +161,7 @@ static enum verify_way blame_program(struct onward *ow, const struct verdict *ve
                  "%s: %s depends on the number of workers or on their ranks, so steps are not done "
                  "twice any more to find wrong bits",
                  steps, item);
-        ow->verify->is_by_lineup = true;
-        verify_go_on(ow);
-        return go_on(ow, text);
+        return stop_doubling(ow, text);
     }
     snprintf(text, sizeof text,
              "%s: %s follows the program, not a host: the rank, the time, or state that is not "
@@ -183,6 +190,15 @@ static enum verify_way settle(struct onward *ow, const struct verdict *verdict, 
     char text[TEXT_BYTES];
     long long back = ow->verify->copy.step;
     const char *host = seat_of(ow, verdict->worker)->host;
+    /* Shards may differ by the order of the program's own messages, which need not be a mistake. */
+    if (shards_any(ow) && ow->verify->every == RHYTHM_AUTO && verdict->kind != VERDICT_WORKER &&
+        verdict->kind != VERDICT_SOMEBODY) {
+        snprintf(text, sizeof text,
+                 "%s: %s has other bits when the step is repeated, by the program or by a faulty "
+                 "host, so steps are not done twice any more to find wrong bits",
+                 steps, item);
+        return stop_doubling(ow, text);
+    }
     switch (verdict->kind) {
     case VERDICT_WORKER:
         snprintf(
@@ -211,15 +227,17 @@ static enum verify_way settle(struct onward *ow, const struct verdict *verdict, 
     }
 }
 
-/* Rolls back to the verified state and returns to the usual lineup. */
-static void leave_trial(struct onward *ow)
+/* Rolls back to the verified state and returns to the usual lineup. Fails as verify_go_back. */
+static bool leave_trial(struct onward *ow)
 {
     struct verify *verify = ow->verify;
     if (ow->complete_step > verify->reached_step)
         verify->reached_step = ow->complete_step;
-    verify_go_back(ow);
+    bool is_back = verify_go_back(ow, 0);
+    verify_drop_shards(ow);
     verify_trial_leave(ow);
     verify_go_on(ow);
+    return is_back;
 }
 
 enum verify_way verify_settle(struct onward *ow, const struct verdict *verdict, int64_t step)
@@ -229,7 +247,8 @@ enum verify_way verify_settle(struct onward *ow, const struct verdict *verdict, 
     name_steps(ow, step, steps, sizeof steps);
     if (transport_loss_seen(ow->transport))
         return VERIFY_WAIT;
-    leave_trial(ow);
+    if (!leave_trial(ow))
+        return verify_fail(ow);
     if (verdict->is_lasting && ow->verify->has_several_kinds)
         return blame_processors(ow, steps, item);
     return settle(ow, verdict, steps, item);
@@ -266,7 +285,7 @@ enum verify_way verify_settle_change(struct onward *ow)
 void verify_report(const struct onward *ow, struct change_report *report)
 {
     const struct verify *verify = ow->verify;
-    report->reached_step = verify ? verify->reached_step : -1;
+    report->reached_step = verify && !shards_any(ow) ? verify->reached_step : -1;
     if (!verify || verify->wrong.member == 0)
         return;
     report->wrong_member = verify->wrong.member;

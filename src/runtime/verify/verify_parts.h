@@ -11,6 +11,7 @@
 struct verify_copy {
     unsigned char *bytes; /* NULL until verify_reserve succeeds */
     uint64_t size;
+    uint64_t array_bytes[ONWARD_MAX_ARRAYS];
     int64_t sum;   /* result of verify_state_sum */
     int64_t step;  /* -1: there is none */
     int64_t epoch; /* the epoch in which all workers had this state */
@@ -110,8 +111,14 @@ void verify_trial_leave(struct onward *ow);
 bool verify_reserve(struct onward *ow);
 /* Keeps the current state as the verified one. sum is its verify_state_sum. */
 void verify_keep(struct onward *ow, int64_t sum);
-/* Restores the state from the verified copy. */
-void verify_go_back(struct onward *ow);
+/* Restores the state from the verified copy. Each worker gets the shard of the rank that is `turn`
+ * places after its usual one. With sharded state the call is collective, and returns false if a
+ * member was lost or memory is short. */
+bool verify_go_back(struct onward *ow, uint32_t turn);
+/* Returns the shards of such a turn to their usual workers. Collective; fails as verify_go_back. */
+bool verify_return_shards(struct onward *ow, uint32_t turn);
+/* Frees the copy of sharded state, which is needed only during a doubled step. */
+void verify_drop_shards(struct onward *ow);
 /* Fills in a checksum for each array. Returns a combined checksum from 1 to 2^63 - 1. */
 int64_t verify_state_sum(const struct onward *ow, uint64_t *arrays);
 /* Sends the newest verified copy of any worker to all workers after a change. The call is

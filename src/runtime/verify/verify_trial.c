@@ -4,6 +4,7 @@
 
 #include "runtime/member/fault.h"
 #include "runtime/member/watchdog.h"
+#include "runtime/state/shards.h"
 #include "runtime/verify/verify_parts.h"
 #include "store/io/hash.h"
 
@@ -43,7 +44,13 @@ void verify_trial_double(struct onward *ow)
     trial->core.is_doubled = true;
     trial->core.round++;
     trial->core.sum_count = sums < 1 ? 1 : sums < MAX_SUMS ? sums : MAX_SUMS;
-    trial->contributions = calloc(contribution_count(trial), sizeof *trial->contributions);
+    trial->core.is_of_shards = shards_any(ow);
+    if (trial->core.is_of_shards) {
+        trial->core.sum_count = 1;
+        trial->core.subtask_count = trial->core.size;
+    } else {
+        trial->contributions = calloc(contribution_count(trial), sizeof *trial->contributions);
+    }
     trial->end_step = ow->complete_step + 1;
 }
 
@@ -97,10 +104,10 @@ enum verify_way verify_trial_repeat(struct onward *ow)
     fault_at_phase(ow, INJECT_PHASE_REPEAT);
     if (ow->complete_step > verify->reached_step)
         verify->reached_step = ow->complete_step;
-    if (rank >= 0) {
-        verify_go_back(ow);
+    if (rank >= 0 && !verify_go_back(ow, lineup.turn))
+        return verify_fail(ow);
+    if (rank >= 0)
         take_role(ow, &lineup, rank);
-    }
     if (trial->contributions)
         memset(trial->contributions, 0, contribution_count(trial) * sizeof *trial->contributions);
     trial->sum_index = 0;
