@@ -51,6 +51,7 @@ lab_more_tests = \
 	tests/lab/other_host.lab \
 	tests/lab/phase_loss.lab \
 	tests/lab/plate_copy.lab \
+	tests/lab/plate_each_step.lab \
 	tests/lab/plate_pair.lab \
 	tests/lab/poison.lab \
 	tests/lab/processors.lab \

@@ -299,6 +299,52 @@ START_TEST(keeps_a_rhythm)
 }
 END_TEST
 
+/* Judges a doubled step of sharded state. A faulty worker spoils its own shard in the passes of
+ * `passes` (a bit for each), and with `spreads` all others too. */
+static struct verdict judge_shards(uint32_t size, uint32_t faulty, unsigned passes, bool spreads)
+{
+    uint64_t sums[VERDICT_MAX_PASSES][2 * MOST_WORKERS] = {{0}};
+    struct verdict_opinion opinions[MOST_WORKERS * VERDICT_MAX_PASSES];
+    struct verdict_trial trial = {.size = size,
+                                  .min_workers = 1,
+                                  .subtask_count = size,
+                                  .is_doubled = true,
+                                  .is_of_shards = true,
+                                  .sum_count = 1,
+                                  .opinions = opinions};
+    struct verdict verdict = {.kind = VERDICT_AGAIN};
+    for (uint32_t pass = 0; verdict.kind == VERDICT_AGAIN; pass++) {
+        ck_assert_uint_lt(pass, VERDICT_MAX_PASSES);
+        struct verdict_lineup lineup = verdict_plan(&trial, pass);
+        ck_assert_uint_eq(verdict_size(&trial, &lineup), size);
+        for (uint32_t shard = 0; shard < size; shard++) {
+            bool is_hit =
+                passes >> pass & 1 && (spreads || verdict_worker(&trial, &lineup, shard) == faulty);
+            sums[pass][size + shard] = mix(shard, is_hit ? pass + 1 : 0);
+        }
+        trial.sums[pass] = sums[pass];
+        trial.pass_count = pass + 1;
+        verdict = verdict_judge(&trial);
+    }
+    return verdict;
+}
+
+START_TEST(finds_wrong_bits_in_shards)
+{
+    static const unsigned passes[] = {1, 2, 63};
+    uint32_t size = (uint32_t)_i;
+    ck_assert_int_eq(judge_shards(size, 0, 0, false).kind, VERDICT_AGREED);
+    for (uint32_t faulty = 0; faulty < size; faulty++)
+        for (int i = 0; i < 3; i++) {
+            struct verdict verdict = judge_shards(size, faulty, passes[i], false);
+            ck_assert_int_eq(verdict.kind, VERDICT_WORKER);
+            ck_assert_uint_eq(verdict.worker, faulty);
+            ck_assert_int_eq(judge_shards(size, faulty, passes[i], true).kind,
+                             i < 2 ? VERDICT_SOMEBODY : VERDICT_PROGRAM);
+        }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core_verdict");
@@ -308,6 +354,7 @@ int main(void)
     tcase_add_loop_test(tests, finds_a_wrong_bit_in_a_doubled_step, 0, 4);
     tcase_add_test(tests, finds_who_is_always_wrong);
     tcase_add_loop_test(tests, tells_the_program, 0, (int)(sizeof programs / sizeof *programs));
+    tcase_add_loop_test(tests, finds_wrong_bits_in_shards, 2, MOST_WORKERS + 1);
     tcase_add_test(tests, reads_a_rhythm);
     tcase_add_test(tests, keeps_a_rhythm);
     suite_add_tcase(suite, tests);
