@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "runtime/controller/control.h"
-#include "runtime/state/copies.h"
+#include "runtime/member/options.h"
 
 void control_event_at(struct onward *ow, const char *event, int64_t step, json_t *extra)
 {
@@ -50,7 +50,7 @@ static void tell_steps_lost(const struct onward *ow, const struct controller_act
     struct copy_id set;
     char limit[96] = "";
     bool has_set = control_chosen_copy(ow, &set) && set.step == action->step;
-    int64_t hosts = copies_host_failures(ow);
+    int64_t hosts = options_partner_hosts(&ow->options);
     if (controller_get_policy(ow->control->core)->sharded && !has_set)
         snprintf(limit, sizeof limit,
                  "; the shards outlast the loss of %d host%s at once (--host-failures)", (int)hosts,

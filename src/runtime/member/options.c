@@ -32,6 +32,11 @@ double options_change_limit_s(const struct onward_options *options, uint64_t sta
     return options->reform_limit_s + (double)state_bytes / STATE_BYTES_PER_S;
 }
 
+int64_t options_partner_hosts(const struct onward_options *options)
+{
+    return options->host_failures > 1 ? options->host_failures : 1;
+}
+
 const char *options_host_names(void)
 {
     const char *names = getenv("ONWARD_HOST_NAMES");

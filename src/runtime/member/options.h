@@ -33,5 +33,7 @@ struct controller_policy options_policy(const struct onward_options *options);
 /* Returns the error of calls without a handle, which onward_text(NULL) reports. Defined in
  * open.c. */
 struct error *open_error(void);
+/* Returns how many hosts get a copy of each shard, if the task has that many others. */
+int64_t options_partner_hosts(const struct onward_options *options);
 
 #endif

@@ -39,11 +39,6 @@ static void plan_next(struct onward *ow)
     copies->begin_step = ow->complete_step;
 }
 
-int64_t copies_host_failures(const struct onward *ow)
-{
-    return ow->options.host_failures > 1 ? ow->options.host_failures : 1;
-}
-
 /* The cadence adapts only if the user has fixed neither the failures nor the interval. */
 static struct cadence first_cadence(const struct onward *ow)
 {

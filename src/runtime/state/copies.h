@@ -60,8 +60,6 @@ void copies_opened(struct onward *ow, const struct copy_id *from);
  * steps. Returns true if they must wait for a transfer, and call again. Check transport_loss_seen
  * afterwards. */
 bool copies_step(struct onward *ow);
-/* Returns how many hosts get a copy of each shard, if the task has that many others. */
-int64_t copies_host_failures(const struct onward *ow);
 /* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
 /* Writes the ordered copy when it is due, and tells the controller. Call this between steps.

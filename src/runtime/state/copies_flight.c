@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "runtime/member/options.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 
@@ -67,7 +68,8 @@ static void choose_partners(struct onward *ow)
     const char *host = next_host(ow, ow->host);
     flight->has_partner = host && flight->partner;
     flight->lacks_partner = host && !flight->partner;
-    for (int64_t i = 0; i < copies_host_failures(ow) && host && strcmp(host, ow->host) != 0; i++) {
+    for (int64_t i = 0;
+         i < options_partner_hosts(&ow->options) && host && strcmp(host, ow->host) != 0; i++) {
         add_partner(ow, host);
         host = next_host(ow, host);
     }

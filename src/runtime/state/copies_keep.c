@@ -88,6 +88,10 @@ static void remove_those_saved(struct onward *ow, int64_t saved_step)
 void copies_make_room(struct onward *ow, const struct copies_agreement *agreed)
 {
     struct copies *copies = &ow->state->copies;
+    /* The set that this epoch began from may not have reached the partners. A host that is lost
+     * now then needs the set before. */
+    if (!agreed->lacks_room && copies->cadence.failures > 0)
+        return;
     if (agreed->lacks_room) {
         remove_those_before(ow, agreed->saved_step);
         remove_those_saved(ow, agreed->saved_step);
