@@ -329,6 +329,11 @@ bool controller_halts(const struct controller *state)
     return state->plain.checkpoint.flight.halts || state->plain.halt.is_reached;
 }
 
+bool controller_keeps_shards(const struct controller *state)
+{
+    return state->plain.halt.has_shards;
+}
+
 bool controller_defers(const struct controller *state)
 {
     return state->plain.halt.defers;

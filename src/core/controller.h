@@ -315,6 +315,7 @@ bool controller_in_change(const struct controller *state);
 bool controller_hands_over(const struct controller *state);
 /* Returns whether the workers halt behind the checkpoint in flight, or behind the committed one. */
 bool controller_halts(const struct controller *state);
+bool controller_keeps_shards(const struct controller *state); /* see struct program_needs */
 /* Returns whether a scale or a drain waits for such a checkpoint. */
 bool controller_defers(const struct controller *state);
 

@@ -124,6 +124,7 @@ struct task_progress {
     bool cannot_spawn;      /* The controller cannot replace missing members. */
     bool is_too_few;        /* The status says that the task ended for lack of workers. */
     bool is_resumable;      /* The status says that the task stopped in order. */
+    bool keeps_shards;      /* A worker that leaves may take the only copy of a shard along. */
     bool have_all_left;     /* Every rank has reported its exit. */
     uint32_t members;       /* workers and spares, including relays that wait for a program */
     uint32_t least_workers; /* raises policy.min_workers for good */

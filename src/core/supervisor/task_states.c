@@ -290,14 +290,15 @@ static enum trigger review_standby(struct supervisor *s)
 }
 
 /* Only a drained host is known to hold no worker. If another host may be left out, it may be the
- * only one with the newest state. */
+ * only one with the newest state. A host that goes back to the batch system may hold shards. */
 static void enter_yielding(struct supervisor *s)
 {
     bool has_stayer = false, has_leaver = false;
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         bool stays = host->next_share > 0 && host->standing == STANDING_LISTED;
         has_stayer |= host->share > 0 && stays;
-        has_leaver |= host->share > 0 && !stays && host_states_is_eligible(host);
+        bool has_shards = s->run.progress.keeps_shards && host->standing == STANDING_LEAVING;
+        has_leaver |= host->share > 0 && !stays && (host_states_is_eligible(host) || has_shards);
     }
     s->changeover.is_asked = true;
     s->changeover.is_handover = s->changeover.has_standby && has_stayer && !has_leaver;

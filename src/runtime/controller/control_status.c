@@ -98,6 +98,7 @@ static void fill_status(struct onward *ow, struct run_status *status)
     status->draining = controller_draining_count(core);
     status->vacant = controller_vacant_count(core);
     status->least_workers = controller_get_policy(core)->min_workers;
+    status->keeps_shards = controller_keeps_shards(core);
     status->members = controller_member_count(core);
     status->losses = ow->control->told.lost_ever;
     status->spawns_barred = control_is_barred(ow);

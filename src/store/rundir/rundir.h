@@ -208,6 +208,7 @@ struct run_status {
     struct {
         uint32_t workers, members, losses;
         uint32_t least_workers; /* --min, or more if the program needs more */
+        bool keeps_shards;      /* no worker may leave without a checkpoint */
     };
     struct { /* the members outside of the lineup */
         uint32_t spares, draining;

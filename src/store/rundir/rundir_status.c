@@ -27,6 +27,7 @@ static const struct field {
     {"draining", OPTIONAL_COUNT, AT(draining)},
     {"vacant", OPTIONAL_COUNT, AT(vacant)},
     {"least_workers", OPTIONAL_COUNT, AT(least_workers)},
+    {"keeps_shards", FLAG, AT(keeps_shards)},
     {"members", COUNT, AT(members)},
     {"losses", COUNT, AT(losses)},
     {"spawns_barred", FLAG, AT(spawns_barred)},

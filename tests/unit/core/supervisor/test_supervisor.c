@@ -321,6 +321,33 @@ START_TEST(three_failed_standbys_lead_to_a_plain_restart)
 }
 END_TEST
 
+START_TEST(a_host_with_shards_leaves_only_behind_a_checkpoint)
+{
+    policy.is_resident = true;
+    run_with(4);
+    report((struct task_progress){.members = 4, .keeps_shards = _i});
+    pass((struct supervisor_event){
+        .type = SUPERVISOR_HOST_STANDING, .host = 1, .standing = STANDING_LEAVING});
+    assert_after(DO_START_STANDBY, 1 + turn_s);
+    pass((struct supervisor_event){
+        .type = SUPERVISOR_HOST_PROGRAMS, .count = SLOTS, .relays = SLOTS + 1});
+    assert_after(DO_ASK_YIELD, 0);
+    ck_assert_int_eq(s.changeover.is_handover, !_i);
+}
+END_TEST
+
+START_TEST(the_task_waits_600_s_for_the_workers_that_its_program_needs)
+{
+    run_with(4);
+    report((struct task_progress){.members = 4, .least_workers = 3});
+    is_silent[1] = true;
+    wait_for(DO_TELL_WAITING);
+    double waited_s = wait_for(DO_END);
+    ck_assert(waited_s > 600 && waited_s < 700 && s.ending == ENDING_TOO_FEW);
+    ck_assert_int_eq(counts[DO_START], 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("supervisor");
@@ -341,6 +368,8 @@ int main(void)
     tcase_add_test(tests, a_refill_waits_10_s_and_then_20_s);
     tcase_add_test(tests, a_request_to_yield_is_withdrawn_and_repeated);
     tcase_add_test(tests, three_failed_standbys_lead_to_a_plain_restart);
+    tcase_add_loop_test(tests, a_host_with_shards_leaves_only_behind_a_checkpoint, 0, 2);
+    tcase_add_test(tests, the_task_waits_600_s_for_the_workers_that_its_program_needs);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
