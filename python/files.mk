@@ -49,9 +49,11 @@ python_files = \
 python_trainers_files = \
 	python/onward/trainers/__init__.py \
 	python/onward/trainers/attributes.py \
+	python/onward/trainers/gathering.py \
 	python/onward/trainers/lookahead.py \
 	python/onward/trainers/process.py \
-	python/onward/trainers/session.py
+	python/onward/trainers/session.py \
+	python/onward/trainers/sharding.py
 python_sharded_files = \
 	python/onward/sharded/__init__.py \
 	python/onward/sharded/collectives.py \
@@ -75,6 +77,7 @@ python_lightning_files = \
 	python/onward/lightning/__init__.py \
 	python/onward/lightning/effects.py \
 	python/onward/lightning/fetching.py \
+	python/onward/lightning/fsdp.py \
 	python/onward/lightning/manual.py \
 	python/onward/lightning/metrics.py \
 	python/onward/lightning/progress.py \
@@ -85,6 +88,7 @@ python_transformers_files = \
 	python/onward/transformers/__init__.py \
 	python/onward/transformers/batches.py \
 	python/onward/transformers/callbacks.py \
+	python/onward/transformers/fsdp.py \
 	python/onward/transformers/progress.py \
 	python/onward/transformers/trainer.py
 if HAVE_PYTHON

@@ -170,6 +170,15 @@ class Steps:
         if self.sharded or self._member.shard_optimizer:
             self.shard().adopt()
 
+    def cut_early(self) -> None:
+        """Makes the first cut now, and not when the first step begins. A newcomer waits for its step."""
+        self.join()
+        self._adopt_shards()
+        if not self._arrival:
+            self._member.busy(BUSY_S)
+            self.meetings()
+            self.sharded.begin_step()
+
     def finish(self) -> None:
         """Ends the task, when the program has run to its end."""
         self.join()

@@ -56,6 +56,11 @@ class Session:
         self.task._steps.join()
         return self.task._steps.is_arriving
 
+    @property
+    def has_shards(self) -> bool:
+        """Whether the model or the state of its optimizer is sharded."""
+        return bool(self.task._steps.sharded or self.task.shard_optimizer)
+
     def begin_training(self, call: str) -> Iterator[int]:
         """Returns the task's epochs. A newcomer has the kept values once it has taken the first."""
         if self.has_trained:

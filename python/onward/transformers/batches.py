@@ -106,6 +106,12 @@ class Step:
         is_shifted = self._shifts and labels.dim() > 1 and "shift_labels" not in inputs
         return int((labels[..., 1:] if is_shifted else labels).ne(_IGNORED).sum())
 
+    def spans(self, parts: int) -> List[range]:
+        """The items of each piece, if the step is cut into so many parts."""
+        starts = {self.items[cutting.span(len(self.items), part, parts)].start for part in range(parts)}
+        bounds = sorted({*starts, *itertools.accumulate(self._counts)})
+        return [span for span in map(range, bounds, bounds[1:]) if any(self.pieces(span))]
+
     def pieces(self, items: range) -> Iterator[Piece]:
         """The pieces that hold `items`, without those that are all padding."""
         for batch, count, end in zip(self._batches, self._counts, itertools.accumulate(self._counts)):

@@ -1,9 +1,11 @@
 """The subclasses of the Trainer. Their loop is that of transformers, with training_step() shared out."""
 import contextlib
+import copy
 import functools
 import glob
 import os
 import shutil
+import sys
 import tempfile
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
@@ -12,10 +14,12 @@ import transformers
 from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_NAMES
 
 from ..member import Setting
-from ..trainers import process
+from ..trainers import process, sharding
 from ..trainers.attributes import replaced
+from ..trainers.gathering import once_whole
 from ..trainers.lookahead import Lookahead
 from ..trainers.session import Session
+from . import fsdp
 from .batches import Piece, Step, Trimming
 from .callbacks import Events, share_log_directory
 from .progress import Progress
@@ -23,7 +27,7 @@ from .progress import Progress
 
 def _refuse_unsupported(args: Any) -> None:
     optimizer = str(getattr(args.optim, "value", args.optim))
-    found = {"deepspeed": args.deepspeed, "fsdp": args.fsdp,
+    found = {"deepspeed": args.deepspeed, **fsdp.find_unsupported(args),
              "parallelism_config": getattr(args, "parallelism_config", None),
              "auto_find_batch_size": args.auto_find_batch_size,
              "enable_jit_checkpoint": getattr(args, "enable_jit_checkpoint", False),
@@ -36,11 +40,11 @@ def _refuse_unsupported(args: Any) -> None:
                              "and a start by `onward run -n WORKERS' (doc/users/trainers.md)")
 
 
-def _on_writer(name: str) -> Callable[..., Any]:
+def _on_writer(name: str, saves_model: bool = False) -> Callable[..., Any]:
     """A method that one worker runs, or the next if that one is lost."""
     def method(self: "Trainer", *arguments: Any, **options: Any) -> Any:
         inherited = getattr(super(Trainer, self), name)
-        return self._session.once(lambda: inherited(*arguments, **options))
+        return self._write(lambda: inherited(*arguments, **options), [self.model] if saves_model else [])
     return functools.update_wrapper(method, getattr(transformers.Trainer, name))
 
 
@@ -56,9 +60,16 @@ class Trainer(transformers.Trainer):
     def __init__(self, *arguments: Any, parts: Optional[int] = None,
                  onward_settings: Optional[Dict[str, Setting]] = None, **options: Any) -> None:
         args = options.get("args", arguments[1] if len(arguments) > 1 else None)
-        if args is not None:
-            _refuse_unsupported(args)
-        super().__init__(*arguments, **options)
+        with contextlib.ExitStack() as stack:
+            if args is not None:
+                _refuse_unsupported(args)
+            if args is not None and args.fsdp:
+                stack.enter_context(replaced(args, fsdp=None, fsdp_plugin_args=None))
+                stack.enter_context(replaced(self, _move_model_to_device=lambda *_: None))
+            super().__init__(*arguments, **options)
+        if self.args.fsdp and self.optimizer is not None:
+            raise ValueError("fsdp makes new parameters, so it does not support `optimizers'; expected "
+                             "optimizer_cls_and_kwargs, or a create_optimizer() of your own")
         self._open_session = functools.partial(
             Session.open, parts, self.args.train_batch_size * self.args.gradient_accumulation_steps,
             onward_settings or {})
@@ -79,12 +90,16 @@ class Trainer(transformers.Trainer):
         if self._session.has_trained:
             self._use(self._open_session())
         share_log_directory(self.args, self.callback_handler.callbacks)
+        if self.args.fsdp:
+            sharding.find_mesh(self._session.task, self.args.device)
         self._progress = Progress(self, self._session)
         self._session.follow_lineup()
         with contextlib.ExitStack() as stack:
             stack.callback(self._progress.close)
             shared = functools.partial(self._share_step, self.training_step)
             stack.enter_context(replaced(self, training_step=shared))
+            if self.args.fsdp:
+                self._shard(stack)
             self._way_in = stack.enter_context(contextlib.ExitStack())
             if self._session.is_arriving:
                 resume_from_checkpoint = self._way_in.enter_context(tempfile.TemporaryDirectory())
@@ -93,6 +108,28 @@ class Trainer(transformers.Trainer):
                 self._way_in.enter_context(replaced(self, _load_from_checkpoint=lambda *_: None))
                 self._way_in.enter_context(replaced(self.args, ignore_data_skip=False, eval_on_start=False))
             return super().train(resume_from_checkpoint, None, *arguments, **options)
+
+    def _shard(self, stack: contextlib.ExitStack) -> None:
+        task, make = self._session.task, self.call_model_init
+        self.place_model_on_device = False
+        if peft := sys.modules.get("peft.utils.save_and_load"):  # It would leave out the rows of the mirrors.
+            stack.enter_context(replaced(peft, _reshard_dtensor_values_for_load=lambda _model, state: state))
+        if self.model_init:
+            stack.enter_context(replaced(
+                self, call_model_init=lambda *trial: fsdp.shard(task, make(*trial), self.args)))
+        else:
+            fsdp.shard(task, self.model, self.args)
+
+    def _load_optimizer_and_scheduler(self, checkpoint: Optional[str]) -> None:
+        with contextlib.ExitStack() as stack:
+            if self._session.has_shards:
+                from torch.utils.serialization import config
+                task, optimizer = self._session.task, getattr(self.optimizer, "optimizer", self.optimizer)
+                if not self.args.fsdp:
+                    sharding.cut(task, self.model)
+                stack.enter_context(sharding.load_in_shards(task, optimizer))
+                stack.enter_context(config.patch({"load.mmap": True}))
+            super()._load_optimizer_and_scheduler(checkpoint)
 
     def set_initial_training_values(self, *arguments: Any, **options: Any) -> Any:
         values = super().set_initial_training_values(*arguments, **options)
@@ -113,16 +150,22 @@ class Trainer(transformers.Trainer):
         if self._unseen > 0:
             return loss
         base = self.model.get_base_model() if hasattr(self.model, "get_base_model") else self.model
-        step = Step(self._micro_batches, type(base).__name__ in MODEL_FOR_CAUSAL_LM_MAPPING_NAMES.values())
+        step = Step(self._micro_batches, base._get_name() in MODEL_FOR_CAUSAL_LM_MAPPING_NAMES.values())
         task, progress = self._session.task, self._progress
         self._session.tell_batch(len(step.items))
         model.train()
-        for items in task.split(step.items, "sum"):
-            task.metric("loss", sum(self._train_piece(training_step, model, piece, num_items_in_batch)
-                                    for piece in step.pieces(items)))
+        total = 0.0
+        # Under FSDP all parts must run the model equally often, so each part is one piece.
+        spans = step.spans(task.parts) if self.args.fsdp else []
+        for some in [spans[i:i + task.parts] for i in range(0, len(spans), task.parts)] or [[]]:
+            for items in task.split(range(len(some)) or step.items, "sum"):
+                task.metric("loss", sum(self._train_piece(training_step, model, piece, num_items_in_batch)
+                                        for piece in step.pieces(some[items.start] if some else items)))
+            total += task.means["loss"]
+        task.metric("loss", total)
         self._session.follow_lineup()
         carried, progress.carried_loss = progress.carried_loss, 0.0
-        return loss + carried + torch.tensor(task.means["loss"], dtype=loss.dtype)
+        return loss + carried + torch.tensor(total, dtype=loss.dtype)
 
     def _train_piece(self, training_step: Callable[..., torch.Tensor], model: Any, piece: Piece,
                      num_items_in_batch: Any) -> torch.Tensor:
@@ -145,7 +188,9 @@ class Trainer(transformers.Trainer):
     def evaluation_loop(self, dataloader: Any, *arguments: Any, **options: Any) -> Any:
         self._session.follow_lineup()
         self._session.announce_work()
-        if self.args.batch_eval_metrics:  # The Trainer then asks the loader whether this is its last batch.
+        # With batch_eval_metrics the Trainer asks the loader whether this is its last batch. And under FSDP
+        # all workers must run the model equally often, which generate() does only for the same batch.
+        if self.args.batch_eval_metrics or self.args.fsdp and getattr(self.args, "predict_with_generate", 0):
             return super().evaluation_loop(dataloader, *arguments, **options)
         trimming = Trimming(dataloader, self.accelerator, self.gather_function)
         batches, predict = Lookahead(trimming), self.prediction_step
@@ -168,12 +213,24 @@ class Trainer(transformers.Trainer):
 
     is_local_process_zero = is_world_process_zero
 
-    save_model = _on_writer("save_model")
+    def _write(self, work: Callable[[], Any], owners: List[Any]) -> Any:
+        """The writer does the work. Meanwhile state_dict() of the owners gives whole tensors."""
+        def with_wholes(states: List[Any]) -> Any:
+            with contextlib.ExitStack() as stack:
+                for owner, state in zip(owners, states):
+                    stack.enter_context(replaced(owner, state_dict=functools.partial(copy.copy, state)))
+                return work()
+
+        if not owners or not self._session.has_shards or self._session.task._steps.open_call:
+            return self._session.once(work)
+        return once_whole(self._session, [each.state_dict() for each in owners], with_wholes)
+
+    save_model = _on_writer("save_model", saves_model=True)
     save_state = _on_writer("save_state")
     save_metrics = _on_writer("save_metrics")
     log_metrics = _on_writer("log_metrics")
     create_model_card = _on_writer("create_model_card")
-    push_to_hub = _on_writer("push_to_hub")
+    push_to_hub = _on_writer("push_to_hub", saves_model=True)
 
     def log(self, logs: Dict[str, float], *arguments: Any, **options: Any) -> None:
         if "train_loss" in logs:
@@ -200,7 +257,7 @@ class Trainer(transformers.Trainer):
             return self.state.best_model_checkpoint, self.state.stateful_callbacks
 
         self.store_flos()
-        saved = self._session.once(save)
+        saved = self._write(save, [self.model] if self.args.save_only_model else [self.model, self.optimizer])
         if saved:
             self.state.best_model_checkpoint, self.state.stateful_callbacks = saved
 

@@ -36,6 +36,7 @@ EXTRA_DIST += \
 	tests/python/requirements.txt \
 	tests/python/test_batches.py \
 	tests/python/test_data.py \
+	tests/python/test_fsdp_trainers.py \
 	tests/python/test_gradient.py \
 	tests/python/test_group.py \
 	tests/python/test_lightning.py \

@@ -2,6 +2,7 @@
 
 FOLDER/result.txt gets all that must not depend on the workers and their losses.
 Each step pauses for PAUSE_S, until a file matches the pattern PAUSE_UNTIL.
+SHARDS may name what is sharded: model or optimizer.
 """
 import glob
 import hashlib
@@ -51,12 +52,16 @@ x = torch.randn(260, 8)  # without a seed, as in many programs
 rows = list(zip(x, (x[:, :3] + 0.5 * torch.randn(260, 3)).argmax(1)))
 model, held_out = Net(), DataLoader(rows[200:], batch_size=7)
 settings = {"backend": os.environ["BACKEND"]} if "BACKEND" in os.environ else {}
+settings.update({"model": {"auto_wrap_policy": {nn.Linear}}, "optimizer": {"shard_optimizer": True}}
+                .get(os.environ.get("SHARDS"), {}))
 trainer = pl.Trainer(strategy=OnwardStrategy(**settings), max_epochs=6, log_every_n_steps=1,
                      logger=pl.loggers.CSVLogger(folder, name="logs"), accumulate_grad_batches=2,
                      callbacks=[pl.callbacks.ModelCheckpoint(monitor="f1", mode="max", save_top_k=2,
                                                              enable_version_counter=False)])
 trainer.fit(model, DataLoader(rows[:200], batch_size=24, shuffle=True), held_out)
-digest = hashlib.sha256(b"".join(each.numpy().tobytes() for each in model.state_dict().values()))
+trainer.save_checkpoint(f"{folder}/final.ckpt")
+weights = Net.load_from_checkpoint(f"{folder}/final.ckpt").state_dict().values()
+digest = hashlib.sha256(b"".join(each.numpy().tobytes() for each in weights))
 tested = trainer.test(dataloaders=held_out, ckpt_path="best")
 if trainer.is_global_zero:
     with open(f"{folder}/result.txt", "w") as result, open(f"{folder}/logs/version_0/metrics.csv") as log:

@@ -2,6 +2,7 @@
 
 FOLDER/result.txt gets all that must not depend on the workers and their losses.
 Each step pauses for PAUSE_S, until a file matches the pattern PAUSE_UNTIL.
+SHARDS may name what is sharded: model or optimizer.
 """
 import glob
 import hashlib
@@ -35,8 +36,10 @@ model = transformers.GPT2LMHeadModel(transformers.GPT2Config(
 arguments = transformers.TrainingArguments(
     f"{folder}/saved", use_cpu=True, report_to="tensorboard", num_train_epochs=6, learning_rate=0.01,
     per_device_train_batch_size=12, gradient_accumulation_steps=2, warmup_steps=3, logging_steps=4,
-    eval_strategy="steps", eval_steps=6, save_steps=6, save_total_limit=2, load_best_model_at_end=True)
+    eval_strategy="steps", eval_steps=6, save_steps=6, save_total_limit=2, load_best_model_at_end=True,
+    **({"fsdp": True, "eval_on_start": True} if os.environ.get("SHARDS") == "model" else {}))
 settings = {"backend": os.environ["BACKEND"]} if "BACKEND" in os.environ else {}
+settings["shard_optimizer"] = os.environ.get("SHARDS") == "optimizer"
 trainer = Trainer(model, arguments, train_dataset=rows[:200], eval_dataset=rows[200:], callbacks=[Pause()],
                   onward_settings=settings)
 trainer.train()
@@ -48,6 +51,7 @@ if trainer.is_world_process_zero():
     points = EventAccumulator(f"{folder}/saved/runs/{run}").Reload().Scalars("train/loss")
     history = [[line.get(name) for name in ("step", "epoch", "loss", "eval_loss", "train_loss")]
                for line in trainer.state.log_history]
+    transformers.AutoModelForCausalLM.from_pretrained(f"{folder}/final")
     digest = hashlib.sha256(pathlib.Path(f"{folder}/final/model.safetensors").read_bytes())
     with open(f"{folder}/result.txt", "w") as result:
         print(trainer.state.global_step, "steps", digest.hexdigest(), final_loss, history,

@@ -1,10 +1,11 @@
-EXTRA_DIST += tests/mpi/sharded/kept_shards.py tests/mpi/sharded/python_fsdp.py
+EXTRA_DIST += tests/mpi/sharded/kept_shards.py tests/mpi/sharded/python_fsdp.py tests/mpi/sharded/python_fsdp_trainers.py
 mpi_tests += \
 	tests/mpi/sharded/kept_checkpoints.mpi \
 	tests/mpi/sharded/kept_lineups.mpi \
 	tests/mpi/sharded/each_step.mpi \
 	tests/mpi/sharded/no_memory.mpi \
 	tests/mpi/sharded/python_fsdp.mpi \
+	tests/mpi/sharded/python_fsdp_trainers.mpi \
 	tests/mpi/sharded/stencil.mpi \
 	tests/mpi/sharded/stencil_ends.mpi \
 	tests/mpi/sharded/stencil_flights.mpi \
