@@ -210,6 +210,7 @@ def test_lightning_on_the_meta_device_with_mixed_precision():
         def forward(self, x):
             return self.net(x)
 
+    pl.seed_everything(0, verbose=False)
     strategy = lit.OnwardStrategy(auto_wrap_policy=wrap.ModuleWrapPolicy({nn.Tanh, nn.Linear}),
                                   mixed_precision=fsdp.MixedPrecision(torch.bfloat16))
     trainer = pl.Trainer(strategy=strategy, accelerator="cpu", max_epochs=9, logger=False,
