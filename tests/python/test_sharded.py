@@ -132,6 +132,22 @@ def test_a_model_on_the_meta_device_gets_the_values_of_a_whole_one():
     assert max(resident) == 1
 
 
+def test_the_manuals_function_loads_pretrained_weights(tmp_path):
+    def load(model):
+        with safetensors.safe_open(tmp_path / "model.safetensors", "pt") as file:
+            for name, parameter in model.named_parameters():
+                parameter.copy_(file.get_tensor(name))
+
+    safetensors, task = pytest.importorskip("safetensors"), onward.Task()
+    pytest.importorskip("safetensors.torch").save_model(make_model(), str(tmp_path / "model.safetensors"))
+    with torch.device("meta"):
+        model = make_model()
+    task.initialize(sharded(task, model), load)
+    task.keep(model=model)
+    next(iter(task.steps(range(1))))
+    torch.testing.assert_close(whole(model), whole(make_model()), rtol=0, atol=0)
+
+
 def test_a_parameter_without_first_values_is_named():
     task = onward.Task()
     with torch.device("meta"):

@@ -78,8 +78,8 @@ class Net(nn.Module):
         self.blocks = nn.ModuleList(nn.Sequential(nn.Linear(22, 45), nn.Dropout(0.1), nn.GELU(),
                                                   nn.Linear(45, 22)) for _ in range(2))
         if has("large"):  # 60 million parameters, and 960 MB with their gradients and moments
-            self.blocks = nn.ModuleList(nn.Sequential(nn.Linear(22, 33_000), nn.Linear(33_000, 22))
-                                        for _ in range(40))
+            self.blocks = nn.ModuleList(
+                nn.Sequential(nn.Linear(22, 33_000), nn.Tanh(), nn.Linear(33_000, 22)) for _ in range(40))
         self.norm = nn.LayerNorm(22) if has("mixed") else nn.BatchNorm1d(22)
         self.scale = nn.Linear(22, 1)  # has fewer rows than there are workers
         self.head = nn.Linear(22, WORDS, bias=False)
@@ -121,13 +121,14 @@ def may_end():
 
 
 note("start")
-task = onward.Task(parts=7, seed=1, shard_optimizer=has("zero"))
+task = onward.Task(parts=6 if has("large") else 7, seed=1, shard_optimizer=has("zero"))
 with torch.device("meta" if has("meta") else "cpu"):
     model = make_gpt2() if has("gpt2") else Net()
 precision = MixedPrecisionPolicy(torch.bfloat16 if has("mixed") else None)
 for module in () if has("zero") else (*(model.transformer.h if has("gpt2") else model.blocks), model):
     fully_shard(module, mesh=task.mesh, mp_policy=precision)
-optimizer = torch.optim.AdamW(model.parameters(), 0.01, fused=has("fused"), foreach=has("foreach"))
+optimizer = torch.optim.AdamW(model.parameters(), 1e-5 if has("large") else 0.01, fused=has("fused"),
+                              foreach=has("foreach"))
 schedule = torch.optim.lr_scheduler.ExponentialLR(optimizer, 0.99)
 seen = ""
 if has("limited"):
@@ -139,7 +140,7 @@ for _ in task.epochs(10 ** 6):
     for step in task.steps(range(4)):
         note(f"step {task.step}")
         began_whole = next_fault() is None and task.workers == WORKERS
-        for words in task.split(torch.randint(WORDS, (30,))):
+        for words in task.split(torch.randint(WORDS, (12 if has("large") else 30,))):
             loss = loss_of(words)
             if has("wrong") and (task.step, task.rank, task.workers) == (2, 1, WORKERS):
                 loss = loss * (1 + 2 ** -20)
