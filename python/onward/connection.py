@@ -123,6 +123,11 @@ class Connection:
             torch_private.connect_nccl(self._group, self.device)
         self.is_connected = True
 
+    def _run_jobs(self) -> None:
+        while (job := self._jobs.get()) and not self.is_closed:
+            job()
+            del job  # which may hold much memory
+
     def _run(self) -> None:
         try:
             if self._stream is not None:
@@ -130,9 +135,7 @@ class Connection:
                 torch.cuda.set_stream(self._stream)
             torch.set_grad_enabled(False)
             self._connect()
-            while (job := self._jobs.get()) and not self.is_closed:
-                job()
-                del job  # which may hold much memory
+            self._run_jobs()
         except Exception as error:
             self.error = f"{type(error).__name__}: {error}"
         self._is_idle.set()
@@ -146,6 +149,8 @@ class Connection:
 
     def _release(self) -> None:
         """The destructor of gloo's group waits for its calls, so the group lives as long as they do."""
+        while not self._jobs.empty():  # Their tensors must not live as long.
+            self._jobs.get()
         if self.backend == "nccl":
             self._abort()
         elif not all(work.is_completed() for work in self._works):

@@ -44,7 +44,9 @@ class Collectives:
     # ---- rounds ----------------------------------------------------------------------------------
     def begin_attempt(self) -> bool:
         """False: the workers have to meet first."""
-        self.is_broken, self.background = not self.meetings.is_ready(), None
+        # A worker that is left alone needs no connection, but has to learn that it serves all shards.
+        is_ready = self.meetings.is_ready() and len(self.meetings.seats) == self._member._role.size
+        self.is_broken, self.background = not is_ready, None
         return not self.is_broken
 
     def in_round(self, work: Callable[[], Optional[Sequence[float]]], length: int = 0) -> List[float]:
