@@ -220,7 +220,7 @@ def test_a_cut_outlives_any_hosts_that_may_fail():
 
 def test_the_least_number_of_workers_follows_the_free_memory():
     cut = Cut(range(4), 1)
-    assert [cut.least_workers(1200, free, None) for free in (0, 499, 500, 900, 2700)] == [4, 4, 3, 2, 1]
+    assert [cut.least_workers(1200, room, None) for room in (0, 1399, 1400, 1800, 3600)] == [4, 4, 3, 2, 1]
     assert [cut.least_workers(1200, 10 ** 6, free) for free in (99, 100, 300)] == [4, 3, 2]
 
 

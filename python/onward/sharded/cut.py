@@ -49,13 +49,13 @@ class Cut:
         ranks = {shard: rank for rank, shard in reversed(list(enumerate(owned)))}
         return [[ranks[each] for each in holders if each in ranks] for holders in self.holders]
 
-    def least_workers(self, state_bytes: int, free_host_bytes: int, free_gpu_bytes: Optional[int]) -> int:
-        """On how few workers the state fits, if each has so much memory free under this cut."""
+    def least_workers(self, state_bytes: int, host_bytes: int, free_gpu_bytes: Optional[int]) -> int:
+        """On how few workers the state fits, if each has `host_bytes` for its rows and mirrors."""
         mirrors, shard_bytes = min(self.host_failures, self.size - 1), state_bytes / self.size
         own = 1 if free_gpu_bytes is None else 0
         # A worker has two generations of each mirror. While it cuts anew it has one, and the new rows.
-        rooms = [shard_bytes + free_host_bytes / (own + 2 * mirrors or 1),
-                 (free_host_bytes + mirrors * shard_bytes) / (1 + mirrors)]
+        rooms = [host_bytes / (own + 2 * mirrors or 1),
+                 (host_bytes - (own + mirrors) * shard_bytes) / (1 + mirrors)]
         if free_gpu_bytes is not None:
             rooms.append(shard_bytes + free_gpu_bytes)
         return max(1, min(self.size, math.ceil(state_bytes / max(min(rooms), 1))))

@@ -29,14 +29,14 @@ def _free_in_cgroups() -> Iterator[int]:
 
 
 def free_host_bytes(workers_on_host: int) -> int:
-    """Half of this worker's share of what is free on the host, since the heap wastes much in a new cut."""
+    """This worker's share of what is free on the host, within its limits."""
     available = _field(pathlib.Path("/proc/meminfo").read_text(), "MemAvailable") << 10
     free = min([available, *_free_in_cgroups()]) // workers_on_host
     status = pathlib.Path("/proc/self/status").read_text()
     for limit, name in ((resource.RLIMIT_AS, "VmSize"), (resource.RLIMIT_DATA, "VmData")):
         if (most := resource.getrlimit(limit)[0]) != resource.RLIM_INFINITY:
             free = min(free, most - (_field(status, name) << 10))
-    return max(0, free // 2)
+    return max(0, free)
 
 
 def free_gpu_bytes(device: torch.device) -> Optional[int]:

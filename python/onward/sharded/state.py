@@ -307,8 +307,11 @@ class ShardedState:
         gradients = (each.cell for unit in self.units for each in unit.parameters
                      if each.requires_grad and each.grad is None)
         size = sum(each.shape[0] * each.row_bytes for each in (*cells.values(), *gradients))
-        free = memory.free_host_bytes(self.cut.hosts.count(self.cut.hosts[self.shard]))
-        meetings.least_workers = self.cut.least_workers(size, free, memory.free_gpu_bytes(meetings.device))
+        held = (rows for each in cells.values()
+                for rows in (each.rows, *each.mirrors.rows.values(), *each.mirrors.spare.values()))
+        room = memory.free_host_bytes(self.cut.hosts.count(self.cut.hosts[self.shard])) \
+            + sum(each.nbytes for each in held if each is not None and each.is_cpu)
+        meetings.least_workers = self.cut.least_workers(size, room, memory.free_gpu_bytes(meetings.device))
 
     # ---- checkpoints -----------------------------------------------------------------------------
     def _lay_out(self, cells: Dict[str, Cell]) -> int:

@@ -1,4 +1,5 @@
 """A DTensor that stays valid when the rows are cut anew, and whose operations onward sees."""
+import mmap
 from typing import TYPE_CHECKING, Any, Dict, NoReturn, Optional, Sequence
 
 import torch
@@ -8,6 +9,8 @@ from . import private
 
 if TYPE_CHECKING:
     from .state import ShardedState
+
+_MAPPED_BYTES = 1 << 17
 
 
 class Mirrors:
@@ -38,7 +41,10 @@ class Cell:
         return size
 
     def make_rows(self, count: int, device: Any = "cpu") -> torch.Tensor:
-        """Zeros for so many rows."""
+        """Zeros for so many rows. In the heap, the holes of one cut would be too small for the next."""
+        if str(device) == "cpu" and count * self.row_bytes >= _MAPPED_BYTES:
+            pages = mmap.mmap(-1, count * self.row_bytes, flags=mmap.MAP_PRIVATE)
+            return torch.frombuffer(pages, dtype=self.dtype).view(count, *self.shape[1:])
         return torch.zeros((count, *self.shape[1:]), dtype=self.dtype, device=device)
 
 
