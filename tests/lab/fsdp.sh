@@ -27,6 +27,6 @@ ends_as_on() {
     [ "$(result_of "$1")" = "$(result_of "$1-reference")" ] || fail "$1: $(result_of "$1"), expected $(result_of "$1-reference")"
 }
 repeated_no_step() {
-    lost_no_step "$1"
+    no_steps_lost "$1"
     [ -z "$(grep '^step' "$work/$1.notes" | sort | uniq -d)" ] || fail "$1: a process began a step twice"
 }
