@@ -1,5 +1,7 @@
-"""How much memory this worker can still take."""
+"""The memory of a worker: how much is free, and pages that go back to the system."""
 import contextlib
+import ctypes as C
+import mmap
 import pathlib
 import re
 import resource
@@ -8,6 +10,20 @@ from typing import Iterator, Optional
 import torch
 
 _CGROUPS = (("", "memory.max", "anon shmem"), ("memory", "memory.limit_in_bytes", "total_rss total_shmem"))
+
+
+def map_pages(size_bytes: int) -> mmap.mmap:
+    """Zeros outside of the heap."""
+    try:
+        return mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE)
+    except OSError as error:
+        raise MemoryError(f"no memory for {size_bytes} bytes of a shard: {error.strerror}") from None
+
+
+def trim_heap() -> None:
+    """The holes that a step leaves in glibc's heap can be as large as a shard."""
+    with contextlib.suppress(AttributeError):
+        C.CDLL(None).malloc_trim(0)
 
 
 def _field(text: str, name: str) -> int:

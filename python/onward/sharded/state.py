@@ -283,6 +283,7 @@ class ShardedState:
         self._lay_out(cells)
         for cell in cells.values():
             cell.mirrors.spare = {}
+        memory.trim_heap()
         self.collectives.in_round(attempt)
         recut = attempts.pop()
         recut.commit()

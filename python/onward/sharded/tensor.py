@@ -1,11 +1,10 @@
 """A DTensor that stays valid when the rows are cut anew, and whose operations onward sees."""
-import mmap
 from typing import TYPE_CHECKING, Any, Dict, NoReturn, Optional, Sequence
 
 import torch
 from torch.distributed.tensor import DTensor
 
-from . import private
+from . import memory, private
 
 if TYPE_CHECKING:
     from .state import ShardedState
@@ -43,7 +42,7 @@ class Cell:
     def make_rows(self, count: int, device: Any = "cpu") -> torch.Tensor:
         """Zeros for so many rows. In the heap, the holes of one cut would be too small for the next."""
         if str(device) == "cpu" and count * self.row_bytes >= _MAPPED_BYTES:
-            pages = mmap.mmap(-1, count * self.row_bytes, flags=mmap.MAP_PRIVATE)
+            pages = memory.map_pages(count * self.row_bytes)
             return torch.frombuffer(pages, dtype=self.dtype).view(count, *self.shape[1:])
         return torch.zeros((count, *self.shape[1:]), dtype=self.dtype, device=device)
 

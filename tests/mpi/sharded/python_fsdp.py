@@ -8,6 +8,7 @@ word of a collective call's name, or transfer, or optimizer. With a leading + it
 from the one before. The loop does not end while NOTES.hold exists. Each process notes its start and the
 steps that it begins in the file NOTES.
 """
+import ctypes
 import hashlib
 import os
 import resource
@@ -132,6 +133,7 @@ optimizer = torch.optim.AdamW(model.parameters(), 1e-5 if has("large") else 0.01
 schedule = torch.optim.lr_scheduler.ExponentialLR(optimizer, 0.99)
 seen = ""
 if has("limited"):
+    ctypes.CDLL(None).mallopt(-3, 1 << 17)  # M_MMAP_THRESHOLD, since this limit counts the heap's holes, too
     with open("/proc/self/status", encoding="utf-8") as status:
         most_bytes = (memory._field(status.read(), "VmData") << 10) + 900_000_000
     resource.setrlimit(resource.RLIMIT_DATA, (most_bytes, most_bytes))
