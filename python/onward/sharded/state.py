@@ -36,7 +36,7 @@ class ShardedState:
         self.member, self._steps, self.position = member, steps, steps.position
         calls, handle = member._library, member._handle
         self._host_failures = int(calls.setting(handle, "host_failures").replace("auto", "") or 1)
-        self.verifier = Verifier(self, calls.setting(handle, "verify") == "yes")
+        self.verifier = Verifier(self, calls.setting(handle, "verify"))
         self.cut, self.shard, self.journal, self.generation = _WHOLE, 0, Journal([]), 0
         self.mesh_device = torch.device("cpu")
         self.mesh: Any = None  # of the cut

@@ -29,17 +29,19 @@ def blame(passes: List[_Pass]) -> Optional[int]:
 
 
 class Verifier:
-    """Checks steps 1, 2, 4 and so on, and then each 1,024th."""
+    """`setting` is that of --verify. Without one nothing is checked: a GPU's kernels may not repeat."""
 
-    def __init__(self, state: "ShardedState", is_on: bool) -> None:
-        self._state, self._is_on = state, is_on
+    def __init__(self, state: "ShardedState", setting: str) -> None:
+        self._state, self._setting = state, setting
         self._passes: List[_Pass] = []
         self._checksum = 0  # of the running part
         self._verified_step = 0
 
     def _is_due(self) -> bool:
         step = self._state.member.step
-        return self._is_on and step > 0 and (step & (step - 1) == 0 or step % _EVERY_STEPS == 0)
+        if self._setting == "auto":
+            return step > 0 and (step & (step - 1) == 0 or step % _EVERY_STEPS == 0)
+        return self._setting.isdigit() and 0 < int(self._setting) <= step and step % int(self._setting) == 0
 
     @property
     def shift(self) -> int:
