@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 NUMBERS_OF_A_PART = 3  # who computed it, and the halves of its checksum
 _EXACT = 1 << 24  # A float holds each integer below it.
-_EVERY_STEPS = 1024
+_AUTO_STEPS = 1024  # One step more in so many costs 0.1 %.
 _Pass = List[Tuple[int, int]]  # for each part: the shard of the worker that computed it, and a checksum
 
 
@@ -29,19 +29,25 @@ def blame(passes: List[_Pass]) -> Optional[int]:
 
 
 class Verifier:
-    """`setting` is that of --verify. Without one nothing is checked: a GPU's kernels may not repeat."""
+    """`setting` is that of --verify."""
 
     def __init__(self, state: "ShardedState", setting: str) -> None:
-        self._state, self._setting = state, setting
+        self._state, self._is_asked_for = state, setting.isdigit()
+        self._every_steps = int(setting) if setting.isdigit() else 0 if setting == "off" else _AUTO_STEPS
         self._passes: List[_Pass] = []
         self._checksum = 0  # of the running part
         self._verified_step = 0
 
     def _is_due(self) -> bool:
         step = self._state.member.step
-        if self._setting == "auto":
-            return step > 0 and (step & (step - 1) == 0 or step % _EVERY_STEPS == 0)
-        return self._setting.isdigit() and 0 < int(self._setting) <= step and step % int(self._setting) == 0
+        return 0 < self._every_steps <= step and step % self._every_steps == 0
+
+    def _report(self, text: str) -> None:
+        """A difference without a culprit may be harmless, as with a GPU's kernels. So `auto' only warns."""
+        if self._is_asked_for:
+            raise RuntimeError(f"--verify: {text}")
+        if self._state.collectives.meetings.rank == 0:
+            self._state.member._warn(f"--verify: {text}")
 
     @property
     def shift(self) -> int:
@@ -75,18 +81,17 @@ class Verifier:
         differs = any(len({checksum for _, checksum in each}) > 1 for each in zip(*self._passes))
         if len(self._passes) < 2 + differs:
             return True
+        worker, self._passes = blame(self._passes), []
         if differs:
-            self._remove(blame(self._passes))
-        self._passes = []
-        return differs
+            self._remove(worker)
+        return worker is not None
 
     def _remove(self, worker: Optional[int]) -> None:
         member = self._state.member
         if worker is None:
-            raise RuntimeError(f"--verify: a part of step {member.step} gave different gradients when it was "
-                               "computed again, and no single worker is at fault; expected three workers or "
-                               "more, and a part that can be repeated")
-        if worker == self._state.shard:
+            self._report(f"a part of step {member.step} gave other gradients when it was computed again, and "
+                         "no single worker is at fault; expected three workers, and a part that repeats")
+        elif worker == self._state.shard:
             text = f"it computed wrong bits in step {member.step}; two other workers agree against it"
             member._warn(f"--verify: worker {member.rank} is removed: {text}")
             member._drop_out(text)
@@ -101,7 +106,8 @@ class Verifier:
                                             state.cut.size)
         for shard in (shard for shard, count in enumerate(counts) if count):
             workers = " and ".join(map(str, state.cut.holders[shard]))
-            raise RuntimeError(f"--verify: workers {workers} made different bits of shard {shard} before "
-                               f"step {state.member.step}; expected the same. Check their hosts, and resume "
-                               f"from step {self._verified_step} or earlier")
-        self._verified_step = state.member.step
+            self._report(f"workers {workers} made different bits of shard {shard} before step "
+                         f"{state.member.step}; expected the same. Check their hosts, and resume from step "
+                         f"{self._verified_step} or earlier")
+        if not any(counts):
+            self._verified_step = state.member.step
