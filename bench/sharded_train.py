@@ -2,17 +2,16 @@
 
     sharded_train.py onward|plain LOG STEPS
 
-Each process appends a line of JSON for each step to LOG.HOST. Step MEMORY_STEP measures memory, and is slow.
+Each process appends a line of JSON for each step to LOG.HOST. Step MEMORY_STEP samples the memory.
 """
 import ctypes
 import json
 import os
-import pathlib
-import re
 import socket
 import sys
+import threading
 import time
-from typing import Any, Dict
+from typing import Any, Dict, List
 
 import torch
 from torch import nn
@@ -21,8 +20,8 @@ from torch.distributed.fsdp import fully_shard
 
 WAY, LOG, STEPS = sys.argv[1], sys.argv[2], int(sys.argv[3])
 WIDTH, LAYERS, WORDS, LENGTH, PARTS, MEMORY_STEP = 768, 12, 10240, 128, 4, 6
-_MMAP_THRESHOLD = -3
-libc = ctypes.CDLL(None)
+libc, is_measured = ctypes.CDLL(None), threading.Event()
+samples: List[int] = []
 
 
 def build(mesh: Any) -> nn.Module:
@@ -44,14 +43,25 @@ def backward(words: torch.Tensor) -> None:
     nn.functional.cross_entropy(model(words).flatten(0, 1), words.flatten()).backward()
 
 
-def status_bytes(name: str) -> int:
-    found = re.search(rf"{name}:\s+(\d+)", pathlib.Path("/proc/self/status").read_text())
-    assert found
-    return int(found[1]) << 10
+class Heap(ctypes.Structure):
+    """glibc's struct mallinfo2."""
+
+    _fields_ = [(name, ctypes.c_size_t) for name in
+                "arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost".split()]
+
+
+def allocated_bytes() -> int:
+    heap = libc.mallinfo2()
+    return int(heap.uordblks + heap.hblkhd)
+
+
+def sample() -> None:
+    while not is_measured.wait(0.002):
+        samples.append(allocated_bytes() - empty_bytes)
 
 
 def copy_bytes() -> int:
-    """Two generations of the mirrors of the state, and two of the gradients'."""
+    """Two generations of the mirrors of the state, and the one of the gradients' that lasts."""
     if WAY == "plain":
         return 0
     state = task._steps.sharded
@@ -67,24 +77,25 @@ def end_step(step: int) -> None:
     optimizer.zero_grad()
     line: Dict[str, Any] = {"step": step, "time_s": time.time(), "processor_s": time.process_time()}
     if step == MEMORY_STEP:
-        line.update(peak_bytes=status_bytes("VmHWM") - empty_bytes, copy_bytes=copy_bytes(),
+        line.update(peak_bytes=max(samples), copy_bytes=copy_bytes(),
                     parameters=sum(each.numel() for each in model.parameters()))
-        libc.mallopt(_MMAP_THRESHOLD, 32 << 20)
+        is_measured.set()
     with open(f"{LOG}.{socket.gethostname()}", "a", encoding="utf-8") as file:
         print(json.dumps(line), file=file)
-    if step == MEMORY_STEP - 1:  # Freed tensors then leave the process at once.
-        libc.mallopt(_MMAP_THRESHOLD, 64 << 10)
-        libc.malloc_trim(0)
-        pathlib.Path("/proc/self/clear_refs").write_text("5")
+    if step == MEMORY_STEP - 1:
+        threading.Thread(target=sample, daemon=True).start()
 
 
+libc.mallinfo2.restype = Heap
 torch.set_num_threads(1)
 if WAY == "onward":
     import onward
+    import onward.sharded.tensor
+    onward.sharded.tensor._MAPPED_BYTES = 1 << 60  # The heap's statistics then have all tensors.
     task = onward.Task(parts=PARTS, seed=0)
 model = build(task.mesh if WAY == "onward" else init_device_mesh("cpu", (int(os.environ["WORLD_SIZE"]),)))
 optimizer = torch.optim.AdamW(model.parameters(), 1e-5)
-empty_bytes = status_bytes("VmRSS")
+empty_bytes = allocated_bytes()
 if WAY == "onward":
     task.initialize(model, initialize)
     task.keep(model=model, optimizer=optimizer)

@@ -92,9 +92,7 @@ class Verifier:
             self._report(f"a part of step {member.step} gave other gradients when it was computed again, and "
                          "no single worker is at fault; expected three workers, and a part that repeats")
         elif worker == self._state.shard:
-            text = f"it computed wrong bits in step {member.step}; two other workers agree against it"
-            member._warn(f"--verify: worker {member.rank} is removed: {text}")
-            member._drop_out(text)
+            member._drop_out(f"it computed wrong bits in step {member.step}, by the vote of two others")
 
     def check_mirrors(self, mirroring: Mirroring) -> None:
         """Each partner repeats the optimizer's step on its mirror, and compares with the owner's rows."""
