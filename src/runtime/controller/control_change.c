@@ -43,6 +43,10 @@ static void order_copy(struct onward *ow)
     struct control *control = ow->control;
     control->change.copy_step =
         controller_order_step(control->core, FIRST_MARGIN << control->change.copy_tries);
+    /* Without a measured step time the lead is a few steps. A late try shows that steps are short.
+     */
+    if (control->change.copy_tries > 0 && control_steps_per_s(ow) <= 0)
+        control->change.copy_step += (int64_t)2 << (3 * control->change.copy_tries);
     control->change.copy_count = 0;
     control->change.copy_tries++;
     if (control->change.copy_step >= ow->options.step_count)
