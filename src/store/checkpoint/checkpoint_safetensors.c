@@ -105,7 +105,7 @@ static int read_text(struct job *job, struct checkpoint_source *source, uint64_t
 
 static int read_head(struct job *job)
 {
-    struct checkpoint_source source;
+    struct checkpoint_source source = {0};
     struct checkpoint_part part;
     uint64_t offset = 0;
     int code = ONWARD_OK;
@@ -321,7 +321,7 @@ static int copy_parts(const struct job *job, struct checkpoint_source *source, u
 static int write_tensors(struct job *job)
 {
     char temporary[PATH_MAX + 64];
-    struct checkpoint_source source;
+    struct checkpoint_source source = {0};
     if (!(job->buffer = malloc(BUFFER_BYTES)))
         return error_set(job->error, ONWARD_ERR_MEMORY, "no memory to copy the tensors");
     int code = file_temporary(job->path, temporary, sizeof temporary, &job->fd, job->error);
