@@ -263,7 +263,7 @@ check-sanitize check-sanitize-mpi:
 
 # A line for each scenario, the reason if the lab cannot run here, and the totals.
 run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
-	$(MAKE) --no-print-directory -j$(scenario_jobs) $(scenario_logs); \
+	$(MAKE) --no-print-directory -j$(scenario_jobs) LAB_LIMIT_S=$(LAB_LIMIT_S) $(scenario_logs); \
 	sed -n 's/^[a-z_]*: cannot run here/$@: cannot run here/p' $(scenario_logs) | sort -u; \
 	awk '/^:global-test-result:/ { n[$$2]++ } \
 		END { bad = NR ? n["FAIL"] + n["ERROR"] : 1; \
@@ -271,6 +271,7 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 		$(scenario_logs:.log=.trs)
 # Each has a lab of its own, and waits most of its time.
 scenario_jobs = 2
+check-lab: LAB_LIMIT_S = 1800
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
 check-lab check-lab-quick: all trial heat journal stencil astray $(ridge_test_programs)
 	@$(run_scenarios)

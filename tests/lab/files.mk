@@ -2,10 +2,7 @@
 # tests/lab/NAME.lab, run by `make check-lab'. They need root, and skip where the lab cannot run.
 # `make check-lab-quick' leaves out the second list, the longer stories. The first list begins with its longest.
 lab_tests = \
-	tests/lab/fsdp_points.lab \
 	tests/lab/trainers.lab \
-	tests/lab/fsdp_hosts.lab \
-	tests/lab/fsdp_memory.lab \
 	tests/lab/resident.lab \
 	tests/lab/forward.lab \
 	tests/lab/controller_host.lab \
@@ -33,6 +30,9 @@ lab_more_tests = \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
 	tests/lab/frozen_disk.lab \
+	tests/lab/fsdp_hosts.lab \
+	tests/lab/fsdp_memory.lab \
+	tests/lab/fsdp_points.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/gang_nodes.lab \
 	tests/lab/grow.lab \

@@ -92,18 +92,22 @@ without_ranks() {
     kill_all "$1"
 }
 
-# start ...: runs to the end; mpirun's status, for what it is worth, in $status
-start() {
+# await_launch PID: until that mpirun has ended; its status, for what it is worth, in $status
+await_launch() {
     status=0
-    launch "$@" &
-    started=$!
-    without_ranks $started &
+    without_ranks "$1" &
     watcher=$!
-    wait $started || status=$?
+    wait "$1" || status=$?
     kill $watcher 2>/dev/null || true
     wait $watcher 2>/dev/null || true
-    [ $status != 137 ] || [ -e "$work/hung" ] || [ -e "$ONWARD_DIR/$1/complete.json" ] || fail "$1 did not end in $limit_s s"
+}
+
+# start ...: runs to the end
+start() {
     rm -f "$work/hung"
+    launch "$@" &
+    await_launch $!
+    [ $status != 137 ] || [ -e "$work/hung" ] || [ -e "$ONWARD_DIR/$1/complete.json" ] || fail "$1 did not end in $limit_s s"
 }
 start_in_background() { launch "$@" & }
 # linger STEP: a fault by which a short task crawls from that step on, so that a scenario can kill it in its middle
