@@ -1,11 +1,12 @@
 """The sharded tensors of a task on one worker: their cut, their mirrors, and their way through a step."""
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, NoReturn, Optional
+from typing import Any, Callable, Dict, List, NoReturn, Optional
 
 import torch
 from torch.distributed.tensor import DTensor
 
-from .. import library, tree
+from .. import library, packing, torch_private, tree
 from ..member import Member
+from ..steps import BUSY_S, Steps
 from . import first_values, fsdp, memory, optimizer, private, tensor
 from .collectives import Collectives
 from .cut import Cut
@@ -17,19 +18,14 @@ from .tensor import Cell, ShardedTensor
 from .transfer import as_bytes
 from .verifier import Verifier
 
-if TYPE_CHECKING:
-    from ..steps import Steps
-
 Transform = Callable[[torch.Tensor], torch.Tensor]  # makes each row from the same row alone
 _WHOLE = Cut([0], 0)  # Until the first step, the one shard is what the program has made.
-_BUSY_S = 3600
-_ALIGNMENT = 64
 
 
 class ShardedState:
     """Is made by task.mesh, or for Task(shard_optimizer=True)."""
 
-    def __init__(self, member: Member, steps: "Steps") -> None:
+    def __init__(self, member: Member, steps: Steps) -> None:
         if member.backend == "mpi":
             raise ValueError("backend is \"mpi\"; sharded state needs \"gloo\" or \"nccl\"")
         private.allow_foreach(ShardedTensor)
@@ -100,7 +96,7 @@ class ShardedState:
         return self._initializers.get(model, first_values.reset_parameters)
 
     def arrive(self, cut: List[int]) -> None:
-        """This worker takes up the state of others, or of a checkpoint. Its own rows are not the task's."""
+        """This worker loads the state of others, or of a checkpoint, and so owns no shard yet."""
         self.position.cut = cut
         self.collectives.meetings.shard = None
 
@@ -130,7 +126,7 @@ class ShardedState:
 
     def kept_cells(self) -> Dict[str, Cell]:
         """By their paths, in the same order on every worker."""
-        if any(each._version for each in self.lent):
+        if any(map(torch_private.version, self.lent)):
             raise RuntimeError("a result of to_local() was changed, which the shard's mirrors would miss; "
                                "expected the operation on the sharded tensor itself")
         self.lent.clear()
@@ -274,7 +270,7 @@ class ShardedState:
 
         def attempt() -> None:
             attempts.clear()
-            self.member.busy(_BUSY_S)
+            self.member.busy(BUSY_S)
             new = Cut([each.host for each in meetings.seats], self._host_failures)
             attempts.append(recut := Recut(self, cells, self._task_cut(), self._living_holders(), new))
             recut.fetch([cell for model in self._on_meta if not self.position.cut for cell in
@@ -320,7 +316,7 @@ class ShardedState:
         cut, size = self._task_cut(), 0
         for cell in cells.values():
             cell.shard_at = size
-            size += -(-cut.most_rows(cell.shape[0]) * cell.row_bytes // _ALIGNMENT) * _ALIGNMENT
+            size += packing._aligned(cut.most_rows(cell.shape[0]) * cell.row_bytes)
         return size
 
     def describe(self) -> int:
