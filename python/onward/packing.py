@@ -29,7 +29,7 @@ def _is_torch(value: Any) -> bool:
 
 def _describe(value: Any) -> Tuple[Dict[str, Any], Any]:
     """Returns the description of a tensor, and the dense tensor or NumPy array to be stored."""
-    if _is_torch(value) and hasattr(value, "cell"):  # Its rows are in the shards (sharded/tensor.py).
+    if _is_torch(value) and hasattr(value, "cell"):  # A ShardedTensor has its rows in kept.shards.
         return {"owner": "torch", "type": str(value.dtype).split(".")[1], "shape": list(value.shape),
                 "bytes": 0, "device": value.device.type, "shard_at": value.cell.shard_at}, None
     if _is_torch(value):

@@ -27,7 +27,7 @@ struct cadence {
     int64_t credit_ns;
 };
 
-/* What the workers measured of the newest set, and of the steps since. */
+/* The workers' measurements of the newest set of copies, and of the steps since. */
 struct cadence_sample {
     int64_t step_ns;     /* one step, without copying */
     int64_t work_ns;     /* writing and removing files, and processor time for the transfer */

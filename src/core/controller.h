@@ -89,7 +89,7 @@ struct core_member {
     struct held_copy held[CONTROLLER_MAX_HELD];
 };
 
-/* What a program with onward_keep says at run time. Neither demand is ever taken back. */
+/* The demands that a program with onward_keep makes at run time. Neither is ever taken back. */
 struct program_needs {
     uint32_t least_workers; /* raises min_workers */
     bool has_shards;        /* a worker that leaves may take the only copy of a shard along */

@@ -19,7 +19,7 @@ enum roll_wish {
     WISH_DELIVER   /* it has done the work of onward_once, and brings the result */
 };
 
-/* What a worker with shards brings to the roll call between two steps. */
+/* The report of a worker with shards, in the roll call between two steps. */
 struct roll_pause {
     int64_t attempt; /* of the ordered checkpoint that it is ready to write now; 0: none */
     int64_t holds;   /* it must not go on yet */

@@ -130,7 +130,7 @@ def parameter_groups(module: Any) -> List[Any]:
 
 
 def repoint(group: Any, mesh: Any) -> None:
-    """Gives a group another mesh. Its parameters stay the same objects, and have their new rows already."""
+    """Gives a group another mesh. The parameters stay the same objects, and have their new rows already."""
     info = _find(_FSDP + "_fsdp_common", "FSDPMeshInfo")(mesh, shard_mesh_dim=0)
     for holder in (group, *group.fsdp_params):
         holder.mesh_info, holder.post_forward_mesh_info = info, holder.post_forward_mesh_info and info
