@@ -16,7 +16,7 @@ static const int64_t max_margin_steps = 1000000;
 static const int64_t grace_us = 120000000;
 static const int64_t first_pause_us = 1000000;
 static const int64_t assumed_duration_us = 1000000;
-enum { MAX_PAUSE_DOUBLINGS = 6, FIRST_MARGIN_STEPS = 2 };
+enum { MAX_DOUBLINGS = 6, FIRST_MARGIN_STEPS = 2 };
 
 static int64_t limited(int64_t value, int64_t limit)
 {
@@ -80,10 +80,17 @@ static int64_t next_multiple(const struct controller_plain *plain)
     return (first + every - 1) / every * every;
 }
 
-/* Returns how long a checkpoint may make no progress before it is abandoned. */
+static uint32_t doublings(const struct checkpoint_planner *planner)
+{
+    return planner->failures < MAX_DOUBLINGS ? planner->failures : MAX_DOUBLINGS;
+}
+
+/* Returns how long a checkpoint may make no progress before it is abandoned. The time grows with
+ * each failure, or a state that takes longer to write would never be saved. */
 static int64_t patience_us(const struct checkpoint_planner *planner)
 {
-    return grace_us + limited(4 * planner->step_us, POLICY_MAX_US) +
+    return (grace_us << doublings(planner)) + limited(4 * planner->step_us, POLICY_MAX_US) +
+           limited(4 * planner->duration_us, POLICY_MAX_US) +
            limited(16 * planner->interval.cost_us, POLICY_MAX_US);
 }
 
@@ -224,9 +231,7 @@ static void count_failure(struct controller *state, int64_t step,
 {
     struct controller_plain *plain = &state->plain;
     struct checkpoint_planner *planner = &plain->checkpoint;
-    uint32_t doublings =
-        planner->failures < MAX_PAUSE_DOUBLINGS ? planner->failures : MAX_PAUSE_DOUBLINGS;
-    planner->not_before_us = plain->now_us + (first_pause_us << doublings);
+    planner->not_before_us = plain->now_us + (first_pause_us << doublings(planner));
     planner->failures++;
     planner->final_failures += step >= plain->policy.step_count;
     if (planner->failures >= FAILURE_LIMIT)
