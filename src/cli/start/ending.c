@@ -105,7 +105,8 @@ int ending_report(const struct launch_options *options, struct supervise_result 
                                .seconds = result->seconds,
                                .losses = result->status.losses,
                                .restarts = result->restarts,
-                               .place = place};
+                               .place = place,
+                               .hosts_lost = result->hosts_lost};
     progress_end_line(&end, text, sizeof text);
     if (result->exit_code != 0) {
         say("%s", text);

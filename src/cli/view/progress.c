@@ -293,6 +293,8 @@ void progress_end_line(const struct progress_end *end, char *text, size_t text_b
     words_add(&words, "task %s %s", end->task, end->state);
     add_steps(&words, end);
     words_add(&words, ", %s, %u member%s lost", duration, end->losses, plural(end->losses));
+    if (end->hosts_lost)
+        words_add(&words, ", %u host%s lost", end->hosts_lost, plural(end->hosts_lost));
     if (end->restarts)
         words_add(&words, ", %d restart%s", end->restarts, plural((uint64_t)end->restarts));
     words_add(&words, ": %s", !strcmp(end->state, "complete") ? end->place : end->text);

@@ -41,6 +41,7 @@ struct progress_end {
     uint32_t losses;
     int restarts;
     const char *place; /* for complete: the result, or the run directory */
+    uint32_t hosts_lost;
 };
 void progress_end_line(const struct progress_end *end, char *text, size_t text_bytes);
 

@@ -85,6 +85,7 @@ static void go_on_without(struct supervision *s, const struct place *place)
     char text[PLACES_REASON_BYTES];
     snprintf(text, sizeof text, "host %.80s was lost: the task goes on without it",
              place->host.name);
+    s->result->hosts_lost++;
     supervise_warn(s, text);
     notify_tell(s->settings->notify, &(struct notification){.event = "host-lost",
                                                             .text = text,
@@ -145,10 +146,19 @@ static void take_stock(struct supervision *s, bool is_overdue)
         detector_tell_first_loss(&s->detector, &s->watch.status, WEXITSTATUS(mpirun->status));
 }
 
+/* A keeper's sweep writes into the run directory, and the keeper is silent while that hangs. So the
+ * launcher first waits for a write of its own. The claim of the next start reports an error. */
+static void await_file_server(const struct supervision *s)
+{
+    if (!s->places->is_alone)
+        rundir_try_write(s->settings->rundir, NULL);
+}
+
 static void kill_mpirun(struct supervision *s)
 {
     if (!mpirun_kill(&s->mpirun, &s->standby))
         supervise_say(s, "onward: some processes of the task could not be killed");
+    await_file_server(s);
     observe_files(s);
     watch_end(&s->watch);
     joins_look(s, true);

@@ -45,6 +45,7 @@ static void tell_relaunch(struct supervision *s)
     json_t *lost = json_array();
     cause_describe_with_hosts(s, cause, sizeof cause, lost);
     s->result->restarts++;
+    s->result->hosts_lost += (uint32_t)json_array_size(lost);
     json_t *extra = json_pack("{s:s, s:i, s:O}", "cause", cause, "restarts", s->result->restarts,
                               "hosts_lost", lost);
     rundir_event(s->settings->rundir, "relaunch", s->watch.status.epoch, s->starts.best_step, extra,

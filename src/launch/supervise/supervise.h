@@ -49,6 +49,7 @@ struct supervise_result {
     bool was_asked_to_stop;   /* An operator requested the stop. */
     double seconds;           /* since the first start */
     int restarts;
+    uint32_t hosts_lost; /* A host that returns and fails again counts twice. */
 };
 
 /* Sets the default time limits. */

@@ -178,11 +178,12 @@ static const struct {
     struct progress_end end;
     const char *text;
 } ends[] = {
-    {{"t", "complete", "", 600, 600, "step", 41, 1, 0, "/runs/t/result.h5"},
+    {{"t", "complete", "", 600, 600, "step", 41, 1, 0, "/runs/t/result.h5", 0},
      "task t complete after 600 steps, 41 s, 1 member lost: /runs/t/result.h5"},
-    {{"t", "stopped", "as asked", 74, 600, "step", 7.2, 0, 2, "/runs/t"},
-     "task t stopped after 74 of 600 steps, 7.2 s, 0 members lost, 2 restarts: as asked"},
-    {{"f", "complete", "", 1, 1, "command", 0.5, 0, 0, "/runs/f"},
+    {{"t", "stopped", "as asked", 74, 600, "step", 7.2, 0, 2, "/runs/t", 1},
+     "task t stopped after 74 of 600 steps, 7.2 s, 0 members lost, 1 host lost, 2 restarts: as "
+     "asked"},
+    {{"f", "complete", "", 1, 1, "command", 0.5, 0, 0, "/runs/f", 0},
      "task f complete after 1 command, 0.50 s, 0 members lost: /runs/f"},
 };
 
