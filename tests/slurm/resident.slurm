@@ -11,8 +11,10 @@ start_slurm 4
 program=$srcdir/tests/mpi/python/python_train.py
 "$onward" run -q -n 1 --task reference -- $python "$program" >"$work/reference.log" 2>&1 || fail "the reference"
 
+# The steps are slow until the lent node has joined, however long a loaded machine takes for that.
+touch "$work/slow"
 submit power -N 3 --ntasks-per-node=1 --no-kill <<END
-export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 ONWARD_TEST_PAUSE_S=0.5
+export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 ONWARD_TEST_PAUSE_S=2 ONWARD_TEST_PAUSE_WHILE='$work/slow'
 exec onward run --task power --detect 3 -- $python '$program'
 END
 await 150 has_lineup power 3 1
@@ -27,6 +29,7 @@ await 60 has_lineup power 2 2
 at_login onward submit --join power -N 1 -w n3 --ntasks-per-node=1 -o "$work/lent.log" >"$work/submit.log"
 await 150 has_lineup power 3 3
 [ "$(survivors)" = "$first" ] || fail "after the join: $(survivors), expected $first"
+rm "$work/slow"
 
 job_ends 200 "$job" COMPLETED 0:0
 no_steps_lost power

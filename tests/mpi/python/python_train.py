@@ -54,7 +54,8 @@ loader = torch.utils.data.DataLoader(Noisy(), batch_size=20, shuffle=True, num_w
 for x, y in task.batches(loader, model=model, optimizer=optimizer, schedule=schedule, average=average,
                          scaler=scaler, total=total, generator=generator):
     optimizer.zero_grad()
-    time.sleep(float(os.environ.get("ONWARD_TEST_PAUSE_S", 0)))
+    if os.path.exists(os.environ.get("ONWARD_TEST_PAUSE_WHILE", "/")):
+        time.sleep(float(os.environ.get("ONWARD_TEST_PAUSE_S", 0)))
     model.mask[0] += 1
     with torch.autocast(device, torch.bfloat16):
         x, y = (x + 0.01 * torch.randn(x.shape, generator=generator)).to(device), y.to(device)
