@@ -19,7 +19,7 @@ from torch.distributed.device_mesh import init_device_mesh
 from torch.distributed.fsdp import fully_shard
 
 WAY, LOG, STEPS = sys.argv[1], sys.argv[2], int(sys.argv[3])
-WIDTH, LAYERS, WORDS, LENGTH, PARTS, MEMORY_STEP = 768, 12, 10240, 128, 4, 6
+WIDTH, LAYERS, WORDS, LENGTH, PARTS, MEMORY_STEP = 768, 12, 10240, 128, 4, 10
 libc, is_measured = ctypes.CDLL(None), threading.Event()
 samples: List[int] = []
 

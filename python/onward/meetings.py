@@ -24,7 +24,7 @@ from .member import Member
 from .slices import Exchange
 from .torch_model import Model
 
-_LOOK_S, _CONNECT_S = 0.005, 60
+_LOOK_S, _LONGEST_LOOK_S, _CONNECT_S = 0.005, 0.05, 60
 _MOST_FAILURES = 3
 
 
@@ -193,7 +193,9 @@ class Meetings:
         is_idle, error = connection.finish(), None
         if self.device.type == "cuda":  # The library counts the time of the own kernels as work.
             torch.cuda.current_stream(self.device).synchronize()
-        while (is_wanted := self._calls.waiting(handle)) and not is_idle.wait(_LOOK_S):
+        look_s = _LOOK_S  # Each look costs a message to the relay, so long transfers get fewer.
+        while (is_wanted := self._calls.waiting(handle)) and not is_idle.wait(look_s):
+            look_s = min(1.5 * look_s, _LONGEST_LOOK_S)
             if not connection.is_connected and time.monotonic() > self._connect_until:
                 error = f"no connection within {_CONNECT_S} s"
                 break

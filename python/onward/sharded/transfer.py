@@ -1,6 +1,6 @@
 """Moves lists of tensors between any workers, in calls of a bounded size."""
 import collections
-from typing import Deque, List, Optional
+from typing import Deque, Dict, List, Optional
 
 import torch
 
@@ -34,6 +34,7 @@ class Transfer:
         self._sent: List[_Queue] = [collections.deque() for _ in range(workers)]
         self._received: List[_Queue] = [collections.deque() for _ in range(workers)]
         self.calls = self._bytes_per_peer = 0  # `calls` counts those that are yet to be submitted
+        self._stages: Dict[str, torch.Tensor] = {}
 
     def send(self, rank: int, tensor: torch.Tensor) -> None:
         """The tensor must not change until the transfer has ended."""
@@ -55,20 +56,29 @@ class Transfer:
         self._bytes_per_peer = max(1, CALL_BYTES // max(1, most_peers))
         self.calls = -(-most_bytes // self._bytes_per_peer)
 
+    def _stage(self, direction: str, size_bytes: int, device: torch.device) -> torch.Tensor:
+        """Room for the bytes of one call. New memory for each call would cost its page faults each time."""
+        if direction not in self._stages or len(self._stages[direction]) < size_bytes:
+            self._stages[direction] = torch.empty(size_bytes, dtype=torch.uint8, device=device)
+        return self._stages[direction][:size_bytes]
+
     def call(self, connection: Optional[Connection]) -> None:
         """A job of the connection. A worker that is alone has none."""
         sent = [_take(queue, self._bytes_per_peer) for queue in self._sent]
         rooms = [_take(queue, self._bytes_per_peer) for queue in self._received]
         device = connection.device if connection else torch.device("cpu")
         pieces = [each.to(device) for some in sent for each in some]
-        arrived = pieces[0] if len(pieces) == 1 else \
-            torch.cat([torch.empty(0, dtype=torch.uint8, device=device), *pieces])
+        arrived = pieces[0] if len(pieces) == 1 else self._stage("out", sum(map(len, pieces)), device)
+        if len(pieces) > 1:
+            torch.cat(pieces, out=arrived)
         targets = [each for some in rooms for each in some]
         if connection:
             counts, outgoing = [sum(map(len, some)) for some in rooms], arrived
             is_direct = len(targets) == 1 and targets[0].device == device
-            arrived = targets.pop() if is_direct else outgoing.new_empty(sum(counts))
+            arrived = targets.pop() if is_direct else self._stage("in", sum(counts), device)
             connection.all_to_all(arrived, outgoing, counts, [sum(map(len, some)) for some in sent])
             connection.drain()
         for target, piece in zip(targets, arrived.split(list(map(len, targets))) if targets else ()):
             target.copy_(piece)
+        if not any(self._sent) and not any(self._received):
+            self._stages.clear()
