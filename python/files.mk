@@ -1,60 +1,67 @@
 # The module onward: Python alone, below the directory where Python looks for modules.
 python_files = \
 	python/onward/__init__.py \
-	python/onward/alone.py \
-	python/onward/buffers.py \
+	python/onward/_batches/__init__.py \
+	python/onward/_batches/buffers.py \
+	python/onward/_batches/data.py \
+	python/onward/_batches/ddp.py \
+	python/onward/_batches/endings.py \
+	python/onward/_batches/gradients.py \
+	python/onward/_batches/group.py \
+	python/onward/_batches/leftovers.py \
+	python/onward/_batches/loop.py \
+	python/onward/_batches/misuse.py \
+	python/onward/_batches/state.py \
+	python/onward/_data/__init__.py \
+	python/onward/_data/loaders.py \
+	python/onward/_data/sources.py \
+	python/onward/_runtime/__init__.py \
+	python/onward/_runtime/alone.py \
+	python/onward/_runtime/failure.py \
+	python/onward/_runtime/library.py \
+	python/onward/_runtime/local_rank.py \
+	python/onward/_runtime/member.py \
+	python/onward/_runtime/relay.py \
+	python/onward/_runtime/wire.py \
+	python/onward/_steps/__init__.py \
+	python/onward/_steps/notes.py \
+	python/onward/_steps/parcels.py \
+	python/onward/_steps/parts.py \
+	python/onward/_steps/shared_map.py \
+	python/onward/_steps/steps.py \
+	python/onward/_sums/__init__.py \
+	python/onward/_sums/group_sum.py \
+	python/onward/_sums/handover.py \
+	python/onward/_sums/process_group.py \
+	python/onward/_sums/pytree_sum.py \
+	python/onward/_sums/summand.py \
+	python/onward/_sums/torch_sum.py \
+	python/onward/_torch/__init__.py \
+	python/onward/_torch/connection.py \
+	python/onward/_torch/model.py \
+	python/onward/_torch/slices.py \
+	python/onward/_torch/store.py \
+	python/onward/_torch/torch_private.py \
+	python/onward/_values/__init__.py \
+	python/onward/_values/cutting.py \
+	python/onward/_values/digests.py \
+	python/onward/_values/kept.py \
+	python/onward/_values/packing.py \
+	python/onward/_values/seeds.py \
+	python/onward/_values/tree.py \
 	python/onward/checkpoint.py \
-	python/onward/connection.py \
-	python/onward/cutting.py \
-	python/onward/data.py \
-	python/onward/ddp.py \
-	python/onward/digests.py \
-	python/onward/endings.py \
-	python/onward/failure.py \
-	python/onward/gradients.py \
-	python/onward/group.py \
-	python/onward/group_sum.py \
-	python/onward/handover.py \
-	python/onward/kept.py \
-	python/onward/leftovers.py \
-	python/onward/library.py \
-	python/onward/loaders.py \
-	python/onward/loop.py \
-	python/onward/meetings.py \
-	python/onward/member.py \
-	python/onward/misuse.py \
-	python/onward/notes.py \
-	python/onward/packing.py \
-	python/onward/parcels.py \
-	python/onward/parts.py \
-	python/onward/places.py \
+	python/onward/lightning/__init__.py \
+	python/onward/lightning/effects.py \
+	python/onward/lightning/fetching.py \
+	python/onward/lightning/fsdp.py \
+	python/onward/lightning/manual.py \
+	python/onward/lightning/metrics.py \
+	python/onward/lightning/progress.py \
+	python/onward/lightning/refusals.py \
+	python/onward/lightning/strategy.py \
+	python/onward/lightning/writing.py \
 	python/onward/py.typed \
-	python/onward/pytree_sum.py \
 	python/onward/rehearsal.py \
-	python/onward/relay.py \
-	python/onward/seeds.py \
-	python/onward/shared_map.py \
-	python/onward/slices.py \
-	python/onward/sources.py \
-	python/onward/state.py \
-	python/onward/steps.py \
-	python/onward/store.py \
-	python/onward/summand.py \
-	python/onward/task.py \
-	python/onward/torch_model.py \
-	python/onward/torch_private.py \
-	python/onward/torch_sum.py \
-	python/onward/tree.py \
-	python/onward/wire.py
-python_trainers_files = \
-	python/onward/trainers/__init__.py \
-	python/onward/trainers/attributes.py \
-	python/onward/trainers/gathering.py \
-	python/onward/trainers/lookahead.py \
-	python/onward/trainers/process.py \
-	python/onward/trainers/session.py \
-	python/onward/trainers/sharding.py
-python_sharded_files = \
 	python/onward/sharded/__init__.py \
 	python/onward/sharded/collectives.py \
 	python/onward/sharded/cut.py \
@@ -72,19 +79,15 @@ python_sharded_files = \
 	python/onward/sharded/state.py \
 	python/onward/sharded/tensor.py \
 	python/onward/sharded/transfer.py \
-	python/onward/sharded/verifier.py
-python_lightning_files = \
-	python/onward/lightning/__init__.py \
-	python/onward/lightning/effects.py \
-	python/onward/lightning/fetching.py \
-	python/onward/lightning/fsdp.py \
-	python/onward/lightning/manual.py \
-	python/onward/lightning/metrics.py \
-	python/onward/lightning/progress.py \
-	python/onward/lightning/refusals.py \
-	python/onward/lightning/strategy.py \
-	python/onward/lightning/writing.py
-python_transformers_files = \
+	python/onward/sharded/verifier.py \
+	python/onward/task.py \
+	python/onward/trainers/__init__.py \
+	python/onward/trainers/attributes.py \
+	python/onward/trainers/gathering.py \
+	python/onward/trainers/lookahead.py \
+	python/onward/trainers/process.py \
+	python/onward/trainers/session.py \
+	python/onward/trainers/sharding.py \
 	python/onward/transformers/__init__.py \
 	python/onward/transformers/batches.py \
 	python/onward/transformers/callbacks.py \
@@ -93,21 +96,15 @@ python_transformers_files = \
 	python/onward/transformers/trainer.py
 if HAVE_PYTHON
 onwardpythondir = $(pythondir)/onward
-onwardpython_DATA = $(python_files)
-onwardtrainersdir = $(onwardpythondir)/trainers
-onwardtrainers_DATA = $(python_trainers_files)
-onwardshardeddir = $(onwardpythondir)/sharded
-onwardsharded_DATA = $(python_sharded_files)
-onwardlightningdir = $(onwardpythondir)/lightning
-onwardlightning_DATA = $(python_lightning_files)
-onwardtransformersdir = $(onwardpythondir)/transformers
-onwardtransformers_DATA = $(python_transformers_files)
-# A folder with nothing but this module, which onward can show to any Python (src/launch/programs/python_use.c).
+# Automake would need a list for each folder. The link lies in a folder with nothing but this module, which
+# onward can show to any Python (src/launch/programs/python_use.c).
 install-data-hook:
+	for file in $(python_files); do target='$(DESTDIR)$(pythondir)'/$${file#python/}; \
+	    $(MKDIR_P) "$${target%/*}" && $(INSTALL_DATA) "$(srcdir)/$$file" "$$target" || exit; done
 	$(MKDIR_P) '$(DESTDIR)$(pkgdatadir)/python'
 	ln -sfnr '$(DESTDIR)$(onwardpythondir)' '$(DESTDIR)$(pkgdatadir)/python/onward'
 uninstall-hook:
+	for file in $(python_files); do rm -f '$(DESTDIR)$(pythondir)'/"$${file#python/}"; done
 	rm -f '$(DESTDIR)$(pkgdatadir)/python/onward'
 endif
-EXTRA_DIST += $(python_sharded_files) $(python_trainers_files) $(python_lightning_files) $(python_transformers_files)
 EXTRA_DIST += $(python_files) python/pyproject.toml python/setup.cfg

@@ -12,8 +12,8 @@
 
 Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone. See doc/users/python.md.
 """
+from ._runtime.library import Error
 from .checkpoint import Checkpoint, load, metrics
-from .library import Error
 from .task import Task
 
 __all__ = ["Checkpoint", "Error", "Task", "load", "metrics"]

@@ -13,7 +13,7 @@ import pathlib
 import re
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, NamedTuple, Optional, Tuple
 
-from . import packing, tree
+from ._values import packing, tree
 
 if TYPE_CHECKING:
     import h5py

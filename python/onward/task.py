@@ -5,14 +5,15 @@ import sys
 from typing import (Any, Callable, ContextManager, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple,
                     TypeVar)
 
-from . import library, seeds
-from .alone import Alone
-from .kept import Values
-from .member import Member, Setting, number
-from .parts import Parts, Weight
-from .relay import Relay
-from .shared_map import shared_map
-from .steps import Loop, Steps
+from ._runtime import library
+from ._runtime.alone import Alone
+from ._runtime.member import Member, Setting, number
+from ._runtime.relay import Relay
+from ._steps.parts import Parts, Weight
+from ._steps.shared_map import shared_map
+from ._steps.steps import Loop, Steps
+from ._values import seeds
+from ._values.kept import Values
 
 Result = TypeVar("Result")
 _LAUNCH_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "ONWARD_INCARNATION")
@@ -170,9 +171,9 @@ class Task(Member):
             raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
                                "epochs, expected task.epochs() and task.steps() (doc/users/python.md)")
         if self._models:
-            from . import ddp
+            from ._batches import ddp
             return ddp.shared(self, self._models, source, state)
-        from . import loop
+        from ._batches import loop
         return loop.summed(self, source, state)
 
     def ddp(self, model: Any, *, backend: str = "gloo", timeout_s: float = 1800, **options: Any) -> Any:
@@ -182,7 +183,7 @@ class Task(Member):
         those of DistributedDataParallel. The body of the loop runs once a step, with all items that
         are this worker's. The result then depends on the number of workers in its last bits.
         """
-        from . import ddp
+        from ._batches import ddp
         self._models = self._models or ddp.Models(self, backend, timeout_s)
         self._models.replicas.append(ddp.Replica(model, self._models, options))
         return self._models.replicas[-1]

@@ -4,8 +4,8 @@ import ctypes
 import pytest
 
 import onward
-from onward import library
-from onward.alone import Alone
+from onward._runtime import library
+from onward._runtime.alone import Alone
 
 
 class Scripted(Alone):

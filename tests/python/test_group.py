@@ -12,13 +12,15 @@ from unittest import mock
 import pytest
 
 import onward
-from onward import library
-from onward.alone import Alone
+from onward._runtime import library
+from onward._runtime.alone import Alone
 
 torch = pytest.importorskip("torch")
 if not torch.distributed.is_available():
     pytest.skip("needs torch.distributed", allow_module_level=True)
-from onward import connection, digests, group_sum, torch_private  # noqa: E402
+from onward._torch import connection, torch_private  # noqa: E402
+from onward._values import digests  # noqa: E402
+from onward._sums import group_sum  # noqa: E402
 
 nn = torch.nn
 needs_hooks = pytest.mark.skipif(not hasattr(torch.Tensor, "register_post_accumulate_grad_hook"),
@@ -183,7 +185,7 @@ def test_backends_are_checked(start, make_tasks):
 def test_a_process_ends_although_a_peer_stays_silent(tmp_path):
     program = """if True:
         import sys, threading, torch
-        from onward.connection import Connection
+        from onward._torch.connection import Connection
         cpu, has_begun = torch.device("cpu"), threading.Event()
         lonely = Connection("gloo", cpu, sys.argv[1] + "/lonely", 0, 2)
         talker, silent = (Connection("gloo", cpu, sys.argv[1] + "/pair", rank, 2) for rank in (0, 1))

@@ -224,7 +224,7 @@ def test_workers_that_differ_are_found_before_the_first_step(start, seeds, messa
     program(first, 0, 0)
     other = start(2)
     program(other, *seeds)
-    half = 4 * onward.notes.length(1)
+    half = 4 * onward._steps.notes.length(1)
     mixed = {0: first.script.totals[0][:-half] + other.script.totals[0][-half:]}
     with pytest.raises(ValueError, match=message):
         program(start(2, totals=mixed, missed=[0]), 0, 0)

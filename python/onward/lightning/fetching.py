@@ -1,7 +1,7 @@
 """Feeds Lightning's loop over the batches of an epoch from task.steps()."""
 from typing import Any, Callable, Iterator, Tuple
 
-from .. import cutting
+from .._values import cutting
 from ..trainers.lookahead import Wrapper
 
 _END: Any = object()

@@ -11,8 +11,8 @@ from typing import Any, Callable, Dict, List, Optional
 import lightning.pytorch as pl
 import torch
 
-from .. import cutting, seeds
-from ..parts import Weight
+from .._steps.parts import Weight
+from .._values import cutting, seeds
 from ..task import Task
 from .effects import Effects, Record
 

@@ -15,8 +15,8 @@ from lightning.pytorch.utilities import rank_zero_only
 from lightning.pytorch.utilities.model_helpers import is_overridden
 from lightning.pytorch.utilities.signature_utils import is_param_in_hook_signature
 
-from .. import cutting
-from ..parts import Weight
+from .._steps.parts import Weight
+from .._values import cutting
 from ..trainers import sharding
 from ..trainers.attributes import find_helpers, replaced
 from ..trainers.gathering import once_whole

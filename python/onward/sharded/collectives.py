@@ -1,6 +1,6 @@
 """Collective calls for shards, which go on while a partner serves the shard of a lost worker.
 
-The calls are made inside a round (meetings.py). After a loss they do nothing until the next attempt, since an
+The calls are made inside a round (process_group.py). After a loss they do nothing until the next attempt, since an
 exception would leave FSDP2 in the middle of a pass.
 """
 import array
@@ -10,10 +10,10 @@ from typing import Any, Callable, List, Optional, Sequence
 
 import torch
 
-from .. import library
-from ..connection import Connection
-from ..meetings import Meetings
-from ..member import Member
+from .._runtime import library
+from .._runtime.member import Member
+from .._sums.process_group import Meetings
+from .._torch.connection import Connection
 from .transfer import Transfer
 
 

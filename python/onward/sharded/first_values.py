@@ -10,7 +10,7 @@ from typing import Any, Callable, Dict, Iterator, List, Optional
 import torch
 from torch.utils._python_dispatch import TorchDispatchMode
 
-from .. import seeds
+from .._values import seeds
 from . import kernels, private
 from .cut import Cut
 from .tensor import Cell, ShardedTensor

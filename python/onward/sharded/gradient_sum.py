@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any, Dict, Iterator, List, Optional, Tuple
 
 import torch
 
-from .. import library
-from ..group_sum import GroupSum
-from ..member import Member
-from ..slices import Node, fold
-from ..torch_model import Model
-from ..torch_sum import TorchSum
+from .._runtime import library
+from .._runtime.member import Member
+from .._sums.group_sum import GroupSum
+from .._sums.torch_sum import TorchSum
+from .._torch.model import Model
+from .._torch.slices import Node, fold
 from .fsdp import Unit
 from .mirroring import Mirroring
 from .tensor import Cell, ShardedTensor

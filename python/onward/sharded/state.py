@@ -4,9 +4,11 @@ from typing import Any, Callable, Dict, List, NoReturn, Optional
 import torch
 from torch.distributed.tensor import DTensor
 
-from .. import library, packing, torch_private, tree
-from ..member import Member
-from ..steps import BUSY_S, Steps
+from .._runtime import library
+from .._runtime.member import Member
+from .._steps.steps import BUSY_S, Steps
+from .._torch import torch_private
+from .._values import packing, tree
 from . import first_values, fsdp, memory, optimizer, private, tensor
 from .collectives import Collectives
 from .cut import Cut

@@ -4,7 +4,7 @@ from typing import Deque, Dict, List, Optional
 
 import torch
 
-from ..connection import Connection
+from .._torch.connection import Connection
 
 CALL_BYTES = 16 << 20
 _Queue = Deque[torch.Tensor]

@@ -7,8 +7,8 @@ from typing import Any, Container, Dict, Iterable, Iterator, List
 import numpy
 import torch
 
-from .. import seeds
-from ..kept import has_state_dict
+from .._values import seeds
+from .._values.kept import has_state_dict
 
 DICTS = (dict, collections.defaultdict, collections.OrderedDict)
 _SCALARS = (type(None), bool, int, float, str)

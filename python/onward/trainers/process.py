@@ -10,7 +10,8 @@ from typing import Any, Dict, Iterator, List, Optional
 
 import torch
 
-from .. import places, seeds
+from .._runtime import local_rank
+from .._values import seeds
 
 _hidden: Dict[str, str] = {}
 _holders: List[socket.socket] = []
@@ -41,7 +42,7 @@ def _choose_gpu(count: int) -> None:
     """A trainer takes all GPUs that it sees, so each worker sees one."""
     folder, number = directory(), 0
     if folder:
-        number, holder = places.claim(folder)
+        number, holder = local_rank.claim(folder)
         _holders.append(holder)
     visible = os.environ.get("CUDA_VISIBLE_DEVICES")
     names = visible.split(",") if visible else list(map(str, range(count)))

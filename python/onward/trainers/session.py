@@ -3,8 +3,8 @@ import os
 import sys
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Set
 
-from ..member import Setting, number
-from ..steps import BUSY_S
+from .._runtime.member import Setting, number
+from .._steps.steps import BUSY_S
 from ..task import Task
 from . import process
 

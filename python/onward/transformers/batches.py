@@ -7,7 +7,8 @@ import torch
 from accelerate.utils import recursively_apply
 from torch.utils.data import BatchSampler, DataLoader
 
-from .. import cutting, loaders
+from .._data import loaders
+from .._values import cutting
 from ..trainers.lookahead import Wrapper
 
 _IGNORED = -100  # the label of padding

@@ -6,7 +6,7 @@ from typing import Any, Dict, Iterator, List, Optional
 import transformers
 from transformers.trainer import TRAINER_STATE_NAME
 
-from .. import cutting
+from .._values import cutting
 from ..trainers import attributes
 from ..trainers.session import Session
 from .batches import StepData

@@ -13,7 +13,7 @@ import torch
 import transformers
 from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_NAMES
 
-from ..member import Setting
+from .._runtime.member import Setting
 from ..trainers import process, sharding
 from ..trainers.attributes import replaced
 from ..trainers.gathering import once_whole

@@ -19,7 +19,7 @@
 enum { KEPT_ANY_LINEUP = -1 };
 
 /* How far a program is. A resident program has this struct in its own memory, where the next relay
- * finds it. python/onward/wire.py has the same fields. */
+ * finds it. python/onward/_runtime/wire.py has the same fields. */
 struct kept_place {
     int64_t round;       /* the round to do, from 1; 0: the program lacks the state */
     int64_t step;        /* complete steps */

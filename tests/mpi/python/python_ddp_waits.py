@@ -17,7 +17,8 @@ task = onward.Task(steps=15, parts=6)
 
 import torch  # noqa: E402: the process that leads the others does not come here
 import torch.distributed as dist  # noqa: E402
-from onward import group, torch_private  # noqa: E402
+from onward._batches import group  # noqa: E402
+from onward._torch import torch_private  # noqa: E402
 
 case = sys.argv[1]
 

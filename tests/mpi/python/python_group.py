@@ -16,7 +16,8 @@ import torch
 from torch import nn
 
 import onward
-from onward import connection, group_sum, store
+from onward._torch import connection, store
+from onward._sums import group_sum
 
 NOTES, BACKEND, STEPS, FAULTS = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4:]
 group_sum.BUCKET_BYTES["cpu"] = 8000

@@ -18,7 +18,8 @@ import time
 import numpy
 
 import onward
-from onward import checkpoint, library, wire
+from onward import checkpoint
+from onward._runtime import library, wire
 
 ROWS, WIDTH, PRIME, PARTS, SHARD_AT = 10, 20000, 1000003, 6, 64
 ROW_BYTES = 8 * WIDTH

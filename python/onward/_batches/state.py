@@ -12,9 +12,10 @@ from typing import Any, Dict, List, Tuple
 
 import torch
 
-from . import kept, library, tree
-from .member import Member
-from .torch_model import Model
+from .._runtime import library
+from .._runtime.member import Member
+from .._torch.model import Model
+from .._values import kept, tree
 
 FORMAT = 1
 TEXT = "state.text"

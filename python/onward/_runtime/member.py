@@ -18,8 +18,8 @@ import time
 import types
 from typing import TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, List, Optional, Type, Union
 
-from . import failure, library, places
-from .checkpoint import METRICS
+from ..checkpoint import METRICS
+from . import failure, library, local_rank
 
 if TYPE_CHECKING:
     import numpy
@@ -101,7 +101,7 @@ class Member:
 
         A process that replaces a lost one gets the number of that one. Spares have numbers, too.
         """
-        number, holder = places.claim(self.directory)
+        number, holder = local_rank.claim(self.directory)
         self._kept.append(holder)
         return number
 

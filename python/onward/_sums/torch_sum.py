@@ -9,9 +9,10 @@ from typing import Any, Dict, List, Optional, Tuple
 
 import torch
 
-from . import library, torch_private
+from .._runtime import library
+from .._torch import torch_private
+from .._torch.model import Model
 from .summand import Summand
-from .torch_model import Model
 
 _SMALL = 1 << 16  # elements of a buffer that is cheap to compare and to sum in each part
 _CAREFUL_SPLITS = 4  # so many calls at the beginning make the costly checks

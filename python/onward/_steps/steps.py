@@ -11,9 +11,12 @@ import pickle
 import sys
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Union
 
-from . import handover, library, packing, seeds, sources, tree, wire
-from .kept import Kept
-from .member import Member
+from .._data import sources
+from .._runtime import library, wire
+from .._runtime.member import Member
+from .._sums import handover
+from .._values import packing, seeds, tree
+from .._values.kept import Kept
 
 BUSY_S = 3600  # for the code between two loops over steps, such as validation
 
@@ -140,11 +143,11 @@ class Steps:
         return verdict
 
     def meetings(self, model: Any = None) -> Any:
-        """A meetings.Meetings if a process group sums the gradients of the kept model, or else None."""
+        """A process_group.Meetings if a process group sums the gradients of the kept model, or else None."""
         torch, backend = sys.modules.get("torch"), self._member.backend or self.sharded and "gloo"
         if not torch or backend == "mpi" or not (backend or torch.cuda.is_initialized()):
             return None
-        from .meetings import find_device
+        from .._sums.process_group import find_device
         model = model or self.model()
         device = find_device(model, backend)
         if device is None:
@@ -152,17 +155,17 @@ class Steps:
         return self.all_meetings().use(model, device)
 
     def all_meetings(self) -> Any:
-        """The one meetings.Meetings of the task."""
-        from .meetings import Meetings
+        """The one process_group.Meetings of the task."""
+        from .._sums.process_group import Meetings
         self._meetings = self._meetings or Meetings(self._member, self.settle, self._handover)
         return self._meetings
 
     def shard(self) -> Any:
         """The sharded state, which the first call makes."""
         if not self.sharded:
-            from .sharded import private
+            from ..sharded import private
             private.check()
-            from .sharded.state import ShardedState
+            from ..sharded.state import ShardedState
             self.sharded = ShardedState(self._member, self)
         return self.sharded
 
@@ -198,10 +201,10 @@ class Steps:
 
     # ---- the state -------------------------------------------------------------------------------
     def model(self) -> Any:
-        """The kept objects of PyTorch as a torch_model.Model, or None without PyTorch."""
+        """The kept objects of PyTorch as a model.Model, or None without PyTorch."""
         if "torch" not in sys.modules:
             return None
-        from .torch_model import Model
+        from .._torch.model import Model
         if self.sharded:
             self.sharded.reshard()
         return Model(self.kept.objects())
@@ -302,14 +305,14 @@ class Steps:
     def _limit_threads(self) -> None:
         """Happens once, so that the program can choose another number."""
         if "torch" in sys.modules and not self._has_threads:
-            from .torch_model import use_one_thread
+            from .._torch.model import use_one_thread
             use_one_thread()
             self._has_threads = True
 
     def _open(self, data: Iterable[Any]) -> sources.Source:
         if "torch" not in sys.modules:
             return sources.Source(data)
-        from . import loaders
+        from .._data import loaders
         self._limit_threads()
         if not loaders.has_indices(data):
             return sources.Source(data)

@@ -5,7 +5,8 @@ half as many bytes as it has, as a whole number: no rounding and no NaN can touc
 """
 from typing import Any
 
-from . import library, packing
+from .._runtime import library
+from .._values import packing
 
 _TYPES = {library.FLOAT: ("<u2", "float32"), library.DOUBLE: ("<u4", "float64")}
 

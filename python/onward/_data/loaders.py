@@ -12,7 +12,8 @@ from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Optio
 import torch
 from torch.utils.data import DataLoader, DistributedSampler, IterableDataset
 
-from . import cutting, digests, seeds, sources
+from .._values import cutting, digests, seeds
+from . import sources
 
 _CHUNK = 64  # batches of indices that are drawn from the sampler at once
 

@@ -7,7 +7,7 @@ import ctypes as C
 import marshal
 from typing import Any, List
 
-from . import library
+from .._runtime import library
 
 _LENGTH = 384  # numbers for each part: a count of bytes, and two bytes in each of the others
 _CODES = {library.FLOAT: "f", library.DOUBLE: "d"}

@@ -3,7 +3,7 @@ import copy
 import sys
 from typing import Any, Callable, Dict, Iterator, List, Optional
 
-from . import digests, seeds
+from .._values import digests, seeds
 
 Mark = Dict[str, Any]  # where a source is; it is a part of the state
 _END = object()

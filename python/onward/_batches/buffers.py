@@ -7,8 +7,8 @@ from typing import Any, Callable, Dict, List, Tuple
 
 import torch
 
-from . import torch_private
-from .member import Member
+from .._runtime.member import Member
+from .._torch import torch_private
 
 _SMALL = 1 << 16
 

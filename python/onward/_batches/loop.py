@@ -6,15 +6,18 @@ from typing import Any, Dict, Iterator
 
 import torch
 
-from . import data, library, seeds, torch_private, tree
+from .._runtime import library
+from .._runtime.member import Member
+from .._torch import torch_private
+from .._torch.model import use_one_thread
+from .._values import seeds, tree
+from . import data
 from .buffers import Buffers, find_places
 from .endings import Endings
 from .gradients import Gradients
 from .leftovers import Leftovers
-from .member import Member
 from .misuse import Misuse
 from .state import Snapshot, State
-from .torch_model import use_one_thread
 
 
 def _measure(objects: Dict[str, Any]) -> Snapshot:

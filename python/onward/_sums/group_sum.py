@@ -1,6 +1,6 @@
 """The gradients of task.split(), summed on a process group. They stay on the device of the parameters.
 
-The library sums only the flags and the notes, and does so last; see meetings.py. A worker's last part sends
+The library sums only the flags and the notes, and does so last; see process_group.py. A worker's last part sends
 its gradients in buckets while backward() computes the others. The vector therefore has the parameters in
 reverse, the order in which backward() mostly reaches them, and then the buffers.
 """
@@ -10,9 +10,10 @@ from typing import Any, Dict, List, NamedTuple, Tuple
 
 import torch
 
-from . import library, torch_private
-from .meetings import Meetings
-from .slices import Node, fold
+from .._runtime import library
+from .._torch import torch_private
+from .._torch.slices import Node, fold
+from .process_group import Meetings
 from .torch_sum import TorchSum, write
 
 BUCKET_BYTES = {"cpu": 4 << 20, "cuda": 25 << 20}

@@ -4,7 +4,8 @@ from typing import Any, List, Tuple
 
 import numpy
 
-from . import library, tree
+from .._runtime import library
+from .._values import tree
 from .summand import Summand
 
 

@@ -1,7 +1,7 @@
 """What task.split() needs of a framework: the gradient of a part as one vector."""
 from typing import Any, Iterator, Optional, Tuple
 
-from .member import Member
+from .._runtime.member import Member
 
 
 class Summand:

@@ -11,12 +11,13 @@ from typing import Any, Dict, Iterator, List
 
 import torch
 
-from . import library, torch_private
+from .._runtime import library
+from .._runtime.member import Member
+from .._torch import torch_private
 from .buffers import Buffers
 from .leftovers import Leftovers
 from .misuse import Misuse, refuse
 from .state import view
-from .member import Member
 
 _MARKS = 3  # at the end of the vector: whether a part had a backward(), and the two of misuse.py
 

@@ -1,15 +1,15 @@
 """Brings the large tensors of the state to a newcomer over the process group.
 
 The library brings only the rest, by which the newcomer finds the step of the others. Until that step's
-meeting (meetings.py), stand-ins take the place of the tensors, and the newcomer runs no step.
+meeting (process_group.py), stand-ins take the place of the tensors, and the newcomer runs no step.
 """
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional
 
-from . import packing, tree
-from .kept import Kept
+from .._values import packing, tree
+from .._values.kept import Kept
 
 if TYPE_CHECKING:
-    from .connection import Connection
+    from .._torch.connection import Connection
 
 _LARGE_BYTES = 4096  # A call of the group costs more than the copy of a smaller tensor.
 

@@ -8,8 +8,9 @@ import torch
 from torch.utils.data import DataLoader, IterableDataset
 from torch.utils.data.distributed import DistributedSampler
 
-from . import loaders, seeds, sources
-from .member import Member
+from .._data import loaders, sources
+from .._runtime.member import Member
+from .._values import seeds
 
 Batches = List[List[int]]
 Key = Tuple[int, Optional[int]]  # the index of an item, and a seed if it is the first item of a part

@@ -14,12 +14,12 @@ import torch
 import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 
+from .._runtime.member import Member
 from . import data
 from .buffers import Buffers, SmallBuffers, find_places, is_small
 from .endings import Endings
 from .group import Group
 from .loop import Loop
-from .member import Member
 
 _MOST_FAILURES = 3
 _MOST_SUMMED = 1 << 21  # elements in all parts together, since onward adds a vector for each part

@@ -209,7 +209,7 @@ def _find() -> str:
     machine = getattr(sys.implementation, "_multiarch", "")
     module = pathlib.Path(__file__).resolve()
     owners = (0, os.geteuid(), module.stat().st_uid)  # A parent may be shared, as /tmp is.
-    for folder in (*module.parents[1:6], pathlib.Path(sys.prefix)):
+    for folder in (*module.parents[2:7], pathlib.Path(sys.prefix)):
         for place in ("", "lib", "lib64", f"lib/{machine}", "build/.libs"):
             path = folder / place / NAME
             if path.exists() and all(each.lstat().st_uid in owners

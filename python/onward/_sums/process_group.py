@@ -17,12 +17,14 @@ from typing import Any, Callable, List, NamedTuple, Optional
 
 import torch
 
-from . import library, seeds, store, torch_private
-from .connection import Connection
+from .._runtime import library
+from .._runtime.member import Member
+from .._torch import store, torch_private
+from .._torch.connection import Connection
+from .._torch.model import Model
+from .._torch.slices import Exchange
+from .._values import seeds
 from .handover import Handover
-from .member import Member
-from .slices import Exchange
-from .torch_model import Model
 
 _LOOK_S, _LONGEST_LOOK_S, _CONNECT_S = 0.005, 0.05, 60
 _MOST_FAILURES = 3

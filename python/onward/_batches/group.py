@@ -15,9 +15,9 @@ from typing import Any, Callable, Iterator, List, Optional, Tuple
 import torch
 import torch.distributed as dist
 
-from . import torch_private
-from .member import Member
-from .store import Store, find_folder
+from .._runtime.member import Member
+from .._torch import torch_private
+from .._torch.store import Store, find_folder
 
 _LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits inside torch looks for losses
 _LONGEST_NAP_S = 0.002

@@ -2,8 +2,10 @@
 import itertools
 from typing import Any, Callable, Dict, List, Sequence
 
-from . import cutting, library, parcels, seeds
-from .member import Member
+from .._runtime import library
+from .._runtime.member import Member
+from .._values import cutting, seeds
+from . import parcels
 from .steps import BUSY_S, Steps
 
 _KIND = library.DOUBLE

@@ -4,10 +4,10 @@ from typing import Any, Dict, List, NoReturn, Optional, Set
 
 import torch
 
-from . import digests
-from .member import Member
+from .._runtime.member import Member
+from .._torch.model import Model
+from .._values import digests
 from .state import Snapshot
-from .torch_model import Model
 
 _MARKS = 4093  # Sums of so small numbers are exact in a float.
 

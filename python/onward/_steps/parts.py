@@ -4,10 +4,12 @@ import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
 
-from . import cutting, digests, library, notes, parcels, seeds
-from .member import Member, number
+from .._runtime import library
+from .._runtime.member import Member, number
+from .._sums.summand import Summand
+from .._values import cutting, digests, seeds
+from . import notes, parcels
 from .steps import Steps
-from .summand import Summand
 
 Weight = Union[str, Callable[[Any], Any]]
 _LOOK_S = 0.02  # after so much computing, a worker looks whether its parts are still wanted
@@ -81,18 +83,18 @@ class Parts:
 
     def _choose_summand(self, like: Any) -> Summand:
         if like is not None:
-            from .pytree_sum import PytreeSum
+            from .._sums.pytree_sum import PytreeSum
             return PytreeSum(like)
         model = self._steps.model()
         if not model or not model.parameters:
             raise RuntimeError("split: no parameters are kept; expected task.keep(model=model, "
                                "optimizer=optimizer), or split(batch, like=parameters) for JAX")
-        from .torch_sum import TorchSum
+        from .._sums.torch_sum import TorchSum
         meetings = self._steps.meetings(model)
         if self._steps.sharded:
             self._of_torch = self._steps.sharded.summand()
         elif meetings:
-            from .group_sum import GroupSum
+            from .._sums.group_sum import GroupSum
             if not isinstance(self._of_torch, GroupSum):
                 self._of_torch = GroupSum(meetings, self._member.parts)
         elif type(self._of_torch) is not TorchSum:

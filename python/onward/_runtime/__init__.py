@@ -1,0 +1,1 @@
+"""Membership in a task, through the library, a relay, or alone."""

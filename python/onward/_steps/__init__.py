@@ -1,0 +1,1 @@
+"""The loop over task.steps(), which never goes back."""

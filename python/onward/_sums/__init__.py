@@ -1,0 +1,1 @@
+"""The sum of the gradients of all parts."""

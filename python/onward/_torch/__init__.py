@@ -1,0 +1,1 @@
+"""PyTorch's private names, devices and process groups."""

@@ -1,0 +1,1 @@
+"""Nested values, their bytes and their seeds."""
