@@ -64,7 +64,7 @@ def copy_bytes() -> int:
     """Two generations of the mirrors of the state, and the one of the gradients' that lasts."""
     if WAY == "plain":
         return 0
-    state = task._steps.sharded
+    state = task.step_loop.sharded
     mirrors = [each.mirrors for each in state.kept_cells().values()]
     gradients = [each.cell.mirrors for each in model.parameters()]
     return sum(rows.nbytes for each in mirrors for rows in (*each.rows.values(), *each.spare.values())) \

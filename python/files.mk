@@ -21,7 +21,9 @@ python_files = \
 	python/onward/_runtime/library.py \
 	python/onward/_runtime/local_rank.py \
 	python/onward/_runtime/member.py \
+	python/onward/_runtime/metrics.py \
 	python/onward/_runtime/relay.py \
+	python/onward/_runtime/runtime.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/notes.py \

@@ -13,6 +13,7 @@ import pathlib
 import re
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, NamedTuple, Optional, Tuple
 
+from ._runtime.metrics import FILE_NAME as METRICS
 from ._values import packing, tree
 
 if TYPE_CHECKING:
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
 
 TEXT = "state.text"
 KEPT, SHARDS = "kept.bytes", "kept.shards"
-METRICS = "metrics.jsonl"
 _MOST_OPEN_FILES, _LENGTH_BYTES = 64, 8
 
 
@@ -192,14 +192,14 @@ def _read_sharded(shards: ShardFile, place: Dict[str, Any]) -> Any:
     shards.read(place["shard_at"], shape[0], row_bytes, range(shape[0]), content)
     dense = {"owner": "torch", "type": place["type"], "shape": shape, "bytes": len(content), "sparse": 0,
              "strides": [math.prod(shape[i + 1:]) for i in range(len(shape))]}
-    return packing._read(dense, content, False, None)
+    return packing.read_tensor(dense, content, False, None)
 
 
 def _read_kept(master: pathlib.Path, file: "h5py.File", pickled: bool, keys: Optional[Iterable[str]]) -> Any:
     """Reads the text of kept.bytes, and then only the tensors that are asked for."""
     kept, shards = file[KEPT], ShardFile(master, file) if SHARDS in file else None
     text_end = _LENGTH_BYTES + int.from_bytes(kept[0, :_LENGTH_BYTES].tobytes(), "little")
-    head, begin = json.loads(kept[0, _LENGTH_BYTES:text_end].tobytes()), packing._aligned(text_end)
+    head, begin = json.loads(kept[0, _LENGTH_BYTES:text_end].tobytes()), packing.aligned(text_end)
     if head["format"] != packing.FORMAT:
         raise ValueError(f"{master} has format {head['format']}, expected {packing.FORMAT}: it is of a newer "
                          "onward")
@@ -208,7 +208,7 @@ def _read_kept(master: pathlib.Path, file: "h5py.File", pickled: bool, keys: Opt
         place = head["tensors"][number]
         if "shard_at" not in place:
             at = begin + place["at"]
-            return packing._read(place, kept[0, at:at + place["bytes"]].data, False, None)
+            return packing.read_tensor(place, kept[0, at:at + place["bytes"]].data, False, None)
         if not shards:
             raise ValueError(f"{master}: {place['path']} is sharded; expected {SHARDS} in the checkpoint")
         return _read_sharded(shards, place)

@@ -50,8 +50,8 @@ class Task(Member):
             seeds.plant(seed)
             if "torch" in sys.modules:
                 sys.modules["torch"].manual_seed(seed)  # also for a GPU that is not yet in use
-        self._steps = Steps(self)
-        self._parts = Parts(self, self._steps)
+        self.step_loop = Steps(self)
+        self.step_parts = Parts(self, self.step_loop)
 
     def keep(self, **named: Any) -> Values:
         """Names what changes from step to step: objects with state_dict(), dicts, arrays, plain values.
@@ -59,7 +59,7 @@ class Task(Member):
         With `keep(best=best)` onward reads and restores the caller's variable `best`. Each value is an
         attribute of the result, too.
         """
-        return self._steps.kept.add(named, sys._getframe(1))
+        return self.step_loop.kept.add(named, sys._getframe(1))
 
     @property
     def mesh(self) -> Any:
@@ -67,7 +67,7 @@ class Task(Member):
 
         The model is cut into shards when the first step begins, and again when the lineup has changed.
         """
-        return self._steps.shard().make_mesh()
+        return self.step_loop.shard().make_mesh()
 
     def initialize(self, model: Any, function: Callable[[Any], Any]) -> None:
         """For a sharded model on the meta device: function(model) will fill its parameters and buffers.
@@ -75,20 +75,20 @@ class Task(Member):
         The function sees whole parameters, but only those in use have memory. It may be called more than
         once. Without it, reset_parameters() of each module is called.
         """
-        self._steps.shard().initialize(model, function)
+        self.step_loop.shard().initialize(model, function)
 
     def epochs(self, count: Any) -> Iterable[int]:
         """range(count), or the given range. A worker that joins later begins in the epoch of the others."""
         numbers = count if isinstance(count, range) else range(count)
-        return Loop(self._steps.epochs(numbers), numbers)
+        return Loop(self.step_loop.epochs(numbers), numbers)
 
     def steps(self, data: Iterable[Any]) -> Iterable[Any]:
         """The batches of a DataLoader or any other iterable. Each is a step, and the batch of all workers."""
-        return Loop(self._steps.batches(data), data, self._steps.warn_of_counter)
+        return Loop(self.step_loop.batches(data), data, self.step_loop.warn_of_counter)
 
     def enumerate(self, data: Iterable[Any]) -> Iterable[Tuple[int, Any]]:
         """enumerate(task.steps(data)), with the right numbers on a worker that joins in mid-epoch."""
-        return Loop(((self._steps.index, batch) for batch in self._steps.batches(data)), data)
+        return Loop(((self.step_loop.index, batch) for batch in self.step_loop.batches(data)), data)
 
     def split(self, batch: Any, weight: Weight = "items", *, like: Any = None) -> Iterator[Any]:
         """This worker's parts of a batch. Afterwards each .grad has the gradient of the whole batch.
@@ -97,65 +97,65 @@ class Task(Member):
         weight(part) things, such as tokens. With `like`, a pytree of JAX, the gradient of each part is
         given to add(), and that of the batch is `task.gradient`.
         """
-        return self._parts.split(batch, weight, like)
+        return self.step_parts.split(batch, weight, like)
 
     def add(self, gradient: Any) -> None:
         """Inside split(..., like=parameters): the gradient of this part, as a pytree."""
-        self._parts.add(gradient)
+        self.step_parts.add(gradient)
 
     @property
     def gradient(self) -> Any:
         """After split(..., like=parameters): the gradient of the whole batch."""
-        return self._parts.gradient
+        return self.step_parts.gradient
 
     def skip(self) -> None:
         """Inside split(): drops the batch on all workers. No .grad is left, and `skipped` is true."""
-        self._parts.skip()
+        self.step_parts.skip()
 
     @property
     def skipped(self) -> bool:
         """After split(): whether any part called skip()."""
-        return self._parts.skipped
+        return self.step_parts.skipped
 
     @property
     def means(self) -> Dict[str, float]:
         """After split(): each metric() of the parts for the whole batch, the same on all workers."""
-        return self._parts.means
+        return self.step_parts.means
 
     def collect(self, value: Any) -> None:
         """Inside split(): sends a value of this part, such as its predictions, to all. See `collected`."""
-        self._parts.collect(value)
+        self.step_parts.collect(value)
 
     @property
     def collected(self) -> List[Any]:
         """After split(): the values of collect(), in the order of the parts."""
-        return self._parts.collected
+        return self.step_parts.collected
 
     def map(self, work: Callable[[Any], Result], items: Sequence[Any]) -> List[Result]:
         """[work(item) for item in items], shared out over the workers. `work` must change nothing."""
-        return shared_map(self, self._steps, work, items)
+        return shared_map(self, self.step_loop, work, items)
 
     def metric(self, name: str, value: Any) -> None:
         """Notes a number, such as the loss, for the lines of progress and for onward.metrics().
 
         Inside split() the parts' numbers are combined as their gradients are; see `means`.
         """
-        if not self._parts.note(name, number(value)):
+        if not self.step_parts.note(name, number(value)):
             super().metric(name, value)
 
     def once(self, work: Callable[[], Result], busy_s: float = 3600) -> Result:
         """Lets one worker call `work`, or the next if that one is lost. Every worker gets the result."""
-        result: Result = self._steps.once(work, busy_s)
+        result: Result = self.step_loop.once(work, busy_s)
         return result
 
     def _current_role(self, name: str) -> library.Role:
         if self.step_count is None:
-            self._steps.join()
+            self.step_loop.join()
         return super()._current_role(name)
 
     def _finish(self) -> None:
-        if self._phase == "forward" or self._phase == "start" and self.step_count is None:
-            self._steps.finish()
+        if self.runtime.phase == "forward" or self.runtime.phase == "start" and self.step_count is None:
+            self.step_loop.finish()
         else:
             super()._finish()
 
@@ -167,7 +167,7 @@ class Task(Member):
         load(step, part). `state` names all that changes from step to step. The optimizer steps once
         a step, with the mean gradient of all parts.
         """
-        if self._phase != "start":
+        if self.runtime.phase != "start":
             raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
                                "epochs, expected task.epochs() and task.steps() (doc/users/python.md)")
         if self._models:
@@ -190,4 +190,4 @@ class Task(Member):
 
     def no_sync(self) -> ContextManager[None]:
         """In batches(): calls of backward() inside only add up, for a body that calls it more than once."""
-        return self._hold()
+        return self.hold_gradients()

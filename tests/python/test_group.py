@@ -83,7 +83,7 @@ def make_tasks(monkeypatch, tmp_path):
             calls.is_launched = False  # or the task would take over the end of this process
             monkeypatch.setattr(onward.task, "_calls", lambda: calls)
             task = onward.Task(parts=sum(count for _, count in deals[0]), **settings)
-            calls.is_launched, task._metrics_file = True, os.open(os.devnull, os.O_WRONLY)
+            calls.is_launched, task.step_metrics._file = True, os.open(os.devnull, os.O_WRONLY)
             yield task
     yield make
     for each in list(connection._connections):
@@ -103,7 +103,7 @@ def agree(make_tasks, start):
                 found.append([None if each.grad is None else (each.grad.layout, each.grad.to_dense().tolist())
                               for each in model.parameters()] + [each.tolist() for each in model.buffers()])
         except BaseException:
-            task._library.team.barrier.abort() if task._library.is_launched else None
+            task.runtime._calls.team.barrier.abort() if task.runtime.is_launched else None
             raise
         return found
 
@@ -270,7 +270,7 @@ def on_gpu(make_tasks, monkeypatch):
                         for hook in list((each._post_accumulate_grad_hooks or {}).values()):
                             hook(each)
         assert all(each.grad.is_cuda for each in model.parameters())
-        seen.warnings = task._library.warnings
+        seen.warnings = task.runtime._calls.warnings
         return seen
     step.seen = seen
     return step

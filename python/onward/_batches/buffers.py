@@ -135,7 +135,7 @@ class Buffers:
     def mean(self, length: int, values_of: Callable[[int], torch.Tensor]) -> torch.Tensor:
         """Returns the mean of the doubles of all workers' parts. It has no meaning if a worker was lost."""
         total = torch.zeros(length, dtype=torch.float64, device="cpu")
-        self._task._sum_tensors(values_of, total)
+        self._task.runtime.sum_tensors(values_of, total)
         return total / self._task.parts
 
     def average(self, indexes: List[int]) -> None:

@@ -5,7 +5,6 @@ process group is made again after each change of the lineup. An error in that gr
 the step goes on with meaningless numbers, and all workers discard it at its end.
 """
 import contextlib
-import ctypes as C
 import inspect
 import random
 from typing import Any, Dict, Iterator, List, Optional
@@ -57,7 +56,7 @@ class Replica(torch.nn.Module):
             try:
                 return self._inner[0](*inputs, **named)
             except RuntimeError:
-                if not self._models.task._await_loss():
+                if not self._models.task.runtime.await_loss():
                     raise
                 self._models.group.give_up()
         return self.module(*inputs, **named)
@@ -77,7 +76,7 @@ class Models:
         self._failures = 0  # in a row
         # DistributedDataParallel regroups the gradients after its first step, and so changes the order of its
         # additions. A step that is repeated in a new group gives other bits.
-        task._library.verify_states_only(task._handle)
+        task.runtime.verify_states_only()
 
     def connect(self, number: int) -> None:
         """Connects the models by a new process group; see Group.open()."""
@@ -88,7 +87,7 @@ class Models:
             self._failures = 0
         except RuntimeError:
             self.disconnect()
-            self._failures += self.task._library.poll(self.task._handle)
+            self._failures += self.task.runtime.poll()
             if self._failures == _MOST_FAILURES:
                 raise  # no worker was lost: the next attempt would fail as well
 
@@ -107,14 +106,14 @@ class Models:
         buffer = bucket.buffer()
         return (self.group.backend == "gloo" and bucket.index() == 0 and bucket.is_last()
                 and buffer.dtype == torch.float32 and buffer.device.type == "cpu" and not buffer.is_sparse
-                and 0 < buffer.numel() * self.task.parts <= _MOST_SUMMED and not self.task._is_summing)
+                and 0 < buffer.numel() * self.task.parts <= _MOST_SUMMED and not self.task.is_in_sum)
 
     def _add_up_by_onward(self, values: torch.Tensor) -> None:
         """A worker's first part contributes the values, and its other parts contribute zeros."""
         task, parts = self.task, self.task.own_parts
         if not self.group.is_broken and not task.lost:
             zeros = torch.zeros_like(values) if len(parts) > 1 else values
-            task._sum_tensors(lambda part: values if part == parts[0] else zeros, values)
+            task.runtime.sum_tensors(lambda part: values if part == parts[0] else zeros, values)
         if task.lost:
             self.group.give_up()
 
@@ -142,11 +141,11 @@ def _meet(task: Member) -> Optional[int]:
     A worker that is in a change of the lineup does not come to torch's process group, where the other
     workers would wait for it. A change ends the wait here, since it is for the library.
     """
-    number = C.c_uint64(random.SystemRandom().getrandbits(64) if task.changed else 0)
-    if task.changed and not task._share(C.byref(number), C.sizeof(number)):
+    number = task.runtime.share(random.SystemRandom().getrandbits(64)) if task.changed else 0
+    if number is None:
         return None
     nothing = torch.zeros(1, dtype=torch.float64, device="cpu")
-    return number.value if task._sum_tensors(lambda _: nothing, nothing) else None
+    return number if task.runtime.sum_tensors(lambda _: nothing, nothing) else None
 
 
 class _Means:

@@ -11,13 +11,12 @@ from typing import Any, Dict, Iterator, List
 
 import torch
 
-from .._runtime import library
+from .._runtime import runtime
 from .._runtime.member import Member
 from .._torch import torch_private
 from .buffers import Buffers
 from .leftovers import Leftovers
 from .misuse import Misuse, refuse
-from .state import view
 
 _MARKS = 3  # at the end of the vector: whether a part had a backward(), and the two of misuse.py
 
@@ -53,8 +52,7 @@ class Gradients:
     def begin_step(self) -> None:
         """Begins the sum over all parts."""
         self.find()
-        self._task._sum_begin(self._kind, len(self._total))
-        self._task._has_open_sum = True
+        self._task.runtime.begin_sum(self._kind, len(self._total))
 
     def _watch(self, parameters: List[torch.nn.Parameter]) -> None:
         for hook in self._hooks:
@@ -62,11 +60,11 @@ class Gradients:
         self._parameters = parameters
         self._hooks = [parameter.register_hook(self._meet) for parameter in parameters]
         double = any(parameter.dtype == torch.float64 for parameter in parameters)
-        self._kind = library.DOUBLE if double else library.FLOAT
+        self._kind = runtime.DOUBLE if double else runtime.FLOAT
         flags = len(parameters) + len(self._buffers) + _MARKS
         length = sum(each.numel() for each in parameters) + flags
         dtype, width = (torch.float64, 8) if double else (torch.float32, 4)
-        shared = self._task._library.lend(length * width)
+        shared = self._task.runtime.lend(length * width)
         total = (torch.empty(length, dtype=dtype, device="cpu") if shared is None
                  else torch.frombuffer(shared, dtype=dtype))
         self._total = total.zero_()
@@ -122,8 +120,7 @@ class Gradients:
             watched = set(map(id, self._parameters))
             if any(each.grad is not None and id(each) not in watched for each in trained):
                 refuse("a parameter was unfrozen or added in the middle of a step")
-        address = self._task._library.sum_buffer(self._task._handle)
-        buffer = view(address, total.dtype, [len(total)])
+        buffer = torch.frombuffer(self._task.runtime.contribution(), dtype=total.dtype)
         pieces = [torch.zeros_like(each) if each.grad is None else each.grad
                   for each in self._parameters]
         pieces = [(each.to_dense() if each.is_sparse else each).reshape(-1).to("cpu", total.dtype)
@@ -133,12 +130,11 @@ class Gradients:
         if self._weight != 1:  # the batch could not be cut into equal parts
             pieces = [each * self._weight for each in pieces]
         torch.cat([*pieces, torch.tensor(used, dtype=total.dtype, device="cpu")], out=buffer)
-        self._task._sum_add(self._part, address)
+        self._task.runtime.add(self._part, buffer)
 
     def _end_sum(self) -> None:
         """Replaces each gradient by the mean over all parts, or by None if no part had one."""
-        self._task._has_open_sum = False
-        if not self._task._sum_end(self._total.data_ptr()):
+        if not self._task.runtime.end_sum(self._total):
             return
         at, flags = 0, self._total[-len(self._parameters) - len(self._buffers) - _MARKS:].tolist()
         self._check_marks(*flags[-_MARKS:])
@@ -147,8 +143,8 @@ class Gradients:
         if self.is_finite and not self._has_scaler and not math.isfinite(self._total.sum()):
             self.is_finite = False
             if self._task.rank == 0:
-                self._task._warn(f"the gradient of step {self._task.step} is not finite. The last finite "
-                                 "checkpoint is kept: see `onward resume --from'")
+                self._task.runtime.warn(f"the gradient of step {self._task.step} is not finite. The last "
+                                        "finite checkpoint is kept: see `onward resume --from'")
         sparse = {id(parameter) for each in self._optimizers if isinstance(each, torch.optim.SparseAdam)
                   for group in each.param_groups for parameter in group["params"]}
         for parameter, is_used in zip(self._parameters, flags):

@@ -43,8 +43,7 @@ class Group:
         """Makes a new group. `number` is the same on all workers, and no other group has it."""
         self.is_broken = False
         task = self._task
-        self._store = Store(find_folder(task.directory, number, task.rank), task.rank,
-                            lambda: bool(task._library.poll(task._handle)))
+        self._store = Store(find_folder(task.directory, number, task.rank), task.rank, task.runtime.poll)
         torch_private.reset_group_count()
         dist.init_process_group(self.backend, store=self._store, rank=self._task.rank,
                                 world_size=self._task.workers, timeout=self._timeout)
@@ -96,7 +95,7 @@ class Group:
                 self.give_up()
 
     def _await(self, work: Any) -> None:
-        library, handle, began = self._task._library, self._task._handle, time.monotonic()
+        runtime, began = self._task.runtime, time.monotonic()
         if self.backend == "gloo":
             # gloo wakes this thread at once, and its call goes on after a timeout. NCCL's would be aborted.
             with contextlib.suppress(RuntimeError):
@@ -104,11 +103,11 @@ class Group:
         try:
             while not work.is_completed():
                 waited = time.monotonic() - began
-                if not library.waiting(handle) or waited > self._timeout.total_seconds():
+                if not runtime.waiting() or waited > self._timeout.total_seconds():
                     raise RuntimeError("a worker was lost, or did not come")
                 time.sleep(min(waited / 32, _LONGEST_NAP_S))
         finally:
-            library.poll(handle)
+            runtime.poll()
         work.wait()  # raises the call's error
 
     def _guard_call(self, call: Callable[..., Any]) -> Callable[..., Any]:

@@ -6,7 +6,7 @@ from typing import Any, Dict, Iterator
 
 import torch
 
-from .._runtime import library
+from .._runtime import runtime
 from .._runtime.member import Member
 from .._torch import torch_private
 from .._torch.model import use_one_thread
@@ -105,17 +105,16 @@ def summed(task: Member, source: Any, objects: Dict[str, Any]) -> Iterator[Any]:
             gradients.begin_part(part, piece.share, part == parts[-1])
             misuse.begin_part(part == parts[-1])
             loop.plant(step, part)
-            task._hold = gradients.hold
+            task.hold_gradients = gradients.hold
             with endings.guard(), loop.leftovers.watch(lambda: endings.has_stepped):
                 yield piece.batch
             gradients.settle()
             buffers.end_part()
             if not task.lost:
                 misuse.end_part()
-        task._has_open_sum = False
         if not gradients.is_finite:
-            with contextlib.suppress(library.Error):  # The program may use all names of metrics.
-                task._tell_metric("not_finite", float(tree.has_nan(Snapshot(loop.objects).tensors)))
+            with contextlib.suppress(runtime.Error):  # The program may use all names of metrics.
+                task.runtime.metric("not_finite", float(tree.has_nan(Snapshot(loop.objects).tensors)))
         if not task.lost:
             loop.state.save()
     if task.changed:

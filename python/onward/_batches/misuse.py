@@ -46,7 +46,7 @@ class Misuse:
     def _warn(self, what: str) -> None:
         if self._task.rank == 0 and what not in self._warnings:
             self._warnings.add(what)
-            self._task._warn(f"batches: {what}; see task.steps() in doc/users/python.md")
+            self._task.runtime.warn(f"batches: {what}; see task.steps() in doc/users/python.md")
 
     def _read_rates(self) -> List[float]:
         return [float(group.get("lr") or 0) for each in self._optimizers for group in each.param_groups]
@@ -77,7 +77,8 @@ class Misuse:
 
     def end_part(self) -> None:
         """A change that happens only once, such as clamping the first weights, does no harm."""
-        if self._task.workers > 1 and any(len(set(each)) > 1 for each in self._task._metrics.values()):
+        noted = self._task.step_metrics.pending.values()
+        if self._task.workers > 1 and any(len(set(each)) > 1 for each in noted):
             self._warn("task.metric() gives the mean of the first worker's parts, and not of the batch")
         if self._before is None:
             return

@@ -12,7 +12,7 @@ from typing import Any, Dict, List, Tuple
 
 import torch
 
-from .._runtime import library
+from .._runtime import runtime
 from .._runtime.member import Member
 from .._torch.model import Model
 from .._values import kept, tree
@@ -25,8 +25,8 @@ _LARGE = 1 << 18  # elements
 _NAMES = {torch.float32: "state.float32", torch.float64: "state.float64",
           torch.int32: "state.int32", torch.int64: "state.int64"}
 _BYTES = "state.bytes"
-_KINDS = {"state.float32": (library.FLOAT, 4), "state.float64": (library.DOUBLE, 8),
-          "state.int32": (library.INT32, 4), "state.int64": (library.INT64, 8)}
+_KINDS = {"state.float32": runtime.FLOAT, "state.float64": runtime.DOUBLE,
+          "state.int32": runtime.INT32, "state.int64": runtime.INT64}
 
 Place = Tuple[str, str, List[int], str, int]  # path, type, shape, array, first byte
 
@@ -76,15 +76,14 @@ class Snapshot:
         return tree.dump({"format": FORMAT, "tensors": self.places, "tree": self.tree, **more})
 
 
-def view(address: int, dtype: torch.dtype, shape: List[int]) -> torch.Tensor:
+def _view(memory: memoryview, dtype: torch.dtype, shape: List[int]) -> torch.Tensor:
     """A tensor on the library's memory."""
     count = 1
     for extent in shape:
         count *= extent
     if count == 0:
         return torch.empty(shape, dtype=dtype)
-    size = count * torch.empty((), dtype=dtype).element_size()
-    return torch.frombuffer((C.c_char * size).from_address(address), dtype=dtype).view(shape)
+    return torch.frombuffer(memory, dtype=dtype, count=count).view(shape)
 
 
 def _store(place: torch.Tensor, tensor: torch.Tensor) -> None:
@@ -102,22 +101,16 @@ class State:
 
     def __init__(self, task: Member, objects: Dict[str, Any], largest: Snapshot) -> None:
         """`largest`: the objects when they have all the tensors that they will ever have."""
-        self._task, self._objects, self._library = task, objects, task._library
+        self._task, self._objects, self._runtime = task, objects, task.runtime
         self._text: Tuple[Any, bytes] = (None, b"")
         self._has_loaded = False
         self._places: List[Place] = []
-        self._views: Dict[Tuple[int, ...], List[torch.Tensor]] = {}  # of self._places
+        # Views of self._places. The arrays beside them stay alive, so that their ids remain unique.
+        self._views: Dict[Tuple[int, ...], Tuple[Any, List[torch.Tensor]]] = {}
         text = len(largest.text())
         sizes = {**largest.sizes, TEXT: (text * 2 + 8191) // 4096 * 4096}
-        self._arrays = {name: (self._allocate(name, size), size) for name, size in sizes.items()}
-
-    def _allocate(self, name: str, size: int) -> int:
-        kind, width = _KINDS.get(name, (library.BYTE, 1))
-        number, handle = C.c_int(), self._task._handle
-        self._library.check(self._library.alloc(
-            handle, name.encode(), kind, 1, (C.c_uint64 * 1)(size // width), library.REPLICATED,
-            C.byref(number)), handle)
-        return number.value
+        self._arrays = {name: (self._runtime.allocate(name, _KINDS.get(name, runtime.BYTE), size), size)
+                        for name, size in sizes.items()}
 
     def save(self) -> None:
         """Copies the state, on whatever device it is, into the library: it is the one after this step."""
@@ -137,31 +130,29 @@ class State:
             if size > room:
                 raise ValueError(f"the state has outgrown its place: {name} has {size} bytes, and room for "
                                  f"{room} was made before the first step")
-            bases[name] = self._library.write(self._task._handle, number)
+            bases[name] = self._runtime.write(number)
         self._copy(now, bases)
-        C.memmove(bases[TEXT], text, len(text))
-        C.memset(bases[TEXT] + len(text), 0, self._arrays[TEXT][1] - len(text))
+        runtime.clear(bases[TEXT])[:len(text)] = text
 
-    def _copy(self, now: Snapshot, bases: Dict[str, int]) -> None:
-        key = tuple(bases.values())  # the library has two places for each array, and uses them in turn
-        views = self._views.get(key)
-        if views is None:
+    def _copy(self, now: Snapshot, bases: Dict[str, memoryview]) -> None:
+        key = tuple(map(id, bases.values()))  # the library uses two places for each array in turn
+        if key not in self._views:
             # The gaps between tensors need the same bits on all workers, since whole arrays are compared.
-            for name, (_, room) in self._arrays.items():
-                C.memset(bases[name], 0, room)
-            views = self._views[key] = [view(bases[array] + at, tensor.dtype, shape) for
-                                        tensor, (_, _, shape, array, at) in zip(now.tensors, now.places)]
-        for place, tensor in zip(views, now.tensors):
+            for memory in bases.values():
+                runtime.clear(memory)
+            self._views[key] = bases, [_view(bases[array][at:], tensor.dtype, shape) for
+                                       tensor, (_, _, shape, array, at) in zip(now.tensors, now.places)]
+        for place, tensor in zip(self._views[key][1], now.tensors):
             _store(place, tensor)
 
     def load(self) -> None:
         """Gives all objects the state of the newest complete step."""
         self._views.clear()  # the library may have put another state where they are
-        bases = {name: self._library.read(self._task._handle, number)
+        bases = {name: self._runtime.read(number)
                  for name, (number, _) in self._arrays.items()}
-        content = json.loads(C.string_at(bases[TEXT], self._arrays[TEXT][1]).rstrip(b"\0"))
+        content = json.loads(bytes(bases[TEXT]).rstrip(b"\0"))
         places = content["tensors"]
-        stored = [view(bases[array] + at, getattr(torch, kind.split()[0]), shape)
+        stored = [_view(bases[array][at:], getattr(torch, kind.split()[0]), shape)
                   for _, kind, shape, array, at in places]
 
         model = Model(list(self._objects.values()))

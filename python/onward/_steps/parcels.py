@@ -5,10 +5,10 @@ half as many bytes as it has, as a whole number: no rounding and no NaN can touc
 """
 from typing import Any
 
-from .._runtime import library
+from .._runtime import runtime
 from .._values import packing
 
-_TYPES = {library.FLOAT: ("<u2", "float32"), library.DOUBLE: ("<u4", "float64")}
+_TYPES = {runtime.FLOAT: "<u2", runtime.DOUBLE: "<u4"}
 
 
 def wrap(value: Any) -> bytes:
@@ -23,22 +23,22 @@ def unwrap(content: bytes) -> Any:
 
 def length(kind: int, size: int) -> int:
     """The numbers that `size` bytes take."""
-    return -(-2 * size // library.WIDTHS[kind])
+    return -(-2 * size // runtime.WIDTHS[kind])
 
 
-def numbers(address: int, kind: int, count: int) -> Any:
+def numbers(vector: runtime.Vector) -> Any:
     """A vector of the library as an array of NumPy."""
     import numpy
-    return numpy.frombuffer(library.memory(address, count * library.WIDTHS[kind]), _TYPES[kind][1])
+    return numpy.asarray(vector)
 
 
 def write(room: Any, kind: int, content: bytes) -> None:
     """Puts `content` at the beginning of `room`, which is a piece of numbers()."""
     import numpy
-    words = numpy.frombuffer(content + b"\0" * (-len(content) % (library.WIDTHS[kind] // 2)), _TYPES[kind][0])
+    words = numpy.frombuffer(content + b"\0" * (-len(content) % (runtime.WIDTHS[kind] // 2)), _TYPES[kind])
     room[:len(words)] = words
 
 
 def read(room: Any, kind: int, size: int) -> Any:
     """The value whose `size` bytes are at the beginning of `room`."""
-    return unwrap(room[:length(kind, size)].astype(_TYPES[kind][0]).tobytes()[:size])
+    return unwrap(room[:length(kind, size)].astype(_TYPES[kind]).tobytes()[:size])

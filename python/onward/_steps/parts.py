@@ -1,11 +1,10 @@
 """task.split(): computes the parts of a batch until their sum is known, whatever workers are lost."""
-import ctypes as C
 import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
 
-from .._runtime import library
 from .._runtime.member import Member, number
+from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
 from .._values import cutting, digests, seeds
 from . import notes, parcels
@@ -133,7 +132,7 @@ class Parts:
                 total = yield from self._sum(call)
                 if summand.widen(total):
                     continue
-                told = self._read_notes(total, summand)
+                told = [_Note(*each) for each in notes.read(self._notes(total, summand))]
                 needed = max(each.parcel_bytes for each in told)
                 if needed <= steps.position.parcel_bytes:
                     break
@@ -145,38 +144,35 @@ class Parts:
         steps.splits += 1
         self._take_total(total, told, summand, weight == "sum")
 
-    def _sum(self, call: _Call) -> Generator[Any, None, int]:
-        """Yields parts until the library has the total, and returns its address."""
+    def _sum(self, call: _Call) -> Generator[Any, None, Vector]:
+        """Yields parts until the library has the total, and returns that."""
         member, summand = self._member, call.summand
-        calls, length = member._library, summand.length + notes.length(member.parts)
+        length = summand.length + notes.length(member.parts)
         length += member.parts * parcels.length(summand.kind, self._steps.position.parcel_bytes)
         while True:
-            gather = calls.gather_pieces if summand.is_piecewise else calls.gather
-            code, total = gather(member._handle, summand.kind, length, member._role)
-            if self._steps.settle(code) == library.OK:
+            total = member.runtime.total(summand.kind, length, summand.is_piecewise)
+            if total is not None:
                 return total
             looked, own_parts, has_run = time.monotonic(), member.own_parts, False
             if not summand.begin_share(own_parts):
-                self._stay_out(summand, length)
+                self._stay_out(summand)
                 continue
             for part, must_run in summand.deal(own_parts):
                 is_last = part == own_parts[-1]
-                has_run |= yield from self._compute(call, part, length, must_run or is_last and not has_run)
+                has_run |= yield from self._compute(call, part, must_run or is_last and not has_run)
                 if time.monotonic() > looked + _LOOK_S and not is_last:
-                    if not calls.ok(member._handle):
+                    if not member.runtime.ok():
                         break
                     looked = time.monotonic()
             summand.end_share()
 
-    def _stay_out(self, summand: Summand, length: int) -> None:
+    def _stay_out(self, summand: Summand) -> None:
         for part in self._member.own_parts:
-            address = self._member._sum_buffer(summand.length)
-            C.memset(address, 0, length * library.WIDTHS[summand.kind])
-            summand.write_absence(address)
-            self._member._sum_add(part, address)
+            vector = clear(self._member.runtime.contribution())
+            summand.write_absence(vector)
+            self._member.runtime.add(part, vector)
 
-    def _compute(self, call: _Call, dealt: Optional[int], length: int,
-                 must_run: bool) -> Generator[Any, None, bool]:
+    def _compute(self, call: _Call, dealt: Optional[int], must_run: bool) -> Generator[Any, None, bool]:
         """Adds one part to the sum. Returns whether it has any weight.
 
         The code after split() may read variables of the body. So a worker whose parts are all empty runs the
@@ -201,30 +197,27 @@ class Parts:
             self._summand = None
         if not weight:
             items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
-        address = self._member._sum_buffer(summand.length)
-        is_finite = summand.end_part(address, weight, items)
-        notes.write(address + summand.length * library.WIDTHS[summand.kind], summand.kind, part, member.parts,
+        vector = member.runtime.contribution()
+        is_finite = summand.end_part(vector, weight, items)
+        notes.write(self._notes(vector, summand), part,
                     (weight, items, self._skips, is_finite, self._metrics, call.checks, len(self._parcel)))
         if steps.position.parcel_bytes:
-            rooms = self._parcel_rooms(address, summand)
+            rooms = self._parcel_rooms(vector, summand)
             rooms.fill(0)
             if len(self._parcel) <= steps.position.parcel_bytes:
                 parcels.write(rooms[part], summand.kind, self._parcel)
-        summand.hand_in(member, dealt, address, length)
+        summand.hand_in(member, dealt, vector)
         return bool(weight)
 
-    def _read_notes(self, total: int, summand: Summand) -> List[_Note]:
-        address = total + summand.length * library.WIDTHS[summand.kind]
-        return [_Note(*each) for each in notes.read(address, summand.kind, self._member.parts)]
+    def _notes(self, vector: Vector, summand: Summand) -> Vector:
+        return vector[summand.length:][:notes.length(self._member.parts)]
 
-    def _parcel_rooms(self, vector: int, summand: Summand) -> Any:
+    def _parcel_rooms(self, vector: Vector, summand: Summand) -> Any:
         """One row for each part, behind the notes."""
-        parts, kind = self._member.parts, summand.kind
-        address = vector + (summand.length + notes.length(parts)) * library.WIDTHS[kind]
-        length = parcels.length(kind, self._steps.position.parcel_bytes)
-        return parcels.numbers(address, kind, parts * length).reshape(parts, length)
+        parts = self._member.parts
+        return parcels.numbers(vector[summand.length + notes.length(parts):]).reshape(parts, -1)
 
-    def _take_total(self, total: int, told: List[_Note], summand: Summand, is_sum: bool) -> None:
+    def _take_total(self, total: Vector, told: List[_Note], summand: Summand, is_sum: bool) -> None:
         member = self._member
         self._compare(told)
         self.weights = [each.weight for each in told if each.parcel_bytes]
@@ -266,6 +259,7 @@ class Parts:
         if not bad or not position.is_finite:
             return
         position.is_finite = False
-        if self._member._role.rank == 0:
-            self._member._warn(f"the gradient of step {self._member.step}, part {bad[0]}, is not finite. The "
-                               "last finite checkpoint is kept: see `onward resume --from'")
+        if self._member.runtime.role.rank == 0:
+            self._member.runtime.warn(
+                f"the gradient of step {self._member.step}, part {bad[0]}, is not finite. The last finite "
+                "checkpoint is kept: see `onward resume --from'")

@@ -2,13 +2,13 @@
 import itertools
 from typing import Any, Callable, Dict, List, Sequence
 
-from .._runtime import library
+from .._runtime import runtime
 from .._runtime.member import Member
 from .._values import cutting, seeds
 from . import parcels
-from .steps import BUSY_S, Steps
+from .steps import Steps
 
-_KIND = library.DOUBLE
+_KIND = runtime.DOUBLE
 _FIRST_BYTES = 2048  # for each part. Longer results take a second round.
 
 
@@ -26,7 +26,7 @@ def shared_map(member: Member, steps: Steps, work: Callable[[Any], Any], items: 
 
     def compute(part: int) -> bytes:
         if part not in packed:
-            member.busy(BUSY_S)
+            member.runtime.busy()
             indices = range(len(items))[cutting.span(len(items), part, member.parts)]
             packed[part] = parcels.wrap(list(map(result_of, indices)))
         return packed[part]
@@ -40,7 +40,7 @@ def shared_map(member: Member, steps: Steps, work: Callable[[Any], Any], items: 
             pieces = _exchange(member, steps, compute)
     finally:
         seeds.restore(outside)
-    member.busy(BUSY_S)
+    member.runtime.busy()
     return [result for piece in pieces for result in piece]
 
 
@@ -54,7 +54,7 @@ def _in_turns(member: Member, steps: Steps, result_of: Callable[[int], Any], cou
         collectives.meetings.meet()
         rank, size, own = collectives.meetings.rank, len(collectives.meetings.seats), {}
         for first in range(0, len(missing), size):
-            member.busy(BUSY_S)
+            member.runtime.busy()
             index = missing[min(first + rank, len(missing) - 1)]
             own[index] = result_of(index)
             collectives.in_round(lambda: collectives.meet_at("the end of an item of task.map()"))
@@ -66,14 +66,14 @@ def _in_turns(member: Member, steps: Steps, result_of: Callable[[int], Any], cou
 
 def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> List[Any]:
     """The vector has the size of each part's results, and then the results that fit into their rooms."""
-    calls, parts = member._library, member.parts
+    parts = member.parts
     rooms = [_FIRST_BYTES] * parts
     steps.begin_round("map")
     while True:
         starts = list(itertools.accumulate((parcels.length(_KIND, each) for each in rooms), initial=parts))
-        code, total = calls.gather(member._handle, _KIND, starts[-1], member._role)
-        if steps.settle(code) == library.OK:
-            vector = parcels.numbers(total, _KIND, starts[-1])
+        total = member.runtime.total(_KIND, starts[-1])
+        if total is not None:
+            vector = parcels.numbers(total)
             sizes = [int(each) for each in vector[:parts]]
             if all(size <= room for size, room in zip(sizes, rooms)):
                 steps.open_call = ""
@@ -81,10 +81,9 @@ def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> 
             rooms = [max(size, room) for size, room in zip(sizes, rooms)]
             continue
         for part in member.own_parts:
-            content, address = compute(part), member._sum_buffer(starts[-1])
-            vector = parcels.numbers(address, _KIND, starts[-1])
+            content, vector = compute(part), parcels.numbers(member.runtime.contribution())
             vector.fill(0)
             vector[part] = len(content)
             if len(content) <= rooms[part]:
                 parcels.write(vector[starts[part]:], _KIND, content)
-            member._sum_add(part, address)
+            member.runtime.add(part, vector)

@@ -3,22 +3,19 @@
 The state is asked for between two steps: after a batch was fetched, and before the program gets it. A
 newcomer runs the program from its top. Its loops skip to that batch, and once() skips the work on the way.
 """
-import ctypes as C
 import dataclasses
 import gc
 import os
 import pickle
 import sys
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Union
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Tuple, Union
 
 from .._data import sources
-from .._runtime import library, wire
+from .._runtime import runtime
 from .._runtime.member import Member
 from .._sums import handover
 from .._values import packing, seeds, tree
 from .._values.kept import Kept
-
-BUSY_S = 3600  # for the code between two loops over steps, such as validation
 
 
 @dataclasses.dataclass
@@ -65,20 +62,18 @@ class Steps:
     """The progress of a program through its loops, and the state that lets another process take it up."""
 
     def __init__(self, member: Member) -> None:
-        self._member, self._calls, self._handle = member, member._library, member._handle
+        self._member, self._runtime = member, member.runtime
         self.kept, self.position = Kept(), Position()
         self.source: Optional[sources.Source] = None  # while a loop over steps runs
         self.index = 0  # of the batch in that loop
         self.splits = 0  # calls of split() in this step
         self.open_call = ""  # the call whose round has begun and not ended
-        self._arrival: Optional[library.Arrival] = None  # until this newcomer has reached `_goal`
+        self._arrival: Optional[runtime.Arrival] = None  # until this newcomer has reached `_goal`
         self._goal = Position()
         self._pickled: Union[bool, tree.Names] = True
         self._onces = 0  # since a loop began or ended
         self._has_begun = self._has_warned = self._has_threads = False
-        self._saved: Optional[wire.Memory] = None
-        self._save_error: Optional[Exception] = None
-        limit = os.environ.get("ONWARD_STEPS") if self._calls.is_launched else None
+        limit = os.environ.get("ONWARD_STEPS") if self._runtime.is_launched else None
         self._limit = int(limit) if limit else member.step_count
         self._handover = handover.Handover(self.kept, self._state, self._load_handed)
         self._meetings: Any = None
@@ -86,33 +81,16 @@ class Steps:
         self._limit_threads()
 
     # ---- the library -----------------------------------------------------------------------------
-    def settle(self, code: int) -> int:
-        """Returns the result of a call, unless the task has ended. No code of the program runs then."""
-        if self._saved:
-            self._saved.close()
-        error, self._saved, self._save_error = self._save_error, None, None
-        if error:
-            raise error
-        if code in (library.ERR_ARGUMENT, library.ERR_ORDER):
-            self._calls.check(code, self._handle)
-        if code < 0:
-            self._member._leave()
-        return code
-
     def join(self) -> None:
         """Waits until this process is a worker. A process that is never needed ends here."""
-        member = self._member
-        if member._phase == "forward":
+        if self._runtime.phase == "forward":
             return
-        if member._phase != "start" or member._kept_arrays:
+        if self._runtime.phase != "start" or self._runtime.protected:
             raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.batches() "
                                "or task.array(); expected one kind of loop")
-        member._phase = "forward"
-        verdict, arrival = self._calls.join(self._handle, self._save, member._role)
-        if self.settle(verdict) != library.STEP:
-            member._leave()
+        arrival = self._runtime.join(self._save)
         if arrival.content is not None:
-            self._arrival, member._is_joining = arrival, not arrival.is_stored
+            self._arrival = arrival
             self._goal = Position(**packing.unpack(arrival.content, False, key="position"))
 
     @property
@@ -122,7 +100,7 @@ class Steps:
 
     def begin_round(self, call: str) -> None:
         """All workers have to come here at the same point of the program."""
-        if self.open_call and not self._calls.abandon_round():
+        if self.open_call and not self._runtime.abandon_round():
             raise RuntimeError(f"task.{call}() was called inside task.{self.open_call}(), or after that was "
                                "left by `break' or an exception; to drop a batch, expected task.skip()")
         self.open_call = call
@@ -130,15 +108,15 @@ class Steps:
     def _next(self) -> int:
         self.begin_round("steps")
         self.open_call, self.splits, self._has_begun = "", 0, True
-        self._member._note_metrics()
-        verdict = self.settle(self._calls.next(self._handle, C.byref(self._member._role)))
-        meetings = self.meetings() if verdict == library.STEP and self.source else None
+        self._member.step_metrics.report()
+        verdict = self._runtime.go_forward()
+        meetings = self.meetings() if verdict == runtime.STEP and self.source else None
         if meetings and self.sharded:
             self.sharded.begin_step()
-        elif meetings and self._calls.is_launched:
+        elif meetings and self._runtime.is_launched:
             meetings.meet()
         if self._handover.lacks:
-            self._member._drop_out("the other workers send the state over a process group; expected the "
+            self._runtime.drop_out("the other workers send the state over a process group; expected the "
                                    "same backend and the same kind of device on all")
         return verdict
 
@@ -157,7 +135,7 @@ class Steps:
     def all_meetings(self) -> Any:
         """The one process_group.Meetings of the task."""
         from .._sums.process_group import Meetings
-        self._meetings = self._meetings or Meetings(self._member, self.settle, self._handover)
+        self._meetings = self._meetings or Meetings(self._member, self._handover)
         return self._meetings
 
     def shard(self) -> Any:
@@ -178,7 +156,7 @@ class Steps:
         self.join()
         self._adopt_shards()
         if not self._arrival:
-            self._member.busy(BUSY_S)
+            self._runtime.busy()
             self.meetings()
             self.sharded.begin_step()
 
@@ -186,18 +164,14 @@ class Steps:
         """Ends the task, when the program has run to its end."""
         self.join()
         if self._arrival or self.open_call:
-            self._member._give_up(f"the program ended inside task.{self.open_call}()" if self.open_call else
+            self._runtime.give_up(f"the program ended inside task.{self.open_call}()" if self.open_call else
                                   "the program ended before it reached the task's step; expected the loops "
                                   "that the task began with, and task.epochs() in place of range()")
         self.source = None
-        self._calls.finish(self._handle)
-        try:
-            while self._next() > 0:
-                pass
-        except Exception as error:  # Python does not call sys.excepthook at its exit.
-            self._member._fail(type(error), error, error.__traceback__)
-        self._member._phase = "ended"
-        self._calls.close(self._handle)
+        self._runtime.finish()
+        while self._next() > 0:
+            pass
+        self._runtime.close()
 
     # ---- the state -------------------------------------------------------------------------------
     def model(self) -> Any:
@@ -219,26 +193,13 @@ class Steps:
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
                 "generators": seeds.snapshot()}
 
-    def _save(self) -> Optional[library.Saved]:
-        """The library calls this. An exception has to wait until the library has returned."""
-        def allocate(size: int) -> memoryview:
-            return library.memory(memory.grow(size).address, size)
-
-        if self._saved:
-            self._saved.close()
-        memory = self._saved = wire.Memory()
-        is_for_newcomer = self._calls.is_for_newcomer(self._handle)
+    def _save(self, allocate: runtime.Allocate, is_for_newcomer: bool) -> Tuple[int, Dict[bytes, float]]:
         if self._handover.lacks and not is_for_newcomer:
-            self._member._drop_out("it was asked for the whole state before it had got it")
-        try:
-            state, meetings = self._state(), is_for_newcomer and self.source and self.meetings()
-            set_apart = handover.set_apart(meetings.device, []) if meetings else None
-            size = len(packing.pack(state, allocate, set_apart))
-            metrics = {} if self.position.is_finite else {b"not_finite": float(tree.has_nan(state["values"]))}
-        except Exception as error:
-            self._save_error = error
-            return None
-        return library.Saved(memory.fd, memory.windows[0].address, size, metrics)
+            self._runtime.drop_out("it was asked for the whole state before it had got it")
+        state, meetings = self._state(), is_for_newcomer and self.source and self.meetings()
+        set_apart = handover.set_apart(meetings.device, []) if meetings else None
+        size = len(packing.pack(state, allocate, set_apart))
+        return size, {} if self.position.is_finite else {b"not_finite": float(tree.has_nan(state["values"]))}
 
     def _unpack(self, key: str) -> Any:
         assert self._arrival and self._arrival.content is not None
@@ -261,9 +222,9 @@ class Steps:
                              "shapes and types")
 
     def _load_handed(self, content: memoryview) -> None:
-        self._arrival = library.Arrival(content, False)
+        self._arrival = runtime.Arrival(content, False)
         self._load(is_whole=True)
-        self._arrival, self._member._is_joining = None, False
+        self._arrival, self._runtime.is_joining = None, False
 
     def _share_generators(self) -> None:
         """Generators that the program has not seeded get the state of the first worker's."""
@@ -336,7 +297,7 @@ class Steps:
             self._share_generators()
         source = self._open(data)
         try:
-            for batch in source.batches(mark, lambda: self._member.busy(BUSY_S)):
+            for batch in source.batches(mark, self._runtime.busy):
                 if self._arrival:
                     self._arrive()
                 self.source, self.index = source, source.index
@@ -351,34 +312,34 @@ class Steps:
             self._onces = 0
             if self.source is source:
                 self.source = None
-            if self._member._phase == "forward":
-                self._member.busy(BUSY_S)
+            if self._runtime.phase == "forward":
+                self._runtime.busy()
 
     def _arrive(self) -> None:
         self._load(is_whole=True)
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
         position.parcel_bytes = goal.parcel_bytes
-        self._member._metrics.clear()
-        self._arrival, self._member._is_joining = None, self._handover.lacks
+        self._member.step_metrics.pending.clear()
+        self._arrival, self._runtime.is_joining = None, self._handover.lacks
 
     def warn_of_counter(self, loop: Loop) -> None:
         """Warns once if enumerate() counts the steps."""
-        if self._has_warned or self._member._role.rank != 0 or not self._calls.is_launched:
+        if self._has_warned or self._runtime.role.rank != 0 or not self._runtime.is_launched:
             return
         self._has_warned = True
         if any(type(each) is enumerate for each in gc.get_referrers(loop)):
-            self._member._warn("enumerate(task.steps(...)) counts from 0 on a worker that joins or resumes "
+            self._runtime.warn("enumerate(task.steps(...)) counts from 0 on a worker that joins or resumes "
                                "in mid-epoch; task.enumerate(...) has the right numbers")
 
     # ---- work that is done once ------------------------------------------------------------------
     def _share(self, work: Callable[[], Any], busy_s: float, key: str = "") -> Any:
+        def pickled_result() -> bytes:
+            self._runtime.busy(busy_s)
+            return _pickle(work())
+
         self.begin_round("once")
-        code, result = self._calls.take_turn(self._handle, b"")
-        if self.settle(code) == library.STEP:
-            self._member.busy(busy_s)
-            code, result = self._calls.take_turn(self._handle, _pickle(work()))
-            self.settle(code)
+        result = self._runtime.once(pickled_result)
         self.open_call = ""
         if key and result:
             self.position.results[key] = result
@@ -412,7 +373,7 @@ class Steps:
             return None if stored is None else tree.unpickle(stored, True if is_trusted else harmless_alone)
         result = self._share(without_trace, busy_s, key)
         if not self.source:
-            self._member.busy(BUSY_S)
+            self._runtime.busy()
         return result
 
 
@@ -427,7 +388,7 @@ def _pickle(result: Any) -> bytes:
     except (pickle.PicklingError, TypeError, AttributeError) as error:
         raise TypeError(f"once: the work returned a {type(result).__name__}, which cannot be sent to the "
                         f"other workers ({error}); expected None, or a small value") from None
-    if len(content) > library.MOST_RESULT_BYTES:
+    if len(content) > runtime.MOST_RESULT_BYTES:
         raise ValueError(f"once: the work returned a {type(result).__name__} of {len(content)} bytes; "
-                         f"expected None, or a value of at most {library.MOST_RESULT_BYTES} bytes")
+                         f"expected None, or a value of at most {runtime.MOST_RESULT_BYTES} bytes")
     return content

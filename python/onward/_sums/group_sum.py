@@ -1,8 +1,8 @@
 """The gradients of task.split(), summed on a process group. They stay on the device of the parameters.
 
-The library sums only the flags and the notes, and does so last; see process_group.py. A worker's last part sends
-its gradients in buckets while backward() computes the others. The vector therefore has the parameters in
-reverse, the order in which backward() mostly reaches them, and then the buffers.
+The library sums only the flags and the notes, and does so last; see process_group.py. A worker's last part
+sends its gradients in buckets while backward() computes the others. The vector therefore has the parameters
+in reverse, the order in which backward() mostly reaches them, and then the buffers.
 """
 import functools
 import math
@@ -10,7 +10,8 @@ from typing import Any, Dict, List, NamedTuple, Tuple
 
 import torch
 
-from .._runtime import library
+from .._runtime import runtime
+from .._runtime.runtime import Vector
 from .._torch import torch_private
 from .._torch.slices import Node, fold
 from .process_group import Meetings
@@ -85,7 +86,7 @@ class GroupSum(TorchSum):
         size = self._meetings.connection.size if self._meetings.connection else 1
         return -(-length // size) * size
 
-    def _find(self, address: int) -> Tuple[torch.Tensor, List[Any]]:
+    def _find(self, vector: Vector) -> Tuple[torch.Tensor, List[Any]]:
         """The vector of the running part, or afterwards the total."""
         return self._vector(len(self._stack))
 
@@ -96,15 +97,15 @@ class GroupSum(TorchSum):
         self._fit()
         return is_ready
 
-    def write_absence(self, address: int) -> None:
-        self._numbers(address)[_UNMET] = 1
+    def write_absence(self, vector: Vector) -> None:
+        self._numbers(vector)[_UNMET] = 1
 
     def end_share(self) -> None:
         self._stack = []
         if self._meetings.connection and not self._meetings.wait():
             self._fit()
 
-    def widen(self, total: int) -> bool:
+    def widen(self, total: Vector) -> bool:
         numbers = self._numbers(total)
         if numbers[_UNMET]:
             self._meetings.meet()
@@ -119,7 +120,7 @@ class GroupSum(TorchSum):
         return self._meetings.connection is not None and self._part == self._share[-1]
 
     def _bucket(self) -> int:
-        return self._round_up(BUCKET_BYTES[self._meetings.device.type] // library.WIDTHS[self.kind])
+        return self._round_up(BUCKET_BYTES[self._meetings.device.type] // runtime.WIDTHS[self.kind])
 
     def begin_part(self, weight: float) -> None:
         super().begin_part(weight)
@@ -166,10 +167,10 @@ class GroupSum(TorchSum):
         new = torch.stack([self._checksum(each.gradient) for each in self._early.values()])
         return not torch.isclose(old, new, rtol=0, atol=0, equal_nan=True).all()
 
-    def _write(self, address: int, values: List[Any], factors: List[float]) -> bool:
+    def _write(self, vector: Vector, values: List[Any], factors: List[float]) -> bool:
         while self._hooks:
             self._hooks.pop().remove()
-        whole, rooms = self._find(address)
+        whole, rooms = self._find(vector)
         for i in self._order:
             if i not in self._early:
                 write(rooms[i], values[i], factors[i])
@@ -180,7 +181,7 @@ class GroupSum(TorchSum):
             self._send(len(whole))
         else:
             self._stack = fold([*self._stack, Node(self._part, self._part + 1, whole)], self._parts)
-        numbers = self._numbers(address)
+        numbers = self._numbers(vector)
         numbers[_UNMET], numbers[_CHANGED] = 0, bool(self._early) and self._has_changed(values)
         self._part, self._early = self._part + 1, {}
         return not checksums or math.isfinite(torch.stack(checksums).sum())

@@ -7,8 +7,7 @@ The group is only used inside a round, before this worker asks for the round's t
 on no worker before the transfer has ended on all. A worker that misses the end of a round has its tensors
 already, and the library brings it the rest.
 """
-import array
-import ctypes as C
+import contextlib
 import random
 import socket
 import time
@@ -17,7 +16,7 @@ from typing import Any, Callable, List, NamedTuple, Optional
 
 import torch
 
-from .._runtime import library
+from .._runtime import runtime
 from .._runtime.member import Member
 from .._torch import store, torch_private
 from .._torch.connection import Connection
@@ -59,8 +58,8 @@ def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
 class Meetings:
     """The connection of the newest meeting, and the waits for it."""
 
-    def __init__(self, member: Member, settle: Callable[[int], int], handover: Handover) -> None:
-        self._member, self._calls, self._settle, self._handover = member, member._library, settle, handover
+    def __init__(self, member: Member, handover: Handover) -> None:
+        self._member, self._runtime, self._handover = member, member.runtime, handover
         self.device = torch.device("cpu")
         self.connection: Optional[Connection] = None
         self.exchange: Optional[Exchange] = None
@@ -93,48 +92,37 @@ class Meetings:
 
     def _current_lineup(self) -> Any:
         """Within an epoch the size grows once the newcomers have the state."""
-        return self._calls.incarnation, self._member._role.epoch, self._member._role.size
+        return self._runtime.incarnation, self._runtime.role.epoch, self._runtime.role.size
 
     # ---- meetings --------------------------------------------------------------------------------
     def meet(self) -> None:
         """Returns when all workers have the whole state. They have then begun to connect."""
-        member, length = self._member, self._member.parts * len(_Seat._fields)
+        length = self._member.parts * len(_Seat._fields)
         self.seats = []
         while not self.seats or any(each.lacks for each in self.seats):
-            while True:
-                code, total = self._calls.gather(member._handle, library.DOUBLE, length, member._role)
-                if self._settle(code) == library.OK:
-                    break
-                if self.seats and self.is_ready() and self.connection:
-                    self._hand_over()
-                self._take_seat(length)
-            self._read_seats(list(map(int, array.array("d", C.string_at(total, 8 * length)))))
+            self._read_seats(list(map(int, self._runtime.sum_over_workers(length, self._take_seat))))
         self.after_meeting()
 
-    def _take_seat(self, length: int) -> None:
+    def _take_seat(self) -> List[int]:
         member = self._member
+        if self.seats and self.is_ready() and self.connection:
+            self._hand_over()
         if self._lineup != self._current_lineup():
             self._close()
-        self._lineup, self._share, self.rank = self._current_lineup(), member.own_parts, member._role.rank
+        self._lineup, self._share = self._current_lineup(), member.own_parts
+        self.rank = member.runtime.role.rank
         self._token = self._token or random.SystemRandom().randrange(1, 1 << 52)
-        seat = array.array("d", _Seat(self._share.start, len(self._share), self._token, self._gpu,
-                                      self._trained, self._handover.lacks,
-                                      zlib.crc32(socket.gethostname().encode()),
-                                      0 if self.shard is None else self.shard + 1,
-                                      self.least_workers)).tobytes()
-        for part in self._share:
-            address = member._sum_buffer(length)
-            C.memset(address, 0, 8 * length)
-            if part == self._share.start:
-                C.memmove(address + self.rank * len(seat), seat, len(seat))
-            member._sum_add(part, address)
+        seat = _Seat(self._share.start, len(self._share), self._token, self._gpu, self._trained,
+                     self._handover.lacks, zlib.crc32(socket.gethostname().encode()),
+                     0 if self.shard is None else self.shard + 1, self.least_workers)
+        return [0] * len(seat) * self.rank + list(seat)
 
     def _read_seats(self, numbers: List[int]) -> None:
         width = len(_Seat._fields)
         told = (_Seat(*numbers[at:at + width]) for at in range(0, len(numbers), width))
         self.seats = seats = [each for each in told if each.parts]
         if all(each.lacks for each in seats):
-            self._member._drop_out("all workers with the state were lost before they had sent it")
+            self._runtime.drop_out("all workers with the state were lost before they had sent it")
         counts = sorted({each.trained for each in seats})
         if len(counts) > 1:
             raise ValueError(f"the workers train {counts[0]} and {counts[-1]} numbers; expected one model")
@@ -154,7 +142,7 @@ class Meetings:
         if self._member.backend == "nccl":
             raise ValueError(text)
         if rank == 0 and not self._has_warned:
-            self._member._warn(f"{text}. The gradients pass through gloo and the host's memory")
+            self._runtime.warn(f"{text}. The gradients pass through gloo and the host's memory")
         self._has_warned = True
         return "gloo"
 
@@ -174,13 +162,13 @@ class Meetings:
         self._handover.end(self.wait())
         self._failures, self._handovers = 0, self._handovers + 1
         if self._handover.lacks and self._handovers >= _MOST_FAILURES:
-            self._member._drop_out(f"it did not get the state over {connection.backend}: "
+            self._runtime.drop_out(f"it did not get the state over {connection.backend}: "
                                    f"{connection.error or 'the other workers gave up'}")
 
     # ---- inside a round --------------------------------------------------------------------------
     def is_ready(self) -> bool:
         """Whether the newest meeting was of this lineup. If not, all workers find the same, and meet."""
-        is_alone = self._member._role.size == 1
+        is_alone = self._runtime.role.size == 1
         if self._lineup != self._current_lineup() or is_alone:
             self._close()
         elif self._share != self._member.own_parts:  # The workers that keep their parts know nothing of it.
@@ -190,38 +178,39 @@ class Meetings:
 
     def wait(self) -> bool:
         """Waits for all jobs of the connection. False: the round is lost, and the connection is closed."""
-        connection, handle = self.connection, self._member._handle
+        connection = self.connection
         assert connection
         is_idle, error = connection.finish(), None
         if self.device.type == "cuda":  # The library counts the time of the own kernels as work.
             torch.cuda.current_stream(self.device).synchronize()
         look_s = _LOOK_S  # Each look costs a message to the relay, so long transfers get fewer.
-        while (is_wanted := self._calls.waiting(handle)) and not is_idle.wait(look_s):
+        while (is_wanted := self._runtime.waiting()) and not is_idle.wait(look_s):
             look_s = min(1.5 * look_s, _LONGEST_LOOK_S)
             if not connection.is_connected and time.monotonic() > self._connect_until:
                 error = f"no connection within {_CONNECT_S} s"
                 break
-        self._calls.poll(handle)
+        self._runtime.poll()
         error = error or connection.error
         if is_wanted and error is None:
             self._failures = 0
             return True
         self._close()
-        if not is_wanted or not self._member._await_loss():
+        if not is_wanted or not self._runtime.await_loss():
             self._interrupt(f"{connection.backend} failed: {error}")
         return False
 
     def _interrupt(self, cause: str) -> None:
         """Makes sure that this round ends on no worker. The library then begins it again."""
-        handle = self._member._handle
-        if not self._calls.ok(handle):
+        if not self._runtime.ok():
             return
         self._failures += 1
         if self._failures == _MOST_FAILURES:
             raise RuntimeError(f"{cause}; for the network, see doc/users/gpus.md")
         limit = time.monotonic() + _CONNECT_S
         # Without ULFM only the launcher can end a round, once it has found the lost worker.
-        while self._calls.discard(handle) != library.OK and self._calls.waiting(handle):
+        while self._runtime.waiting():
+            with contextlib.suppress(runtime.Error):
+                return self._runtime.discard()
             if time.monotonic() > limit:
                 raise RuntimeError(cause)
             time.sleep(_LOOK_S)

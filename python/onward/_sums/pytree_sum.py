@@ -4,7 +4,8 @@ from typing import Any, List, Tuple
 
 import numpy
 
-from .._runtime import library
+from .._runtime import runtime
+from .._runtime.runtime import Vector
 from .._values import tree
 from .summand import Summand
 
@@ -33,13 +34,13 @@ class PytreeSum(Summand):
         if not self._like or not all(hasattr(each, "dtype") for each in self._like):
             raise TypeError("split: expected arrays in `like', or a dict, list or other pytree of arrays")
         is_double = any(each.dtype == "float64" for each in self._like)
-        self.kind, self._dtype = (library.DOUBLE, "float64") if is_double else (library.FLOAT, "float32")
+        self.kind, self._dtype = (runtime.DOUBLE, "float64") if is_double else (runtime.FLOAT, "float32")
         self._ends = numpy.cumsum([each.size for each in self._like])
         self.length = int(self._ends[-1])
         self._added: List[List[Any]] = []
 
-    def _vector(self, address: int) -> Any:
-        return numpy.frombuffer(library.memory(address, self.length * library.WIDTHS[self.kind]), self._dtype)
+    def _array(self, vector: Vector) -> Any:
+        return numpy.asarray(vector[:self.length])
 
     def _unflatten(self, vector: Any) -> Any:
         jax = sys.modules.get("jax")
@@ -62,8 +63,8 @@ class PytreeSum(Summand):
             raise ValueError("add: expected a gradient with the structure and the shapes of `like'")
         self._added.append(leaves)
 
-    def end_part(self, address: int, weight: float, items: int) -> bool:
-        vector = self._vector(address)
+    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
+        vector = self._array(vector)
         vector.fill(0)
         with numpy.errstate(all="ignore"):
             for leaves in self._added if weight else ():
@@ -71,8 +72,8 @@ class PytreeSum(Summand):
                     place += numpy.asarray(leaf, self._dtype).reshape(-1) * weight
             return bool(numpy.isfinite(vector.sum()))
 
-    def end(self, total: int, weight: float, items: int) -> Any:
-        return self._unflatten(self._vector(total) / weight)
+    def end(self, total: Vector, weight: float, items: int) -> Any:
+        return self._unflatten(self._array(total) / weight)
 
     def drop(self) -> Any:
         return self._unflatten(numpy.zeros(self.length, self._dtype))

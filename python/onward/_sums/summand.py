@@ -2,10 +2,11 @@
 from typing import Any, Iterator, Optional, Tuple
 
 from .._runtime.member import Member
+from .._runtime.runtime import Vector
 
 
 class Summand:
-    """The gradients of one call of split(). Addresses are those of `length` numbers of `kind`."""
+    """The gradients of one call of split(). They fill the first `length` numbers of a vector of `kind`."""
 
     kind: int
     length: int
@@ -29,7 +30,7 @@ class Summand:
         """
         return ((part, False) for part in share)
 
-    def write_absence(self, address: int) -> None:
+    def write_absence(self, vector: Vector) -> None:
         """Marks a vector of zeros, which stands for a part that cannot be computed. See widen()."""
 
     def end_share(self) -> None:
@@ -43,20 +44,20 @@ class Summand:
         """Takes the argument of task.add()."""
         raise RuntimeError("task.add() is for pytrees; expected task.split(batch, like=parameters)")
 
-    def end_part(self, address: int, weight: float, items: int) -> bool:
+    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
         """Writes the part's gradient times `weight`, or zeros for no weight. Returns whether it is finite."""
         raise NotImplementedError
 
-    def hand_in(self, member: Member, part: Optional[int], address: int, length: int) -> None:
-        """Gives the library a part's vector, which has `length` numbers with the notes."""
+    def hand_in(self, member: Member, part: Optional[int], vector: Vector) -> None:
+        """Gives the library a part's vector, with its notes."""
         assert part is not None
-        member._sum_add(part, address)
+        member.runtime.add(part, vector)
 
-    def widen(self, total: int) -> bool:
+    def widen(self, total: Vector) -> bool:
         """Returns True if all parts have to be computed again, as when the vector lacked room."""
         return False
 
-    def end(self, total: int, weight: float, items: int) -> Any:
+    def end(self, total: Vector, weight: float, items: int) -> Any:
         """Takes the total, which is to be divided by `weight`. Returns task.gradient."""
         raise NotImplementedError
 

@@ -9,7 +9,8 @@ from typing import Any, Dict, List, Optional, Tuple
 
 import torch
 
-from .._runtime import library
+from .._runtime import runtime
+from .._runtime.runtime import Vector
 from .._torch import torch_private
 from .._torch.model import Model
 from .summand import Summand
@@ -103,7 +104,7 @@ class TorchSum(Summand):
         self._known: Dict[Tuple[int, str], _Buffer] = {}
         self._buffers: List[_Buffer] = []
         self._shapes: List[Optional[torch.Size]] = []  # of each parameter and buffer; None: it has no room
-        self._views: Dict[int, Tuple[torch.Tensor, List[Any]]] = {}  # by the address of a vector
+        self._views: Dict[int, Tuple[torch.Tensor, List[Any]]] = {}  # by the id of a vector
         self._held: List[Optional[torch.Tensor]] = []  # the gradients from before split()
         self._probes: List[_Probe] = []
         self._versions: List[int] = []  # of the weights before split()
@@ -136,30 +137,30 @@ class TorchSum(Summand):
         dtype = torch.float64 if is_double else torch.float32
         if shapes != self._shapes or dtype != self._dtype or not shapes:
             self._shapes, self._dtype, self._views = shapes, dtype, {}
-            self.kind = library.DOUBLE if is_double else library.FLOAT
+            self.kind = runtime.DOUBLE if is_double else runtime.FLOAT
             self._flag_count = len(shapes) + len(self._model.parameters)
             self.length = sum(each.numel() for each in shapes if each is not None) + self._flag_count \
                 + self._MORE_FLAGS
 
-    def _find(self, address: int) -> Tuple[torch.Tensor, List[Any]]:
+    def _find(self, vector: Vector) -> Tuple[torch.Tensor, List[Any]]:
         """Returns a vector without its flags, and the room of each parameter and buffer in it."""
-        if address not in self._views:
+        if id(vector) not in self._views:
             if len(self._views) == _MOST_VECTORS:
                 self._views.clear()
-            vector = torch.frombuffer(library.memory(address, self.length * library.WIDTHS[self.kind]),
-                                      dtype=self._dtype)[:-self._flag_count - self._MORE_FLAGS]
-            pieces = iter(vector.split([each.numel() for each in self._shapes if each is not None] + [0]))
-            self._views[address] = vector, [None if each is None else next(pieces).view(each)
-                                            for each in self._shapes]
-        return self._views[address]
+            # The tensor keeps the vector alive, so no other object gets its id.
+            whole = torch.frombuffer(vector, dtype=self._dtype)[:self.length - self._flag_count
+                                                                - self._MORE_FLAGS]
+            pieces = iter(whole.split([each.numel() for each in self._shapes if each is not None] + [0]))
+            self._views[id(vector)] = whole, [None if each is None else next(pieces).view(each)
+                                              for each in self._shapes]
+        return self._views[id(vector)]
 
-    def _numbers(self, address: int) -> Any:
-        numbers: Any = library.memory(address, self.length * library.WIDTHS[self.kind])
-        return numbers.cast("f" if self.kind == library.FLOAT else "d")
+    def _numbers(self, vector: Vector) -> Vector:
+        return vector[:self.length]
 
-    def _flags(self, address: int) -> Any:
+    def _flags(self, vector: Vector) -> Any:
         """One for each dense gradient, one for each changed buffer, and one for each sparse gradient."""
-        return self._numbers(address)[self.length - self._MORE_FLAGS - self._flag_count:][:self._flag_count]
+        return self._numbers(vector)[self.length - self._MORE_FLAGS - self._flag_count:][:self._flag_count]
 
     def weights(self) -> Any:
         return [*self._model.parameters, *(each.tensor for each in self._buffers)]
@@ -185,7 +186,7 @@ class TorchSum(Summand):
                             if each is not None]
 
     @torch.no_grad()  # type: ignore[misc]
-    def end_part(self, address: int, weight: float, items: int) -> bool:
+    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
         while self._probes:
             self._probes.pop().end()
         if self._splits <= _CAREFUL_SPLITS and self._versions != list(map(torch_private.version,
@@ -196,21 +197,21 @@ class TorchSum(Summand):
         if not weight:
             values = [None] * len(values)
         sparse = [each is not None and each.is_sparse for each in values[:len(parameters)]]
-        flags = self._flags(address)
+        flags = self._flags(vector)
         flags[:] = array.array(flags.format,
                                [each is not None and not each.is_sparse for each in values] + sparse)
-        return self._write(address, values, [weight] * len(parameters) + [items] * len(self._buffers))
+        return self._write(vector, values, [weight] * len(parameters) + [items] * len(self._buffers))
 
-    def _write(self, address: int, values: List[Any], factors: List[float]) -> bool:
+    def _write(self, vector: Vector, values: List[Any], factors: List[float]) -> bool:
         """Fills the vector of a part. Returns whether it is finite."""
-        vector, rooms = self._find(address)
+        whole, rooms = self._find(vector)
         for room, value, factor in zip(rooms, values, factors):
             if room is not None:
                 write(room, value, factor)
         # A GradScaler tries out overflows on purpose, and leaves out those steps itself.
-        return bool(self._model.scalers) or math.isfinite(vector.sum())
+        return bool(self._model.scalers) or math.isfinite(whole.sum())
 
-    def widen(self, total: int) -> bool:
+    def widen(self, total: Vector) -> bool:
         flags, count = self._flags(total).tolist(), len(self._model.parameters)
         lacking = [i if i < count else ~(i - count) for i, shape in enumerate(self._shapes)
                    if shape is None and (flags[i] or i < count and flags[len(self._shapes) + i])]
@@ -221,7 +222,7 @@ class TorchSum(Summand):
         return True
 
     @torch.no_grad()  # type: ignore[misc]
-    def end(self, total: int, weight: float, items: int) -> None:
+    def end(self, total: Vector, weight: float, items: int) -> None:
         rooms, flags, parameters = self._find(total)[1], self._flags(total).tolist(), self._model.parameters
         for parameter, room, held, is_dense, is_sparse in zip(parameters, rooms, self._held, flags,
                                                               flags[len(rooms):]):

@@ -19,7 +19,8 @@ SetApart = Callable[[str, Any], Optional[int]]  # returns a number for a tensor 
 Fill = Callable[[int, str, Any], None]  # gets that number first, and gives the tensor its values
 
 
-def _aligned(size: int) -> int:
+def aligned(size: int) -> int:
+    """The next offset at which a tensor may begin."""
     return -(-size // _ALIGNMENT) * _ALIGNMENT
 
 
@@ -64,12 +65,12 @@ def pack(value: Any, allocate: Callable[[int], memoryview],
         if number is not None:
             place.update(apart=number, bytes=0)
         end = places[-1]["at"] + places[-1]["bytes"] if places else 0
-        places.append({"path": path, "at": _aligned(end), **place})
+        places.append({"path": path, "at": aligned(end), **place})
         tensors.append(tensor)
         return len(places) - 1
 
     text = tree.dump({"tree": tree.plain(value, take), "format": FORMAT, "tensors": places})
-    begin = _aligned(_LENGTH.size + len(text))
+    begin = aligned(_LENGTH.size + len(text))
     content = allocate(begin + (places[-1]["at"] + places[-1]["bytes"] if places else 0))
     content[:_LENGTH.size + len(text)] = _LENGTH.pack(len(text)) + text
     for place, tensor in zip(places, tensors):
@@ -90,7 +91,7 @@ def _read_array(place: Dict[str, Any], content: memoryview) -> Any:
     return numpy.frombuffer(content, dtype).reshape(place["shape"]).copy()
 
 
-def _read(place: Dict[str, Any], content: memoryview, to_device: bool, fill: Optional[Fill]) -> Any:
+def read_tensor(place: Dict[str, Any], content: memoryview, to_device: bool, fill: Optional[Fill]) -> Any:
     owner, _, key_kind = place["owner"].partition(" ")
     if owner in ("jax", "key") and "jax" in sys.modules:
         jax = sys.modules["jax"]
@@ -123,12 +124,12 @@ def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: boo
     head = json.loads(bytes(content[_LENGTH.size:][:length]))
     if head["format"] != FORMAT:
         raise ValueError(f"the state has format {head['format']}, expected {FORMAT}: it is of a newer onward")
-    tensors = content[_aligned(_LENGTH.size + length):]
+    tensors = content[aligned(_LENGTH.size + length):]
 
     def give(number: int) -> Any:
         place = head["tensors"][number]
         if sharded and "shard_at" in place:
             return sharded(place)
-        return _read(place, tensors[place["at"]:][:place["bytes"]], to_device, fill)
+        return read_tensor(place, tensors[place["at"]:][:place["bytes"]], to_device, fill)
 
     return tree.whole(head["tree"][key] if key else head["tree"], give, pickled)

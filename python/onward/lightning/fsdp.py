@@ -107,7 +107,7 @@ class Shards:
             refusals.refuse({"a module on the meta device before fit()": sharding.is_on_meta(module)},
                             "fit() first, or a module with values")
             task.keep(model=module)
-            task._steps.shard().adopt()
+            task.step_loop.shard().adopt()
         elif has_units(module):
             sharding.cut(task, module)
         else:

@@ -133,7 +133,8 @@ class ManualStep:
         _set_values(self._parameters, self._weights[0])
         self._passed, self._gradients = {"backward": 0, "step": 0}, []
         # All rehearsals of a part draw the same numbers, as one call would.
-        seeds.plant(seeds.mix(self._task._steps.position.seed or 0, self._task.step, -2, self._parts[items]))
+        seed = self._task.step_loop.position.seed or 0
+        seeds.plant(seeds.mix(seed, self._task.step, -2, self._parts[items]))
         with self._effects.recording() as record:
             record["output"] = self._run(self._piece(items))
         self._task.collect(record)

@@ -247,7 +247,7 @@ class OnwardStrategy(SingleDeviceStrategy):
 
     def _list_parameters(self) -> List[torch.Tensor]:
         if self._shards:
-            self._session.task._steps.sharded.reshard()
+            self._session.task.step_loop.sharded.reshard()
         optimized = (each for optimizer in self.optimizers for group in optimizer.param_groups
                      for each in group["params"])
         return list({id(each): each for each in (*self.lightning_module.parameters(), *optimized)}.values())
@@ -260,7 +260,7 @@ class OnwardStrategy(SingleDeviceStrategy):
 
     def _replay_step(self, effects: Effects, leading: Optional[Record]) -> Any:
         task = self._session.task
-        records, shares = task.collected, task._parts.weights
+        records, shares = task.collected, task.step_parts.weights
         refusals.check_metric(effects.find_obstacle(records))
         for path in {path for record in records for path in record["changed"]}:
             self._say(f"training_step() changes self.{path[0]}. Each part begins with the old value, and "
@@ -287,7 +287,7 @@ class OnwardStrategy(SingleDeviceStrategy):
 
     def _say(self, text: str) -> None:
         if text not in self._said and self._session.is_writer:
-            self._session.task._warn(text)
+            self._session.task.runtime.warn(text)
         self._said.add(text)
 
     def backward(self, closure_loss: torch.Tensor, optimizer: Any, *arguments: Any, **options: Any) -> Any:

@@ -1,16 +1,13 @@
 """Collective calls for shards, which go on while a partner serves the shard of a lost worker.
 
-The calls are made inside a round (process_group.py). After a loss they do nothing until the next attempt, since an
-exception would leave FSDP2 in the middle of a pass.
+The calls are made inside a round (process_group.py). After a loss they do nothing until the next attempt,
+since an exception would leave FSDP2 in the middle of a pass.
 """
-import array
-import ctypes as C
 import zlib
 from typing import Any, Callable, List, Optional, Sequence
 
 import torch
 
-from .._runtime import library
 from .._runtime.member import Member
 from .._sums.process_group import Meetings
 from .._torch.connection import Connection
@@ -20,8 +17,8 @@ from .transfer import Transfer
 class Collectives:
     """`holders` has the living ranks for each shard, as Cut.living_holders() gives them."""
 
-    def __init__(self, member: Member, settle: Callable[[int], int], meetings: Meetings) -> None:
-        self._member, self._settle, self.meetings = member, settle, meetings
+    def __init__(self, member: Member, meetings: Meetings) -> None:
+        self._member, self.meetings = member, meetings
         self.is_broken = False
         self.holders: List[List[int]] = []
         self.served: List[List[int]] = []  # by each rank
@@ -45,27 +42,20 @@ class Collectives:
     def begin_attempt(self) -> bool:
         """False: the workers have to meet first."""
         # A worker that is left alone needs no connection, but has to learn that it serves all shards.
-        is_ready = self.meetings.is_ready() and len(self.meetings.seats) == self._member._role.size
+        is_ready = self.meetings.is_ready() and len(self.meetings.seats) == self._member.runtime.role.size
         self.is_broken, self.background = not is_ready, None
         return not self.is_broken
 
     def in_round(self, work: Callable[[], Optional[Sequence[float]]], length: int = 0) -> List[float]:
         """Repeats `work` until it has ended on all workers. Returns the sum of the numbers that it gave."""
-        member = self._member
+        def attempt() -> List[float]:
+            return [0, *(work() or ())] if self.begin_attempt() else [1]
+
         while True:
-            code, total = member._library.gather(member._handle, library.DOUBLE, length + 1, member._role)
-            if self._settle(code) == library.OK:
-                is_unmet, *sums = array.array("d", C.string_at(total, 8 * (length + 1)))
-                if not is_unmet:
-                    return sums
-                self.meetings.meet()
-                continue
-            is_ready = self.begin_attempt()
-            numbers = array.array("d", [not is_ready, *(is_ready and work() or [0] * length)]).tobytes()
-            for part in member.own_parts:
-                C.memmove(address := member._sum_buffer(length + 1), numbers, len(numbers))
-                member._sum_add(part, address)
-                numbers = bytes(len(numbers))
+            is_unmet, *sums = self._member.runtime.sum_over_workers(length + 1, attempt)
+            if not is_unmet:
+                return sums
+            self.meetings.meet()
 
     # ---- calls -----------------------------------------------------------------------------------
     def _call(self, what: str, job: Callable[[Optional[Connection], List[int]], Any],

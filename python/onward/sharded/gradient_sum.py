@@ -5,14 +5,13 @@ The server of a shard gets its rows of every part's gradient, and adds them in t
 neighbouring parts on each worker, the unfinished sums would take the memory of a whole gradient.
 """
 import copy
-import ctypes as C
 import math
 from typing import TYPE_CHECKING, Any, Dict, Iterator, List, Optional, Tuple
 
 import torch
 
-from .._runtime import library
 from .._runtime.member import Member
+from .._runtime.runtime import Vector
 from .._sums.group_sum import GroupSum
 from .._sums.torch_sum import TorchSum
 from .._torch.model import Model
@@ -47,7 +46,7 @@ class OptimizerShardSum(GroupSum):
             collectives.submit(self._mirroring.transfer, self._mirroring.transfer.calls)
         return not collectives.is_broken and super().begin_share(share)
 
-    def end(self, total: int, weight: float, items: int) -> None:
+    def end(self, total: Vector, weight: float, items: int) -> None:
         super().end(total, weight, items)
         self._state.verifier.check_mirrors(self._mirroring)
         self._mirroring.commit()
@@ -106,8 +105,8 @@ class ShardSum(TorchSum):
         self._collectives.background = self._mirroring.transfer
         return True
 
-    def write_absence(self, address: int) -> None:
-        self._numbers(address)[_UNMET] = 1
+    def write_absence(self, vector: Vector) -> None:
+        self._numbers(vector)[_UNMET] = 1
 
     def deal(self, share: range) -> Iterator[Tuple[Optional[int], bool]]:
         """A worker without a part runs the body all the same, since the others need its shard."""
@@ -137,14 +136,14 @@ class ShardSum(TorchSum):
         collectives.move(transfer, "the mirrors of the gradients")
         collectives.end(self._mirroring.transfer)
 
-    def widen(self, total: int) -> bool:
+    def widen(self, total: Vector) -> bool:
         if self._numbers(total)[_UNMET]:
             self._collectives.meetings.meet()
             return True
         return super().widen(total) or self._state.verifier.asks_for_repeat(self._told(total))
 
-    def _told(self, address: int) -> Any:
-        return self._numbers(address)[-self._MORE_FLAGS:_UNMET]
+    def _told(self, vector: Vector) -> Any:
+        return self._numbers(vector)[-self._MORE_FLAGS:_UNMET]
 
     # ---- a part ----------------------------------------------------------------------------------
     def begin_part(self, weight: float) -> None:
@@ -195,34 +194,33 @@ class ShardSum(TorchSum):
         tree.nodes = [each._replace(values=each.values.clone()) if each.first >= first else each
                       for each in nodes]
 
-    def end_part(self, address: int, weight: float, items: int) -> bool:
+    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
         self._state.running_sum = None
         self._state.reshard()
         if not self._collectives.is_broken:
             self._note_parameters()
             if self._calls < len(self._trees):
                 raise _different_parts(self._trees[self._calls].unit)
-        self._numbers(address)[_UNMET] = 0
-        self._state.verifier.end_part(self._turn[self._collectives.meetings.rank], self._told(address))
-        return super().end_part(address, weight, items) and (self._is_finite or bool(self._model.scalers))
+        self._numbers(vector)[_UNMET] = 0
+        self._state.verifier.end_part(self._turn[self._collectives.meetings.rank], self._told(vector))
+        return super().end_part(vector, weight, items) and (self._is_finite or bool(self._model.scalers))
 
-    def hand_in(self, member: Member, part: Optional[int], address: int, length: int) -> None:
+    def hand_in(self, member: Member, part: Optional[int], vector: Vector) -> None:
         """The library expects each vector from the worker whose share has the part."""
-        meetings, size = self._collectives.meetings, length * library.WIDTHS[self.kind]
+        meetings = self._collectives.meetings
         transfer = Transfer(len(meetings.seats))
-        own = torch.frombuffer(library.memory(address, size), dtype=torch.uint8).clone()
+        own = torch.frombuffer(vector, dtype=torch.uint8).clone()
         for rank, seat in enumerate(meetings.seats):
             if part is not None and seat.first <= part < seat.first + seat.parts:
                 transfer.send(rank, own)
         vectors = {}
         for rank, each in enumerate(self._turn):
             if each is not None and each in member.own_parts:
-                vectors[each] = torch.empty(size, dtype=torch.uint8)
+                vectors[each] = torch.empty_like(own)
                 transfer.receive(rank, vectors[each])
         self._collectives.move(transfer, "the end of a part")
         for each in () if self._collectives.is_broken else sorted(vectors):
-            C.memmove(address := member._sum_buffer(length), vectors[each].data_ptr(), size)
-            member._sum_add(each, address)
+            member.runtime.add(each, vectors[each])
 
     # ---- the total -------------------------------------------------------------------------------
     def _gradients(self, tree: _Tree) -> Iterator[Tuple[ShardedTensor, ShardedTensor]]:
@@ -239,7 +237,7 @@ class ShardSum(TorchSum):
             yield parameter, ShardedTensor(cell)
 
     @torch.no_grad()  # type: ignore[misc]
-    def end(self, total: int, weight: float, items: int) -> None:
+    def end(self, total: Vector, weight: float, items: int) -> None:
         super().end(total, weight, items)
         self._state.verifier.check_mirrors(self._mirroring)
         self._mirroring.commit()

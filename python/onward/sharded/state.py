@@ -1,14 +1,15 @@
 """The sharded tensors of a task on one worker: their cut, their mirrors, and their way through a step."""
-from typing import Any, Callable, Dict, List, NoReturn, Optional
+from typing import Any, Callable, Dict, List, NoReturn, Optional, Protocol
 
 import torch
 from torch.distributed.tensor import DTensor
 
-from .._runtime import library
+from .._runtime import runtime
 from .._runtime.member import Member
-from .._steps.steps import BUSY_S, Steps
+from .._sums.process_group import Meetings
 from .._torch import torch_private
 from .._values import packing, tree
+from .._values.kept import Kept
 from . import first_values, fsdp, memory, optimizer, private, tensor
 from .collectives import Collectives
 from .cut import Cut
@@ -24,6 +25,20 @@ Transform = Callable[[torch.Tensor], torch.Tensor]  # makes each row from the sa
 _WHOLE = Cut([0], 0)  # Until the first step, the one shard is what the program has made.
 
 
+class Steps(Protocol):
+    """The loop in which the state lives."""
+
+    kept: Kept
+    position: Any
+    open_call: str
+
+    def model(self) -> Any:
+        """The kept objects of PyTorch."""
+
+    def all_meetings(self) -> Meetings:
+        """The task's process group."""
+
+
 class ShardedState:
     """Is made by task.mesh, or for Task(shard_optimizer=True)."""
 
@@ -32,14 +47,13 @@ class ShardedState:
             raise ValueError("backend is \"mpi\"; sharded state needs \"gloo\" or \"nccl\"")
         private.allow_foreach(ShardedTensor)
         self.member, self._steps, self.position = member, steps, steps.position
-        calls, handle = member._library, member._handle
-        self._host_failures = int(calls.setting(handle, "host_failures").replace("auto", "") or 1)
-        self.verifier = Verifier(self, calls.setting(handle, "verify"))
+        self._host_failures = int(member.runtime.setting("host_failures").replace("auto", "") or 1)
+        self.verifier = Verifier(self, member.runtime.setting("verify"))
         self.cut, self.shard, self.journal, self.generation = _WHOLE, 0, Journal([]), 0
         self.mesh_device = torch.device("cpu")
         self.mesh: Any = None  # of the cut
         self.first_mesh: Any = None
-        self.collectives = Collectives(member, steps.settle, steps.all_meetings())
+        self.collectives = Collectives(member, steps.all_meetings())
         self.collectives.meetings.after_meeting = self._find_holders
         self.units: List[fsdp.Unit] = []
         self.running_sum: Optional[ShardSum] = None  # while a part runs
@@ -52,7 +66,7 @@ class ShardedState:
         self._is_cutting = False
         self._least_workers = 1
         self.collectives.meetings.shard = 0
-        calls.keep_shards(handle, self)
+        member.runtime.keep_shards(self)
 
     # ---- before the first step -------------------------------------------------------------------
     def make_mesh(self) -> Any:
@@ -220,7 +234,7 @@ class ShardedState:
 
     def dealt_parts(self) -> List[int]:
         """The parts that this worker computes in turns. Without one, it runs part 0."""
-        role, parts = self.member._role, self.member.parts
+        role, parts = self.member.runtime.role, self.member.parts
         dealt = (first + role.rank for first in range(0, parts, max(1, role.size)))
         return [part if part < parts else 0 for part in dealt]
 
@@ -248,9 +262,8 @@ class ShardedState:
     def give_up_shards(self, holders: List[List[int]]) -> NoReturn:
         """Ends all programs. The task goes on from its newest checkpoint."""
         shard = [bool(each) for each in holders].index(False)
-        self.member._library.go_back(self.member._handle, f"shard {shard} was lost with all its mirrors, and "
-                                     f"--host-failures is {self._task_cut().host_failures}")
-        raise AssertionError("go_back() does not return")
+        self.member.runtime.go_back(f"shard {shard} was lost with all its mirrors, and "
+                                    f"--host-failures is {self._task_cut().host_failures}")
 
     def begin_step(self) -> None:
         """Holds the step's meeting, and cuts anew if the lineup is not that of the cut."""
@@ -272,7 +285,7 @@ class ShardedState:
 
         def attempt() -> None:
             attempts.clear()
-            self.member.busy(BUSY_S)
+            self.member.runtime.busy()
             new = Cut([each.host for each in meetings.seats], self._host_failures)
             attempts.append(recut := Recut(self, cells, self._task_cut(), self._living_holders(), new))
             recut.fetch([cell for model in self._on_meta if not self.position.cut for cell in
@@ -301,7 +314,7 @@ class ShardedState:
         meetings = self.collectives.meetings
         least = max(each.least_workers for each in meetings.seats)
         if least != self._least_workers:
-            self.member._library.need_workers(self.member._handle, least)
+            self.member.runtime.need_workers(least)
             self._least_workers = least
         gradients = (each.cell for unit in self.units for each in unit.parameters
                      if each.requires_grad and each.grad is None)
@@ -318,7 +331,7 @@ class ShardedState:
         cut, size = self._task_cut(), 0
         for cell in cells.values():
             cell.shard_at = size
-            size += packing._aligned(cut.most_rows(cell.shape[0]) * cell.row_bytes)
+            size += packing.aligned(cut.most_rows(cell.shape[0]) * cell.row_bytes)
         return size
 
     def describe(self) -> int:
@@ -327,12 +340,12 @@ class ShardedState:
         self._lay_out(cells)
         return describe(cells)
 
-    def offer(self) -> library.Offer:
+    def offer(self) -> runtime.Offer:
         """The library asks which shards this worker can write."""
         size = self._lay_out(self.kept_cells())
         if not self.position.cut or not size:
-            return library.Offer(0, 0, None, [])
-        return library.Offer(self._task_cut().size, size, None if self.cut is _WHOLE else self.shard,
+            return runtime.Offer(0, 0, None, [])
+        return runtime.Offer(self._task_cut().size, size, None if self.cut is _WHOLE else self.shard,
                              self.journal.shards)
 
     def write(self, shard: int, room: memoryview) -> None:

@@ -47,7 +47,7 @@ class Verifier:
         if self._is_asked_for:
             raise RuntimeError(f"--verify: {text}")
         if self._state.collectives.meetings.rank == 0:
-            self._state.member._warn(f"--verify: {text}")
+            self._state.member.runtime.warn(f"--verify: {text}")
 
     @property
     def shift(self) -> int:
@@ -92,7 +92,8 @@ class Verifier:
             self._report(f"a part of step {member.step} gave other gradients when it was computed again, and "
                          "no single worker is at fault; expected three workers, and a part that repeats")
         elif worker == self._state.shard:
-            member._drop_out(f"it computed wrong bits in step {member.step}, by the vote of two others")
+            member.runtime.drop_out(f"it computed wrong bits in step {member.step}, by the vote of two "
+                                    "others")
 
     def check_mirrors(self, mirroring: Mirroring) -> None:
         """Each partner repeats the optimizer's step on its mirror, and compares with the owner's rows."""

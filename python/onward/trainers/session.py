@@ -4,7 +4,6 @@ import sys
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Set
 
 from .._runtime.member import Setting, number
-from .._steps.steps import BUSY_S
 from ..task import Task
 from . import process
 
@@ -46,20 +45,20 @@ class Session:
         if _launched:
             return _launched[0]
         session = cls(_choose_parts(parts, batch_items), settings)
-        if session.task._library.is_launched:
+        if session.task.runtime.is_launched:
             _launched.append(session)
         return session
 
     @property
     def is_arriving(self) -> bool:
         """Whether this is a newcomer on its way to the other workers' step. It joins the task, if needed."""
-        self.task._steps.join()
-        return self.task._steps.is_arriving
+        self.task.step_loop.join()
+        return self.task.step_loop.is_arriving
 
     @property
     def has_shards(self) -> bool:
         """Whether the model or the state of its optimizer is sharded."""
-        return bool(self.task._steps.sharded or self.task.shard_optimizer)
+        return bool(self.task.step_loop.sharded or self.task.shard_optimizer)
 
     def begin_training(self, call: str) -> Iterator[int]:
         """Returns the task's epochs. A newcomer has the kept values once it has taken the first."""
@@ -78,7 +77,7 @@ class Session:
 
     def once(self, work: Callable[[], Any]) -> Any:
         """As Task.once(), and the worker that does the work is the writer from then on."""
-        if self.task._steps.open_call:
+        if self.task.step_loop.open_call:
             return work()
         if self.is_arriving:
             return None
@@ -106,8 +105,8 @@ class Session:
 
     def announce_work(self) -> None:
         """A validation may take far longer than a step."""
-        if self.task._phase == "forward":
-            self.task.busy(BUSY_S)
+        if self.task.runtime.phase == "forward":
+            self.task.runtime.busy()
 
     def tell_batch(self, items: int) -> None:
         """Prints how the batch is shared out, before this process's first step."""

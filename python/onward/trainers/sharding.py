@@ -123,7 +123,7 @@ def shard(task: Task, model: nn.Module, units: List[nn.Module], initialize: Opti
 def cut(task: Task, model: nn.Module) -> None:
     """Cuts the model before the first step, since a trainer loads files and validates before that."""
     task.keep(model=model)
-    task._steps.cut_early()
+    task.step_loop.cut_early()
 
 
 def load_in_shards(task: Task, optimizer: Any) -> Any:
@@ -135,7 +135,7 @@ def load_in_shards(task: Task, optimizer: Any) -> Any:
             return value
         if value.dim() == 0 or value.shape != parameter.shape:
             return value.clone()  # The file is mapped into memory, and may be deleted.
-        return take_rows(task._steps.sharded, value.to(parameter.device))
+        return take_rows(task.step_loop.sharded, value.to(parameter.device))
 
     def before_load(_optimizer: Any, saved: Dict[str, Any]) -> None:
         parameters = {number: parameter for old, new in zip(saved["param_groups"], optimizer.param_groups)

@@ -221,7 +221,7 @@ class Trainer(transformers.Trainer):
                     stack.enter_context(replaced(owner, state_dict=functools.partial(copy.copy, state)))
                 return work()
 
-        if not owners or not self._session.has_shards or self._session.task._steps.open_call:
+        if not owners or not self._session.has_shards or self._session.task.step_loop.open_call:
             return self._session.once(work)
         return once_whole(self._session, [each.state_dict() for each in owners], with_wholes)
 

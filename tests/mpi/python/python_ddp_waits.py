@@ -50,7 +50,7 @@ def is_due(step, workers):
 
 def refuse_outside_sum(self, values, add_up=group.Group.add_up):
     """Stands in for gloo's sum."""
-    assert task._is_summing, "gloo sums the gradients of a small model"
+    assert task.is_in_sum, "gloo sums the gradients of a small model"
     add_up(self, values)
 
 

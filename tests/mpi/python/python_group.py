@@ -35,12 +35,12 @@ def next_fault():
 
 def strike(when, call, rank):
     number = next_fault()
-    if number is None or task._role.size < 3 or has_stepped and task.step < 2:
+    if number is None or task.runtime.role.size < 3 or has_stepped and task.step < 2:
         return
     name, who, place = FAULTS[number].split(":", 2)
-    is_new = task._is_joining
+    is_new = task.runtime.is_joining
     is_meant = is_new if who == "new" else not is_new and (who == "old" or int(who) == rank)
-    lineup = f"{NOTES}.lineup.{task._library.incarnation}.{task._role.epoch}"  # Each has one fault at most.
+    lineup = f"{NOTES}.lineup.{task.runtime.incarnation}.{task.runtime.role.epoch}"  # one fault in each
     if is_meant and place == f"{when}:{call}":
         try:
             os.close(os.open(lineup, os.O_CREAT | os.O_EXCL))
@@ -52,9 +52,9 @@ def strike(when, call, rank):
 
 def watch(owner, call):
     def watched(self, *arguments):
-        strike("before", call, task._role.rank)
+        strike("before", call, task.runtime.role.rank)
         result = inner(self, *arguments)
-        strike("after", call, task._role.rank)
+        strike("after", call, task.runtime.role.rank)
         return result
 
     inner = getattr(owner, call)

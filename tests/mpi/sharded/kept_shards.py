@@ -88,7 +88,7 @@ def add_up():
     while True:
         code, address = calls.gather(handle, library.DOUBLE, 2 * ROWS + 4, role)
         if code < 0:
-            task._leave()
+            task.runtime.leave()
         if code == library.OK:
             return rank, numpy.frombuffer(library.memory(address, 8 * (2 * ROWS + 4))).astype(int).tolist()
         rank = role.rank
@@ -160,13 +160,13 @@ if sys.argv[1] == "check":
     sys.exit()
 files, shards, memory = sys.argv[1], Shards(), wire.Memory()
 task = onward.Task(parts=PARTS, verify="7")
-calls, handle, role = task._library, task._handle, task._role
+calls, handle, role = task.runtime._calls, task.runtime._handle, task.runtime.role
 with open(files + ".starts", "a") as starts:
     print(os.getpid(), calls.setting(handle, "verify"), calls.setting(handle, "host_failures"), file=starts)
 if sys.argv[2:]:
     calls.need_workers(handle, int(sys.argv[2]))
     calls.keep_shards(handle, shards)  # The other tasks call it only after join().
-task._phase = "forward"
+task.runtime.phase = "forward"
 if calls.join(handle, save, role)[0] == library.STEP:
     calls.keep_shards(handle, shards)
     while (verdict := calls.next(handle, C.byref(role))) > 0:
@@ -175,4 +175,4 @@ if calls.join(handle, save, role)[0] == library.STEP:
             if last.exists():
                 strike(".last", list(map(int, last.read_text().split())), shards.own, shards.count)
             calls.finish(handle)
-task._leave()
+task.runtime.leave()

@@ -41,15 +41,15 @@ def next_fault():
 
 
 def strike(when, place):
-    number, state = next_fault(), task._steps.sharded
+    number, state = next_fault(), task.step_loop.sharded
     if number is None:
         return
     who, wanted_when, word = FAULTS[number].lstrip("+").split(":")
-    is_whole = task._role.size == WORKERS == state.cut.size and state.collectives.is_intact
-    is_ripe = task._role.size < WORKERS if FAULTS[number][0] == "+" else \
-        task._role.size == WORKERS if word == "cut" else is_whole and task.step > 0
-    lineup = f"{NOTES}.lineup.{task._library.incarnation}.{task._role.epoch}"  # Each has one fault at most.
-    if is_ripe and int(who) == task._role.rank and when == wanted_when and word in place:
+    is_whole = task.runtime.role.size == WORKERS == state.cut.size and state.collectives.is_intact
+    is_ripe = task.runtime.role.size < WORKERS if FAULTS[number][0] == "+" else \
+        task.runtime.role.size == WORKERS if word == "cut" else is_whole and task.step > 0
+    lineup = f"{NOTES}.lineup.{task.runtime.incarnation}.{task.runtime.role.epoch}"  # one fault in each
+    if is_ripe and int(who) == task.runtime.role.rank and when == wanted_when and word in place:
         try:
             os.close(os.open(lineup, os.O_CREAT | os.O_EXCL))
             os.close(os.open(f"{NOTES}.{number}", os.O_CREAT | os.O_EXCL))
@@ -69,7 +69,7 @@ def watch(owner, call, place_of):
 
 
 watch(collectives.Collectives, "_call", lambda arguments: arguments[0].replace(" ", "_"))
-watch(transfer.Transfer, "call", lambda _: "transfer" if task._steps.sharded.running_sum else "")
+watch(transfer.Transfer, "call", lambda _: "transfer" if task.step_loop.sharded.running_sum else "")
 
 
 class Net(nn.Module):
