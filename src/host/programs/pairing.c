@@ -57,7 +57,7 @@ static void take_ready(struct programs *programs, struct peer *peer, struct slot
 {
     struct wire_message *message = &programs->message;
     bool has_given_up = message->head.b != 0;
-    if (has_given_up && (slot->is_successor || !programs_are_first(programs))) {
+    if (has_given_up && (!slot->is_initial || !programs_are_first(programs))) {
         tell_word(peer, WIRE_REFUSED, 0, 0);
         return;
     }
@@ -294,7 +294,7 @@ void pairing_end(struct programs *programs, struct slot *slot, int status)
     if (slot->link)
         slot->link->slot = NULL;
     if (slot->rank == 0 && slot->state != SLOT_SURPLUS && !programs->needs_mpi &&
-        (programs_are_first(programs) ? !slot->is_successor : !programs->declared.bytes))
+        (programs_are_first(programs) ? slot->is_initial : !programs->declared.bytes))
         programs->failed_status = status;
     slot->relay = slot->link = NULL;
     wire_close(&slot->exchange);

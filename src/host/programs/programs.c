@@ -24,6 +24,7 @@
 #include "host/setup/stored_input.h"
 
 enum { MAX_FAILURES = 5, ADDED_VARIABLES = 3, NOT_EXECUTED = 127 << 8, CLOSE_LOOK_MS = 2 };
+enum { WRAPPER_LOOKS = 2 };
 
 static const double first_pause_s = 0.25, proving_s = 30, look_pause_s = 0.25, kill_limit_s = 5;
 
@@ -78,12 +79,13 @@ static void close_stream(struct programs *programs, struct stream *stream)
 
 /* ---- the life of a program ------------------------------------------------------------------ */
 
-static void plan_successor(struct programs *programs, struct slot *slot, int status)
+/* A relay reports the loss of its program itself. */
+static void plan_successor(struct programs *programs, struct slot *slot, int status, bool had_relay)
 {
     char end[64];
     bool is_ready = slot->state == SLOT_READY;
     bool is_proven = slot->is_proven || (is_ready && clock_now_s() - slot->since_s > proving_s);
-    bool is_first = programs_are_first(programs) && !slot->is_successor && slot->rank == 0;
+    bool is_first = programs_are_first(programs) && slot->is_initial && slot->rank == 0;
     bool is_wanted = (is_ready || slot->state == SLOT_STARTING) && !programs->needs_mpi;
     slot->state = SLOT_EMPTY;
     if (!is_wanted || is_first)
@@ -93,6 +95,9 @@ static void plan_successor(struct programs *programs, struct slot *slot, int sta
         programs_warn(programs, "%s (process %d) ended with %s before it was ready",
                       slot->is_successor ? "the successor of a lost program" : "a new program",
                       slot->pid, end);
+    else if (!had_relay)
+        programs_warn(programs, "a program (process %d) was lost while it waited for mpirun",
+                      slot->python);
     slot->failures = is_proven ? 0 : slot->failures + 1;
     if (strcmp(variable(programs, "ONWARD_REPLACE", "spawn"), "spawn") != 0)
         return;
@@ -106,6 +111,7 @@ static void plan_successor(struct programs *programs, struct slot *slot, int sta
     slot->state = SLOT_PAUSING;
     slot->since_s = clock_now_s() + (is_proven ? 0 : first_pause_s * (1 << (slot->failures - 1)));
     slot->is_successor = true;
+    slot->is_initial = false;
 }
 
 static void end_program(struct programs *programs, struct slot *slot, int status)
@@ -116,8 +122,9 @@ static void end_program(struct programs *programs, struct slot *slot, int status
     close_stream(programs, &slot->streams[0]);
     close_stream(programs, &slot->streams[1]);
     wire_close(&slot->cores);
+    bool had_relay = slot->relay != NULL;
     pairing_end(programs, slot, status);
-    plan_successor(programs, slot, status);
+    plan_successor(programs, slot, status, had_relay);
     slot->pid = 0;
 }
 
@@ -174,7 +181,7 @@ static void start_program(struct programs *programs, struct slot *slot)
     int streams[] = {stream_open(&slot->streams[0], 1), stream_open(&slot->streams[1], 2)};
     slot->state = SLOT_STARTING;
     slot->number = ++programs->last_number;
-    slot->rank = slot->python = slot->stopped_looks = 0;
+    slot->rank = slot->python = slot->stopped_looks = slot->unlinked_looks = 0;
     slot->is_proven = false;
     int code = streams[0] < 0 || streams[1] < 0
                    ? error_set_errno(&error, ONWARD_ERR_IO, errno, "no pipe for its output")
@@ -205,6 +212,13 @@ static void end_if_stopped(struct programs *programs, struct slot *slot)
     slot_kill(slot);
 }
 
+/* Kills a wrapper that has outlived its program, so that a successor can start. */
+static void end_if_unlinked(struct slot *slot)
+{
+    if (slot->state == SLOT_READY && !slot->link && ++slot->unlinked_looks > WRAPPER_LOOKS)
+        slot_kill(slot);
+}
+
 static void start_waiting(struct programs *programs)
 {
     programs->waiting = waiting_start(programs->address, programs->settings.environment);
@@ -225,8 +239,10 @@ void programs_turn(struct programs *programs)
         for (int i = 0; i < 2; i++)
             if (slot->streams[i].fd >= 0 && !stream_turn(&slot->streams[i], &programs->settings))
                 close_stream(programs, &slot->streams[i]);
-        if (slot->pid > 0 && !slot->relay && looks)
+        if (slot->pid > 0 && !slot->relay && looks) {
             end_if_stopped(programs, slot);
+            end_if_unlinked(slot);
+        }
         if (slot->state == SLOT_PAUSING && now_s >= slot->since_s)
             start_program(programs, slot);
     }
@@ -276,6 +292,7 @@ static uint32_t count_in_use(const struct programs *programs)
 void programs_fill(struct programs *programs, uint32_t count)
 {
     uint32_t there = count_in_use(programs);
+    bool is_initial = programs->last_number == 0;
     struct slot **link = &programs->slots;
     for (; there < count && !programs->needs_mpi; there++, link = &(*link)->next) {
         while (*link && (*link)->state != SLOT_EMPTY)
@@ -284,7 +301,8 @@ void programs_fill(struct programs *programs, uint32_t count)
             programs_warn(programs, "no memory to start a program");
             return;
         }
-        **link = (struct slot){.next = (*link)->next, .exchange = -1, .cores = -1};
+        **link = (struct slot){
+            .next = (*link)->next, .is_initial = is_initial, .exchange = -1, .cores = -1};
         start_program(programs, *link);
     }
 }

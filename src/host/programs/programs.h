@@ -4,8 +4,8 @@
  * place. A program is ready once it has declared its arrays and asks for its first step. A program
  * that dies gets a successor, unless ONWARD_REPLACE in its environment is other than "spawn". If
  * successors keep dying before their first step, the pauses grow, and after five the slot stays
- * empty. The programs of ONWARD_START 1 get no successor before they have had a relay: a relay ends
- * as such a program did, and the launcher reports a failed start. */
+ * empty. The first programs of ONWARD_START 1 get no successor before they have had a relay: a
+ * relay ends as such a program did, and the launcher reports a failed start. */
 #ifndef HOST_PROGRAMS_H
 #define HOST_PROGRAMS_H
 

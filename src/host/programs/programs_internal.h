@@ -31,6 +31,7 @@ struct slot {
     pid_t pid;         /* the keeper's child, and its process group; 0: none */
     pid_t python;      /* the process that got ready, which may be below a wrapper */
     int failures;      /* programs in a row that died before they completed a step */
+    bool is_initial;   /* The program is one of the first that the keeper started. */
     bool is_successor; /* The slot has had a program before. */
     bool has_given_up; /* before its first step */
     bool is_proven;    /* The program has completed a step. */
@@ -41,6 +42,7 @@ struct slot {
     struct peer *link, *relay; /* the connections of the program and of its relay, or NULL */
     uint64_t stop_mark;
     int stopped_looks;
+    int unlinked_looks; /* since the ready program closed its connection */
     struct stream streams[2];
 };
 
