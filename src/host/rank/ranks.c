@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -126,6 +127,22 @@ void ranks_add(struct ranks *ranks, uint32_t rank, const struct rank *how)
     count(ranks);
 }
 
+/* mpirun answers an exit without MPI_Finalize by SIGTERM to the other ranks. Returns the rank that
+ * left shortly before such a signal, or NULL. */
+static const struct rank *find_early_leaver(const struct ranks *ranks, const struct rank *bad)
+{
+    static const uint64_t answer_us = 5000000;
+    const struct rank *first = NULL;
+    for (const struct rank *rank = ranks->list; rank < ranks->list + ranks->count; rank++) {
+        if (bad->signal != SIGTERM || rank->exit_status != 0)
+            return NULL;
+        if (rank->ended && rank->ended_us < (first ? first : bad)->ended_us &&
+            (uint64_t)bad->ended_us - (uint64_t)rank->ended_us < answer_us)
+            first = rank;
+    }
+    return first;
+}
+
 void ranks_describe(const struct ranks *ranks, char *text, size_t text_bytes)
 {
     text[0] = '\0';
@@ -133,6 +150,14 @@ void ranks_describe(const struct ranks *ranks, char *text, size_t text_bytes)
         return;
     const struct rank *rank = &ranks->list[ranks->first_bad];
     char how[96];
+    const struct rank *leaver = find_early_leaver(ranks, rank);
+    if (leaver) {
+        snprintf(text, text_bytes,
+                 "rank %td on host %.64s ended with exit status 0 before the others, probably "
+                 "without MPI_Finalize",
+                 leaver - ranks->list, leaver->host);
+        return;
+    }
     notice_describe_end(rank->exit_status, rank->signal, how, sizeof how);
     snprintf(text, text_bytes, "rank %" PRId64 " on host %.100s %s", ranks->first_bad, rank->host,
              how);

@@ -29,6 +29,34 @@ static int set(const char *name, const char *value, struct error *error)
     return error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", name);
 }
 
+/* Leaves out the restart files that were there before the task. Their time is stored for a resume.
+ */
+static int exclude_older_files(struct supervision *s, struct error *error)
+{
+    struct restart_files *files = &s->plain.files;
+    char path[PATH_MAX], newest[PATH_MAX], text[32];
+    int code =
+        file_join(path, sizeof path, rundir_path(s->settings->rundir), "restart-after", error);
+    FILE *stored = code == ONWARD_OK ? fopen(path, "re") : NULL;
+    if (stored) {
+        files->after_ns = fgets(text, sizeof text, stored) ? strtoll(text, NULL, 10) : 0;
+        fclose(stored);
+    }
+    if (code != ONWARD_OK || s->incarnation > 1 ||
+        restart_file_pick(files, 0, newest, sizeof newest) == 0)
+        return code;
+    int64_t newest_ns = restart_file_newest_ns(files);
+    if ((double)newest_ns / 1e9 > clock_since_1970_s()) {
+        say("warning: %s is from before this task, but dated in the future: a restart may get it",
+            newest);
+        return ONWARD_OK;
+    }
+    say("warning: %s is from before this task: a restart gets only newer restart files", newest);
+    files->after_ns = newest_ns;
+    snprintf(text, sizeof text, "%lld\n", (long long)newest_ns);
+    return file_replace(path, text, strlen(text), error);
+}
+
 int plain_open(struct supervision *s, struct error *error)
 {
     struct plain *plain = &s->plain;
@@ -47,10 +75,11 @@ int plain_open(struct supervision *s, struct error *error)
     if (code == ONWARD_OK)
         code = set("ONWARD_RESTART_DIR", directory, error);
     if (*plain->settings->restart_file)
-        snprintf(plain->pattern, sizeof plain->pattern, "%s", plain->settings->restart_file);
+        snprintf(plain->files.pattern, sizeof plain->files.pattern, "%s",
+                 plain->settings->restart_file);
     else
-        restart_file_all_in(directory, plain->pattern, sizeof plain->pattern);
-    return code;
+        restart_file_all_in(directory, plain->files.pattern, sizeof plain->files.pattern);
+    return code == ONWARD_OK ? exclude_older_files(s, error) : code;
 }
 
 void plain_close(struct plain *plain)
@@ -64,8 +93,10 @@ static int choose(struct plain *plain, int64_t incarnation, struct error *error)
 {
     const struct plain_settings *settings = plain->settings;
     char file[PATH_MAX] = "";
-    bool found =
-        incarnation > 1 && restart_file_pick(plain->pattern, plain->stale, file, sizeof file);
+    uint32_t dumps =
+        incarnation > 1 ? restart_file_pick(&plain->files, plain->stale, file, sizeof file) : 0;
+    bool found = dumps > 0;
+    plain->has_older = dumps > plain->stale + 1;
     bool is_restart =
         incarnation > 1 && *settings->restart_command && (found || !*settings->restart_file);
     snprintf(plain->runs, sizeof plain->runs, found ? "%s (%.3900s)" : "%s",
@@ -84,7 +115,8 @@ int plain_prepare(struct supervision *s, int64_t incarnation, struct error *erro
     ranks_clear(&plain->ranks);
     plain->opened = plain->stops = plain->no_room = false;
     plain->look_s = plain->ended_s = 0;
-    plain->newest_ns = restart_file_newest_ns(plain->pattern);
+    plain->files.rank_count = s->settings->allotment->rank_count;
+    plain->newest_ns = restart_file_newest_ns(&plain->files);
     int code = ranks_init(&plain->ranks, s->settings->allotment->rank_count, error);
     if (code == ONWARD_OK)
         code = ranks_directory(rundir_path(s->settings->rundir), incarnation, plain->directory,
@@ -354,19 +386,23 @@ bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes
 int64_t plain_account(struct supervision *s, bool has_lost_host)
 {
     struct plain *plain = &s->plain;
-    int64_t newest_ns = restart_file_newest_ns(plain->pattern);
+    int64_t newest_ns = restart_file_newest_ns(&plain->files);
     double seconds = plain->opened ? s->timing.down_s - plain->opened_s : 0;
     bool is_new = newest_ns > plain->newest_ns;
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))
         plain->gained_s += seconds < 1 ? 1 : (int64_t)seconds;
     int status = plain->status =
         has_lost_host ? 0 : exit_status_of(&s->mpirun.child, &plain->ranks);
-    /* From the same files, a program that calls MPI_Abort would do so again. */
-    plain->is_final = (status && s->mpirun.error_output.has_abort && !is_new) ||
+    bool has_aborted = status && s->mpirun.error_output.has_abort;
+    if (is_new)
+        plain->is_dump_whole = has_aborted;
+    /* A program that calls MPI_Abort would do so again, unless a crash has cut its restart file. */
+    bool may_be_cut = plain->has_older && !plain->is_dump_whole;
+    plain->is_final = (has_aborted && !is_new && !may_be_cut) ||
                       exit_status_is_listed(status, plain->settings->final_statuses);
     if (is_new)
         plain->stale = 0;
-    else if (!has_lost_host && plain->ranks.first_bad >= 0)
+    else if (has_aborted || (!has_lost_host && plain->ranks.first_bad >= 0))
         plain->stale++;
     return plain->gained_s;
 }

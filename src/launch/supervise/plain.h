@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "host/rank/ranks.h"
+#include "launch/supervise/restart_file.h"
 
 struct supervision;
 
@@ -26,20 +27,23 @@ struct plain {
     const struct plain_settings *settings; /* NULL: the program uses libonward */
     struct ranks ranks;
     char directory[PATH_MAX]; /* where the ranks write their reports */
-    char pattern[PATH_MAX];   /* matches the restart files */
-    char runs[PATH_MAX];      /* describes the command for the event log */
-    int status;               /* with which the last incarnation failed, or 0 */
-    int disk_errno;           /* errno of the last status write, or 0 */
-    bool opened;              /* all ranks have begun */
-    bool stops;               /* the program was asked to stop */
-    bool members_unwritten;   /* members.json still describes an older incarnation */
-    bool is_final;            /* the program has failed on purpose, and is not started again */
-    bool no_room;             /* the completion record could not be written yet */
+    struct restart_files files;
+    char runs[PATH_MAX];    /* describes the command for the event log */
+    int status;             /* with which the last incarnation failed, or 0 */
+    int disk_errno;         /* errno of the last status write, or 0 */
+    bool opened;            /* all ranks have begun */
+    bool stops;             /* the program was asked to stop */
+    bool members_unwritten; /* members.json still describes an older incarnation */
+    bool is_final;          /* the program has failed on purpose, and is not started again */
+    bool no_room;           /* the completion record could not be written yet */
     double look_s, opened_s, stop_deadline_s;
-    double ended_s;    /* when all ranks had ended, or mpirun had; 0: not yet */
-    int64_t newest_ns; /* time of the newest restart file when this incarnation began */
-    int64_t gained_s;  /* total run time of the incarnations that made progress */
-    uint32_t stale;    /* how many of the newest restart files to skip after failed starts */
+    double ended_s;     /* when all ranks had ended, or mpirun had; 0: not yet */
+    int64_t newest_ns;  /* time of the newest restart file when this incarnation began */
+    int64_t gained_s;   /* total run time of the incarnations that made progress */
+    uint32_t stale;     /* how many of the newest dumps to skip after failed starts */
+    bool has_older;     /* An older dump exists than the one that this start got. */
+    bool is_dump_whole; /* The start that wrote the newest dump ended by MPI_Abort, not by a crash.
+                         */
 };
 
 /* Creates the restart directory and exports the ranks' variables. Call this before the first

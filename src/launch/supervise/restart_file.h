@@ -2,18 +2,25 @@
 #ifndef LAUNCH_RESTART_FILE_H
 #define LAUNCH_RESTART_FILE_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Picks a non-empty file that matches pattern (glob(7), relative to the working directory). Skips
- * the `skip` newest files and takes the next, or the oldest if too few exist. Returns false if
- * there is no such file. */
-bool restart_file_pick(const char *pattern, uint32_t skip, char *path, size_t path_bytes);
+/* The non-empty files that match a pattern of glob(7), relative to the working directory. */
+struct restart_files {
+    char pattern[PATH_MAX];
+    int64_t after_ns; /* Files of this time or older belong to another run. */
+    uint32_t rank_count;
+};
 
-/* Returns when the newest non-empty match was written, in nanoseconds since 1970, or 0 if there is
- * none. */
-int64_t restart_file_newest_ns(const char *pattern);
+/* A dump is one file, or one file of each rank. Skips the `skip` newest dumps and names a file of
+ * the next, or of the oldest if too few exist. Returns the number of dumps. */
+uint32_t restart_file_pick(const struct restart_files *files, uint32_t skip, char *path,
+                           size_t path_bytes);
+
+/* Returns when the newest file was written, in nanoseconds since 1970, or 0 if there is none. */
+int64_t restart_file_newest_ns(const struct restart_files *files);
 
 /* Builds a pattern that matches all files in directory. Escapes glob characters in its name. */
 void restart_file_all_in(const char *directory, char *pattern, size_t pattern_bytes);

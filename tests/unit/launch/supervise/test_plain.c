@@ -102,24 +102,67 @@ START_TEST(lines_are_read_as_they_were_written)
 }
 END_TEST
 
+static struct restart_files *matching(const char *pattern, uint32_t rank_count)
+{
+    static struct restart_files files;
+    files = (struct restart_files){.rank_count = rank_count};
+    snprintf(files.pattern, sizeof files.pattern, "%s", pattern);
+    return &files;
+}
+
+/* The files of three ranks in the order of their writing, and the file of the second newest dump.
+ */
+static const struct {
+    const char *names[6], *before;
+} dumps[] = {
+    {{"d.10.0", "d.10.2", "d.10.1", "d.20.1", "d.20.0"}, "d.10.1"},
+    {{"d_r001_t9.h5", "d_r002_t9.h5", "d_r003_t9.h5", "d_r002_t10.h5", "d_r001_t10.h5"},
+     "d_r003_t9.h5"},
+    {{"d.a.2", "d.b.0", "d.b.1", "d.b.2", "d.a.0", "d.a.1"}, "d.b.2"},
+    {{"d.0", "d.1", "d.2"}, "d.1"},
+    {{"d2.100", "d3.100", "d3.200", "d3.300"}, "d3.200"},
+};
+
+START_TEST(the_files_of_all_ranks_are_one_dump)
+{
+    char path[64] = "";
+    for (int k = 0; k < 6 && dumps[_i].names[k]; k++)
+        put(dumps[_i].names[k], "x", 1000 + k);
+    restart_file_pick(matching("d*", 3), 1, path, sizeof path);
+    ck_assert_str_eq(path, dumps[_i].before);
+}
+END_TEST
+
+START_TEST(a_rank_that_left_early_is_named)
+{
+    struct ranks ranks;
+    char text[160];
+    read_ranks(&ranks, 2, "ended 1 0 0 1000\nended 0 0 15 2000\n", "");
+    ranks_describe(&ranks, text, sizeof text);
+    ck_assert_msg(strncmp(text, "rank 1 ", 7) == 0 && strstr(text, "MPI_Finalize"), "%s", text);
+    ranks_clear(&ranks);
+}
+END_TEST
+
 START_TEST(the_newest_restart_file_is_chosen)
 {
     char path[64] = "";
-    ck_assert(!restart_file_pick("ckpt.*", 0, path, sizeof path));
-    ck_assert_int_eq(restart_file_newest_ns("ckpt.*"), 0);
+    ck_assert(!restart_file_pick(matching("ckpt.*", 1), 0, path, sizeof path));
+    ck_assert_int_eq(restart_file_newest_ns(matching("ckpt.*", 1)), 0);
     put("ckpt.b", "x", 2000);
     put("ckpt.a", "x", 3000);
     put("ckpt.c", "", 9000); /* empty: not written yet */
     put("other", "x", 9000);
-    ck_assert(restart_file_pick("ckpt.*", 0, path, sizeof path));
+    ck_assert(restart_file_pick(matching("ckpt.*", 1), 0, path, sizeof path));
     ck_assert_str_eq(path, "ckpt.a");
-    ck_assert(restart_file_pick("ckpt.*", 1, path, sizeof path));
+    ck_assert(restart_file_pick(matching("ckpt.*", 1), 1, path, sizeof path));
     ck_assert_str_eq(path, "ckpt.b");
-    ck_assert(restart_file_pick("ckpt.*", 7, path, sizeof path)); /* there is none before */
+    ck_assert(
+        restart_file_pick(matching("ckpt.*", 1), 7, path, sizeof path)); /* there is none before */
     ck_assert_str_eq(path, "ckpt.b");
-    ck_assert(restart_file_pick("{none,ckpt.b}", 0, path, sizeof path));
+    ck_assert(restart_file_pick(matching("{none,ckpt.b}", 1), 0, path, sizeof path));
     ck_assert_str_eq(path, "ckpt.b");
-    ck_assert_int_eq(restart_file_newest_ns("ckpt.*"), 3000000000000);
+    ck_assert_int_eq(restart_file_newest_ns(matching("ckpt.*", 1)), 3000000000000);
 }
 END_TEST
 
@@ -131,7 +174,7 @@ START_TEST(a_directory_of_any_name_is_looked_into)
     ck_assert_int_eq(mkdir("axb", 0777), 0);
     put("axb/wrong", "x", 2000);
     restart_file_all_in("a*[b]{c,d}?\\", pattern, sizeof pattern);
-    ck_assert(restart_file_pick(pattern, 0, path, sizeof path));
+    ck_assert(restart_file_pick(matching(pattern, 1), 0, path, sizeof path));
     ck_assert_str_eq(path, "a*[b]{c,d}?\\/file");
 }
 END_TEST
@@ -160,6 +203,9 @@ int main(void)
     tcase_add_test(tcase, what_is_no_report_is_passed_over);
     tcase_add_test(tcase, lines_are_read_as_they_were_written);
     tcase_add_test(tcase, the_newest_restart_file_is_chosen);
+    tcase_add_loop_test(tcase, the_files_of_all_ranks_are_one_dump, 0,
+                        sizeof dumps / sizeof *dumps);
+    tcase_add_test(tcase, a_rank_that_left_early_is_named);
     tcase_add_test(tcase, a_directory_of_any_name_is_looked_into);
     tcase_add_test(tcase, programs_are_told_by_their_file);
     suite_add_tcase(suite, tcase);
