@@ -114,7 +114,8 @@ void notice_encode(const struct notice *notice, unsigned char bytes[NOTICE_BYTES
 {
     unsigned char *at = put(bytes, NOTICE_MAGIC, 4);
     at = put(at, NOTICE_VERSION, 2);
-    at = put(at, notice->ended ? FLAG_ENDED : 0, 2);
+    at = put(at, notice->request, 1);
+    at = put(at, notice->ended ? FLAG_ENDED : 0, 1);
     at = put(at, notice->token, 8);
     at = put(at, (uint64_t)notice->incarnation, 8);
     at = put(at, (uint32_t)notice->rank, 4);
@@ -130,16 +131,17 @@ bool notice_decode(const void *bytes, size_t size, struct notice *notice)
     const unsigned char *at = bytes;
     if (size != NOTICE_BYTES || take(&at, 4) != NOTICE_MAGIC || take(&at, 2) != NOTICE_VERSION)
         return false;
-    uint64_t flags = take(&at, 2);
-    struct notice got = {.ended = flags & FLAG_ENDED};
+    uint64_t request = take(&at, 1), flags = take(&at, 1);
+    struct notice got = {.ended = flags & FLAG_ENDED, .request = (uint8_t)request};
     got.token = take(&at, 8);
     got.incarnation = (int64_t)take(&at, 8);
     got.rank = (int32_t)take(&at, 4);
     got.pid = (int32_t)take(&at, 4);
     got.exit_status = (int32_t)take(&at, 4);
     got.signal = (int32_t)take(&at, 4);
-    bool good = flags <= FLAG_ENDED && got.incarnation >= 0 && got.rank >= -1 && got.pid > 0 &&
-                got.exit_status >= 0 && got.exit_status <= MAX_STATUS && got.signal >= 0 &&
+    bool good = flags <= FLAG_ENDED && request <= NOTICE_ABORT && got.incarnation >= 0 &&
+                got.rank >= -1 && got.pid > 0 && got.exit_status >= 0 &&
+                got.exit_status <= MAX_STATUS && got.signal >= 0 &&
                 (got.ended || (got.exit_status == 0 && got.signal == 0)) && take_host(at, got.host);
     if (good)
         *notice = got;

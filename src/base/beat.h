@@ -46,6 +46,14 @@ struct beat {
     char host[BEAT_HOST_BYTES];
 };
 
+/* What a member that reports its own end asks of the launcher. */
+enum notice_request {
+    NOTICE_NO_REQUEST,
+    NOTICE_RESTART, /* The member cannot leave a discarded step, so the others would wait in vain.
+                     */
+    NOTICE_ABORT    /* The program has failed on purpose, and is not to be started again. */
+};
+
 /* The process of one rank, as its parent knows it. */
 struct notice {
     uint64_t token; /* as in struct beat */
@@ -53,6 +61,7 @@ struct notice {
     int32_t rank; /* in MPI_COMM_WORLD of the job that mpirun started; -1: spawned later */
     int32_t pid;
     bool ended;
+    uint8_t request;     /* enum notice_request */
     int32_t exit_status; /* 0 to 255; exit_status and signal are valid once ended is set */
     int32_t signal;      /* the signal that ended the process, or 0 */
     char host[BEAT_HOST_BYTES];

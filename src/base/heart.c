@@ -200,7 +200,7 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
     return ONWARD_OK;
 }
 
-void heart_tell_exit(const struct heart *heart, int exit_status)
+void heart_tell_exit(const struct heart *heart, int exit_status, enum notice_request request)
 {
     unsigned char bytes[NOTICE_BYTES];
     if (!heart)
@@ -210,6 +210,7 @@ void heart_tell_exit(const struct heart *heart, int exit_status)
                             .rank = -1,
                             .pid = heart->beat.pid,
                             .ended = true,
+                            .request = (uint8_t)request,
                             .exit_status = exit_status & 0xff};
     memcpy(notice.host, heart->beat.host, sizeof notice.host);
     notice_encode(&notice, bytes);

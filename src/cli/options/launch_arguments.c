@@ -144,8 +144,8 @@ static const char *check_host_failures(const char *text)
 
 static const char *check_recovery(const char *text)
 {
-    if (strcmp(text, "in-place") != 0 && strcmp(text, "restart") != 0)
-        options_refuse("--recovery %s: expected in-place or restart", text);
+    if (strcmp(text, "in-place") != 0 && strcmp(text, "restart") != 0 && strcmp(text, "world") != 0)
+        options_refuse("--recovery %s: expected in-place, restart or world", text);
     return text;
 }
 
@@ -436,10 +436,9 @@ static const struct argp_option table[] = {
      "start again without hosts that Slurm drains, and give them back", GROUP_JOB},
     {"by-cpus", KEY_BY_CPUS, NULL, 0, "a slot for each CPU of the job, not for each task",
      GROUP_JOB},
-    {"recovery", KEY_RECOVERY, "in-place|restart", 0,
+    {"recovery", KEY_RECOVERY, "in-place|restart|world", 0,
      "with restart MPI may use any fast network, and a lost worker costs a start of mpirun "
-     "(default "
-     "in-place)",
+     "(default in-place, or world for a program with onward_world.h)",
      GROUP_LOSSES},
     {"verify", KEY_VERIFY, "auto|off|N", 0,
      "find wrong bits of a processor by comparing the workers, at 0.1 % of the time, or every N "

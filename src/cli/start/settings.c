@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/start/farm_environment.h"
+#include "cli/start/start.h"
 
 static void export_number(const char *name, int64_t number, bool is_set)
 {
@@ -41,6 +42,7 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_DIR", base);
     export_number("ONWARD_MIN_WORKERS", record->min_workers, true);
     export_number("ONWARD_MAX_WORKERS", record->max_workers, record->max_workers > 0);
+    export_number("ONWARD_FIXED_RANKS", record->workers, start_is_world(record));
     export_text("ONWARD_CHECKPOINT", record->checkpoint);
     export_number("ONWARD_CHECKPOINT_KEEP", record->keep.newest, true);
     export_number("ONWARD_CHECKPOINT_KEEP_EVERY", record->keep.every, record->keep.every > 0);

@@ -93,6 +93,7 @@ static int open_allotment(const struct launch_options *options, const struct tas
         .most_members =
             (record->max_workers ? record->max_workers : LAUNCH_MAX_WORKERS) + record->spares,
         .min_workers = record->min_workers,
+        .may_oversubscribe = start_is_world(record),
         .core_count = core_sets_count_cores(),
         .detect_s = options->detect_s,
     };
@@ -369,13 +370,14 @@ static int choose_mpirun(const struct launch_options *options, const struct task
     int code = find_mpirun(options->mpirun.path, paths->mpirun, sizeof paths->mpirun, error);
     if (code != ONWARD_OK)
         return code;
-    paths->command = (struct command_settings){.mpirun = paths->mpirun,
-                                               .dialect = dialect_ask(paths->mpirun),
-                                               .is_root = geteuid() == 0,
-                                               .is_plain = !strcmp(record->program, "plain"),
-                                               .restarts = record->recovery &&
-                                                           !strcmp(record->recovery, "restart"),
-                                               .in_allocation = batch_now() != NULL};
+    paths->command = (struct command_settings){
+        .mpirun = paths->mpirun,
+        .dialect = dialect_ask(paths->mpirun),
+        .is_root = geteuid() == 0,
+        .is_plain = !strcmp(record->program, "plain"),
+        .restarts =
+            start_is_world(record) || (record->recovery && !strcmp(record->recovery, "restart")),
+        .in_allocation = batch_now() != NULL};
     if (paths->command.dialect->is_hydra && !paths->command.is_plain)
         return error_set(error, ONWARD_ERR_INPUT,
                          "%s is of MPICH, and onward's own programs need Open MPI: name its mpirun "
@@ -408,6 +410,8 @@ static int start_placed(const struct launch_options *options, struct task_record
                         bool again, struct start_paths *paths)
 {
     struct error error;
+    if (start_fix_ranks(options, record, &error) != ONWARD_OK)
+        return say_error(&error);
     if (record->min_workers > record->workers) {
         say("--min %u: expected at most %u, the workers that are to be started (-n)",
             record->min_workers, record->workers);

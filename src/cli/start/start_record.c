@@ -74,3 +74,29 @@ void start_override(const struct launch_options *options, struct task_record *re
     if (options->hosts.wait_s >= 0)
         record->wait_s = options->hosts.wait_s;
 }
+
+bool start_is_world(const struct task_record *record)
+{
+    return record->recovery && !strcmp(record->recovery, "world");
+}
+
+/* A task that has run has recorded its ranks as its subtasks. */
+int start_fix_ranks(const struct launch_options *options, struct task_record *record,
+                    struct error *error)
+{
+    if (!start_is_world(record))
+        return ONWARD_OK;
+    if (strcmp(record->program, "run") != 0)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "--recovery world: expected a program with onward_world.h");
+    uint32_t ranks = record->subtask_count ? record->subtask_count : record->workers;
+    const uint32_t given[] = {options->workers, options->min_workers, options->max_workers};
+    static const char *const names[] = {"-n", "--min", "--max"};
+    for (size_t i = 0; i < sizeof given / sizeof *given; i++)
+        if (given[i] != 0 && given[i] != ranks)
+            return error_set(error, ONWARD_ERR_INPUT,
+                             "%s %u: the ranks of task %s are fixed: expected %u", names[i],
+                             given[i], record->task, ranks);
+    record->workers = record->min_workers = record->max_workers = ranks;
+    return ONWARD_OK;
+}

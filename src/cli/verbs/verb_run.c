@@ -162,9 +162,13 @@ static int find_as_mpirun(struct mpirun_line *line, char **word, const char *dir
     return line_check_memory(line, error);
 }
 
-/* Finds all programs, and tells whether one is linked with libonward, unless is_linked is NULL. */
-static int find_programs(struct mpirun_line *line, bool *is_linked, struct error *error)
+/* Finds all programs, and tells whether one is linked with libonward. A program with
+ * libonward-world gets its kind of recovery. */
+static int find_programs(struct run_input *input, bool *is_linked, struct error *error)
 {
+    struct mpirun_line *line = &input->line;
+    const char **recovery = &input->launch.recovery;
+    *is_linked = *recovery && !strcmp(*recovery, "world");
     char path[PATH_MAX];
     const char *directory = line->directory;
     uint32_t at = 0;
@@ -174,8 +178,14 @@ static int find_programs(struct mpirun_line *line, bool *is_linked, struct error
         int code = find_as_mpirun(line, &line->programs.words[at], directory, path, error);
         if (code != ONWARD_OK)
             return code;
-        if (is_linked)
-            *is_linked |= library_is_used(path);
+        if (input->is_plain || !library_is_used(path))
+            continue;
+        *is_linked = true;
+        if (!library_of_world_is_used(path))
+            continue;
+        refuse_one(*recovery && !strcmp(*recovery, "in-place"), "--recovery in-place",
+                   "PROGRAM uses onward_world.h, whose ranks all restart: expected world");
+        *recovery = "world";
     } while ((at = line_next_program(line, at, &directory)) > 0);
     return ONWARD_OK;
 }
@@ -193,7 +203,7 @@ static int find_kind(struct run_input *input, struct error *error)
     static char here[PATH_MAX], base[PATH_MAX];
     struct mpirun_line *line = &input->line;
     bool is_linked = false;
-    int code = find_programs(line, input->is_plain || input->is_elastic ? NULL : &is_linked, error);
+    int code = find_programs(input, &is_linked, error);
     if (code == ONWARD_OK && line->directory) {
         code = rundir_base(input->launch.directory, base, sizeof base, error);
         input->launch.directory = base;

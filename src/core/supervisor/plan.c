@@ -44,10 +44,28 @@ uint32_t supervisor_fitting_members(const struct supervisor *s)
     return smaller(slots, s->wanted);
 }
 
+/* A new task must fit, and a user who gave --wait prefers other hosts to crowded ones. */
+static bool oversubscribes(const struct supervisor *s)
+{
+    return s->policy.may_oversubscribe && s->policy.wait_s <= 0 &&
+           (s->starts > 0 || !s->policy.is_new);
+}
+
 bool plan_has_enough(const struct supervisor *s)
 {
-    return supervisor_fitting_members(s) >= s->policy.min_workers &&
-           supervisor_fitting_members(s) > 0;
+    uint32_t members = supervisor_fitting_members(s);
+    return members > 0 && (members >= s->policy.min_workers || oversubscribes(s));
+}
+
+/* Returns a host's share after all shares have grown alike to min_workers. `before` is the sum of
+ * the earlier hosts' shares, and `fitting` that of all. */
+static uint32_t stretch(const struct supervisor *s, uint32_t before, uint32_t share,
+                        uint32_t fitting)
+{
+    uint64_t ranks = s->policy.min_workers;
+    if (!oversubscribes(s) || fitting == 0 || fitting >= ranks)
+        return share;
+    return (uint32_t)((before + share) * ranks / fitting - before * ranks / fitting);
 }
 
 /* A host's room falls into tiers, which the plan fills in order. Programs that work come first,
@@ -76,6 +94,7 @@ bool plan_make(struct supervisor *s)
 {
     bool with_unlisted = needs_unlisted(s), has_changed = false;
     uint32_t members = supervisor_fitting_members(s), quotas[TIERS] = {0}, sizes[TIERS_OF_HOST];
+    uint32_t fitting = members, planned = 0;
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         uint32_t first = split_room(s, host, with_unlisted, sizes);
         for (uint32_t i = 0; i < TIERS_OF_HOST; i++)
@@ -92,20 +111,24 @@ bool plan_make(struct supervisor *s)
             quotas[first + i] -= taken;
             share += taken;
         }
-        has_changed |= share != host->next_share;
-        host->next_share = share;
+        uint32_t stretched = stretch(s, planned, share, fitting);
+        planned += share;
+        has_changed |= stretched != host->next_share;
+        host->next_share = stretched;
     }
     return has_changed;
 }
 
 /* Members on unlisted hosts count as missing unless they fit on the working listed hosts, so that
- * replacements are sought. */
+ * replacements are sought. So do members beyond their host's slots. */
 static uint32_t count_missing(const struct supervisor *s, uint32_t slots)
 {
     uint32_t staying = 0, unlisted = 0, present = s->run.progress.members;
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         staying += host->standing == STANDING_LISTED ? host->share : 0;
         unlisted += host->standing == STANDING_UNLISTED ? host->share : 0;
+        if (oversubscribes(s) && host->share > host->slots)
+            present -= smaller(present, host->share - host->slots);
     }
     present -= smaller(unlisted, present > staying ? present - staying : 0);
     uint32_t asked = smaller(slots, s->wanted);

@@ -97,23 +97,24 @@ enum change { CHANGE_NONE, CHANGE_HOSTS_LEAVE, CHANGE_HOSTS_COME, CHANGE_REFILL 
 struct supervisor_policy {
     uint32_t min_workers;
     int max_restarts;
-    double detect_s;     /* A keeper that is silent for longer is lost. */
-    double wait_s;       /* how long to wait for hosts if there are too few */
-    double start_s;      /* the limit for starting programs, and for starting a standby mpirun */
-    double stop_s;       /* the limit for the task to accept a request to stop or yield */
-    double settle_s;     /* the limit for mpirun to exit after the task has ended */
-    double grace_s;      /* Extends settle_s so that the members' children can exit. */
-    double disk_s;       /* how long a claim waits for a run directory that cannot be written */
-    double job_end_s;    /* when the batch job ends, on the clock of the events; 0: unknown */
-    bool is_new;         /* The task has never run. */
-    bool is_plain;       /* The program does not use libonward. */
-    bool is_resident;    /* The keepers run the programs, and mpirun runs relays. */
-    bool refills;        /* A restart may replace missing members without a request. */
-    bool refills_soon;   /* The task does no work while members are missing. */
-    bool takes_back;     /* A restart may take a returning host back without a request. */
-    bool has_host_file;  /* More hosts may be named while the task waits. */
-    bool by_batch;       /* Each attempt to reach a host costs the batch system a job step. */
-    bool outlives_hosts; /* mpirun may go on without a lost host. */
+    double detect_s;        /* A keeper that is silent for longer is lost. */
+    double wait_s;          /* how long to wait for hosts if there are too few */
+    double start_s;         /* the limit for starting programs, and for starting a standby mpirun */
+    double stop_s;          /* the limit for the task to accept a request to stop or yield */
+    double settle_s;        /* the limit for mpirun to exit after the task has ended */
+    double grace_s;         /* Extends settle_s so that the members' children can exit. */
+    double disk_s;          /* how long a claim waits for a run directory that cannot be written */
+    double job_end_s;       /* when the batch job ends, on the clock of the events; 0: unknown */
+    bool is_new;            /* The task has never run. */
+    bool is_plain;          /* The program does not use libonward. */
+    bool is_resident;       /* The keepers run the programs, and mpirun runs relays. */
+    bool may_oversubscribe; /* Surviving hosts take the ranks of a lost one, beyond their slots. */
+    bool refills;           /* A restart may replace missing members without a request. */
+    bool refills_soon;      /* The task does no work while members are missing. */
+    bool takes_back;        /* A restart may take a returning host back without a request. */
+    bool has_host_file;     /* More hosts may be named while the task waits. */
+    bool by_batch;          /* Each attempt to reach a host costs the batch system a job step. */
+    bool outlives_hosts;    /* mpirun may go on without a lost host. */
 };
 
 /* What the status and the heartbeats say about the running incarnation. */

@@ -315,10 +315,11 @@ static bool is_waited_for(struct detector *detector, const struct run_status *st
                                       detector->settings.detect_s, clock_now_s())) != NULL) {
         struct run_member member = {.rank = -1};
         int64_t epoch = beats_epoch(detector->beats);
+        epoch = epoch < status->epoch && status->epoch > 0 ? status->epoch : epoch;
         bool is_member = epoch > 0 && find_in_roster(detector, process->notice.host,
                                                      process->notice.pid, &member);
         process->is_settled = true;
-        if (epoch > 0 && !is_member)
+        if (epoch > 0 && !is_member && process->notice.request == NOTICE_NO_REQUEST)
             continue;
         if (is_member)
             tell_loss(detector, status, &member);

@@ -115,10 +115,36 @@ const struct process_exit *exits_first(const struct exits *exits)
     return first;
 }
 
+/* Returns the process to blame if a member has asked for the end of mpirun, or NULL. A death that
+ * the members have not dealt with is the cause of such a request, even of an abort. */
+static struct process_exit *find_cause_of_request(struct exits *exits, const struct beats *beats)
+{
+    struct process_exit *asker = NULL;
+    for (uint32_t i = 0; i < exits->count; i++) {
+        struct process_exit *each = &exits->list[i];
+        if (each->ended_s > 0 && !each->is_settled &&
+            each->notice.request > (asker ? asker->notice.request : NOTICE_NO_REQUEST))
+            asker = each;
+    }
+    for (uint32_t i = 0; i < exits->count && asker; i++) {
+        struct process_exit *each = &exits->list[i];
+        if (each->ended_s > 0 && each->ended_s <= asker->ended_s && !each->is_settled &&
+            each->notice.request == NOTICE_NO_REQUEST &&
+            !beats_is_lost(beats, each->notice.host, each->notice.pid)) {
+            each->has_stuck_others = asker->notice.request == NOTICE_RESTART;
+            return each;
+        }
+    }
+    return asker;
+}
+
 struct process_exit *exits_unnoticed(struct exits *exits, const struct beats *beats,
                                      double detect_s, double now_s)
 {
     double limit_s = beats_epoch(beats) < 0 ? early_s : detect_s;
+    struct process_exit *cause = find_cause_of_request(exits, beats);
+    if (cause)
+        return cause;
     for (uint32_t i = 0; i < exits->count; i++) {
         struct process_exit *process = &exits->list[i];
         if (process->ended_s == 0 || process->is_settled)
@@ -168,6 +194,14 @@ void exits_describe(const struct process_exit *process, int32_t worker, int64_t 
                         : epoch == 0 ? " before the first step"
                                      : "";
     notice_describe_end(notice->exit_status, notice->signal, how, sizeof how);
+    if (notice->request == NOTICE_ABORT)
+        snprintf(how, sizeof how, "aborted with status %d", notice->exit_status);
+    if (notice->request == NOTICE_RESTART)
+        snprintf(how, sizeof how, "could not leave a discarded step");
+    if (notice->request != NOTICE_NO_REQUEST)
+        phase = ""; /* The heartbeats may lag behind. */
+    if (process->has_stuck_others)
+        phase = ", and another worker could not leave the discarded step";
     if (worker >= 0)
         snprintf(who, sizeof who, "worker %d", worker);
     else if (notice->rank >= 0)

@@ -14,10 +14,11 @@ enum { EXITS_CHAINS = 4096 };
 
 struct process_exit {
     struct notice notice;
-    double ended_s;  /* when the launcher heard of the end; 0: the process runs */
-    bool is_settled; /* The other members continue without this process. */
-    bool is_told;    /* The exit was already checked for a failed join. */
-    uint32_t next;   /* index + 1 of the next process in its chain; 0: the end */
+    double ended_s;        /* when the launcher heard of the end; 0: the process runs */
+    bool is_settled;       /* The other members continue without this process. */
+    bool has_stuck_others; /* A survivor has asked for a restart. */
+    bool is_told;          /* The exit was already checked for a failed join. */
+    uint32_t next;         /* index + 1 of the next process in its chain; 0: the end */
 };
 
 struct exits {
@@ -48,7 +49,8 @@ bool exits_awaits_host(const struct exits *exits, const char *host);
 const struct process_exit *exits_first(const struct exits *exits);
 
 /* Returns the next ended process that MPI should have reported to the waiting members by now, or
- * NULL. The caller marks it as settled, or takes mpirun down. */
+ * that has caused a member's request (enum notice_request), or NULL. The caller marks it as
+ * settled, or takes mpirun down. */
 struct process_exit *exits_unnoticed(struct exits *exits, const struct beats *beats,
                                      double detect_s, double now_s);
 

@@ -38,6 +38,25 @@ static void note_subtask(struct loss_streak *losses, const json_t *number)
                  (long long)losses->rank, losses->host, *losses->ended ? ", " : "", losses->ended);
 }
 
+/* Workers of one lineup count once, because their host may be at fault. A resident program's exit
+ * is an exception, which the keeper and the subtasks account for. */
+static void note_exit(struct loss_streak *losses, const json_t *event)
+{
+    struct loss_exits *exits = &losses->exits;
+    int64_t epoch = event_number(event, "epoch");
+    int status;
+    if (*losses->poison || losses->rank < 0 || json_object_get(event, "relay_pid") ||
+        sscanf(losses->ended, "exit status %3d", &status) != 1 || epoch == exits->epoch)
+        return;
+    int count = status == exits->status ? exits->count + 1 : 1;
+    *exits = (struct loss_exits){status, count, epoch, count >= POISON_LIMIT};
+    if (exits->is_poison)
+        snprintf(losses->poison, sizeof losses->poison,
+                 "step %lld ended %d workers with %s: the last was worker %lld on host %.200s",
+                 (long long)losses->step, count, losses->ended, (long long)losses->rank,
+                 losses->host);
+}
+
 /* SIGKILL and SIGTERM come from outside the program, so they are not crashes. */
 static bool is_crash(const char *ended)
 {
@@ -64,6 +83,7 @@ void losses_note(struct loss_streak *losses, const json_t *event)
     snprintf(losses->host, sizeof losses->host, "%s", event_text(event, "host"));
     snprintf(losses->ended, sizeof losses->ended, "%s", ended);
     note_subtask(losses, json_object_get(event, "subtask"));
+    note_exit(losses, event);
 }
 
 /* " (subtask 5)", " (subtasks 4 to 7)" where it is not known which, or "". */

@@ -18,6 +18,12 @@ struct loss_streak {
         int count;
     } subtasks[LOSS_SUBTASKS];
     uint32_t subtask_count;
+    /* The lineups in a row in which a worker has exited with one status, as by Fortran's STOP. */
+    struct loss_exits {
+        int status, count;
+        int64_t epoch;
+        bool is_poison;
+    } exits;
     char poison[384]; /* describes a subtask that killed too many workers, or is "" */
     uint32_t workers; /* the size of the newest lineup */
     char host[RUNDIR_HOST_BYTES];

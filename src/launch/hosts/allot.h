@@ -13,8 +13,10 @@ struct allotment {
     uint32_t spare_count;            /* the spares among member_count */
     uint32_t most_members;           /* the limit of member_count when hosts are added */
     uint32_t min_workers;
-    uint32_t core_count; /* of this machine */
-    uint32_t rank_count; /* of mpirun, after allot_command() */
+    bool may_oversubscribe; /* After a loss, hosts get more workers than slots to keep min_workers.
+                             */
+    uint32_t core_count;    /* of this machine */
+    uint32_t rank_count;    /* of mpirun, after allot_command() */
     double detect_s;
     char keepalive[COMMAND_PREFIX_BYTES];
     struct session session;   /* of the newest command */

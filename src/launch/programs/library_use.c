@@ -11,7 +11,6 @@
 
 #include "base/process/captured_command.h"
 
-static const char library[] = "libonward";
 static const double list_limit_s = 10;
 
 /* Returns the path of an ELF file's dynamic linker, pointing into `bytes`, or NULL. */
@@ -35,7 +34,7 @@ static const char *linker_of(const unsigned char *bytes, size_t size)
     return NULL;
 }
 
-static bool is_among_libraries(const char *linker, const char *path)
+static bool is_among_libraries(const char *linker, const char *path, const char *library)
 {
     static struct captured_result result;
     char *const command[] = {(char *)linker, (char *)"--list", (char *)path, NULL};
@@ -43,7 +42,7 @@ static bool is_among_libraries(const char *linker, const char *path)
            strstr(result.output, library) != NULL;
 }
 
-bool library_is_used(const char *path)
+static bool uses(const char *path, const char *library)
 {
     struct stat status;
     bool is_used = false;
@@ -58,8 +57,18 @@ bool library_is_used(const char *path)
         return false;
     size_t size = (size_t)status.st_size;
     const char *linker = linker_of(bytes, size);
-    is_used = memmem(bytes, size, library, sizeof library - 1) ||
-              (linker && is_among_libraries(linker, path));
+    is_used = memmem(bytes, size, library, strlen(library)) ||
+              (linker && is_among_libraries(linker, path, library));
     munmap(bytes, size);
     return is_used;
+}
+
+bool library_is_used(const char *path)
+{
+    return uses(path, "libonward");
+}
+
+bool library_of_world_is_used(const char *path)
+{
+    return uses(path, "libonward-world.so");
 }

@@ -138,10 +138,12 @@ struct aftermath cause_weigh(struct supervision *s)
         s->starts.best_step = newest;
     if (status->checkpoint_step > s->starts.best_checkpoint)
         s->starts.best_checkpoint = status->checkpoint_step;
+    bool has_aborted = culprit && culprit->notice.request == NOTICE_ABORT && !has_lost_host(s);
     struct aftermath aftermath = {.is_complete = s->watch.complete,
                                   .is_poisoned = *s->losses.poison != '\0',
                                   .is_unrecorded = disk_full_find_end(s, text, sizeof text) >= 0,
-                                  .is_bad_input = s->cause.is_bad_input || s->plain.is_final,
+                                  .is_bad_input =
+                                      s->cause.is_bad_input || s->plain.is_final || has_aborted,
                                   .were_stuck = s->detector.is_stuck,
                                   .has_crashes = s->losses.crashes > 0,
                                   .may_be_accident = may_be_accident(s, outcome, culprit),
@@ -151,5 +153,7 @@ struct aftermath cause_weigh(struct supervision *s)
     if (culprit)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};
+    if (s->losses.exits.is_poison)
+        aftermath.culprit.exit_status = s->losses.exits.status;
     return aftermath;
 }

@@ -89,6 +89,7 @@ static void open_supervisor(struct supervision *s)
     double now_s = clock_now_s(), left_s = settings->end_time_s - clock_since_1970_s();
     struct supervisor_policy policy = {
         .min_workers = settings->allotment->min_workers,
+        .may_oversubscribe = settings->allotment->may_oversubscribe,
         .max_restarts = settings->max_restarts,
         .detect_s = settings->detect_s,
         .wait_s = settings->wait_s,

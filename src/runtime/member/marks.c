@@ -21,7 +21,7 @@ void marks_close_trace(struct onward *ow)
 
 void marks_tell_exit(const struct onward *ow, int status)
 {
-    heart_tell_exit(ow->marks.heart, status);
+    heart_tell_exit(ow->marks.heart, status, NOTICE_NO_REQUEST);
 }
 
 void mark_place(struct onward *ow, enum beat_place place)
