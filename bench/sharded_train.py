@@ -90,8 +90,8 @@ libc.mallinfo2.restype = Heap
 torch.set_num_threads(1)
 if WAY == "onward":
     import onward
-    import onward.sharded.tensor
-    onward.sharded.tensor._MAPPED_BYTES = 1 << 60  # The heap's statistics then have all tensors.
+    import onward._torch.memory
+    onward._torch.memory._MAPPED_BYTES = 1 << 60  # The heap's statistics then have all tensors.
     task = onward.Task(parts=PARTS, seed=0)
 model = build(task.mesh if WAY == "onward" else init_device_mesh("cpu", (int(os.environ["WORLD_SIZE"]),)))
 optimizer = torch.optim.AdamW(model.parameters(), 1e-5)

@@ -20,6 +20,7 @@ python_files = \
 	python/onward/_runtime/failure.py \
 	python/onward/_runtime/library.py \
 	python/onward/_runtime/local_rank.py \
+	python/onward/_runtime/loss_watch.py \
 	python/onward/_runtime/member.py \
 	python/onward/_runtime/metrics.py \
 	python/onward/_runtime/relay.py \
@@ -32,24 +33,33 @@ python_files = \
 	python/onward/_steps/shared_map.py \
 	python/onward/_steps/steps.py \
 	python/onward/_sums/__init__.py \
+	python/onward/_sums/deferred_sum.py \
 	python/onward/_sums/group_sum.py \
 	python/onward/_sums/handover.py \
+	python/onward/_sums/partial_sums.py \
 	python/onward/_sums/process_group.py \
 	python/onward/_sums/pytree_sum.py \
 	python/onward/_sums/summand.py \
 	python/onward/_sums/torch_sum.py \
+	python/onward/_sums/watched_group.py \
 	python/onward/_torch/__init__.py \
 	python/onward/_torch/connection.py \
+	python/onward/_torch/gloo.py \
+	python/onward/_torch/memory.py \
 	python/onward/_torch/model.py \
-	python/onward/_torch/slices.py \
+	python/onward/_torch/nccl.py \
 	python/onward/_torch/store.py \
+	python/onward/_torch/sum_plan.py \
 	python/onward/_torch/torch_private.py \
+	python/onward/_torch/transfer.py \
+	python/onward/_torch/tree_sum.py \
 	python/onward/_values/__init__.py \
 	python/onward/_values/cutting.py \
 	python/onward/_values/digests.py \
 	python/onward/_values/kept.py \
 	python/onward/_values/packing.py \
 	python/onward/_values/seeds.py \
+	python/onward/_values/tensor_pieces.py \
 	python/onward/_values/tree.py \
 	python/onward/checkpoint.py \
 	python/onward/lightning/__init__.py \
@@ -72,7 +82,6 @@ python_files = \
 	python/onward/sharded/gradient_sum.py \
 	python/onward/sharded/journal.py \
 	python/onward/sharded/kernels.py \
-	python/onward/sharded/memory.py \
 	python/onward/sharded/mirroring.py \
 	python/onward/sharded/operations.py \
 	python/onward/sharded/optimizer.py \
@@ -80,7 +89,6 @@ python_files = \
 	python/onward/sharded/recut.py \
 	python/onward/sharded/state.py \
 	python/onward/sharded/tensor.py \
-	python/onward/sharded/transfer.py \
 	python/onward/sharded/verifier.py \
 	python/onward/task.py \
 	python/onward/trainers/__init__.py \

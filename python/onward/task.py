@@ -7,7 +7,7 @@ from typing import (Any, Callable, ContextManager, Dict, Iterable, Iterator, Lis
 
 from ._runtime import library
 from ._runtime.alone import Alone
-from ._runtime.member import Member, Setting, number
+from ._runtime.member import Member, Setting
 from ._runtime.relay import Relay
 from ._steps.parts import Parts, Weight
 from ._steps.shared_map import shared_map
@@ -40,7 +40,8 @@ class Task(Member):
     of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2. The setting `backend`
     names what sums the gradients of split(): "mpi", "gloo" or "nccl". By default that is NCCL for
     parameters on a GPU, and otherwise MPI. With shard_optimizer=True each worker has only a shard of the
-    state of the kept optimizers (ZeRO-1).
+    state of the kept optimizers (ZeRO-1). With exact=False NCCL or gloo sums by its own all-reduce. No step
+    is lost then either, but the last bits depend on the workers.
     """
 
     def __init__(self, steps: Optional[int] = None, parts: int = 8, *, seed: Optional[int] = None,
@@ -140,7 +141,7 @@ class Task(Member):
 
         Inside split() the parts' numbers are combined as their gradients are; see `means`.
         """
-        if not self.step_parts.note(name, number(value)):
+        if not self.step_parts.note(name, value):
             super().metric(name, value)
 
     def once(self, work: Callable[[], Result], busy_s: float = 3600) -> Result:

@@ -7,7 +7,6 @@ import subprocess
 import sys
 import threading
 import types
-from unittest import mock
 
 import pytest
 
@@ -18,8 +17,7 @@ from onward._runtime.alone import Alone
 torch = pytest.importorskip("torch")
 if not torch.distributed.is_available():
     pytest.skip("needs torch.distributed", allow_module_level=True)
-from onward._torch import connection, torch_private  # noqa: E402
-from onward._values import digests  # noqa: E402
+from onward._torch import connection  # noqa: E402
 from onward._sums import group_sum  # noqa: E402
 
 nn = torch.nn
@@ -158,9 +156,9 @@ def test_a_gradient_that_changes_after_it_was_sent(agree, change):
 
 @needs_hooks
 def test_buckets_are_sent_while_backward_runs(agree, monkeypatch):
-    has_sent, all_gather = threading.Semaphore(0), connection.Connection.all_gather
-    monkeypatch.setattr(connection.Connection, "all_gather",
-                        lambda *arguments: (has_sent.release(), all_gather(*arguments))[1])
+    has_sent, exchange = threading.Semaphore(0), connection.Connection.exchange
+    monkeypatch.setattr(connection.Connection, "exchange",
+                        lambda *arguments: (has_sent.release(), exchange(*arguments))[1])
 
     def await_bucket(_gradient):
         assert threading.current_thread() is threading.main_thread() or has_sent.acquire(timeout=120)
@@ -190,114 +188,11 @@ def test_a_process_ends_although_a_peer_stays_silent(tmp_path):
         lonely = Connection("gloo", cpu, sys.argv[1] + "/lonely", 0, 2)
         talker, silent = (Connection("gloo", cpu, sys.argv[1] + "/pair", rank, 2) for rank in (0, 1))
         silent.submit(threading.Event().wait)
-        talker.submit(lambda: (talker.all_gather(torch.zeros(4), torch.ones(2)), has_begun.set()))
-        events = [talker.finish(), lonely.finish()]
+        talker.submit(lambda: (has_begun.set(), talker.exchange([], [(1, torch.zeros(4))])))
         has_begun.wait()
-        assert not any(each.is_set() for each in events)
-        talker.close(), lonely.close()
-        assert all(each.wait() for each in events)
+        assert not any(each.finish(lambda is_idle: is_idle.wait(0.2)) for each in (talker, lonely))
+        assert talker.close() and lonely.close()
         print(talker.error, "|", lonely.error)"""
     result = subprocess.run([sys.executable, "-c", program, tmp_path], stdout=subprocess.PIPE, timeout=300,
                             env={**os.environ, "GLOO_SOCKET_IFNAME": "lo"}, text=True, check=True)
-    assert "the group was closed | RuntimeError" in result.stdout and "a worker was lost" in result.stdout
-
-
-# ---- fake tensors on a GPU -----------------------------------------------------------------------
-@pytest.fixture
-def on_gpu(make_tasks, monkeypatch):
-    """on_gpu(**settings) does a step as the first of two workers. Nothing is computed, and no thread runs."""
-    from torch._subclasses.fake_tensor import FakeTensor, FakeTensorMode
-    from torch.utils._python_dispatch import TorchDispatchMode
-    from torch.utils._pytree import tree_leaves
-    seen = types.SimpleNamespace(moved=[], nccl=mock.Mock(), gloo=mock.Mock(), other_gpu=1)
-    seen.nccl.get_error().name = "SUCCESS"
-
-    class Watch(TorchDispatchMode):
-        """Notes how many numbers each operation brings from the GPU to the host."""
-
-        def __torch_dispatch__(self, function, _types, arguments=(), named=None):
-            inputs = [each for each in tree_leaves((arguments, named)) if getattr(each, "is_cuda", False)]
-            if inputs and function in (torch.ops.aten._local_scalar_dense.default,
-                                       torch.ops.aten.equal.default, torch.ops.aten.is_nonzero.default):
-                seen.moved.append(1)
-                return function is not torch.ops.aten.equal.default
-            if not inputs and "cuda" not in str((named or {}).get("device")):
-                return function(*arguments, **named or {})
-            with fake:
-                result = function(*arguments, **named or {})
-            seen.moved += [each.numel() for each in tree_leaves(result) if getattr(each, "is_cpu", False)]
-            return result
-
-    def finish(self):
-        self._connect()
-        event = inner_finish(self)
-        while not self._jobs.empty():
-            self._jobs.get()()
-        return event
-
-    def gather(self, handle, kind, length, role):
-        if self._is_summing and kind == library.DOUBLE:  # the other worker's seat
-            _, _, token, gpu, trained = self.team.added[0][0][:5]
-            self.team.added[0][0][9:14] = 3, 1, token, gpu + seen.other_gpu, trained
-        elif self._is_summing:  # its note
-            self.team.added[0][-1][-384:] = self.team.added[0][-1][-768:-384]
-        return inner_gather(self, handle, kind, length, role)
-
-    fake = FakeTensorMode(allow_non_fake_inputs=True)
-    inner_finish, inner_gather = connection.Connection.finish, Worker.gather
-    for owner, changes in (
-            (torch.cuda, dict(Stream=mock.Mock(), current_stream=mock.Mock(), is_initialized=lambda: True,
-                              default_generators=[torch.Generator()], current_device=lambda: 0)),
-            (torch_private, dict(name_gpu=str, make_nccl=lambda *_: seen.nccl)),
-            (torch.distributed, dict(ProcessGroupGloo=lambda *_: seen.gloo)),
-            (connection, dict(threading=mock.Mock(Event=threading.Event))),
-            (connection.Connection, dict(finish=finish)), (Worker, dict(gather=gather)),
-            (FakeTensor, dict(record_stream=mock.Mock())), (digests, dict(digest=lambda _: (0, 0.0, 0.0)))):
-        for name, value in changes.items():
-            monkeypatch.setattr(owner, name, value)
-
-    def step(**settings):
-        task, = make_tasks([[(0, 3), (3, 1)]], 1, **settings)
-        with fake:
-            model = nn.Sequential(nn.Linear(5, 7, device="cuda:0"), nn.BatchNorm1d(7, device="cuda:0"))
-        keep(task, model)
-        with Watch():
-            for batch in task.steps([list(range(8))]):
-                for _ in task.split(batch):
-                    model[1].running_mean.add_(1)
-                    for each in reversed(list(model.parameters())):  # backward() needs a driver
-                        each.grad = torch.ones_like(each)
-                        for hook in list((each._post_accumulate_grad_hooks or {}).values()):
-                            hook(each)
-        assert all(each.grad.is_cuda for each in model.parameters())
-        seen.warnings = task.runtime._calls.warnings
-        return seen
-    step.seen = seen
-    return step
-
-
-needs_fakes = pytest.mark.skipif(torch.version.cuda is None or torch.__version__ < "2.6",
-                                 reason="needs a recent PyTorch that was built for CUDA")
-
-
-@needs_fakes
-def test_no_gradient_moves_to_the_host(on_gpu):
-    seen = on_gpu()
-    assert set(seen.moved) == {1}, "only single answers, such as whether a gradient is finite"
-    sent = [call.args[1] for call in seen.nccl.mock_calls if "all_to_all" in call[0] or "alltoall" in call[0]
-            if len(call.args) == 4]
-    assert all(each.is_cuda for each in sent)
-    assert sum(map(len, sent)) == 2 * (5 * 7 + 7 + 4 * 7 + 1 + 1), "two nodes, each with a zero at its end"
-
-
-@needs_fakes
-def test_the_librarys_sum_does_move_them(on_gpu):
-    assert 5 * 7 in on_gpu(backend="mpi").moved
-
-
-@needs_fakes
-def test_workers_that_share_a_gpu_use_gloo(on_gpu):
-    on_gpu.seen.other_gpu = 0
-    seen = on_gpu()
-    assert seen.gloo.allgather.called and not seen.nccl.allgather.called
-    assert len(seen.warnings) == 1 and "two workers use one GPU" in seen.warnings[0]
+    assert result.stdout == "the group was closed | the group was closed\n"

@@ -1,6 +1,6 @@
 """The shape of the package, and a program that runs alone."""
 import ast
-import graphlib
+import collections
 import pathlib
 import re
 import subprocess
@@ -10,22 +10,29 @@ import pytest
 
 import onward
 
-FILES = {path.stem: path for path in pathlib.Path(onward.__file__).parent.glob("*.py")}
+PACKAGE = pathlib.Path(onward.__file__).parent
 
 
-def imported(path):
-    nodes = [node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.ImportFrom)]
-    return {node.module or alias.name for node in nodes if node.level for alias in node.names}
-
-
-def test_no_circle_of_imports():
-    graph = {name: imported(path) for name, path in FILES.items()}
-    assert list(graphlib.TopologicalSorter(graph).static_order())[-1] == "__init__"
+def test_no_room_uses_a_private_name_of_another():
+    """A private attribute that one room defines is read by no other, except by a subclass through self."""
+    defined, used = collections.defaultdict(set), set()
+    for path in PACKAGE.glob("**/*.py"):
+        room = path.relative_to(PACKAGE).parts[0]
+        for node in ast.walk(ast.parse(path.read_text())):
+            if isinstance(node, ast.FunctionDef):
+                defined[node.name].add(room)
+            elif isinstance(node, ast.Attribute) and re.match("_[^_]", node.attr):
+                if ast.unparse(node.value) in ("self", "super()"):
+                    defined[node.attr].add(room)
+                elif re.search("(task|member|runtime|steps|step_loop|session)$", ast.unparse(node.value)):
+                    used.add((room, node.attr))
+    assert [(room, name) for room, name in used if room not in defined[name]] == []
 
 
 def test_private_names_of_torch_are_in_one_file():
     pattern = re.compile(r"\b(torch|dist)(\.\w+)*\._(?!_)|(?<!self)\._(version|buffers|parameters|per_op)")
-    assert [name for name, path in FILES.items() if pattern.search(path.read_text())] == ["torch_private"]
+    assert [path.stem for path in PACKAGE.glob("_*/*.py")
+            if pattern.search(path.read_text())] == ["torch_private"]
 
 
 def test_import_needs_no_framework():

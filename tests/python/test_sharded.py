@@ -84,7 +84,7 @@ def test_an_overflow_leaves_out_the_step():
 def test_the_journal_makes_the_owners_bits_in_any_cut(name, dtype):
     def rows_after_steps(size):
         """This worker owns shard 0, and mirrors all others."""
-        state = onward.Task()._steps.shard()
+        state = onward.Task().step_loop.shard()
         state.cut, state.journal = Cut(range(size), size - 1), Journal(range(1, size))
         torch.manual_seed(1)
         weights = [operations.shard(state, torch.randn(shape).to(dtype)) for shape in ((41, 7), (3,), (130,))]

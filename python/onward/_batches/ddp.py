@@ -14,6 +14,7 @@ import torch.distributed as dist
 from torch.nn.parallel import DistributedDataParallel
 
 from .._runtime.member import Member
+from .._torch import torch_private
 from . import data
 from .buffers import Buffers, SmallBuffers, find_places, is_small
 from .endings import Endings
@@ -42,6 +43,8 @@ class Replica(torch.nn.Module):
     def connect(self) -> None:
         """Makes the DistributedDataParallel of a new process group."""
         inner = DistributedDataParallel(self.module, **self._options)
+        # Before its second step it broadcasts the order of its buckets, and before any step maybe buffers.
+        torch_private.guard_before_forward(inner, self._models.group.watched)
         inner.register_comm_hook(None, self._models.reduce)  # type: ignore[arg-type]
         self._inner = [inner]
 
@@ -81,9 +84,10 @@ class Models:
     def connect(self, number: int) -> None:
         """Connects the models by a new process group; see Group.open()."""
         try:
-            self.group.open(number)
-            for replica in self.replicas:
-                replica.connect()
+            self.group.open(number, next(self.replicas[0].parameters()).device)
+            with self.group.watched():
+                for replica in self.replicas:
+                    replica.connect()
             self._failures = 0
         except RuntimeError:
             self.disconnect()
@@ -211,7 +215,6 @@ def shared(task: Member, models: Models, source: Any, objects: Dict[str, Any]) -
                 yield piece.batch
             if not group.is_broken:
                 means.settle()
-            group.sweep()
         if group.is_broken and not task.lost:
             task.discard()
         if task.lost:

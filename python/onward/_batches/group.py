@@ -1,22 +1,25 @@
 """torch's default process group, made again for each lineup.
 
-A backend need not notice that a worker is lost. NCCL waits on, and so does gloo while a child of the lost
-process holds its sockets. So each collective call is only begun in torch. The wait for it is here, where
-the library's word of a loss ends it.
+gloo need not notice that a worker is lost, as when its host is silent. So each collective call is only begun
+in torch, and the wait for it is here. A thread ends the calls that DistributedDataParallel makes by itself.
+
+With the backend "nccl" the default group is one of gloo all the same, since torch's NCCL cannot be aborted
+safely. The gradients then take a connection of onward's.
 """
 import contextlib
-import ctypes as C
 import datetime
 import functools
 import inspect
 import time
-from typing import Any, Callable, Iterator, List, Optional, Tuple
+from typing import Any, Callable, Iterator, List, Optional
 
 import torch
 import torch.distributed as dist
 
+from .._runtime.loss_watch import LossWatch
 from .._runtime.member import Member
-from .._torch import torch_private
+from .._sums.watched_group import WatchedGroup
+from .._torch import gloo, nccl, torch_private
 from .._torch.store import Store, find_folder
 
 _LOOK = datetime.timedelta(milliseconds=10)  # so often a worker that waits inside torch looks for losses
@@ -34,25 +37,43 @@ class Group:
         self.is_broken = False
         self._store: Optional[Store] = None
         self._works: List[Any] = []  # collective calls that were begun and not waited for
-        self._abandoned: List[Tuple[Any, List[Any]]] = []  # earlier groups with their unfinished calls
+        self._of_gpus: Optional[WatchedGroup] = None
+        self._watch: Optional[LossWatch] = None
+        self._is_unguarded = False
+        self._default_backend = "gloo" if "nccl" in backend else backend
         self._calls = {name: getattr(dist, name) for name in _COLLECTIVES if hasattr(dist, name)}
         self._guarded = {name: self._guard_call(call) for name, call in self._calls.items()}
-        torch_private.let_nccl_fail()
 
-    def open(self, number: int) -> None:
+    def open(self, number: int, device: torch.device) -> None:
         """Makes a new group. `number` is the same on all workers, and no other group has it."""
         self.is_broken = False
         task = self._task
         self._store = Store(find_folder(task.directory, number, task.rank), task.rank, task.runtime.poll)
         torch_private.reset_group_count()
-        dist.init_process_group(self.backend, store=self._store, rank=self._task.rank,
+        dist.init_process_group(self._default_backend, store=self._store, rank=self._task.rank,
                                 world_size=self._task.workers, timeout=self._timeout)
+        self._watch = LossWatch(task.runtime, lambda: self._is_unguarded, self._abort)
+        if "nccl" in self.backend and device.type == "cuda" and task.workers > 1 and nccl.functions():
+            self._of_gpus = WatchedGroup(task.runtime, "nccl", device, number, task.rank, task.workers)
+
+    def _abort(self) -> None:
+        if self._default_backend == "gloo" and dist.is_initialized():
+            gloo.abort(dist.group.WORLD)
+
+    @contextlib.contextmanager
+    def watched(self) -> Iterator[None]:
+        """Inside, a loss makes the calls fail that torch waits for by itself."""
+        self._is_unguarded = True
+        try:
+            yield
+        finally:
+            self._is_unguarded = False
 
     def give_up(self) -> None:
         """No call of this group is waited for any more."""
-        if not self.is_broken and "nccl" in self.backend and dist.is_initialized():
-            torch_private.abort_on_gpu()
-        self.is_broken = True
+        if self._of_gpus:
+            self._of_gpus.close()
+        self.is_broken, self._of_gpus = True, None
 
     @property
     def takes_calls(self) -> bool:
@@ -60,33 +81,30 @@ class Group:
         return not (self.is_broken and "nccl" in self.backend)
 
     def close(self) -> None:
-        """Forgets the group. One with unfinished calls is kept alive, since its destructor waits for them."""
+        """Forgets the group. Its destructor waits for its calls, so those are ended first."""
+        if self._watch:
+            self._watch.stop()
         if self._works:
-            group = dist.group.WORLD
-            C.pythonapi.Py_IncRef(C.py_object(group))  # or the exit of Python would run the destructor
-            self._abandoned.append((group, self._works))
-            self._works = []
+            self._abort()
+        self._works = []
         if dist.is_initialized():
             dist.destroy_process_group()
-        self.sweep()
-
-    def sweep(self) -> None:
-        """Frees the earlier groups whose calls have ended meanwhile."""
-        for i, (group, works) in reversed(list(enumerate(self._abandoned))):
-            if all(work.is_completed() for work in works):
-                del self._abandoned[i]
-                C.pythonapi.Py_DecRef(C.py_object(group))
 
     def add_up(self, values: torch.Tensor) -> None:
         """Begins to sum a tensor over all workers, in place. wait() ends the sum."""
         try:
-            if self.takes_calls:
+            if self._of_gpus and values.is_cuda and not values.is_sparse:
+                connection = self._of_gpus.connection
+                connection.submit(functools.partial(connection.all_reduce, values))
+            elif self._task.workers > 1 and self.takes_calls:
                 self._works.append(self._calls["all_reduce"](values, async_op=True))
         except (RuntimeError, ValueError):
             self.give_up()
 
     def wait(self) -> None:
         """Waits until all calls that were begun have ended, or the group is broken."""
+        if self._of_gpus and not self._of_gpus.finish():
+            self.give_up()
         while self._works and not self.is_broken:
             try:
                 self._await(self._works[0])
@@ -96,8 +114,8 @@ class Group:
 
     def _await(self, work: Any) -> None:
         runtime, began = self._task.runtime, time.monotonic()
-        if self.backend == "gloo":
-            # gloo wakes this thread at once, and its call goes on after a timeout. NCCL's would be aborted.
+        if self._default_backend == "gloo":
+            # gloo wakes this thread at once, and its call goes on after a timeout.
             with contextlib.suppress(RuntimeError):
                 work.wait(_LOOK)
         try:

@@ -37,6 +37,12 @@ def _check_backend(name: Optional[Setting]) -> Optional[str]:
     return None if name is None else str(name)
 
 
+def _check_exact(value: Setting) -> bool:
+    if not isinstance(value, bool):
+        raise ValueError(f"exact is {value!r}; expected True or False")
+    return value
+
+
 def number(value: Any) -> float:
     """A tensor or any other number as a float. float() warns of a tensor that needs a gradient."""
     return float(value.item() if hasattr(value, "item") else value)
@@ -51,6 +57,7 @@ class Member:
         # Whether pickled objects of any class may be read from a checkpoint.
         self.pickled = bool(settings.pop("pickled", False)) or os.environ.get("ONWARD_PICKLED") == "yes"
         self.backend = _check_backend(settings.pop("backend", None))
+        self.exact = _check_exact(settings.pop("exact", True))
         self.shard_optimizer = bool(settings.pop("shard_optimizer", False))
         # These are for the loop over task.batches():
         self.hold_gradients: Callable[[], ContextManager[None]] = contextlib.nullcontext

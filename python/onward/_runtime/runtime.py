@@ -8,8 +8,9 @@ import functools
 import os
 import signal
 import sys
+import threading
 import time
-from typing import Any, Callable, Dict, List, NoReturn, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, List, NoReturn, Optional, Sequence, Tuple, cast
 
 from . import failure, library, wire
 from .library import BYTE, DOUBLE, FINISH, FLOAT, INT32, INT64, STEP, UINT64, WIDTHS, Arrival, Error, Offer
@@ -48,11 +49,30 @@ def clear(vector: Vector) -> Vector:
     return vector
 
 
+class _Locked:
+    """Makes each call of `calls` under a lock."""
+
+    def __init__(self, calls: library.Calls, lock: Any) -> None:
+        self._calls, self._lock = calls, lock
+
+    def __getattr__(self, name: str) -> Any:
+        def locked(*arguments: Any) -> Any:
+            with self._lock:
+                return getattr(self._calls, name)(*arguments)
+
+        if not callable(getattr(self._calls, name)):
+            return getattr(self._calls, name)
+        setattr(self, name, locked)
+        return locked
+
+
 class Runtime:
     """An open task. A process that leads the workers never returns from the constructor."""
 
     def __init__(self, calls: library.Calls, settings: Dict[str, str]) -> None:
-        self._calls, self._handle = calls, library.Handle()
+        self.lock = threading.RLock()  # A LossWatch calls from a thread of its own.
+        self._calls, self._handle = cast(library.Calls, _Locked(calls, self.lock)), library.Handle()
+        self._is_waiting = False
         self.role = library.Role(rank=-1)
         # Then "steps", "final" (behind the loop) and "ended"; or "forward" in the loop over task.steps().
         self.phase = "start"
@@ -112,11 +132,18 @@ class Runtime:
 
     def poll(self) -> bool:
         """ok(), after a look for news. It also ends what waiting() has said."""
+        self._is_waiting = False
         return bool(self._calls.poll(self._handle))
 
     def waiting(self) -> bool:
         """As poll(), and tells the launcher that this worker waits for others, and does not hang."""
+        self._is_waiting = True
         return bool(self._calls.waiting(self._handle))
+
+    def end_waiting(self) -> None:
+        """poll(), unless that was called since waiting(). A needless call would cancel busy()."""
+        if self._is_waiting:
+            self.poll()
 
     def await_loss(self) -> bool:
         """After an error of a connection: whether the cause is a loss, or a step that a worker discarded."""

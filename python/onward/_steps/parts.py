@@ -51,7 +51,7 @@ class Parts:
         self._of_torch: Any = None
         # These are of the running part:
         self._summand: Optional[Summand] = None
-        self._metrics: Dict[str, float] = {}
+        self._metrics: Dict[str, Any] = {}
         self._skips = False
         self._parcel = b""
 
@@ -60,10 +60,10 @@ class Parts:
             raise RuntimeError(f"task.{call}() was called outside of task.split(); expected it in that body")
         return self._summand
 
-    def note(self, name: str, value: float) -> bool:
+    def note(self, name: str, value: Any) -> bool:
         """Takes a metric of the running part. False: no part is running."""
         if self._summand is not None:
-            self._metrics[name] = value
+            self._metrics[name] = self._summand.fetch(value)
         return self._summand is not None
 
     def skip(self) -> None:
@@ -95,7 +95,7 @@ class Parts:
         elif meetings:
             from .._sums.group_sum import GroupSum
             if not isinstance(self._of_torch, GroupSum):
-                self._of_torch = GroupSum(meetings, self._member.parts)
+                self._of_torch = GroupSum(self._member, meetings)
         elif type(self._of_torch) is not TorchSum:
             self._of_torch = TorchSum()
         summand: Summand = self._of_torch.of(model, self._steps.position.summed)
@@ -157,8 +157,8 @@ class Parts:
             if not summand.begin_share(own_parts):
                 self._stay_out(summand)
                 continue
-            for part, must_run in summand.deal(own_parts):
-                is_last = part == own_parts[-1]
+            for count, (part, must_run) in enumerate(summand.deal(own_parts), 1):
+                is_last = count == len(own_parts)
                 has_run |= yield from self._compute(call, part, must_run or is_last and not has_run)
                 if time.monotonic() > looked + _LOOK_S and not is_last:
                     if not member.runtime.ok():
@@ -197,16 +197,21 @@ class Parts:
             self._summand = None
         if not weight:
             items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
-        vector = member.runtime.contribution()
-        is_finite = summand.end_part(vector, weight, items)
-        notes.write(self._notes(vector, summand), part,
-                    (weight, items, self._skips, is_finite, self._metrics, call.checks, len(self._parcel)))
-        if steps.position.parcel_bytes:
-            rooms = self._parcel_rooms(vector, summand)
-            rooms.fill(0)
-            if len(self._parcel) <= steps.position.parcel_bytes:
-                parcels.write(rooms[part], summand.kind, self._parcel)
-        summand.hand_in(member, dealt, vector)
+        fill_numbers = summand.end_part(weight, items)
+        skips, metrics, parcel = self._skips, self._metrics, self._parcel
+
+        def fill(vector: Vector) -> bool:
+            is_finite, means = fill_numbers(vector), {name: number(each) for name, each in metrics.items()}
+            notes.write(self._notes(vector, summand), part,
+                        (weight, items, skips, is_finite, means, call.checks, len(parcel)))
+            if steps.position.parcel_bytes:
+                rooms = self._parcel_rooms(vector, summand)
+                rooms.fill(0)
+                if len(parcel) <= steps.position.parcel_bytes:
+                    parcels.write(rooms[part], summand.kind, parcel)
+            return is_finite
+
+        summand.hand_in(member, dealt, fill)
         return bool(weight)
 
     def _notes(self, vector: Vector, summand: Summand) -> Vector:

@@ -8,7 +8,7 @@ import gc
 import os
 import pickle
 import sys
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Tuple, Union
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple, Union
 
 from .._data import sources
 from .._runtime import runtime
@@ -278,9 +278,12 @@ class Steps:
         if not loaders.has_indices(data):
             return sources.Source(data)
         seed = seeds.mix(self.position.seed or 0, -1, self.position.step_loops)
-        is_in_turns = self.sharded and self.sharded.units
-        return loaders.Loader(data, seed, self._member.parts,  # type: ignore[arg-type]
-                              self.sharded.dealt_parts if is_in_turns else lambda: self._member.own_parts)
+        return loaders.Loader(data, seed, self._member.parts, self.dealt_parts)  # type: ignore[arg-type]
+
+    def dealt_parts(self) -> Sequence[int]:
+        """The parts that this worker computes in split()."""
+        dealer = self.sharded if self.sharded and self.sharded.units else self._meetings
+        return dealer.dealt_parts() if dealer else self._member.own_parts
 
     def batches(self, data: Iterable[Any]) -> Iterator[Any]:
         """See Task.steps()."""

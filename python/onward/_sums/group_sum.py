@@ -5,25 +5,25 @@ sends its gradients in buckets while backward() computes the others. The vector 
 in reverse, the order in which backward() mostly reaches them, and then the buffers.
 """
 import functools
+import itertools
 import math
-from typing import Any, Dict, List, NamedTuple, Tuple
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 import torch
 
-from .._runtime import runtime
-from .._runtime.runtime import Vector
-from .._torch import torch_private
-from .._torch.slices import Node, fold
+from .._runtime.member import Member
+from .._runtime.runtime import WIDTHS, Vector
+from .._torch import sum_plan, torch_private
+from .deferred_sum import DeferredSum
+from .partial_sums import PartialSums
 from .process_group import Meetings
-from .torch_sum import TorchSum, write
+from .summand import Fill
+from .torch_sum import accumulate, write
 
-BUCKET_BYTES = {"cpu": 4 << 20, "cuda": 25 << 20}
-_UNMET, _CHANGED = -2, -1  # the places of two more flags
-
-
-class _Vector(NamedTuple):
-    whole: torch.Tensor  # All workers get an equal slice of it, so it may end in zeros.
-    rooms: List[Any]
+BUCKET_BYTES = {"cpu": 4 << 20, "cuda": 25 << 20}  # The exchange of a bucket needs this much memory.
+_LEAST_ROOM = 1 << 16  # numbers, so that a tiny model has a single bucket
+_PEAK_SPLITS = 2  # Before so many, the optimizer's state is missing in the GPU's peak.
+_CHANGED = -2  # the place of one more flag
 
 
 class _Early(NamedTuple):
@@ -34,24 +34,21 @@ class _Early(NamedTuple):
     checksum: torch.Tensor  # shows a change through .data, which the version does not
 
 
-class GroupSum(TorchSum):
-    """Has the vectors of this worker's nodes. The first one ends as the total."""
+class GroupSum(DeferredSum):
+    """Has the vectors of this worker's nodes. The newest ends as the total."""
 
     _MORE_FLAGS = 2
-    is_piecewise = False
+    _sums: PartialSums
 
-    def __init__(self, meetings: Meetings, parts: int) -> None:
-        super().__init__()
-        self._meetings, self._parts = meetings, parts
-        self._vectors: List[_Vector] = []
+    def __init__(self, member: Member, meetings: Meetings) -> None:
+        super().__init__(member, meetings)
         self._fits: Any = None  # what the vectors were made for
         self._order: List[int] = []  # the parameters and buffers that have room, as they lie in a vector
         self._ends: List[int] = []  # of their rooms
-        self._stack: List[Node] = []
         self._share = range(0)
         self._is_eager = hasattr(torch.Tensor, "register_post_accumulate_grad_hook")
         # These are of the running part:
-        self._part, self._weight = 0, 0.0
+        self._part, self._weight, self._accumulates = 0, 0.0, False
         self._hooks: List[Any] = []
         self._early: Dict[int, _Early] = {}
         self._written = self._sent = 0  # rooms in their order, and numbers
@@ -59,85 +56,77 @@ class GroupSum(TorchSum):
     def _lay_out(self) -> None:
         super()._lay_out()
         self.length = self._flag_count + self._MORE_FLAGS
-
-    def _fit(self) -> None:
-        connection = self._meetings.connection
-        fits = self._shapes, self._dtype, self._meetings.device, connection
-        if fits == self._fits:  # A closed connection may still write into the vectors that it had.
+        shapes: List[Any] = self._shapes
+        count, device = len(self._model.parameters), self._meetings.device
+        if (shapes, self._dtype, device) == self._fits:
             return
-        count = len(self._model.parameters)
-        self._fits, self._vectors, self._order, self._ends = fits, [], [], []
-        for i in (*reversed(range(count)), *range(count, len(self._shapes))):
-            if (shape := self._shapes[i]) is not None:
-                self._order.append(i)
-                self._ends.append(shape.numel() + (self._ends[-1] if self._ends else 0))
-
-    def _vector(self, depth: int) -> _Vector:
-        while len(self._vectors) <= depth:
-            length = self._round_up(self._ends[-1] if self._ends else 0)
-            whole = torch.zeros(length, dtype=self._dtype, device=self._meetings.device)
-            rooms: List[Any] = [None] * len(self._shapes)
-            for i, begin, end in zip(self._order, [0, *self._ends], self._ends):
-                rooms[i] = whole[begin:end].view(self._shapes[i])
-            self._vectors.append(_Vector(whole, rooms))
-        return self._vectors[depth]
-
-    def _round_up(self, length: int) -> int:
-        size = self._meetings.connection.size if self._meetings.connection else 1
-        return -(-length // size) * size
+        self._fits = shapes, self._dtype, device
+        self._order = [i for i in (*reversed(range(count)), *range(count, len(shapes)))
+                       if shapes[i] is not None]
+        self._ends = list(itertools.accumulate(shapes[i].numel() for i in self._order))
+        self._sums = PartialSums(shapes, self._order, torch.empty(0, dtype=self._dtype, device=device),
+                                 self._parts)
 
     def _find(self, vector: Vector) -> Tuple[torch.Tensor, List[Any]]:
-        """The vector of the running part, or afterwards the total."""
-        return self._vector(len(self._stack))
+        return self._sums.newest, self._sums.rooms
+
+    def _room(self) -> int:
+        """The numbers on the device beside the vectors. No lineup needs more."""
+        most = BUCKET_BYTES[self._meetings.device.type] // WIDTHS[self.kind]
+        return min(most, max(self._sums.length, _LEAST_ROOM))
 
     # ---- an attempt ------------------------------------------------------------------------------
     def begin_share(self, share: range) -> bool:
-        self._share, self._part, self._stack = share, share.start, []
         is_ready = self._meetings.is_ready()
-        self._fit()
+        share = self._meetings.dealt_parts()
+        if share != self._share:
+            self._sums.free_host()
+        self._share, self._part, self._sums.nodes, self._fills = share, share.start, [], []
         return is_ready
 
-    def write_absence(self, vector: Vector) -> None:
-        self._numbers(vector)[_UNMET] = 1
+    def deal(self, share: range) -> Iterator[Tuple[Optional[int], bool]]:
+        return super().deal(self._share)
 
     def end_share(self) -> None:
-        self._stack = []
-        if self._meetings.connection and not self._meetings.wait():
-            self._fit()
+        if self._meetings.wait() and self._part == self._share.stop:
+            self._add_parts({})
 
     def widen(self, total: Vector) -> bool:
-        numbers = self._numbers(total)
-        if numbers[_UNMET]:
-            self._meetings.meet()
-            return True
-        if numbers[_CHANGED]:  # as by a second backward(), or by clipping each part
-            self._is_eager = False
-            return True
-        return super().widen(total)
+        has_changed = bool(self._numbers(total)[_CHANGED])  # as by a second backward(), or by clipping
+        self._is_eager &= not has_changed
+        return super().widen(total) or has_changed
 
     # ---- a part ----------------------------------------------------------------------------------
-    def _is_sending(self) -> bool:
-        return self._meetings.connection is not None and self._part == self._share[-1]
-
     def _bucket(self) -> int:
-        return self._round_up(BUCKET_BYTES[self._meetings.device.type] // runtime.WIDTHS[self.kind])
+        """The numbers in a bucket, or 0 unless this part is sent."""
+        summing = self._meetings.summing
+        return summing.bucket_length(self._room()) if summing and self._part == self._share[-1] else 0
 
     def begin_part(self, weight: float) -> None:
         super().begin_part(weight)
         self._weight, self._early, self._written, self._sent = weight, {}, 0, 0
+        usual_vectors = sum_plan.most_nodes(self._parts, self._meetings.most_workers)
+        self._accumulates = self._sums.begin_part(self._part, self._member.exact,
+                                                  usual_vectors if self._splits > _PEAK_SPLITS else 1)
         parameters, device = self._model.parameters, self._meetings.device
-        if weight and self._is_eager and self._is_sending() and len(self._find(0)[0]) > self._bucket() \
+        if weight and self._is_eager and 0 < self._bucket() < self._sums.length \
                 and all(each.device == device for each in parameters):
             self._hooks = [parameters[i].register_post_accumulate_grad_hook(  # type: ignore[attr-defined]
                 functools.partial(self._take_early, i))
                 for i in self._order if i < len(parameters) and parameters[i].requires_grad]
+
+    def _put(self, i: int, value: Optional[torch.Tensor], factor: float) -> None:
+        if self._accumulates:
+            accumulate(self._sums.rooms[i], value, factor, max(self._sums.length // 32, _LEAST_ROOM))
+        else:
+            write(self._sums.rooms[i], value, factor)
 
     @torch.no_grad()  # type: ignore[misc]
     def _take_early(self, i: int, parameter: torch.Tensor) -> None:
         gradient = parameter.grad
         if i in self._early or gradient is None:
             return
-        write(self._find(0)[1][i], gradient, self._weight)
+        self._put(i, gradient, self._weight)
         self._early[i] = _Early(gradient, torch_private.version(gradient), self._checksum(gradient))
         while self._written < len(self._order) and self._order[self._written] in self._early:
             self._written += 1
@@ -150,38 +139,40 @@ class GroupSum(TorchSum):
 
     def _send(self, end: int) -> None:
         """Hands the buckets before `end` to the connection, whose thread also adds this worker's nodes."""
-        connection, exchange = self._meetings.connection, self._meetings.exchange
-        assert connection and exchange
-        nodes = [*self._stack, Node(self._part, self._part + 1, self._find(0)[0])]
-        for begin in range(self._sent, end, self._bucket()):
-            pieces = [each._replace(values=each.values[begin:begin + self._bucket()]) for each in nodes]
-            connection.submit(functools.partial(exchange.add_up, pieces), [each.values for each in nodes])
+        connection, summing, bucket = self._meetings.connection, self._meetings.summing, self._bucket()
+        assert connection and summing
+        for begin in range(self._sent, end, bucket):
+            scratch = self._sums.scratch(summing.scratch_length(self._room()))
+            nodes = [each._replace(values=each.values[begin:begin + bucket]) for each in self._sums.nodes]
+            connection.submit(functools.partial(summing.add_up, nodes, scratch))
         self._sent = max(self._sent, end)
 
-    def _has_changed(self, values: List[Any]) -> bool:
-        """Whether a gradient is no longer the one that was written."""
+    def _has_changed(self, values: List[Any]) -> Any:
+        """Whether a gradient is no longer the one that was written. The answer may be a tensor."""
         if any(values[i] is not each.gradient or torch_private.version(values[i]) != each.version
                for i, each in self._early.items()):
             return True
         old = torch.stack([each.checksum for each in self._early.values()])
         new = torch.stack([self._checksum(each.gradient) for each in self._early.values()])
-        return not torch.isclose(old, new, rtol=0, atol=0, equal_nan=True).all()
+        return ((old != new) & ~(old.isnan() & new.isnan())).any()
 
-    def _write(self, vector: Vector, values: List[Any], factors: List[float]) -> bool:
+    def _write(self, values: List[Any], factors: List[float]) -> Fill:
         while self._hooks:
             self._hooks.pop().remove()
-        whole, rooms = self._find(vector)
         for i in self._order:
             if i not in self._early:
-                write(rooms[i], values[i], factors[i])
+                self._put(i, values[i], factors[i])
         # The connection may be adding to what was sent, so only the rest of the vector can be read.
-        checksums = [] if self._model.scalers else [whole[self._sent:].sum(),
-                                                    *(each.checksum for each in self._early.values())]
-        if self._is_sending():
-            self._send(len(whole))
+        checksum = self.fetch(torch.stack([self._sums.newest[self._sent:].sum(),
+                                           *(each.checksum for each in self._early.values())]).sum())
+        if self._bucket():
+            self._send(self._sums.length)
         else:
-            self._stack = fold([*self._stack, Node(self._part, self._part + 1, whole)], self._parts)
-        numbers = self._numbers(vector)
-        numbers[_UNMET], numbers[_CHANGED] = 0, bool(self._early) and self._has_changed(values)
+            self._sums.fold(self._room())
+        has_changed = self.fetch(bool(self._early) and self._has_changed(values))
         self._part, self._early = self._part + 1, {}
-        return not checksums or math.isfinite(torch.stack(checksums).sum())
+
+        def fill(vector: Vector) -> bool:
+            self._numbers(vector)[_CHANGED] = float(has_changed)
+            return math.isfinite(checksum)
+        return fill

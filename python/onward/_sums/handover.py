@@ -55,46 +55,36 @@ class Handover:
         self._own[path] = tensor
         return 0
 
-    def begin(self, connection: "Connection", giver: int) -> None:
-        """All workers call this. A worker that has the state discards what it receives."""
+    def exchange(self, connection: "Connection", lacks: List[bool], wait: Callable[[], bool]) -> None:
         import torch
+        from .._torch.transfer import Transfer
+        giver = lacks.index(False)
+        peers = [rank for rank, each in enumerate(lacks) if each] if connection.rank == giver else []
+
+        def move(tensors: List[Any]) -> bool:
+            transfer = Transfer(1)
+            for each in tensors:
+                for peer in peers:
+                    transfer.send(peer, each.contiguous())
+                if self.lacks:
+                    transfer.receive(giver, each)
+            transfer.submit(connection)
+            return wait()
+
         sent: List[Any] = []
-        if connection.rank == giver:
+        if peers:
             rest = packing.pack(self._state(), lambda size: memoryview(bytearray(size)),
                                 set_apart(connection.device, sent))
-            sent.insert(0, torch.frombuffer(rest, dtype=torch.uint8).to(connection.device))
-        self._own, self._received = None, []
-        received = self._received if self.lacks else None
-        connection.submit(lambda: _broadcast(connection, giver, sent, received), sent)
-
-    def end(self, has_ended_well: bool) -> None:
-        """Loads what has arrived."""
-        if has_ended_well and self.lacks:
-            rest = self._received[0].cpu()
-            content = bytearray(len(rest))
-            _tensor_of(content).copy_(rest)
-            self._load(memoryview(content))
-            self.lacks = False
-        self._received = []
-
-
-def _tensor_of(content: bytearray) -> Any:
-    import torch
-    return torch.frombuffer(content, dtype=torch.uint8)
-
-
-def _broadcast(connection: "Connection", giver: int, sent: List[Any], received: Optional[List[Any]]) -> None:
-    import torch
-
-    def share(tensor: Any) -> Any:
-        connection.broadcast(tensor, giver)
-        connection.drain()
-        return tensor
-
-    device, sizes = connection.device, [each.numel() * each.element_size() for each in sent]
-    count = int(share(torch.tensor([len(sizes)], device=device)))
-    for i, size in enumerate(share(torch.tensor(sizes or [0] * count, device=device)).tolist()):
-        tensor = share(sent[i].contiguous().view(-1).view(torch.uint8) if sent else
-                       torch.empty(size, dtype=torch.uint8, device=device))
-        if received is not None:
-            received.append(tensor)
+            sent.insert(0, torch.frombuffer(rest, dtype=torch.uint8))
+        count = torch.tensor(len(sent), device="cpu")
+        if not move([count]):
+            return
+        sizes = torch.tensor([each.numel() * each.element_size() for each in sent] or [0] * int(count),
+                             device="cpu")
+        if not move([sizes]):
+            return
+        tensors = sent or [torch.empty(each, dtype=torch.uint8, device="cpu") for each in sizes.tolist()]
+        if move(tensors) and self.lacks:
+            self._own, self._received = None, tensors
+            self._load(tensors[0].numpy().data)
+            self.lacks, self._received = False, []

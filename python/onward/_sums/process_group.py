@@ -18,14 +18,15 @@ import torch
 
 from .._runtime import runtime
 from .._runtime.member import Member
-from .._torch import store, torch_private
-from .._torch.connection import Connection
+from .._torch import nccl, sum_plan, torch_private
+from .._torch.connection import Connection, Job
 from .._torch.model import Model
-from .._torch.slices import Exchange
+from .._torch.tree_sum import BackendSum, TreeSum
 from .._values import seeds
 from .handover import Handover
+from .watched_group import WatchedGroup
 
-_LOOK_S, _LONGEST_LOOK_S, _CONNECT_S = 0.005, 0.05, 60
+_LOOK_S, _NOTICE_S = 0.005, 60
 _MOST_FAILURES = 3
 
 
@@ -41,6 +42,7 @@ class _Seat(NamedTuple):
     host: int
     shard: int  # its number from 1, if the worker owns one
     least_workers: int  # on which the sharded state would fit into this worker's memory
+    most_workers: int  # in any meeting so far
 
 
 def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
@@ -61,14 +63,15 @@ class Meetings:
     def __init__(self, member: Member, handover: Handover) -> None:
         self._member, self._runtime, self._handover = member, member.runtime, handover
         self.device = torch.device("cpu")
-        self.connection: Optional[Connection] = None
-        self.exchange: Optional[Exchange] = None
+        self._group: Optional[WatchedGroup] = None
+        self.summing: Optional[TreeSum] = None
+        self._dealt: List[range] = []  # the parts that each rank computes
+        self.most_workers = 1
         self._lineup: Any = None  # in which this worker has last taken its seat
         self._share = range(0)
         self.seats: List[_Seat] = []
         self.rank = self._token = self._gpu = self._trained = self._name = 0
         self._failures = self._handovers = 0
-        self._connect_until = 0.0
         self._has_warned = False
         # These are for sharded state:
         self.shard: Optional[int] = None
@@ -80,14 +83,24 @@ class Meetings:
         if device != self.device:
             self._close()
             self.device = device
-            self._gpu = zlib.crc32(torch_private.name_gpu(device).encode()) if device.type == "cuda" else 0
+            self._gpu = seeds.mix(*torch_private.name_gpu(device).encode()) >> 11 \
+                if device.type == "cuda" else 0
         self._trained = sum(each.numel() for each in model.parameters if each.requires_grad)
         return self
 
+    @property
+    def connection(self) -> Optional[Connection]:
+        """None: this worker is alone, or has to meet the others first."""
+        return self._group.connection if self._group else None
+
+    def dealt_parts(self) -> range:
+        """The parts that this worker computes. They are as many as the library gave it."""
+        return self._dealt[self.rank] if self._group else self._member.own_parts
+
     def _close(self) -> None:
-        if self.connection:
-            self.connection.close()
-        self.connection = self.exchange = None
+        if self._group:
+            self._group.close()
+        self._group = self.summing = None
         self._token = self._name = 0
 
     def _current_lineup(self) -> Any:
@@ -114,7 +127,7 @@ class Meetings:
         self._token = self._token or random.SystemRandom().randrange(1, 1 << 52)
         seat = _Seat(self._share.start, len(self._share), self._token, self._gpu, self._trained,
                      self._handover.lacks, zlib.crc32(socket.gethostname().encode()),
-                     0 if self.shard is None else self.shard + 1, self.least_workers)
+                     0 if self.shard is None else self.shard + 1, self.least_workers, self.most_workers)
         return [0] * len(seat) * self.rank + list(seat)
 
     def _read_seats(self, numbers: List[int]) -> None:
@@ -129,16 +142,24 @@ class Meetings:
         name = seeds.mix(*(each.token for each in seats))
         if name != self._name and len(seats) > 1:
             self._connect(name, self.rank)
-        shares = [range(each.first, each.first + each.parts) for each in seats]
-        if self.connection and (not self.exchange or self.exchange.shares != shares):
-            self.exchange = Exchange(self.connection, shares)
+        self.most_workers = max(len(seats), *(each.most_workers for each in seats))
+        hosts = [each.host for each in seats]
+        dealt = sum_plan.deal_by_hosts([range(each.first, each.first + each.parts) for each in seats], hosts)
+        if self.connection and (not self.summing or dealt != self._dealt):
+            self.summing = (TreeSum if self._member.exact else BackendSum)(self.connection,
+                                                                           sum_plan.Plan(dealt, hosts))
+        self._dealt = dealt
 
     def _choose_backend(self, rank: int) -> str:
         if self.device.type != "cuda" or self._member.backend == "gloo":
             return "gloo"
-        if len({each.gpu for each in self.seats}) == len(self.seats):
+        if not nccl.functions():
+            text = "PyTorch has loaded no NCCL; expected a build with NCCL 2.14 or later as a shared library"
+        elif len({each.gpu for each in self.seats}) < len(self.seats):
+            text = ("two workers use one GPU, which NCCL refuses; expected "
+                    "torch.cuda.set_device(task.local_rank)")
+        else:
             return "nccl"
-        text = "two workers use one GPU, which NCCL refuses; expected torch.cuda.set_device(task.local_rank)"
         if self._member.backend == "nccl":
             raise ValueError(text)
         if rank == 0 and not self._has_warned:
@@ -147,19 +168,18 @@ class Meetings:
         return "gloo"
 
     def _connect(self, name: int, rank: int) -> None:
-        if self.connection:
-            self.connection.close()
-        folder = store.find_folder(self._member.directory, name, rank)
-        self.connection = Connection(self._choose_backend(rank), self.device, folder, rank, len(self.seats))
-        self._name, self.exchange, self._connect_until = name, None, time.monotonic() + _CONNECT_S
+        if self._group:
+            self._group.close()
+        self._group = WatchedGroup(self._runtime, self._choose_backend(rank), self.device, name, rank,
+                                   len(self.seats))
+        self._name, self.summing = name, None
 
     def _hand_over(self) -> None:
         """A newcomer that cannot be reached drops out, so that the other workers go on."""
         connection = self.connection
         assert connection
-        self._handover.begin(connection, [each.lacks for each in self.seats].index(False))
         self._failures = 0
-        self._handover.end(self.wait())
+        self._handover.exchange(connection, [bool(each.lacks) for each in self.seats], self.wait)
         self._failures, self._handovers = 0, self._handovers + 1
         if self._handover.lacks and self._handovers >= _MOST_FAILURES:
             self._runtime.drop_out(f"it did not get the state over {connection.backend}: "
@@ -176,27 +196,28 @@ class Meetings:
             self._interrupt("the parts were dealt out again within a step")
         return is_alone or self.connection is not None
 
+    def run(self, job: Job) -> bool:
+        """See Connection.run(). False: the round is lost, and the connection is closed."""
+        assert self._group
+        return self._group.run(job) or self._lose_round(self._group.connection)
+
     def wait(self) -> bool:
-        """Waits for all jobs of the connection. False: the round is lost, and the connection is closed."""
-        connection = self.connection
-        assert connection
-        is_idle, error = connection.finish(), None
+        """Waits for the device, and for all jobs. False: the round is lost, and the connection is closed."""
         if self.device.type == "cuda":  # The library counts the time of the own kernels as work.
             torch.cuda.current_stream(self.device).synchronize()
-        look_s = _LOOK_S  # Each look costs a message to the relay, so long transfers get fewer.
-        while (is_wanted := self._runtime.waiting()) and not is_idle.wait(look_s):
-            look_s = min(1.5 * look_s, _LONGEST_LOOK_S)
-            if not connection.is_connected and time.monotonic() > self._connect_until:
-                error = f"no connection within {_CONNECT_S} s"
-                break
-        self._runtime.poll()
-        error = error or connection.error
-        if is_wanted and error is None:
-            self._failures = 0
-            return True
+        if self._group and not self._group.finish():
+            return self._lose_round(self._group.connection)
+        self._failures = 0
+        return True
+
+    def _lose_round(self, connection: Connection) -> bool:
         self._close()
-        if not is_wanted or not self._runtime.await_loss():
-            self._interrupt(f"{connection.backend} failed: {error}")
+        if connection.mismatch:
+            raise RuntimeError(f"this worker came for {connection.mismatch}, and another for something else; "
+                               "with sharded state, expected the same modules, gradients and operations on "
+                               "all workers and in all parts")
+        if not self._runtime.await_loss():
+            self._interrupt(f"{connection.backend} failed: {connection.error}")
         return False
 
     def _interrupt(self, cause: str) -> None:
@@ -206,7 +227,7 @@ class Meetings:
         self._failures += 1
         if self._failures == _MOST_FAILURES:
             raise RuntimeError(f"{cause}; for the network, see doc/users/gpus.md")
-        limit = time.monotonic() + _CONNECT_S
+        limit = time.monotonic() + _NOTICE_S
         # Without ULFM only the launcher can end a round, once it has found the lost worker.
         while self._runtime.waiting():
             with contextlib.suppress(runtime.Error):

@@ -7,7 +7,7 @@ import numpy
 from .._runtime import runtime
 from .._runtime.runtime import Vector
 from .._values import tree
-from .summand import Summand
+from .summand import Fill, Summand
 
 
 def _flatten(value: Any) -> Tuple[List[Any], Any]:
@@ -63,8 +63,10 @@ class PytreeSum(Summand):
             raise ValueError("add: expected a gradient with the structure and the shapes of `like'")
         self._added.append(leaves)
 
-    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
-        vector = self._array(vector)
+    def end_part(self, weight: float, items: int) -> Fill:
+        return lambda vector: self._write(self._array(vector), weight)
+
+    def _write(self, vector: Any, weight: float) -> bool:
         vector.fill(0)
         with numpy.errstate(all="ignore"):
             for leaves in self._added if weight else ():

@@ -1,8 +1,10 @@
 """What task.split() needs of a framework: the gradient of a part as one vector."""
-from typing import Any, Iterator, Optional, Tuple
+from typing import Any, Callable, Iterator, Optional, Tuple
 
-from .._runtime.member import Member
+from .._runtime.member import Member, number
 from .._runtime.runtime import Vector
+
+Fill = Callable[[Vector], bool]  # writes the numbers of a part, and returns whether they are finite
 
 
 class Summand:
@@ -44,13 +46,19 @@ class Summand:
         """Takes the argument of task.add()."""
         raise RuntimeError("task.add() is for pytrees; expected task.split(batch, like=parameters)")
 
-    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
-        """Writes the part's gradient times `weight`, or zeros for no weight. Returns whether it is finite."""
+    def fetch(self, value: Any) -> Any:
+        """Takes a number or a tensor with one. The result is valid as a number inside the part's Fill."""
+        return number(value)
+
+    def end_part(self, weight: float, items: int) -> Fill:
+        """Takes the part's gradient times `weight`, or zeros for no weight."""
         raise NotImplementedError
 
-    def hand_in(self, member: Member, part: Optional[int], vector: Vector) -> None:
-        """Gives the library a part's vector, with its notes."""
+    def hand_in(self, member: Member, part: Optional[int], fill: Fill) -> None:
+        """Gives the library a part's vector, now or in end_share(). `fill` writes the notes, too."""
         assert part is not None
+        vector = member.runtime.contribution()
+        fill(vector)
         member.runtime.add(part, vector)
 
     def widen(self, total: Vector) -> bool:

@@ -13,7 +13,8 @@ from .._runtime import runtime
 from .._runtime.runtime import Vector
 from .._torch import torch_private
 from .._torch.model import Model
-from .summand import Summand
+from .._values.tensor_pieces import pieces
+from .summand import Fill, Summand
 
 _SMALL = 1 << 16  # elements of a buffer that is cheap to compare and to sum in each part
 _CAREFUL_SPLITS = 4  # so many calls at the beginning make the costly checks
@@ -34,6 +35,19 @@ def write(room: torch.Tensor, value: Optional[torch.Tensor], factor: float) -> N
         room.copy_(_real(value.to_dense())).mul_(factor)
 
 
+def accumulate(room: torch.Tensor, value: Optional[torch.Tensor], factor: float, most_numbers: int) -> None:
+    """Adds what write() would put there, in bounded pieces. A fused multiply-add would give other bits."""
+    if value is None:
+        room.add_(0)  # makes -0 a 0
+    elif math.frexp(factor)[0] == 0.5 and factor >= 1 and value.layout == room.layout and \
+            (value.dtype, value.device) == (room.dtype, room.device):
+        room.add_(value, alpha=factor)  # The product with a power of two needs no rounding.
+    else:
+        for target, source in zip(pieces(room, most_numbers), pieces(_real(value.to_dense()), most_numbers)):
+            write(product := torch.empty_like(target), source, factor)
+            target.add_(product)
+
+
 class _Buffer:
     """A buffer of a module, such as BatchNorm's running mean. Each part begins with the same value."""
 
@@ -50,25 +64,30 @@ class _Buffer:
             self.tensor, self._old = tensor, tensor.detach().clone()
             self._version = torch_private.version(tensor)
 
-    def take_change(self) -> Optional[torch.Tensor]:
-        """Undoes what a part did to the buffer. Returns the change, or None if there is none."""
+    def take_change(self) -> Tuple[Optional[torch.Tensor], Any]:
+        """Undoes what a part did to the buffer. Returns the change or None, and whether there is any.
+
+        The second result may be a tensor on a GPU, so that the host need not wait for the comparison.
+        """
         now, self._place[self._name] = self._place[self._name], self.tensor
         if now is self.tensor and not self._compares and torch_private.version(now) == self._version:
-            return None
+            return None, False
         if now is None or now.shape != self._old.shape:
             raise RuntimeError(f"split: a part changed the shape of the buffer {self._name}; expected that "
                                "outside of task.split()")
-        if torch.equal(now, self._old):
-            return None
+        is_lazy = now.is_cuda and now.numel() <= _SMALL and self.tensor.is_contiguous()
+        has_changed = (now != self._old).any() if is_lazy else not torch.equal(now, self._old)
+        if has_changed is False:
+            return None, False
         new, old = _real(now).double(), _real(self._old).double()
         change = (new - old).masked_fill_(new == old, 0)  # An infinity that stays gives 0, not NaN.
         self.tensor.copy_(self._old)
         self._version = torch_private.version(self.tensor)
-        return change
+        return change, has_changed
 
     def add(self, change: torch.Tensor) -> None:
         """Adds the mean change of all parts."""
-        new = _real(self._old).double() + change.to(self._old.device)
+        new = _real(self._old).double() + change.to(self._old.device, non_blocking=self._old.is_cuda)
         _real(self.tensor).copy_(new if _real(self.tensor).is_floating_point() else new.round())
 
 
@@ -150,8 +169,8 @@ class TorchSum(Summand):
             # The tensor keeps the vector alive, so no other object gets its id.
             whole = torch.frombuffer(vector, dtype=self._dtype)[:self.length - self._flag_count
                                                                 - self._MORE_FLAGS]
-            pieces = iter(whole.split([each.numel() for each in self._shapes if each is not None] + [0]))
-            self._views[id(vector)] = whole, [None if each is None else next(pieces).view(each)
+            rooms = iter(whole.split([each.numel() for each in self._shapes if each is not None] + [0]))
+            self._views[id(vector)] = whole, [None if each is None else next(rooms).view(each)
                                               for each in self._shapes]
         return self._views[id(vector)]
 
@@ -186,30 +205,39 @@ class TorchSum(Summand):
                             if each is not None]
 
     @torch.no_grad()  # type: ignore[misc]
-    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
+    def end_part(self, weight: float, items: int) -> Fill:
         while self._probes:
             self._probes.pop().end()
         if self._splits <= _CAREFUL_SPLITS and self._versions != list(map(torch_private.version,
                                                                           self._model.optimized)):
             raise RuntimeError("split: a part changed the weights; expected optimizer.step() after that loop")
         parameters = self._model.parameters
-        values = [each.grad for each in parameters] + [each.take_change() for each in self._buffers]
+        changes = [each.take_change() for each in self._buffers]
+        values = [each.grad for each in parameters]
+        flags = [*(each is not None and not each.is_sparse for each in values),
+                 *(self.fetch(has_changed) for _, has_changed in changes),
+                 *(each is not None and each.is_sparse for each in values)]
+        values += [change for change, _ in changes]
         if not weight:
-            values = [None] * len(values)
-        sparse = [each is not None and each.is_sparse for each in values[:len(parameters)]]
-        flags = self._flags(vector)
-        flags[:] = array.array(flags.format,
-                               [each is not None and not each.is_sparse for each in values] + sparse)
-        return self._write(vector, values, [weight] * len(parameters) + [items] * len(self._buffers))
+            values, flags = [None] * len(values), [0] * len(flags)
+        fill_rest = self._write(values, [weight] * len(parameters) + [items] * len(self._buffers))
 
-    def _write(self, vector: Vector, values: List[Any], factors: List[float]) -> bool:
-        """Fills the vector of a part. Returns whether it is finite."""
-        whole, rooms = self._find(vector)
-        for room, value, factor in zip(rooms, values, factors):
-            if room is not None:
-                write(room, value, factor)
-        # A GradScaler tries out overflows on purpose, and leaves out those steps itself.
-        return bool(self._model.scalers) or math.isfinite(whole.sum())
+        def fill(vector: Vector) -> bool:
+            self._flags(vector)[:] = array.array(vector.format, flags)
+            # A GradScaler tries out overflows on purpose, and leaves out those steps itself.
+            return fill_rest(vector) or bool(self._model.scalers)
+        return fill
+
+    def _write(self, values: List[Any], factors: List[float]) -> Fill:
+        """Takes the gradients of a part, and the changes of the buffers."""
+        @torch.no_grad()  # type: ignore[misc]
+        def fill(vector: Vector) -> bool:
+            whole, rooms = self._find(vector)
+            for room, value, factor in zip(rooms, values, factors):
+                if room is not None:
+                    write(room, value, factor)
+            return math.isfinite(whole.sum())
+        return fill
 
     def widen(self, total: Vector) -> bool:
         flags, count = self._flags(total).tolist(), len(self._model.parameters)
@@ -252,5 +280,5 @@ def _divided(total: torch.Tensor, weight: float, parameter: torch.Tensor) -> tor
         gradient = torch.empty_like(parameter)
     if gradient.dtype == total.dtype and gradient.device == total.device:
         return torch.div(total, weight, out=gradient)
-    _real(gradient).copy_(total / weight)
+    _real(gradient).copy_(total / weight, non_blocking=gradient.is_cuda)
     return gradient

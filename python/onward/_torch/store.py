@@ -2,6 +2,7 @@
 
 Each key is a file in the run directory. torch's FileStore needs locks, which some shared file systems lack.
 """
+import contextlib
 import datetime
 import glob
 import hashlib
@@ -68,7 +69,6 @@ class Store(dist.Store):
         return self._read(_name(key))
 
     def check(self, keys: List[str]) -> bool:
-        """NCCL's monitor thread asks this, so the library is not called here."""
         return set(map(_name, keys)) <= set(self._names())
 
     def add(self, key: str, amount: int) -> int:
@@ -82,6 +82,8 @@ class Store(dist.Store):
 
     def wait(self, keys: List[str], timeout: Optional[datetime.timedelta] = None) -> None:
         limit = time.monotonic() + _MEETING_S
+        with contextlib.suppress(OSError):  # NFS would remember a missing folder for up to a minute.
+            os.mkdir(self._folder)
         while not self.check(keys):
             self._look_for_loss()
             if time.monotonic() > limit:

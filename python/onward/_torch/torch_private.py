@@ -1,9 +1,9 @@
 """All private names of PyTorch that this package uses. Check them first when a new release fails."""
 import contextlib
-import datetime
 import os
 import socket
-from typing import Any, Callable, Dict, Iterator, List
+import weakref
+from typing import Any, Callable, ContextManager, Dict, Iterator
 
 import torch
 import torch.distributed as dist
@@ -48,62 +48,18 @@ def values_of(sparse: torch.Tensor) -> torch.Tensor:
     return sparse._values()
 
 
-def all_to_all(group: Any, *arguments: Any) -> Any:
-    """Begins that call of a backend, whose name depends on the version of PyTorch."""
-    return (getattr(group, "all_to_all_single", None) or group.alltoall_base)(*arguments)
-
-
 def name_gpu(device: torch.device) -> str:
     """A text that no other GPU has. Before PyTorch 2.5 the properties have no UUID."""
     uuid = getattr(torch.cuda.get_device_properties(device), "uuid", None)
     return str(uuid or (socket.gethostname(), os.environ.get("CUDA_VISIBLE_DEVICES"), device.index))
 
 
-def let_nccl_fail() -> None:
-    """Gives defaults to the variables that decide what NCCL's errors do to the process."""
-    # After an error, torch aborts NCCL's communicator. By default it would end the process, too.
-    os.environ.setdefault("TORCH_NCCL_ASYNC_ERROR_HANDLING", "2")
-    # Closing a group waits for its watchdog, which sleeps four times this long after an error.
-    os.environ.setdefault("TORCH_NCCL_WAIT_TIMEOUT_DUMP_MILSEC", "50")
-    # A blocking communicator would wait without an end for a worker that is lost while it connects.
-    os.environ.setdefault("TORCH_NCCL_USE_COMM_NONBLOCKING", "1")
-    os.environ.setdefault("TORCH_NCCL_NONBLOCKING_TIMEOUT", "45")
+def guard_before_forward(ddp: Any, guard: Callable[[], ContextManager[None]]) -> None:
+    """Puts what a DistributedDataParallel does before forward() into guard(). Needs PyTorch 2.1."""
+    reference = weakref.ref(ddp)  # A circle would keep the reducer's hooks on the parameters.
 
+    def guarded(*inputs: Any, **named: Any) -> Any:
+        with guard():
+            return torch.nn.parallel.DistributedDataParallel._pre_forward(reference(), *inputs, **named)
 
-def make_nccl(store: Any, rank: int, size: int, timeout: datetime.timedelta) -> Any:
-    """NCCL's backend, with a communicator that another thread can abort while it connects."""
-    let_nccl_fail()
-    backend = getattr(dist, "ProcessGroupNCCL")
-    options = backend.Options()
-    options._timeout = timeout
-    if hasattr(options, "config"):
-        options.config.blocking = 0
-    return backend(store, rank, size, options)
-
-
-def connect_nccl(backend: Any, device: torch.device) -> None:
-    """Older releases connect in the first call."""
-    if hasattr(backend, "eager_connect_single_device"):
-        backend.eager_connect_single_device(device)
-
-
-def check_nccl(backend: Any, works: List[Any]) -> None:
-    """Raises the error of calls whose kernels have ended. Only a wait with a timeout looks for one."""
-    for work in works:
-        work.wait(datetime.timedelta(minutes=1))
-    error = backend.get_error().name if hasattr(backend, "get_error") else "SUCCESS"
-    if error != "SUCCESS":
-        raise RuntimeError(f"NCCL's communicator is in the state {error}")
-
-
-def abort(backend: Any) -> None:
-    """Ends the kernels of NCCL that wait for a lost worker. Until then, they block the GPU."""
-    names = [name for name in ("abort", "_abort", "_shutdown") if hasattr(backend, name)]
-    if names:  # the name depends on the version of PyTorch
-        getattr(backend, names[0])()
-
-
-def abort_on_gpu() -> None:
-    """abort() for torch's default group."""
-    with contextlib.suppress(AttributeError, RuntimeError):  # before PyTorch 2, or no backend for GPUs
-        abort(dist.group.WORLD._get_backend(torch.device("cuda")))
+    ddp._pre_forward = guarded

@@ -7,8 +7,8 @@ from torch.distributed.device_mesh import DeviceMesh
 from torch.distributed.fsdp import FSDPModule
 from torch.distributed.tensor import Shard
 
+from .._torch.transfer import as_bytes
 from . import private, tensor
-from .transfer import as_bytes
 
 if TYPE_CHECKING:
     from .state import ShardedState

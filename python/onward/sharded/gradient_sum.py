@@ -10,29 +10,28 @@ from typing import TYPE_CHECKING, Any, Dict, Iterator, List, Optional, Tuple
 
 import torch
 
-from .._runtime.member import Member
 from .._runtime.runtime import Vector
+from .._sums.deferred_sum import DeferredSum
 from .._sums.group_sum import GroupSum
-from .._sums.torch_sum import TorchSum
+from .._sums.summand import Fill
+from .._sums.torch_sum import write
 from .._torch.model import Model
-from .._torch.slices import Node, fold
+from .._torch.sum_plan import Node, fold
+from .._torch.transfer import Transfer
 from .fsdp import Unit
 from .mirroring import Mirroring
 from .tensor import Cell, ShardedTensor
-from .transfer import Transfer
 from .verifier import NUMBERS_OF_A_PART
 
 if TYPE_CHECKING:
     from .state import ShardedState
-
-_UNMET = -1  # the place of one more flag. Before it, each part has numbers for the verifier.
 
 
 class OptimizerShardSum(GroupSum):
     """The sum for a model that each worker has whole. The optimizer's mirrors travel first."""
 
     def __init__(self, state: "ShardedState") -> None:
-        super().__init__(state.collectives.meetings, state.member.parts)
+        super().__init__(state.member, state.collectives.meetings)
         self._state = state
 
     def begin(self) -> None:
@@ -43,7 +42,8 @@ class OptimizerShardSum(GroupSum):
         collectives = self._state.collectives
         if collectives.begin_attempt():
             self._mirroring.begin_attempt()
-            collectives.submit(self._mirroring.transfer, self._mirroring.transfer.calls)
+        if not collectives.is_broken:
+            self._mirroring.transfer.submit(self._meetings.connection)
         return not collectives.is_broken and super().begin_share(share)
 
     def end(self, total: Vector, weight: float, items: int) -> None:
@@ -66,21 +66,21 @@ class _Tree:
         self.totals: Dict[int, torch.Tensor] = {}  # by shard
 
 
-class ShardSum(TorchSum):
+class ShardSum(DeferredSum):
     """The sum for a model under FSDP2. The library's vectors have its buffers and its other parameters."""
 
-    is_piecewise = False
-
     def __init__(self, state: "ShardedState") -> None:
-        super().__init__()
-        self._state, self._collectives, self._parts = state, state.collectives, state.member.parts
-        self._MORE_FLAGS = 1 + NUMBERS_OF_A_PART * self._parts
+        super().__init__(state.member, state.collectives.meetings)
+        self._state, self._collectives = state, state.collectives
+        self._MORE_FLAGS = 1 + NUMBERS_OF_A_PART * self._parts  # The verifier has all but the last.
         self._sharded: List[ShardedTensor] = []
         self._held_shards: List[Optional[torch.Tensor]] = []  # the gradients from before split()
         self._trees: List[_Tree] = []
+        self._unsharded: Dict[int, torch.Tensor] = {}  # the values of each part that the library expects here
         # These are of the running turn:
         self._turn: List[Optional[int]] = []  # the part of each rank
-        self._calls, self._weight, self._is_finite = 0, 0.0, True
+        self._calls, self._weight = 0, 0.0
+        self._checksums: List[Any] = []
 
     def of(self, model: Model, summed: List[int]) -> "ShardSum":
         self._sharded = [each for each in model.parameters if isinstance(each, ShardedTensor)]
@@ -98,15 +98,12 @@ class ShardSum(TorchSum):
 
     # ---- an attempt ------------------------------------------------------------------------------
     def begin_share(self, share: range) -> bool:
-        self._trees = []
+        self._trees, self._unsharded, self._fills, self._turn = [], {}, [], []
         if not self._collectives.begin_attempt():
             return False
         self._mirroring.begin_attempt()
-        self._collectives.background = self._mirroring.transfer
+        self._collectives.background = self._mirroring.transfer.jobs(self._meetings.connection)
         return True
-
-    def write_absence(self, vector: Vector) -> None:
-        self._numbers(vector)[_UNMET] = 1
 
     def deal(self, share: range) -> Iterator[Tuple[Optional[int], bool]]:
         """A worker without a part runs the body all the same, since the others need its shard."""
@@ -121,9 +118,9 @@ class ShardSum(TorchSum):
     def end_share(self) -> None:
         """Sends each shard's total to its partners, which need it to repeat the journal."""
         collectives, rank = self._collectives, self._collectives.meetings.rank
-        if collectives.is_broken or self._trees and self._trees[0].nodes[-1].end < self._parts:
-            return
-        transfer = Transfer(len(collectives.served))
+        if collectives.is_broken or self._parts - 1 not in self._turn:
+            return collectives.wait()
+        transfer = Transfer(self._state.cut.host_failures)
         for tree in self._trees:
             tree.totals = dict(zip(collectives.served[rank], tree.nodes.pop().values))
             like = next(iter(tree.totals.values()))
@@ -131,19 +128,18 @@ class ShardSum(TorchSum):
                 for other in others if server == rank else ():
                     transfer.send(other, tree.totals[shard])
                 if rank in others:
-                    tree.totals[shard] = torch.empty_like(like, device="cpu")
+                    tree.totals[shard] = _room_on_host(like)
                     transfer.receive(server, tree.totals[shard])
         collectives.move(transfer, "the mirrors of the gradients")
-        collectives.end(self._mirroring.transfer)
+        collectives.wait()
+        if not collectives.is_broken:
+            self._add_parts(self._unsharded)
 
     def widen(self, total: Vector) -> bool:
-        if self._numbers(total)[_UNMET]:
-            self._collectives.meetings.meet()
-            return True
         return super().widen(total) or self._state.verifier.asks_for_repeat(self._told(total))
 
     def _told(self, vector: Vector) -> Any:
-        return self._numbers(vector)[-self._MORE_FLAGS:_UNMET]
+        return self._numbers(vector)[-self._MORE_FLAGS:-1]
 
     # ---- a part ----------------------------------------------------------------------------------
     def begin_part(self, weight: float) -> None:
@@ -152,7 +148,7 @@ class ShardSum(TorchSum):
             parameter.grad = None
         for unit in self._state.units:
             unit.module.set_requires_gradient_sync(True, recurse=False)
-        self._calls, self._weight, self._is_finite = 0, weight, True
+        self._calls, self._weight, self._checksums = 0, weight, []
         self._state.running_sum = self
 
     def _note_parameters(self) -> None:
@@ -180,7 +176,7 @@ class ShardSum(TorchSum):
         tree, self._calls = self._trees[self._calls], self._calls + 1
         gradients = gradients if gradients.element_size() >= 4 else gradients.float()
         gradients = gradients.mul_(self._weight) if self._weight else gradients.zero_()
-        self._is_finite = self._is_finite and math.isfinite(gradients.sum())
+        self._checksums.append(self.fetch(gradients.sum()))
         self._state.verifier.note(gradients)
         arrived = self._collectives.scatter(gradients.view(self._state.cut.size, -1),
                                             f"the gradients of {unit.name}")
@@ -189,38 +185,49 @@ class ShardSum(TorchSum):
         if tree.nodes and tree.nodes[0].values.shape != arrived.shape[1:]:
             raise _different_parts(unit)
         leaves = [Node(part, part + 1, rows) for part, rows in zip(self._turn, arrived) if part is not None]
-        nodes = fold([*tree.nodes, *sorted(leaves, key=lambda each: each.first)], self._parts)
+        nodes = fold([*tree.nodes, *sorted(leaves, key=lambda each: each.first)], self._parts,
+                     torch.Tensor.add_)
         # A view would keep the rows of all ranks alive.
         tree.nodes = [each._replace(values=each.values.clone()) if each.first >= first else each
                       for each in nodes]
 
-    def end_part(self, vector: Vector, weight: float, items: int) -> bool:
+    def end_part(self, weight: float, items: int) -> Fill:
         self._state.running_sum = None
         self._state.reshard()
         if not self._collectives.is_broken:
             self._note_parameters()
             if self._calls < len(self._trees):
                 raise _different_parts(self._trees[self._calls].unit)
-        self._numbers(vector)[_UNMET] = 0
-        self._state.verifier.end_part(self._turn[self._collectives.meetings.rank], self._told(vector))
-        return super().end_part(vector, weight, items) and (self._is_finite or bool(self._model.scalers))
+        return super().end_part(weight, items)
 
-    def hand_in(self, member: Member, part: Optional[int], vector: Vector) -> None:
-        """The library expects each vector from the worker whose share has the part."""
-        meetings = self._collectives.meetings
-        transfer = Transfer(len(meetings.seats))
-        own = torch.frombuffer(vector, dtype=torch.uint8).clone()
-        for rank, seat in enumerate(meetings.seats):
+    def _write(self, values: List[Any], factors: List[float]) -> Fill:
+        part, checksums = self._turn[self._meetings.rank], self._checksums
+        told = self._state.verifier.end_part()
+        sizes = [0 if each is None else each.numel() for each in self._shapes]
+        own = torch.empty(sum(sizes), dtype=self._dtype, device=self._meetings.device)
+        for room, shape, value, factor in zip(own.split(sizes or [0]), self._shapes, values, factors):
+            if shape is not None:
+                write(room.view(shape), value, factor)
+        checksums.append(self.fetch(own.sum()))
+        self._send_unsharded(part, own)
+
+        def fill(vector: Vector) -> bool:
+            for i, number in enumerate(told, NUMBERS_OF_A_PART * (part or 0)):
+                self._told(vector)[i] = number
+            return all(map(math.isfinite, checksums))
+        return fill
+
+    def _send_unsharded(self, part: Optional[int], own: torch.Tensor) -> None:
+        """The library expects the values of each part from the worker whose share has the part."""
+        transfer = Transfer(len(self._meetings.seats))
+        for rank, seat in enumerate(self._meetings.seats):
             if part is not None and seat.first <= part < seat.first + seat.parts:
                 transfer.send(rank, own)
-        vectors = {}
         for rank, each in enumerate(self._turn):
-            if each is not None and each in member.own_parts:
-                vectors[each] = torch.empty_like(own)
-                transfer.receive(rank, vectors[each])
+            if each is not None and each in self._member.own_parts:
+                self._unsharded[each] = _room_on_host(own)
+                transfer.receive(rank, self._unsharded[each])
         self._collectives.move(transfer, "the end of a part")
-        for each in () if self._collectives.is_broken else sorted(vectors):
-            member.runtime.add(each, vectors[each])
 
     # ---- the total -------------------------------------------------------------------------------
     def _gradients(self, tree: _Tree) -> Iterator[Tuple[ShardedTensor, ShardedTensor]]:
@@ -257,6 +264,10 @@ class ShardSum(TorchSum):
         super().drop()
         self._mirroring.commit()
         self._trees, self._held_shards = [], []
+
+
+def _room_on_host(like: torch.Tensor) -> torch.Tensor:
+    return torch.empty(like.shape, dtype=like.dtype, device="cpu", pin_memory=like.is_cuda)
 
 
 def _different_parts(unit: Unit) -> RuntimeError:

@@ -48,6 +48,8 @@ class Journal:
     def replay(self) -> None:
         """Brings all mirrors up to date. The program may be in any mode, such as that of a validation."""
         device_type = "cuda" if torch.cuda.is_initialized() else "cpu"
+        if device_type == "cuda":
+            torch.cuda.current_stream().synchronize()  # Mirrors may still be on their way to the host.
         with torch.inference_mode(False), torch.no_grad(), torch.autocast(device_type, enabled=False):
             while self._entries:
                 entry = self._entries.popleft()

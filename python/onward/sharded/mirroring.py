@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Dict, List
 
 import torch
 
+from .._torch.transfer import Transfer, as_bytes
 from .tensor import Cell
-from .transfer import Transfer, as_bytes
 
 if TYPE_CHECKING:
     from .state import ShardedState
@@ -32,9 +32,7 @@ class Mirroring:
     def begin_attempt(self) -> None:
         """After a loss nothing is sent. The journal then goes on until the next step cuts anew."""
         state, collectives = self._state, self._state.collectives
-        for cell in self._changed.values() if self._is_sent else ():
-            cell.mirrors.spare = {}  # The closed connection may still write there.
-        self.transfer, self._is_sent = Transfer(state.cut.size), collectives.is_intact
+        self.transfer, self._is_sent = Transfer(state.cut.host_failures), collectives.is_intact
         if not self._is_sent:
             return
         for cell in self._changed.values():
@@ -44,7 +42,7 @@ class Mirroring:
                 if shard not in cell.mirrors.spare:
                     cell.mirrors.spare[shard] = cell.make_rows(len(state.cut.rows(cell.shape[0], shard)))
                 self.transfer.receive(shard, cell.mirrors.spare[shard])
-        collectives.begin(self.transfer, f"the mirrors of the changed tensors {describe(self._changed):x}")
+        collectives.meet_at(f"the mirrors of the changed tensors {describe(self._changed):x}")
 
     def find_differing(self) -> List[int]:
         """The shards whose new mirrors are not what the journal makes of the old ones."""

@@ -63,7 +63,8 @@ def shard(state: "ShardedState", whole: torch.Tensor) -> ShardedTensor:
 
 
 def _copy(whole: torch.Tensor, rows: range, device: Any) -> torch.Tensor:
-    return whole.detach()[rows.start:rows.stop].to(device, copy=True, memory_format=torch.contiguous_format)
+    return whole.detach()[rows.start:rows.stop].to(device, non_blocking=True, copy=True,
+                                                   memory_format=torch.contiguous_format)
 
 
 def _mirrors_of(state: "ShardedState", whole: torch.Tensor) -> Mirrors:
@@ -178,8 +179,8 @@ def _find_non_finite(state: "ShardedState", named: Named) -> None:
     def is_finite(rows: torch.Tensor) -> torch.Tensor:
         return rows.isfinite().reshape(len(rows), rows.shape[1:].numel()).all(1)
 
-    if not all(each.all() for each in state.gather(_cells(named), "GradScaler", is_finite)):
-        named["found_inf"].fill_(1)
+    is_all_finite = torch.cat(state.gather(_cells(named), "GradScaler", is_finite)).all()
+    named["found_inf"].masked_fill_(~is_all_finite, 1)
 
 
 def _on_whole_tensors(operation: Any, facts: Facts, named: Named) -> Any:

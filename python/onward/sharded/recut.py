@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, Dict, List, Optional
 import torch
 
 from .. import checkpoint
+from .._torch.transfer import Transfer, as_bytes
 from .cut import Cut
 from .mirroring import describe
 from .tensor import Cell
-from .transfer import Transfer, as_bytes
 
 if TYPE_CHECKING:
     from .state import ShardedState

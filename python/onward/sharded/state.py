@@ -7,10 +7,11 @@ from torch.distributed.tensor import DTensor
 from .._runtime import runtime
 from .._runtime.member import Member
 from .._sums.process_group import Meetings
-from .._torch import torch_private
+from .._torch import memory, torch_private
+from .._torch.transfer import as_bytes
 from .._values import packing, tree
 from .._values.kept import Kept
-from . import first_values, fsdp, memory, optimizer, private, tensor
+from . import first_values, fsdp, optimizer, private, tensor
 from .collectives import Collectives
 from .cut import Cut
 from .gradient_sum import OptimizerShardSum, ShardSum
@@ -18,7 +19,6 @@ from .journal import Journal
 from .mirroring import describe
 from .recut import Recut
 from .tensor import Cell, ShardedTensor
-from .transfer import as_bytes
 from .verifier import Verifier
 
 Transform = Callable[[torch.Tensor], torch.Tensor]  # makes each row from the same row alone
@@ -186,7 +186,7 @@ class ShardedState:
 
     def padded(self, cell: Cell, shard: int, transform: Optional[Transform]) -> torch.Tensor:
         """transform(rows) on the tensor's device, with as many rows as the first shard has."""
-        rows = self.rows_of(cell, shard).to(cell.device)
+        rows = self.rows_of(cell, shard).to(cell.device, non_blocking=True)
         rows = transform(rows) if transform else rows
         missing = self.cut.most_rows(cell.shape[0]) - len(rows)
         return torch.cat([rows, rows.new_zeros((missing, *rows.shape[1:]))]) if missing else rows.contiguous()

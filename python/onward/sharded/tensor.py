@@ -4,12 +4,11 @@ from typing import TYPE_CHECKING, Any, Dict, NoReturn, Optional, Sequence
 import torch
 from torch.distributed.tensor import DTensor
 
-from . import memory, private
+from .._torch import memory
+from . import private
 
 if TYPE_CHECKING:
     from .state import ShardedState
-
-_MAPPED_BYTES = 1 << 17
 
 
 class Mirrors:
@@ -40,10 +39,9 @@ class Cell:
         return size
 
     def make_rows(self, count: int, device: Any = "cpu") -> torch.Tensor:
-        """Zeros for so many rows. In the heap, the holes of one cut would be too small for the next."""
-        if str(device) == "cpu" and count * self.row_bytes >= _MAPPED_BYTES:
-            pages = memory.map_pages(count * self.row_bytes)
-            return torch.frombuffer(pages, dtype=self.dtype).view(count, *self.shape[1:])
+        """Zeros for so many rows."""
+        if str(device) == "cpu":
+            return memory.host_zeros((count, *self.shape[1:]), self.dtype, self.device.type == "cuda")
         return torch.zeros((count, *self.shape[1:]), dtype=self.dtype, device=device)
 
 

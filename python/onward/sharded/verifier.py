@@ -1,5 +1,4 @@
 """--verify for sharded state: in a few steps, everything is computed by two workers."""
-import array
 from typing import TYPE_CHECKING, Any, List, Optional, Tuple
 
 import torch
@@ -63,13 +62,10 @@ class Verifier:
         if self._is_due():
             self._checksum += int(gradients.view(torch.int32).sum(dtype=torch.int64))
 
-    def end_part(self, part: Optional[int], told: Any) -> None:
-        """Fills the verifier's numbers in the vector of a part."""
-        told[:] = array.array(told.format, bytes(told.nbytes))
-        if part is not None:
-            told[NUMBERS_OF_A_PART * part:][:NUMBERS_OF_A_PART] = array.array(
-                told.format, [self._state.shard, *divmod(self._checksum % _EXACT ** 2, _EXACT)])
-        self._checksum = 0
+    def end_part(self) -> List[int]:
+        """Returns the verifier's numbers for the vector of a part."""
+        checksum, self._checksum = self._checksum, 0
+        return [self._state.shard, *divmod(checksum % _EXACT ** 2, _EXACT)]
 
     def asks_for_repeat(self, told: Any) -> bool:
         """Gets the verifier's numbers of the total, after each pass. A worker that is outvoted ends here."""

@@ -3,7 +3,7 @@
     silent   a worker dies in step 5, and another one in step 10, while children hold their sockets open.
              gloo then reports no error, which NCCL does not either.
     small    as silent, with a model whose gradients onward sums. They are also summed inside task.sum().
-    hang     a worker never ends step 5. The program asks for NCCL, for which gloo stands in.
+    hang     a worker never ends step 5.
     unused   a parameter gets no gradient, which DistributedDataParallel refuses.
 """
 import os
@@ -18,7 +18,6 @@ task = onward.Task(steps=15, parts=6)
 import torch  # noqa: E402: the process that leads the others does not come here
 import torch.distributed as dist  # noqa: E402
 from onward._batches import group  # noqa: E402
-from onward._torch import torch_private  # noqa: E402
 
 case = sys.argv[1]
 
@@ -67,11 +66,7 @@ if case == "small":
     group.Group.add_up = refuse_outside_sum
 if case == "unused":
     module.unused = torch.nn.Parameter(torch.zeros(1))
-if case == "hang":
-    init_process_group = dist.init_process_group
-    dist.init_process_group = lambda _backend, **named: init_process_group("gloo", **named)
-    torch_private.abort_on_gpu = lambda: print("aborted in step", task.step)
-model = task.ddp(module, backend="nccl" if case == "hang" else "gloo").eval()
+model = task.ddp(module).eval()
 optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
 before_group = descriptors()
 for x in task.batches(lambda step: torch.rand(12, 4), model=model, optimizer=optimizer):

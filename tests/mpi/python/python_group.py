@@ -16,7 +16,7 @@ import torch
 from torch import nn
 
 import onward
-from onward._torch import connection, store
+from onward._torch import store, transfer, tree_sum
 from onward._sums import group_sum
 
 NOTES, BACKEND, STEPS, FAULTS = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4:]
@@ -61,8 +61,9 @@ def watch(owner, call):
     setattr(owner, call, watched)
 
 
-for each in ("all_to_all", "all_gather", "broadcast"):
-    watch(connection.Connection, each)
+watch(tree_sum.TreeSum, "_scatter")
+watch(tree_sum.TreeSum, "_gather")
+watch(transfer.Transfer, "call")
 watch(store.Store, "set")
 watch(group_sum.GroupSum, "end_share")
 watch(group_sum.GroupSum, "end")

@@ -22,7 +22,8 @@ from torch.distributed.fsdp import MixedPrecisionPolicy, fully_shard
 from torch.utils.checkpoint import checkpoint
 
 import onward
-from onward.sharded import collectives, memory, transfer
+from onward._torch import memory, transfer
+from onward.sharded import collectives
 
 NOTES, FEATURES, STEPS, FAULTS = sys.argv[1], sys.argv[2].split(","), int(sys.argv[3]), sys.argv[4:]
 WORKERS, WORDS = int(os.environ.get("FSDP_WORKERS", "3")), 37

@@ -1,23 +1,51 @@
 """The memory of a worker: how much is free, and pages that go back to the system."""
 import contextlib
 import ctypes as C
+import math
 import mmap
+import os
 import pathlib
 import re
 import resource
-from typing import Iterator, Optional
+import sys
+from typing import Iterator, Optional, Sequence
 
 import torch
 
 _CGROUPS = (("", "memory.max", "anon shmem"), ("memory", "memory.limit_in_bytes", "total_rss total_shmem"))
+_MAPPED_BYTES = 1 << 17
 
 
-def map_pages(size_bytes: int) -> mmap.mmap:
-    """Zeros outside of the heap."""
+class _Pages(mmap.mmap):
+    """Memory outside of the heap. PyTorch's pinned memory is rounded to powers of two, and is never freed."""
+
+    pinned_at = pid = 0
+
+    def pin(self, address: int) -> None:
+        """Lets a GPU copy from and to the pages while the host goes on."""
+        self.madvise(mmap.MADV_DONTFORK)  # The kernel would copy pinned pages for each loading process.
+        if int(torch.cuda.cudart().cudaHostRegister(address, len(self), 0)):
+            raise MemoryError(f"CUDA cannot pin {len(self)} bytes of the host's memory")
+        self.pinned_at, self.pid = address, os.getpid()
+
+    def __del__(self) -> None:
+        if self.pinned_at and not sys.is_finalizing() and self.pid == os.getpid():
+            torch.cuda.cudart().cudaHostUnregister(self.pinned_at)
+
+
+def host_zeros(shape: Sequence[int], dtype: torch.dtype, is_pinned: bool) -> torch.Tensor:
+    """Large tensors get pages of their own, since the heap's holes would be too small for the next size."""
+    size_bytes = math.prod(shape) * torch.empty((), dtype=dtype, device="meta").element_size()
+    if size_bytes < _MAPPED_BYTES:
+        return torch.zeros(shape, dtype=dtype, device="cpu", pin_memory=is_pinned)
     try:
-        return mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE)
+        pages = _Pages(-1, size_bytes, flags=mmap.MAP_PRIVATE)
     except OSError as error:
-        raise MemoryError(f"no memory for {size_bytes} bytes of a shard: {error.strerror}") from None
+        raise MemoryError(f"no memory for {size_bytes} bytes on the host: {error.strerror}") from None
+    tensor = torch.frombuffer(pages, dtype=dtype).view(shape)
+    if is_pinned:
+        pages.pin(tensor.data_ptr())
+    return tensor
 
 
 def trim_heap() -> None:
@@ -61,3 +89,8 @@ def free_gpu_bytes(device: torch.device) -> Optional[int]:
         return None
     usable = torch.cuda.mem_get_info(device)[0] + torch.cuda.memory_reserved(device)
     return max(0, int(usable - torch.cuda.max_memory_allocated(device)))
+
+
+def untouched_gpu_bytes(device: torch.device) -> int:
+    """free_gpu_bytes(), without what PyTorch has cached. The program may have reset the count of its peak."""
+    return min(free_gpu_bytes(device) or 0, torch.cuda.mem_get_info(device)[0])
