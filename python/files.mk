@@ -25,6 +25,7 @@ python_files = \
 	python/onward/_runtime/metrics.py \
 	python/onward/_runtime/relay.py \
 	python/onward/_runtime/runtime.py \
+	python/onward/_runtime/signals.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/notes.py \

@@ -127,6 +127,16 @@ int leftovers_kill(const struct leftover_choice *choice, double limit_s)
     }
 }
 
+void leftovers_signal_ranks(const struct leftover_choice *choice, int number)
+{
+    pid_t *list;
+    int count = find(choice, &list);
+    for (int i = 0; i < count; i++)
+        if (process_is_called(list[i], "onward-rank"))
+            sigqueue(list[i], number, (union sigval){0});
+    free(list);
+}
+
 bool leftovers_have_daemon(const struct leftover_choice *choice)
 {
     static const char *const daemons[] = {"prted", "orted", "hydra_pmi_proxy"};

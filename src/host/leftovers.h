@@ -24,6 +24,9 @@ struct leftover_choice {
  * unless choice->pid is set. Returns how many are left, or -1 if /proc cannot be read. */
 int leftovers_kill(const struct leftover_choice *choice, double limit_s);
 
+/* Sends a signal to the program of each rank that matches, through its onward-rank. */
+void leftovers_signal_ranks(const struct leftover_choice *choice, int number);
+
 /* Returns whether a daemon of mpirun matches, and is not stopped. */
 bool leftovers_have_daemon(const struct leftover_choice *choice);
 

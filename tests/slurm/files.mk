@@ -11,6 +11,7 @@ slurm_tests = \
 	tests/slurm/gpus.slurm \
 	tests/slurm/join.slurm \
 	tests/slurm/node_loss.slurm \
+	tests/slurm/preempted.slurm \
 	tests/slurm/resident.slurm \
 	tests/slurm/stops.slurm \
 	tests/slurm/streams.slurm \

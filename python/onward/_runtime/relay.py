@@ -14,6 +14,7 @@ import time
 from typing import Any, Dict, List, NamedTuple, NoReturn, Optional, Set, Tuple
 
 from . import library, wire
+from .signals import DeferredSignals
 
 # Short vectors are copied through the stage. That is faster than to ask the relay for its buffer.
 _SHORT_BYTES, _STAGE_BYTES, _LINE_BYTES = 1 << 18, 1 << 22, 64
@@ -43,6 +44,7 @@ class Relay(library.Calls):
         # The exception of a program that starts beside a running task must not hide a later one of the task.
         is_late = "ONWARD_SPAWNED" in os.environ or os.environ.get("ONWARD_START", "1") != "1"
         self.incarnation = os.environ.get("ONWARD_INCARNATION", "0") + (".new" if is_late else "")
+        self._signals = DeferredSignals()
         self._declaration = b""
         self._arrays: List[_Array] = []
         self._initial, self._exchange = wire.Memory(), wire.Memory()
@@ -160,6 +162,7 @@ class Relay(library.Calls):
             return
         self._relay = wire.Link(socket.socket(fileno=message.fd))
         self.incarnation = os.environ["ONWARD_INCARNATION"] = str(message.a)
+        self._signals.forget()
         self._shared.queued = 0
         self._close_vectors()
 
@@ -219,6 +222,7 @@ class Relay(library.Calls):
         return self._find(number, True)
 
     def next(self, handle: Any, role: Any) -> int:
+        self._signals.begin_step()
         for number in list(self._unwritten):  # The relay commits all arrays.
             size, _, own = self._arrays[number]
             C.memmove(self.write(handle, number), own or self.read(handle, number), size)

@@ -126,6 +126,11 @@ static void kill_one(struct keeper *keeper, const json_t *order)
                  json_pack("{s:i, s:b}", "killed", (int)choice.pid, "clean", left == 0));
 }
 
+static void signal_ranks(struct keeper *keeper, const json_t *order)
+{
+    leftovers_signal_ranks(&keeper->task, (int)number(order, "number"));
+}
+
 static void free_words(char **words)
 {
     for (char **each = words; each && *each; each++)
@@ -297,11 +302,8 @@ void orders_obey(struct keeper *keeper, const json_t *order)
     static const struct {
         const char *name;
         void (*run)(struct keeper *keeper, const json_t *order);
-    } orders[] = {{"sweep", sweep},
-                  {"part", part},
-                  {"kill", kill_one},
-                  {"daemon", start_daemon},
-                  {"programs", run_programs}};
+    } orders[] = {{"sweep", sweep},         {"part", part},           {"kill", kill_one},
+                  {"signal", signal_ranks}, {"daemon", start_daemon}, {"programs", run_programs}};
     const char *name = json_string_value(json_object_get(order, "order"));
     take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)

@@ -66,7 +66,7 @@ void programs_unwatch(const struct programs *programs, int fd)
 void slot_kill(const struct slot *slot)
 {
     if (slot->pid > 0)
-        kill(-slot->pid, SIGKILL);
+        kill(-slot->group, SIGKILL);
     if (slot->link && slot->python > 0) /* A wrapper may have given it another process group. */
         kill(slot->python, SIGKILL);
 }
@@ -141,7 +141,7 @@ static int launch_bound(const struct programs *programs, struct slot *slot,
     int code = child_launch(&child, plan, error);
     if (is_bound)
         sched_setaffinity(0, sizeof own, &own);
-    slot->pid = child.pid;
+    slot->pid = slot->group = child.pid;
     return code;
 }
 
@@ -248,6 +248,21 @@ void programs_turn(struct programs *programs)
     }
 }
 
+/* A batch system's warning kills a shell around the program, while the program stays to save its
+ * state. The keeper has adopted the program or its next wrapper, and watches that from now on. */
+static bool outlives_wrapper(struct slot *slot, int status)
+{
+    struct process heir = {.parent = slot->python};
+    int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+    if (!slot->link || (number != SIGTERM && number != SIGUSR1 && number != SIGUSR2))
+        return false;
+    while (heir.parent != getpid())
+        if (!process_read(heir.parent, &heir))
+            return false;
+    slot->pid = heir.pid;
+    return true;
+}
+
 bool programs_take_exit(struct programs *programs, pid_t pid, int wait_status)
 {
     struct slot *slot = programs->slots;
@@ -260,7 +275,8 @@ bool programs_take_exit(struct programs *programs, pid_t pid, int wait_status)
     if (!slot || pid <= 0)
         return false;
     pairing_turn(programs); /* The relay's last messages decide whether a successor comes. */
-    end_program(programs, slot, wait_status);
+    if (!outlives_wrapper(slot, wait_status))
+        end_program(programs, slot, wait_status);
     pairing_turn(programs);
     return true;
 }
@@ -269,7 +285,7 @@ bool programs_owns(const struct programs *programs, pid_t pid)
 {
     pid_t group = getpgid(pid);
     for (const struct slot *slot = programs->slots; slot; slot = slot->next)
-        if (slot->pid > 0 && (slot->pid == pid || slot->pid == group))
+        if (slot->pid > 0 && (slot->pid == pid || slot->group == group))
             return true;
     return pid == programs->waiting;
 }

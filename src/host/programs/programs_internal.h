@@ -28,7 +28,8 @@ struct slot {
     enum slot_state state;
     double since_s;
     int64_t number;    /* the program's PROGRAM_VARIABLE; never used again */
-    pid_t pid;         /* the keeper's child, and its process group; 0: none */
+    pid_t pid;         /* the keeper's child; 0: none */
+    pid_t group;       /* the process group in which the program started */
     pid_t python;      /* the process that got ready, which may be below a wrapper */
     int failures;      /* programs in a row that died before they completed a step */
     bool is_initial;   /* The program is one of the first that the keeper started. */

@@ -13,7 +13,8 @@
  * (PR_SET_CHILD_SUBREAPER). All its descendants are killed when the program, the outer process or
  * mpirun's daemon ends. A non-empty ONWARD_RESTART_CMD is run by the shell instead of the program.
  * The launcher requests a stop with SIGUSR2, which mpirun forwards to all ranks. The program
- * receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time.
+ * receives it as SIGTERM; after a real SIGTERM, mpirun would leave it no time. The user's own
+ * signals come from the keeper by sigqueue, and arrive unchanged.
  *
  * --elastic is for a program that uses libonward. Signals then arrive unchanged, and processes that
  * the program leaves behind are not killed. */
@@ -212,7 +213,8 @@ static bool take_signals(const struct program *program, int signals, int orders,
 {
     struct signalfd_siginfo info;
     while (read(signals, &info, sizeof info) == (ssize_t)sizeof info) {
-        bool asks_to_stop = info.ssi_signo == SIGUSR2 && !program->is_elastic;
+        bool asks_to_stop =
+            info.ssi_signo == SIGUSR2 && info.ssi_code != SI_QUEUE && !program->is_elastic;
         unsigned char number = asks_to_stop ? SIGTERM : (unsigned char)info.ssi_signo;
         if (info.ssi_signo != SIGCHLD && write(orders, &number, 1) < 0 && errno != EAGAIN)
             break; /* The inner process is about to end. */

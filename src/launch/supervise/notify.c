@@ -186,6 +186,8 @@ static void become_notifier(const char *command, const char *base, const char *t
     signal(SIGINT, SIG_IGN);
     signal(SIGTERM, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
+    signal(SIGUSR1, SIG_IGN);
+    signal(SIGUSR2, SIG_IGN);
     setenv("ONWARD_TASK", task, 1);
     setenv("ONWARD_DIR", base, 1);
     serve(&notifier);

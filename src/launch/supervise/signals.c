@@ -15,15 +15,14 @@ static const double same_interrupt_s = 0.3;
 
 int signals_open(struct signals *signals, struct error *error)
 {
-    const struct batch_system *batch = batch_now();
     sigset_t caught;
     sigemptyset(&caught);
     sigaddset(&caught, SIGINT);
     sigaddset(&caught, SIGTERM);
     sigaddset(&caught, SIGHUP);
     sigaddset(&caught, SIGCHLD);
-    if (batch && batch->limit_signal)
-        sigaddset(&caught, batch->limit_signal);
+    sigaddset(&caught, SIGUSR1);
+    sigaddset(&caught, SIGUSR2);
     sigprocmask(SIG_BLOCK, &caught, &signals->before);
     signal(SIGPIPE, SIG_IGN);
     signals->fd = signalfd(-1, &caught, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -34,6 +33,9 @@ int signals_open(struct signals *signals, struct error *error)
 
 void signals_close(struct signals *signals)
 {
+    /* A repeated warning must not cut the report and the requeue short. */
+    if (signals->number && signals->number != SIGINT)
+        sigaddset(&signals->before, signals->number);
     if (signals->fd > 0)
         close(signals->fd);
     signals->fd = 0;
@@ -58,13 +60,23 @@ static void count_interrupt(struct supervision *s)
     s->signals.interrupt_s = now_s;
 }
 
+/* A plain program writes its own restart files, often on one of these signals. */
+static bool is_for_ranks(const struct supervision *s, int number)
+{
+    const struct batch_system *batch = batch_now();
+    return s->plain.settings && (number == SIGUSR1 || number == SIGUSR2) &&
+           !(batch && number == batch->limit_signal);
+}
+
 void signals_look(struct supervision *s)
 {
     struct signalfd_siginfo info;
     while (read(s->signals.fd, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGINT)
             count_interrupt(s);
-        if (info.ssi_signo != SIGCHLD)
+        if (is_for_ranks(s, (int)info.ssi_signo))
+            keepers_signal(&s->keepers, (int)info.ssi_signo);
+        else if (info.ssi_signo != SIGCHLD)
             signals_take(s, (int)info.ssi_signo);
     }
 }

@@ -20,7 +20,7 @@ struct signals {
     double interrupt_s; /* when the last Ctrl-C came, or 0 */
 };
 
-/* Routes SIGINT, SIGTERM, SIGHUP and SIGCHLD to fd. */
+/* Routes SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2 and SIGCHLD to fd. */
 int signals_open(struct signals *signals, struct error *error);
 void signals_close(struct signals *signals);
 

@@ -4,6 +4,7 @@ mpi_tests += \
 	tests/mpi/operate/end_time.mpi \
 	tests/mpi/operate/host_requests.mpi \
 	tests/mpi/operate/one_truth.mpi \
+	tests/mpi/operate/preempted.mpi \
 	tests/mpi/operate/report.mpi \
 	tests/mpi/operate/scale.mpi \
 	tests/mpi/operate/stop.mpi \
@@ -12,4 +13,6 @@ mpi_tests += \
 	tests/mpi/operate/stories.mpi \
 	tests/mpi/operate/top.mpi
 EXTRA_DIST += \
+	tests/mpi/lib/steady.sh \
+	tests/mpi/operate/steady.py \
 	tests/mpi/operate/top_terminal.py
