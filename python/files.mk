@@ -27,6 +27,12 @@ python_files = \
 	python/onward/_runtime/runtime.py \
 	python/onward/_runtime/signals.py \
 	python/onward/_runtime/wire.py \
+	python/onward/_state/__init__.py \
+	python/onward/_state/fingerprint.py \
+	python/onward/_state/frozen.py \
+	python/onward/_state/in_place.py \
+	python/onward/_state/saving.py \
+	python/onward/_state/tail.py \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/notes.py \
 	python/onward/_steps/parcels.py \
@@ -46,6 +52,7 @@ python_files = \
 	python/onward/_torch/__init__.py \
 	python/onward/_torch/connection.py \
 	python/onward/_torch/gloo.py \
+	python/onward/_torch/gpu_choice.py \
 	python/onward/_torch/memory.py \
 	python/onward/_torch/model.py \
 	python/onward/_torch/nccl.py \
@@ -57,6 +64,7 @@ python_files = \
 	python/onward/_values/__init__.py \
 	python/onward/_values/cutting.py \
 	python/onward/_values/digests.py \
+	python/onward/_values/frozen_file.py \
 	python/onward/_values/kept.py \
 	python/onward/_values/packing.py \
 	python/onward/_values/seeds.py \

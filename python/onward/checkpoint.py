@@ -6,6 +6,7 @@
     history = onward.metrics("fashion")
     plt.plot(history["step"], history["loss"])
 """
+import functools
 import json
 import math
 import os
@@ -14,15 +15,15 @@ import re
 from typing import TYPE_CHECKING, Any, Callable, Dict, Iterable, List, NamedTuple, Optional, Tuple
 
 from ._runtime.metrics import FILE_NAME as METRICS
-from ._values import packing, tree
+from ._values import frozen_file, packing, tree
 
 if TYPE_CHECKING:
     import h5py
     import numpy
 
 TEXT = "state.text"
-KEPT, SHARDS = "kept.bytes", "kept.shards"
-_MOST_OPEN_FILES, _LENGTH_BYTES = 64, 8
+KEPT, SHARDS, TAIL = "kept.bytes", "kept.shards", "kept.tail"
+_MOST_OPEN_FILES = 64
 
 
 class Checkpoint(Dict[str, Any]):
@@ -192,29 +193,42 @@ def _read_sharded(shards: ShardFile, place: Dict[str, Any]) -> Any:
     shards.read(place["shard_at"], shape[0], row_bytes, range(shape[0]), content)
     dense = {"owner": "torch", "type": place["type"], "shape": shape, "bytes": len(content), "sparse": 0,
              "strides": [math.prod(shape[i + 1:]) for i in range(len(shape))]}
-    return packing.read_tensor(dense, content, False, None)
+    return packing.read_tensor(dense, content, False)
+
+
+def _read_packed(file: "h5py.File", at: int, size: int) -> memoryview:
+    """The packed state is kept.bytes and then kept.tail. No tensor lies in both."""
+    kept = file[KEPT]
+    if at < kept.shape[1] or not size:
+        return kept[0, at:at + size].data
+    width = file[TAIL].shape[1]
+    row, first = divmod(at - kept.shape[1], width)
+    return file[TAIL][row:row + -(-(first + size) // width)].reshape(-1)[first:first + size].data
+
+
+def _read_frozen(master: pathlib.Path, place: Dict[str, Any]) -> Any:
+    content, = frozen_file.read(frozen_file.folder_of(str(master.parents[1])), place["frozen"],
+                                [memoryview(bytearray(place["frozen_bytes"]))])
+    return packing.read_tensor({**place, "bytes": len(content)}, content, False)
 
 
 def _read_kept(master: pathlib.Path, file: "h5py.File", pickled: bool, keys: Optional[Iterable[str]]) -> Any:
     """Reads the text of kept.bytes, and then only the tensors that are asked for."""
-    kept, shards = file[KEPT], ShardFile(master, file) if SHARDS in file else None
-    text_end = _LENGTH_BYTES + int.from_bytes(kept[0, :_LENGTH_BYTES].tobytes(), "little")
-    head, begin = json.loads(kept[0, _LENGTH_BYTES:text_end].tobytes()), packing.aligned(text_end)
-    if head["format"] != packing.FORMAT:
-        raise ValueError(f"{master} has format {head['format']}, expected {packing.FORMAT}: it is of a newer "
-                         "onward")
+    packed = packing.Packed(functools.partial(_read_packed, file))
+    shards = ShardFile(master, file) if SHARDS in file else None
 
     def read(number: int) -> Any:
-        place = head["tensors"][number]
+        place = packed.places[number]
+        if "frozen" in place:
+            return _read_frozen(master, place)
         if "shard_at" not in place:
-            at = begin + place["at"]
-            return packing.read_tensor(place, kept[0, at:at + place["bytes"]].data, False, None)
+            return packing.read_tensor(place, packed.bytes_of(place), False)
         if not shards:
             raise ValueError(f"{master}: {place['path']} is sharded; expected {SHARDS} in the checkpoint")
         return _read_sharded(shards, place)
 
     try:
-        return _fill(_choose(tree.whole(head["tree"]["values"], _Unread, pickled), keys), read)
+        return _fill(_choose(tree.whole(packed.tree["values"], _Unread, pickled), keys), read)
     finally:
         if shards:
             shards.close()

@@ -61,3 +61,9 @@ bool pages_file_holds(const struct pages_file *file, const void *address)
 {
     return file->base && (uintptr_t)address - (uintptr_t)file->base < file->bytes;
 }
+
+void *pages_map_again(const void *base, size_t bytes)
+{
+    void *again = mremap((void *)base, 0, bytes, MREMAP_MAYMOVE);
+    return again == MAP_FAILED ? NULL : again;
+}

@@ -31,4 +31,7 @@ bool pages_file_create(struct pages_file *file, uint64_t bytes);
 void pages_file_close(struct pages_file *file);
 bool pages_file_holds(const struct pages_file *file, const void *address);
 
+/* Maps shared memory a second time, until munmap. Returns NULL for any other memory. */
+void *pages_map_again(const void *base, size_t bytes);
+
 #endif

@@ -3,12 +3,16 @@ import contextlib
 import dis
 import io
 import os
+import re
 import sys
 import traceback
 import types
 from typing import Any, Iterator, NoReturn, Optional, Type
 
 _SIGNS_OF_WORKER = ("DataLoader worker (pid", "out of memory", "can't allocate memory", "RESOURCE_EXHAUSTED")
+# CUDA's texts for faults of the hardware or its driver. An illegal address or an assertion is the program's.
+_SIGNS_OF_GPU = re.compile(r"(CUDA|HIP) error: .*(uncorrectable|unspecified launch failure|unknown error|"
+                           r"busy or unavailable|launch timed out|hardware error|system not yet initialized)")
 
 
 def summary(kind: Type[BaseException], error: BaseException, trace: Optional[types.TracebackType]) -> str:
@@ -38,6 +42,17 @@ class ExitWatch:
         frame = self._outermost
         has_returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
         return None if has_returned or self._status in (None, 0) else f"sys.exit({self._status!r})"
+
+
+def is_of_gpu(error: BaseException) -> bool:
+    """Whether the GPU has failed. Such a fault stays, so CUDA can be asked after a vague error of cuBLAS."""
+    torch = sys.modules.get("torch")
+    try:
+        if torch and torch.cuda.is_initialized() and not _SIGNS_OF_GPU.search(str(error)):
+            torch.cuda.current_stream().query()
+    except RuntimeError as lasting:
+        error = lasting
+    return bool(_SIGNS_OF_GPU.search(str(error)))
 
 
 def is_of_worker(error: BaseException) -> bool:

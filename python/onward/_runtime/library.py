@@ -173,6 +173,7 @@ _SIGNATURES = {
     "total_piecewise": (C.c_int, Handle, C.c_int, C.c_size_t, C.POINTER(Role), C.POINTER(C.c_void_p)),
     "once": (C.c_int, Handle, C.POINTER(C.c_void_p), C.POINTER(C.c_size_t)),
     "is_for_newcomer": (C.c_bool, Handle),
+    "share_saving": (None, Handle, C.c_bool),
     "finish": (C.c_int, Handle),
     "warn": (None, Handle, C.c_char_p),
     "ok": (C.c_bool, Handle),
@@ -195,6 +196,7 @@ _SIGNATURES = {
     # Library has methods of these names:
     "_keep_shards": (C.c_int, Handle, _COfferShards, _CWriteShard, C.c_void_p),
     "_need_workers": (C.c_int, Handle, C.c_int),
+    "_saver": (None, Handle, C.POINTER(C.c_uint32), C.POINTER(C.c_uint32)),
     "_go_back": (None, Handle, C.c_char_p),
 }
 
@@ -271,6 +273,10 @@ class Calls:
     def go_back(self, handle: Handle, text: str) -> NoReturn:
         """onward_go_back."""
         raise NotImplementedError
+
+    def saver(self, handle: Handle) -> Tuple[int, int]:
+        """onward_saver."""
+        return 0, 1
 
     def setting(self, _handle: Handle, name: str) -> str:
         """The value from Task(...), else that of the flag or of ONWARD_NAME. "": the default holds."""
@@ -370,6 +376,11 @@ class Library(Calls):
         self.check(self._keep_shards(handle, *self._callbacks, None), handle)
         plain_next: Any = getattr(self, "next")
         setattr(self, "next", lambda *arguments: calls.settle(plain_next(*arguments)))
+
+    def saver(self, handle: Handle) -> Tuple[int, int]:
+        rank, count = C.c_uint32(), C.c_uint32()
+        self._saver(handle, C.byref(rank), C.byref(count))
+        return rank.value, count.value
 
     def need_workers(self, handle: Handle, count: int) -> None:
         self.check(self._need_workers(handle, count), handle)

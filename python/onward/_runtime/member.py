@@ -89,10 +89,10 @@ class Member:
     def local_rank(self) -> int:
         """The number of this process on its host, from 0, by which to choose a GPU. It never changes.
 
-        A process that replaces a lost one gets the number of that one. Spares have numbers, too.
+        A process that replaces a lost one gets the number of that one, unless its GPU has failed and another
+        is free. Spares have numbers, too.
         """
-        number, self._holder = local_rank.claim(self.directory)
-        return number
+        return local_rank.claim(self.directory)
 
     @property
     def workers(self) -> int:
@@ -278,6 +278,9 @@ class Member:
             self._hook(kind, error, trace)
             return
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # A DataLoader's handler would raise in this hook.
+        if failure.is_of_gpu(error):
+            local_rank.note_fault(failure.summary(kind, error, trace))
+            runtime.drop_out(failure.summary(kind, error, trace))
         if runtime.phase in ("steps", "forward") and failure.is_of_worker(error):
             runtime.drop_out(failure.summary(kind, error, trace))
         if self._models and runtime.phase == "steps" and isinstance(error, RuntimeError):

@@ -346,6 +346,12 @@ class Relay(library.Calls):
         self._shard_calls.use(shards)
         self._place.has_shards = 1
 
+    def share_saving(self, _handle: Any, shares: bool) -> None:
+        self._place.shares_saving = shares
+
+    def saver(self, _handle: Any) -> Tuple[int, int]:
+        return self._place.saver_rank, self._place.saver_count or 1
+
     def need_workers(self, _handle: Any, count: int) -> None:
         if not 0 < count < 1 << 31:
             raise library.Error(f"need_workers: expected at least 1, got {count}", library.ERR_ARGUMENT)

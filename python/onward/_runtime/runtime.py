@@ -69,6 +69,8 @@ class _Locked:
 class Runtime:
     """An open task. A process that leads the workers never returns from the constructor."""
 
+    has_opened = False  # any task in this process
+
     def __init__(self, calls: library.Calls, settings: Dict[str, str]) -> None:
         self.lock = threading.RLock()  # A LossWatch calls from a thread of its own.
         self._calls, self._handle = cast(library.Calls, _Locked(calls, self.lock)), library.Handle()
@@ -84,6 +86,7 @@ class Runtime:
         self._array_bytes: Dict[int, int] = {}
         self._saved: Optional[wire.Memory] = None
         self._save_error: Optional[Exception] = None
+        Runtime.has_opened = True
         calls.open(settings, self._handle)
         if calls.is_controller(self._handle):
             calls.control(self._handle)
@@ -293,6 +296,14 @@ class Runtime:
     def keep_shards(self, shards: library.Shards) -> None:
         """Lets checkpoints ask `shards` for the state that no worker holds whole."""
         self._calls.keep_shards(self._handle, shards)
+
+    def share_saving(self, shares: bool) -> None:
+        """Says whether a checkpoint asks every worker for its state."""
+        self._calls.share_saving(self._handle, shares)
+
+    def saver(self) -> Tuple[int, int]:
+        """While the state is saved: this worker's number among the writers, and their count."""
+        return self._calls.saver(self._handle)
 
     def go_forward(self) -> int:
         """next() after join(). It returns no error."""

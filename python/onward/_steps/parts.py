@@ -109,7 +109,7 @@ class Parts:
         if not is_due and (source.index > 0 or self._steps.position.step_loops > 2):
             return (source.checksum(),)
         data = source.sample() if isinstance(batch, (cutting.Batch, range)) else batch
-        return source.checksum(), digests.digest(summand.weights()), digests.digest(data)
+        return source.checksum(), digests.digest(summand.weights(step == 0)), digests.digest(data)
 
     def split(self, batch: Any, weight: Weight, like: Any) -> Iterator[Any]:
         """See Task.split()."""

@@ -5,15 +5,16 @@ newcomer runs the program from its top. Its loops skip to that batch, and once()
 """
 import dataclasses
 import gc
+import io
+import operator
 import os
 import pickle
 import sys
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple, Union
 
 from .._data import sources
 from .._runtime import runtime
 from .._runtime.member import Member
-from .._sums import handover
 from .._values import packing, seeds, tree
 from .._values.kept import Kept
 
@@ -31,6 +32,11 @@ class Position:
     is_finite: bool = True  # no gradient was found that is not
     parcel_bytes: int = 0  # the room of each part for task.collect()
     cut: List[int] = dataclasses.field(default_factory=list)  # of sharded state: host failures, then hosts
+
+
+class _Arrival(NamedTuple):
+    packed: packing.Packed
+    is_stored: bool  # The state is from a checkpoint, which may be somebody else's.
 
 
 class Loop:
@@ -68,14 +74,14 @@ class Steps:
         self.index = 0  # of the batch in that loop
         self.splits = 0  # calls of split() in this step
         self.open_call = ""  # the call whose round has begun and not ended
-        self._arrival: Optional[runtime.Arrival] = None  # until this newcomer has reached `_goal`
+        self._arrival: Optional[_Arrival] = None  # until this newcomer has reached `_goal`
         self._goal = Position()
-        self._pickled: Union[bool, tree.Names] = True
         self._onces = 0  # since a loop began or ended
         self._has_begun = self._has_warned = self._has_threads = False
         limit = os.environ.get("ONWARD_STEPS") if self._runtime.is_launched else None
         self._limit = int(limit) if limit else member.step_count
-        self._handover = handover.Handover(self.kept, self._state, self._load_handed)
+        self.lacks_tensors = False  # They will come over the process group; see handover.py.
+        self._saver: Any = None
         self._meetings: Any = None
         self.sharded: Any = None  # a sharded.state.ShardedState
         self._limit_threads()
@@ -88,10 +94,18 @@ class Steps:
         if self._runtime.phase != "start" or self._runtime.protected:
             raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.batches() "
                                "or task.array(); expected one kind of loop")
+        self.prepare_join(self.kept.objects())
         arrival = self._runtime.join(self._save)
         if arrival.content is not None:
-            self._arrival = arrival
-            self._goal = Position(**packing.unpack(arrival.content, False, key="position"))
+            packed = packing.Packed.of(arrival.content)
+            self._arrival = _Arrival(packed, arrival.is_stored)
+            self._goal = Position(**packed.unpack(packed.tree["position"], False))
+
+    def prepare_join(self, objects: List[Any]) -> None:
+        """Looks at the frozen weights of objects that will be kept, while no other worker waits."""
+        if "torch" in sys.modules and self._runtime.is_launched and self._runtime.phase == "start":
+            from .._torch.model import Model
+            self._tensor_saver().frozen.prepare(Model(objects))
 
     @property
     def is_arriving(self) -> bool:
@@ -115,7 +129,7 @@ class Steps:
             self.sharded.begin_step()
         elif meetings and self._runtime.is_launched:
             meetings.meet()
-        if self._handover.lacks:
+        if self.lacks_tensors:
             self._runtime.drop_out("the other workers send the state over a process group; expected the "
                                    "same backend and the same kind of device on all")
         return verdict
@@ -135,7 +149,7 @@ class Steps:
     def all_meetings(self) -> Any:
         """The one process_group.Meetings of the task."""
         from .._sums.process_group import Meetings
-        self._meetings = self._meetings or Meetings(self._member, self._handover)
+        self._meetings = self._meetings or Meetings(self._member, self)
         return self._meetings
 
     def shard(self) -> Any:
@@ -193,38 +207,77 @@ class Steps:
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
                 "generators": seeds.snapshot()}
 
+    def _tensor_saver(self) -> Any:
+        from .._state.saving import Saver
+        self._saver = self._saver or Saver(self._runtime)
+        return self._saver
+
     def _save(self, allocate: runtime.Allocate, is_for_newcomer: bool) -> Tuple[int, Dict[bytes, float]]:
-        if self._handover.lacks and not is_for_newcomer:
+        if self.lacks_tensors and not is_for_newcomer:
             self._runtime.drop_out("it was asked for the whole state before it had got it")
-        state, meetings = self._state(), is_for_newcomer and self.source and self.meetings()
-        set_apart = handover.set_apart(meetings.device, []) if meetings else None
-        size = len(packing.pack(state, allocate, set_apart))
-        return size, {} if self.position.is_finite else {b"not_finite": float(tree.has_nan(state["values"]))}
+        model = self.model()
+        if not model:
+            content = packing.pack(self._state(), allocate)
+        elif is_for_newcomer and self.source and (meetings := self.meetings(model)):
+            content = self._tensor_saver().pack_apart(self._state(), model, allocate, meetings.device)[0]
+        else:
+            content = self._tensor_saver().pack(self._state, model, allocate)
+        if self.position.is_finite:
+            return len(content), {}
+        return len(content), {b"not_finite": float(tree.has_nan(self.kept.dump()[0]))}
 
-    def _unpack(self, key: str) -> Any:
-        assert self._arrival and self._arrival.content is not None
+    def give(self, device: Any) -> Tuple[memoryview, List[Any]]:
+        """See handover.State."""
+        return self._tensor_saver().pack_apart(self._state(), self.model(),
+                                               lambda size: memoryview(bytearray(size)), device)
+
+    def take(self, rest: memoryview, receive: Callable[[List[Any]], bool]) -> None:
+        """See handover.State."""
+        self._arrival = _Arrival(packing.Packed.of(rest), False)
+        loader = self._make_loader()
+        if receive([loader.room_for(each) for each in self._arrival.packed.places if "apart" in each]):
+            self._load(True, loader)
+            self.lacks_tensors = self._runtime.is_joining = False
+        self._arrival = None
+
+    def _make_loader(self) -> Any:
+        """An in_place.Loader, or None without PyTorch."""
+        model = self.model()
+        if not model:
+            return None
+        from .._state.in_place import Loader
+        _use_gpu_of(model)
+        return Loader(self.kept, model, self._unpack("how"), self._tensor_saver().frozen)
+
+    def _unpack(self, key: str, loader: Any = None, only_kept: bool = False) -> Any:
+        def make(place: packing.Place, content: memoryview) -> Any:
+            if "shard_at" in place:
+                return self.sharded.stand_in(place) if self.sharded else _refuse_shards(place)
+            return loader.make(place, content) if loader else None
+
+        assert self._arrival
+        pickled: Union[bool, tree.Names] = True
         if self._arrival.is_stored and not self._member.pickled:
-            self._pickled = tree.classes_in(tree.plain(self.kept.dump()[0], lambda _path, _tensor: 0))
-        return packing.unpack(self._arrival.content, self._pickled, True, key, self._handover.fill,
-                              sharded=self.sharded.stand_in if self.sharded else _refuse_shards)
+            pickled = tree.classes_in(tree.plain(self.kept.dump()[0], lambda _path, _tensor: 0))
+        branch = self._arrival.packed.tree[key]
+        if only_kept:  # The tensors of an object that is yet to be kept would take memory for nothing.
+            branch = {name: each for name, each in branch.items() if name in self.kept.named()}
+        return self._arrival.packed.unpack(branch, pickled, True, make)
 
-    def _load(self, is_whole: bool) -> None:
+    def _load(self, is_whole: bool, loader: Any = None) -> None:
         self._adopt_shards()
         if self.sharded:
             self.sharded.arrive(self._goal.cut)
-        model, of_torch = self.model(), self._unpack("torch")
-        if model and of_torch:
-            model.load(of_torch, is_whole)
-        self.kept.load(self._unpack("values"), self._unpack("how"), is_whole)
+        loader = loader or self._make_loader()
+        if loader and (of_torch := self._unpack("torch", loader)):
+            self.model().load(of_torch, is_whole)
+        self.kept.load(self._unpack("values", loader, not is_whole), self._unpack("how"), is_whole)
         seeds.restore(self._unpack("generators"))
+        if loader and is_whole:
+            loader.end()
         if is_whole and self.sharded and self._goal.cut and self.sharded.describe() != self._unpack("shards"):
             raise ValueError("the task has other sharded tensors than this program; expected the same names, "
                              "shapes and types")
-
-    def _load_handed(self, content: memoryview) -> None:
-        self._arrival = runtime.Arrival(content, False)
-        self._load(is_whole=True)
-        self._arrival, self._runtime.is_joining = None, False
 
     def _share_generators(self) -> None:
         """Generators that the program has not seeded get the state of the first worker's."""
@@ -294,6 +347,7 @@ class Steps:
         self._onces, mark = 0, None
         if self._is_over() or self._arrival and self.position.step_loops < self._goal.step_loops:
             return
+        _use_gpu_of(self.model())
         if self._arrival:
             self.position.seed, mark = self._goal.seed, self._unpack("mark")
         elif self.position.seed is None:
@@ -303,6 +357,8 @@ class Steps:
             for batch in source.batches(mark, self._runtime.busy):
                 if self._arrival:
                     self._arrive()
+                if self.source is not source and (model := self.model()):
+                    self._tensor_saver().begin_loop(model)
                 self.source, self.index = source, source.index
                 self._next()
                 yield batch
@@ -319,12 +375,15 @@ class Steps:
                 self._runtime.busy()
 
     def _arrive(self) -> None:
+        assert self._arrival
+        self._runtime.busy()
         self._load(is_whole=True)
+        self.lacks_tensors = any("apart" in each for each in self._arrival.packed.places)
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
         position.parcel_bytes = goal.parcel_bytes
         self._member.step_metrics.pending.clear()
-        self._arrival, self._runtime.is_joining = None, self._handover.lacks
+        self._arrival, self._runtime.is_joining = None, self.lacks_tensors
 
     def warn_of_counter(self, loop: Loop) -> None:
         """Warns once if enumerate() counts the steps."""
@@ -380,14 +439,33 @@ class Steps:
         return result
 
 
+def _use_gpu_of(model: Any) -> None:
+    """Tensors of other workers arrive on the current GPU, which the program need not have set."""
+    devices = {each.device for each in model.parameters if each.is_cuda} if model else set()
+    if len(devices) == 1:
+        sys.modules["torch"].cuda.set_device(*devices)
+
+
 def _refuse_shards(place: Dict[str, Any]) -> Any:
     raise ValueError(f"{place['path']} is sharded in the task, and not in this program; expected the same "
                      "fully_shard() or shard_optimizer")
 
 
+class _ToOwnGpu(pickle.Pickler):
+    """PyTorch would unpickle a tensor on the GPU with the sender's number."""
+
+    def reducer_override(self, value: Any) -> Any:
+        torch = sys.modules.get("torch")
+        if torch and type(value) is torch.Tensor and value.is_cuda:
+            return operator.methodcaller("cuda"), (value.detach().cpu(),)
+        return NotImplemented
+
+
 def _pickle(result: Any) -> bytes:
+    file = io.BytesIO()
     try:
-        content = b"" if result is None else pickle.dumps(result)
+        _ToOwnGpu(file).dump(result)
+        content = b"" if result is None else file.getvalue()
     except (pickle.PicklingError, TypeError, AttributeError) as error:
         raise TypeError(f"once: the work returned a {type(result).__name__}, which cannot be sent to the "
                         f"other workers ({error}); expected None, or a small value") from None

@@ -1,90 +1,57 @@
-"""Brings the large tensors of the state to a newcomer over the process group.
+"""Brings the large tensors of the state to a newcomer over the process group, straight into its own tensors.
 
 The library brings only the rest, by which the newcomer finds the step of the others. Until that step's
-meeting (process_group.py), stand-ins take the place of the tensors, and the newcomer runs no step.
+meeting (process_group.py) the tensors lack their values, and the newcomer runs no step.
 """
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional
+from typing import Callable, List, Protocol, Tuple
 
-from .._values import packing, tree
-from .._values.kept import Kept
+import torch
 
-if TYPE_CHECKING:
-    from .._torch.connection import Connection
+from .._torch.connection import Connection
+from .._torch.transfer import Transfer
 
-_LARGE_BYTES = 4096  # A call of the group costs more than the copy of a smaller tensor.
-
-
-def set_apart(device: Any, found: List[Any]) -> packing.SetApart:
-    """For packing.pack(): puts the large tensors of the kept objects on a device into `found`."""
-    def number(path: str, tensor: Any) -> Optional[int]:
-        if tensor.device != device or tensor.numel() * tensor.element_size() < _LARGE_BYTES \
-                or not path.startswith(("values/", "torch/")):
-            return None
-        found.append(tensor)
-        return len(found) - 1
-    return number
+_SMALL_CALLS = 16  # Bytes of the host pass through the device in calls of this fraction of the usual size.
 
 
-class Handover:
-    """state() gives this worker's state, and load(content) takes a packed one."""
+class State(Protocol):
+    """The state of one worker."""
 
-    def __init__(self, kept: Kept, state: Callable[[], Any], load: Callable[[memoryview], None]) -> None:
-        self._kept, self._state, self._load = kept, state, load
-        self.lacks = False  # this worker has loaded stand-ins
-        self._own: Optional[Dict[str, Any]] = None  # its tensors by their paths, while it loads stand-ins
-        self._received: List[Any] = []  # the packed rest, and then the bytes of each tensor
+    lacks_tensors: bool
 
-    def fill(self, number: int, path: str, tensor: Any) -> None:
-        """For packing.unpack(). A stand-in has the newcomer's own first values, or else zeros."""
-        if self._received:
-            tensor.copy_(self._received[1 + number].view(tensor.dtype).view(tensor.shape))
-            self._received[1 + number] = None
-            return
-        self.lacks = True
-        if self._own is None:
-            self._own = {}
-            tree.plain(self._kept.dump()[0], self._note_own, "values")
-        own = self._own.get(path)
-        if isinstance(own, type(tensor)) and (own.shape, own.layout) == (tensor.shape, tensor.layout):
-            tensor.copy_(own.detach())
-        else:
-            tensor.zero_()
+    def give(self, device: torch.device) -> Tuple[memoryview, List[torch.Tensor]]:
+        """The packed rest, and the tensors that it lacks."""
 
-    def _note_own(self, path: str, tensor: Any) -> int:
-        assert self._own is not None
-        self._own[path] = tensor
-        return 0
+    def take(self, rest: memoryview, receive: Callable[[List[torch.Tensor]], bool]) -> None:
+        """Loads the state, if receive(rooms) can fill the rooms of its tensors."""
 
-    def exchange(self, connection: "Connection", lacks: List[bool], wait: Callable[[], bool]) -> None:
-        import torch
-        from .._torch.transfer import Transfer
-        giver = lacks.index(False)
-        peers = [rank for rank, each in enumerate(lacks) if each] if connection.rank == giver else []
 
-        def move(tensors: List[Any]) -> bool:
-            transfer = Transfer(1)
-            for each in tensors:
-                for peer in peers:
-                    transfer.send(peer, each.contiguous())
-                if self.lacks:
-                    transfer.receive(giver, each)
-            transfer.submit(connection)
-            return wait()
+def hand_over(state: State, connection: Connection, lacks: List[bool], wait: Callable[[], bool]) -> None:
+    """All workers call this. Each newcomer gets the state from another holder, as far as there are enough."""
+    holders = [rank for rank, each in enumerate(lacks) if not each]
+    newcomers = [rank for rank, each in enumerate(lacks) if each]
+    givers = {rank: holders[i % len(holders)] for i, rank in enumerate(newcomers)}
+    takers = [rank for rank in newcomers if givers[rank] == connection.rank]
 
-        sent: List[Any] = []
-        if peers:
-            rest = packing.pack(self._state(), lambda size: memoryview(bytearray(size)),
-                                set_apart(connection.device, sent))
-            sent.insert(0, torch.frombuffer(rest, dtype=torch.uint8))
-        count = torch.tensor(len(sent), device="cpu")
-        if not move([count]):
-            return
-        sizes = torch.tensor([each.numel() * each.element_size() for each in sent] or [0] * int(count),
-                             device="cpu")
-        if not move([sizes]):
-            return
-        tensors = sent or [torch.empty(each, dtype=torch.uint8, device="cpu") for each in sizes.tolist()]
-        if move(tensors) and self.lacks:
-            self._own, self._received = None, tensors
-            self._load(tensors[0].numpy().data)
-            self.lacks, self._received = False, []
+    def move(tensors: List[torch.Tensor], most_peers: int = 1) -> bool:
+        transfer = Transfer(most_peers)
+        for flat in (each.as_strided([each.numel()], [1]) for each in tensors):
+            for rank in takers:
+                transfer.send(rank, flat)
+            if not takers:
+                transfer.receive(givers[connection.rank], flat)
+        transfer.submit(connection)
+        return wait()
+
+    if not takers and connection.rank not in givers:
+        return
+    rest, tensors = state.give(connection.device) if takers else (memoryview(b""), [])
+    size = torch.tensor(len(rest), device="cpu")
+    if not move([size]):
+        return
+    rest = rest or memoryview(bytearray(int(size)))
+    if not move([torch.frombuffer(rest, dtype=torch.uint8)], _SMALL_CALLS):
+        return
+    if takers:
+        move(tensors)
+    else:
+        state.take(rest, move)

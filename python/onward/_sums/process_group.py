@@ -23,7 +23,7 @@ from .._torch.connection import Connection, Job
 from .._torch.model import Model
 from .._torch.tree_sum import BackendSum, TreeSum
 from .._values import seeds
-from .handover import Handover
+from .handover import State, hand_over
 from .watched_group import WatchedGroup
 
 _LOOK_S, _NOTICE_S = 0.005, 60
@@ -60,8 +60,8 @@ def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
 class Meetings:
     """The connection of the newest meeting, and the waits for it."""
 
-    def __init__(self, member: Member, handover: Handover) -> None:
-        self._member, self._runtime, self._handover = member, member.runtime, handover
+    def __init__(self, member: Member, state: State) -> None:
+        self._member, self._runtime, self._state = member, member.runtime, state
         self.device = torch.device("cpu")
         self._group: Optional[WatchedGroup] = None
         self.summing: Optional[TreeSum] = None
@@ -126,7 +126,7 @@ class Meetings:
         self.rank = member.runtime.role.rank
         self._token = self._token or random.SystemRandom().randrange(1, 1 << 52)
         seat = _Seat(self._share.start, len(self._share), self._token, self._gpu, self._trained,
-                     self._handover.lacks, zlib.crc32(socket.gethostname().encode()),
+                     self._state.lacks_tensors, zlib.crc32(socket.gethostname().encode()),
                      0 if self.shard is None else self.shard + 1, self.least_workers, self.most_workers)
         return [0] * len(seat) * self.rank + list(seat)
 
@@ -179,9 +179,9 @@ class Meetings:
         connection = self.connection
         assert connection
         self._failures = 0
-        self._handover.exchange(connection, [bool(each.lacks) for each in self.seats], self.wait)
+        hand_over(self._state, connection, [bool(each.lacks) for each in self.seats], self.wait)
         self._failures, self._handovers = 0, self._handovers + 1
-        if self._handover.lacks and self._handovers >= _MOST_FAILURES:
+        if self._state.lacks_tensors and self._handovers >= _MOST_FAILURES:
             self._runtime.drop_out(f"it did not get the state over {connection.backend}: "
                                    f"{connection.error or 'the other workers gave up'}")
 

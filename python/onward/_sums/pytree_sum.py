@@ -51,7 +51,7 @@ class PytreeSum(Summand):
             return self._structure.unflatten(leaves)
         return tree.whole(self._structure, leaves.__getitem__, True)
 
-    def weights(self) -> Any:
+    def weights(self, is_first: bool) -> Any:
         return self._like
 
     def begin_part(self, weight: float) -> None:

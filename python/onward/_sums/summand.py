@@ -14,8 +14,8 @@ class Summand:
     length: int
     is_piecewise = False  # The library's vectors hold all of a part, so a survivor need not compute it again.
 
-    def weights(self) -> Any:
-        """The tensors that must be equal on all workers."""
+    def weights(self, is_first: bool) -> Any:
+        """The tensors that must be equal on all workers. After the first step frozen ones give a sample."""
         raise NotImplementedError
 
     def begin(self) -> None:

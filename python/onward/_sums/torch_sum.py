@@ -181,8 +181,9 @@ class TorchSum(Summand):
         """One for each dense gradient, one for each changed buffer, and one for each sparse gradient."""
         return self._numbers(vector)[self.length - self._MORE_FLAGS - self._flag_count:][:self._flag_count]
 
-    def weights(self) -> Any:
-        return [*self._model.parameters, *(each.tensor for each in self._buffers)]
+    def weights(self, is_first: bool) -> Any:
+        return [*(each if is_first or each.requires_grad else next(pieces(each, _SMALL))
+                  for each in self._model.parameters), *(each.tensor for each in self._buffers)]
 
     def begin(self) -> None:
         self._held = [each.grad for each in self._model.parameters]

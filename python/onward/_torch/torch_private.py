@@ -3,7 +3,7 @@ import contextlib
 import os
 import socket
 import weakref
-from typing import Any, Callable, ContextManager, Dict, Iterator
+from typing import Any, Callable, ContextManager, Dict, Iterator, Tuple
 
 import torch
 import torch.distributed as dist
@@ -13,6 +13,33 @@ def version(tensor: torch.Tensor) -> int:
     """Counts the changes of a tensor in place. Some kernels, such as BatchNorm's, leave it as it is."""
     count: int = tensor._version
     return count
+
+
+def has_plain_memory(value: Any) -> bool:
+    """Whether it is a dense tensor whose memory has its numbers, and no wrapper of other tensors."""
+    return isinstance(value, torch.Tensor) and value.layout == torch.strided and not (
+        value.is_meta or value.is_quantized or value.is_conj() or value._python_dispatch)
+
+
+def memory_of(tensor: torch.Tensor) -> Tuple[Any, ...]:
+    """Is equal for aliases, and begins with the storage. data_ptr() would count as a write; see below."""
+    storage = tensor.untyped_storage() if hasattr(tensor, "untyped_storage") else tensor.storage()
+    return storage._cdata, tensor.storage_offset(), tensor.shape, tensor.stride(), tensor.dtype
+
+
+def watch_writes(tensor: torch.Tensor) -> None:
+    """Marks a CPU's memory as copy-on-write. The first write takes the mark off, and has nothing to copy.
+
+    Unlike version() this sees writes through .data. Memory that NumPy has got is no longer resizable.
+    """
+    with contextlib.suppress(AttributeError, RuntimeError):  # before PyTorch 2.3, or memory of a mapped file
+        if tensor.is_cpu and tensor.untyped_storage().resizable():
+            torch._lazy_clone(tensor)
+
+
+def is_unwritten(tensor: torch.Tensor) -> bool:
+    """Whether the memory is known to be as it was at watch_writes()."""
+    return hasattr(torch._C, "_is_cow_tensor") and torch._C._is_cow_tensor(tensor)
 
 
 def own_parameters(module: torch.nn.Module) -> Iterator[torch.nn.Parameter]:
@@ -46,6 +73,11 @@ def reset_group_count() -> None:
 def values_of(sparse: torch.Tensor) -> torch.Tensor:
     """The values of a sparse tensor that need not be coalesced."""
     return sparse._values()
+
+
+def count_gpus_of_driver() -> int:
+    """Starts the driver. Until then torch.cuda.device_count() only reads the environment."""
+    return torch._C._cuda_getDeviceCount()
 
 
 def name_gpu(device: torch.device) -> str:

@@ -3,11 +3,15 @@
 Processors of different kinds round differently, so numbers are compared with a tolerance.
 """
 import math
+import sys
 import zlib
-from typing import Any, Iterator, Mapping, Sequence, Tuple
+from typing import Any, Dict, Iterator, List, Mapping, Sequence, Tuple
+
+from .tensor_pieces import pieces
 
 Digest = Tuple[int, float, float]  # a checksum of shapes and texts, a weighted sum, and the norm
 _TOLERANCE = 1e-4
+_PIECE_NUMBERS = 1 << 20
 
 
 def _leaves(value: Any) -> Iterator[Any]:
@@ -18,35 +22,45 @@ def _leaves(value: Any) -> Iterator[Any]:
         yield value
 
 
-def _measure(array: Any) -> Tuple[Sequence[float], float]:
-    """Returns the sum of each row, and the norm."""
-    rows = array.shape[0] if array.shape else 1
-    if hasattr(array, "detach"):
-        values = array.detach().to_dense().reshape(rows, -1)
+def _measure(piece: Any, shift: int) -> Tuple[Any, Any]:
+    """Returns a sum in which the order of the rows counts, and the sum of the squares."""
+    rows = piece.shape[0] if piece.shape else 1
+    if hasattr(piece, "detach"):
+        values = piece.reshape(rows, -1)
         values = values.abs() if values.is_complex() else values
         values = values if values.is_floating_point() and values.element_size() >= 4 else values.float()
-        return values.sum(1).tolist(), float(values.norm())
+        sums = values.sum(1).double()
+        weights = sys.modules["torch"].arange(shift, shift + rows, dtype=sums.dtype, device=sums.device)
+        return sums.mul_(weights.cos_()).sum(), values.norm().double().square()
+    import numpy
+    values = piece.reshape(rows, -1).astype("float64")
+    with numpy.errstate(all="ignore"):
+        return (values.sum(1) * numpy.cos(numpy.arange(shift, shift + rows))).sum(), (values * values).sum()
+
+
+def _pieces(array: Any) -> Iterator[Any]:
+    if hasattr(array, "detach"):
+        return pieces(array.detach().to_dense(), _PIECE_NUMBERS)
     import numpy
     values = numpy.asarray(array)
-    if values.dtype.kind not in "biufV" or values.dtype.names:
-        return [], 0.0
-    values = values.reshape(rows, -1).astype("float64")
-    return values.sum(1).tolist(), float(numpy.linalg.norm(values))
+    return pieces(values,
+                  _PIECE_NUMBERS) if values.dtype.kind in "biufV" and not values.dtype.names else iter(())
 
 
 def digest(value: Any) -> Digest:
     """Describes nested tensors, numbers and texts. Other objects count by their class alone."""
-    checksum, total, squares = 0, 0.0, 0.0
+    checksum = 0
+    measures: Dict[str, List[Tuple[Any, Any]]] = {"": []}  # by device, so that the host waits for each once
     for leaf in _leaves(value):
         if hasattr(leaf, "shape") and hasattr(leaf, "dtype"):
-            rows, norm = _measure(leaf) if math.prod(leaf.shape) else ([], 0.0)
             text = repr(tuple(leaf.shape))
+            for i, piece in enumerate(_pieces(leaf) if math.prod(leaf.shape) else ()):
+                measures.setdefault(str(getattr(piece, "device", "")), []).append(_measure(piece, i))
         else:
-            rows, norm = ([leaf], abs(leaf)) if isinstance(leaf, float) else ([], 0.0)
             text = repr(leaf) if isinstance(leaf, (int, str, bytes)) else type(leaf).__name__
+            measures[""] += [(leaf, leaf * leaf)] if isinstance(leaf, float) else []
         checksum = zlib.crc32(text.encode(errors="replace"), checksum)
-        total += sum(row * math.cos(i) for i, row in enumerate(rows))  # so that the order of rows counts
-        squares += norm * norm
+    total, squares = (sum(float(sum(each[i] for each in some)) for some in measures.values()) for i in (0, 1))
     return checksum, total, math.sqrt(squares)
 
 

@@ -10,13 +10,16 @@ import sys
 from typing import Any, Callable, Dict, List, Optional, Tuple, Union
 
 from . import tree
+from .tensor_pieces import pieces
 
-FORMAT = 1
+_FORMAT, _FORMAT_WITH_FROZEN = 1, 2
 _LENGTH = struct.Struct("<Q")
-_ALIGNMENT = 64
-# Tensors of PyTorch may travel apart from the bytes (handover.py). These get a path and a tensor:
-SetApart = Callable[[str, Any], Optional[int]]  # returns a number for a tensor that is left out
-Fill = Callable[[int, str, Any], None]  # gets that number first, and gives the tensor its values
+_ALIGNMENT, _PIECE_NUMBERS = 64, 1 << 20
+Place = Dict[str, Any]  # the description of a tensor
+# Gets the path and a dense tensor of PyTorch, and returns more keys for its place. With "tail_at" the tensor
+# lies in the tail, and with "bytes" of 0 it is left out.
+Locate = Callable[[str, Any], Place]
+Make = Callable[[Place, memoryview], Any]  # makes a tensor from its bytes. None: it is made as usual.
 
 
 def aligned(size: int) -> int:
@@ -53,30 +56,58 @@ def _describe(value: Any) -> Tuple[Dict[str, Any], Any]:
     return {"owner": owner, "type": kind, "shape": list(array.shape), "bytes": array.nbytes}, array
 
 
-def pack(value: Any, allocate: Callable[[int], memoryview],
-         set_apart: Optional[SetApart] = None) -> memoryview:
-    """Returns `value` as bytes, in the memory that allocate(size) gives."""
-    places: List[Dict[str, Any]] = []
-    tensors: List[Any] = []
+def write_tensor(room: memoryview, tensor: Any) -> None:
+    """Copies a tensor of PyTorch to its bytes. A GPU would make all of a strided tensor contiguous first."""
+    _copy(sys.modules["torch"].frombuffer(room, dtype=tensor.dtype).view(tensor.shape), tensor)
+
+
+def fill_tensor(tensor: Any, content: memoryview) -> None:
+    """The reverse of write_tensor()."""
+    _copy(tensor, sys.modules["torch"].frombuffer(content, dtype=tensor.dtype).view(tensor.shape))
+
+
+def _copy(target: Any, source: Any) -> None:
+    """CUDA has read pageable memory when the call returns, so an upload needs no wait."""
+    for room, piece in zip(pieces(target, _PIECE_NUMBERS), pieces(source, _PIECE_NUMBERS)):
+        room.copy_(piece, non_blocking=room.is_cuda)
+
+
+def empty_tensor(place: Place, device: str) -> Any:
+    """A dense tensor of PyTorch that fits a place."""
+    torch = sys.modules["torch"]
+    return torch.empty_strided(place["shape"], place["strides"], dtype=getattr(torch, place["type"]),
+                               device=device)
+
+
+def pack(value: Any, allocate: Callable[[int], memoryview], locate: Optional[Locate] = None,
+         tail_bytes: int = 0) -> memoryview:
+    """Returns `value` as bytes, in the memory that allocate(size) gives. The caller fills the tail."""
+    places: List[Place] = []
+    inside: List[Tuple[Place, Any]] = []
+
+    def end() -> int:
+        return inside[-1][0]["at"] + inside[-1][0]["bytes"] if inside else 0
 
     def take(path: str, each: Any) -> int:
         place, tensor = _describe(each)
-        number = set_apart(path, tensor) if set_apart and "strides" in place else None
-        if number is not None:
-            place.update(apart=number, bytes=0)
-        end = places[-1]["at"] + places[-1]["bytes"] if places else 0
-        places.append({"path": path, "at": aligned(end), **place})
-        tensors.append(tensor)
+        more = locate(path, tensor) if locate and place.get("sparse") == 0 else {}
+        places.append({"path": path, "at": aligned(end()), **place, **more})
+        if "tail_at" not in more:
+            inside.append((places[-1], tensor))
         return len(places) - 1
 
-    text = tree.dump({"tree": tree.plain(value, take), "format": FORMAT, "tensors": places})
+    plain = tree.plain(value, take)
+    for place in (each for each in places if "tail_at" in each):
+        place["at"] = aligned(end()) + place.pop("tail_at")
+    version = _FORMAT_WITH_FROZEN if any("frozen" in each for each in places) else _FORMAT
+    text = tree.dump({"tree": plain, "format": version, "tensors": places})
     begin = aligned(_LENGTH.size + len(text))
-    content = allocate(begin + (places[-1]["at"] + places[-1]["bytes"] if places else 0))
+    content = allocate(begin + (aligned(end()) + tail_bytes if tail_bytes else end()))
     content[:_LENGTH.size + len(text)] = _LENGTH.pack(len(text)) + text
-    for place, tensor in zip(places, tensors):
+    for place, tensor in inside:
         room = content[begin + place["at"]:][:place["bytes"]]
         if room and place["owner"] == "torch":
-            sys.modules["torch"].frombuffer(room, dtype=tensor.dtype).view(tensor.shape).copy_(tensor)
+            write_tensor(room, tensor)
         elif room:
             room[:] = tensor.reshape(-1).view("uint8").data
     return content
@@ -91,7 +122,8 @@ def _read_array(place: Dict[str, Any], content: memoryview) -> Any:
     return numpy.frombuffer(content, dtype).reshape(place["shape"]).copy()
 
 
-def read_tensor(place: Dict[str, Any], content: memoryview, to_device: bool, fill: Optional[Fill]) -> Any:
+def read_tensor(place: Dict[str, Any], content: memoryview, to_device: bool) -> Any:
+    """A new tensor or array with the given bytes."""
     owner, _, key_kind = place["owner"].partition(" ")
     if owner in ("jax", "key") and "jax" in sys.modules:
         jax = sys.modules["jax"]
@@ -100,36 +132,49 @@ def read_tensor(place: Dict[str, Any], content: memoryview, to_device: bool, fil
     if owner != "torch":
         return _read_array(place, content)
     try:
-        import torch
+        import torch  # noqa: F401
     except ImportError:
         return _read_array(place, content)
-    dtype, device = getattr(torch, place["type"]), place["device"] if to_device else "cpu"
-    tensor = torch.empty_strided(place["shape"], place["strides"], dtype=dtype, device=device)
-    if "apart" in place:
-        assert fill, "a state without its tensors is only for a newcomer"
-        fill(place["apart"], place["path"], tensor)
-    elif content:
-        tensor.copy_(torch.frombuffer(content, dtype=dtype).view(place["shape"]))
+    tensor = empty_tensor(place, place["device"] if to_device else "cpu")
+    if content:
+        fill_tensor(tensor, content)
     return tensor.to_sparse(place["sparse"]) if place["sparse"] else tensor
 
 
-def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: bool = False,
-           key: str = "", fill: Optional[Fill] = None,
-           sharded: Optional[Callable[[Dict[str, Any]], Any]] = None) -> Any:
-    """The reverse of pack(), or one `key` of a packed dict. The result shares no memory with `content`.
+class Packed:
+    """The result of pack(). read(offset, size) gives some of its bytes."""
 
-    sharded(place) makes each tensor whose rows are in the shards.
-    """
-    length, = _LENGTH.unpack_from(content)
-    head = json.loads(bytes(content[_LENGTH.size:][:length]))
-    if head["format"] != FORMAT:
-        raise ValueError(f"the state has format {head['format']}, expected {FORMAT}: it is of a newer onward")
-    tensors = content[aligned(_LENGTH.size + length):]
+    def __init__(self, read: Callable[[int, int], memoryview]) -> None:
+        length, = _LENGTH.unpack(read(0, _LENGTH.size))
+        head = json.loads(bytes(read(_LENGTH.size, length)))
+        if head["format"] not in (_FORMAT, _FORMAT_WITH_FROZEN):
+            raise ValueError(f"the state has format {head['format']}, expected up to {_FORMAT_WITH_FROZEN}: "
+                             "it is of a newer onward")
+        self._read, self._begin = read, aligned(_LENGTH.size + length)
+        self.tree: Any = head["tree"]
+        self.places: List[Place] = head["tensors"]
 
-    def give(number: int) -> Any:
-        place = head["tensors"][number]
-        if sharded and "shard_at" in place:
-            return sharded(place)
-        return read_tensor(place, tensors[place["at"]:][:place["bytes"]], to_device, fill)
+    @classmethod
+    def of(cls, content: memoryview) -> "Packed":
+        """For bytes in memory."""
+        return cls(lambda at, size: content[at:at + size])
 
-    return tree.whole(head["tree"][key] if key else head["tree"], give, pickled)
+    def bytes_of(self, place: Place) -> memoryview:
+        """The bytes that a tensor has here."""
+        return self._read(self._begin + place["at"], place["bytes"])
+
+    def unpack(self, branch: Any, pickled: Union[bool, tree.Names], to_device: bool = False,
+               make: Optional[Make] = None) -> Any:
+        """The value of `tree`, or of a branch of it. The result shares no memory with the bytes."""
+        def give(number: int) -> Any:
+            place = self.places[number]
+            made = make(place, self.bytes_of(place)) if make else None
+            return read_tensor(place, self.bytes_of(place), to_device) if made is None else made
+
+        return tree.whole(branch, give, pickled)
+
+
+def unpack(content: memoryview, pickled: Union[bool, tree.Names], to_device: bool = False) -> Any:
+    """The reverse of pack()."""
+    packed = Packed.of(content)
+    return packed.unpack(packed.tree, pickled, to_device)

@@ -42,8 +42,7 @@ def _choose_gpu(count: int) -> None:
     """A trainer takes all GPUs that it sees, so each worker sees one."""
     folder, number = directory(), 0
     if folder:
-        number, holder = local_rank.claim(folder)
-        _holders.append(holder)
+        number = local_rank.claim(folder)
     visible = os.environ.get("CUDA_VISIBLE_DEVICES")
     names = visible.split(",") if visible else list(map(str, range(count)))
     os.environ["CUDA_VISIBLE_DEVICES"] = names[number % count]

@@ -4,11 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "runtime/member/marks.h"
 
 static const char bytes_name[] = CHECKPOINT_KEPT_BYTES, origin_name[] = "kept.origin";
-static const char shards_name[] = CHECKPOINT_KEPT_SHARDS;
+static const char shards_name[] = CHECKPOINT_KEPT_SHARDS, tail_name[] = CHECKPOINT_KEPT_TAIL;
 
 static void *find_own_total(void *context, size_t bytes)
 {
@@ -82,17 +83,25 @@ struct kept_origin kept_origin(const struct onward *ow)
     return (struct kept_origin){place->round, place->step, place->is_finished};
 }
 
+static bool passes_arrival_on(const struct onward *ow)
+{
+    const struct kept *kept = ow->kept;
+    return kept->arrival.file.base && kept->arrival.origin.round == kept->place->round &&
+           !kept_may_lack_data(ow);
+}
+
 /* A newcomer to a finished task never loads the state, but may have to write the last checkpoint.
  * The mark lets the launcher blame a program that hangs in its callback. */
-const void *kept_save(struct onward *ow, size_t *bytes)
+static const void *save_share(struct onward *ow, int rank, int count, size_t *bytes)
 {
     struct kept *kept = ow->kept;
-    if (kept->arrival.file.base && kept->arrival.origin.round == kept->place->round &&
-        !kept_may_lack_data(ow)) {
+    if (passes_arrival_on(ow)) {
         *bytes = kept->arrival.bytes;
         return kept->arrival.file.base;
     }
     *bytes = 0;
+    kept->place->saver_rank = rank;
+    kept->place->saver_count = count;
     mark_place(ow, BEAT_STEP);
     const void *state = kept->save(kept->context, bytes);
     mark_place(ow, BEAT_INSIDE);
@@ -101,9 +110,27 @@ const void *kept_save(struct onward *ow, size_t *bytes)
     return *bytes > 0 ? state : NULL;
 }
 
+const void *kept_save(struct onward *ow, size_t *bytes)
+{
+    return save_share(ow, 0, 1, bytes);
+}
+
 bool onward_is_for_newcomer(const struct onward *ow)
 {
     return ow->kept && ow->kept->is_for_newcomer;
+}
+
+void onward_share_saving(struct onward *ow, bool shares)
+{
+    if (ow->kept)
+        ow->kept->place->shares_saving = shares;
+}
+
+void onward_saver(const struct onward *ow, uint32_t *rank, uint32_t *count)
+{
+    bool is_share = ow->kept && ow->kept->place->saver_count > 0;
+    *rank = is_share ? (uint32_t)ow->kept->place->saver_rank : 0;
+    *count = is_share ? (uint32_t)ow->kept->place->saver_count : 1;
 }
 
 void kept_drop_arrival(struct onward *ow)
@@ -123,27 +150,70 @@ void *kept_expect(struct onward *ow, size_t bytes)
     return ow->kept->arrival.file.base;
 }
 
-/* Each array is a single row, which worker 0 writes. The workers' bytes need not be equal, so they
- * cannot share the writing. */
-static void describe(struct checkpoint_array *arrays, const void *state, size_t bytes,
+/* The first two arrays are single rows, which worker 0 writes: the workers' bytes need not be
+ * equal. The tail is a replicated array, whose rows all workers write. */
+static void describe(struct kept_arrays *made, const void *state, size_t bytes, uint64_t tail_rows,
                      struct kept_origin *origin)
 {
+    struct checkpoint_array *arrays = made->arrays;
+    size_t head_bytes = bytes - tail_rows * ONWARD_TAIL_ROW_BYTES;
     arrays[0] = (struct checkpoint_array){
-        .type = ONWARD_BYTE, .ndims = 2, .dims = {1, bytes}, .data = (void *)state};
+        .type = ONWARD_BYTE, .ndims = 2, .dims = {1, head_bytes}, .data = (void *)state};
     arrays[1] =
         (struct checkpoint_array){.type = ONWARD_INT64, .ndims = 2, .dims = {1, 3}, .data = origin};
     strcpy(arrays[0].name, bytes_name);
     strcpy(arrays[1].name, origin_name);
+    if (tail_rows == 0)
+        return;
+    arrays[made->count] = (struct checkpoint_array){.type = ONWARD_BYTE,
+                                                    .ndims = 2,
+                                                    .dims = {tail_rows, ONWARD_TAIL_ROW_BYTES},
+                                                    .data = (char *)state + head_bytes};
+    strcpy(arrays[made->count++].name, tail_name);
 }
 
-int kept_make_arrays(struct onward *ow, struct checkpoint_array *arrays, struct error *error)
+static struct onward_tail find_tail(const char *state, size_t bytes)
+{
+    struct onward_tail tail = {0};
+    if (bytes > sizeof tail)
+        memcpy(&tail, state + bytes - sizeof tail, sizeof tail);
+    bool is_valid = memcmp(tail.magic, ONWARD_TAIL_MAGIC, sizeof tail.magic) == 0 &&
+                    tail.rows <= (bytes - 1) / ONWARD_TAIL_ROW_BYTES;
+    return is_valid ? tail : (struct onward_tail){0};
+}
+
+bool kept_is_saver(const struct onward *ow)
+{
+    return ow->role.rank == 0 || ow->kept->place->shares_saving;
+}
+
+void kept_return_lent(struct onward *ow)
+{
+    if (ow->kept && ow->kept->lent) {
+        munmap(ow->kept->lent, ow->kept->lent_bytes);
+        ow->kept->lent = NULL;
+    }
+}
+
+int kept_make_arrays(struct onward *ow, bool has_shards, struct kept_arrays *made,
+                     struct error *error)
 {
     size_t bytes = 1;
-    const void *state = ow->role.rank == 0 ? kept_save(ow, &bytes) : "";
+    const void *state = "";
+    if (kept_is_saver(ow) || passes_arrival_on(ow))
+        state = save_share(ow, ow->role.rank, ow->kept->place->shares_saving ? ow->role.size : 1,
+                           &bytes);
     if (!state)
         return error_set(error, ONWARD_ERR_GAVE_UP, "the program could not save its state");
+    struct onward_tail tail = find_tail(state, bytes);
+    ow->kept->lent = tail.rows > 0 ? pages_map_again(state, bytes) : NULL;
+    ow->kept->lent_bytes = bytes;
     ow->kept->saved = kept_origin(ow);
-    describe(arrays, state, bytes, &ow->kept->saved);
+    made->count = KEPT_ARRAY_COUNT + has_shards;
+    made->layout = tail.layout + tail.rows;
+    describe(made, ow->kept->lent ? ow->kept->lent : state, bytes, tail.rows, &ow->kept->saved);
+    if (ow->kept->lent)
+        made->arrays[0].is_lent = made->arrays[made->count - 1].is_lent = true;
     return ONWARD_OK;
 }
 
@@ -155,7 +225,7 @@ struct checkpoint_array kept_describe_shards(uint64_t count, uint64_t shard_byte
     return array;
 }
 
-static int find_shapes(struct onward *ow, int64_t step, size_t *bytes,
+static int find_shapes(struct onward *ow, int64_t step, size_t *bytes, uint64_t *tail_rows,
                        struct checkpoint_array *shards)
 {
     struct checkpoint_array *stored = NULL;
@@ -165,6 +235,8 @@ static int find_shapes(struct onward *ow, int64_t step, size_t *bytes,
     for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
         if (strcmp(stored[i].name, bytes_name) == 0 && stored[i].ndims == 2)
             *bytes = stored[i].dims[1];
+        if (strcmp(stored[i].name, tail_name) == 0 && stored[i].dims[1] == ONWARD_TAIL_ROW_BYTES)
+            *tail_rows = stored[i].dims[0];
         if (strcmp(stored[i].name, shards_name) == 0)
             *shards = kept_describe_shards(stored[i].dims[0], stored[i].dims[1]);
     }
@@ -179,20 +251,23 @@ static int find_shapes(struct onward *ow, int64_t step, size_t *bytes,
 
 int kept_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank, uint32_t size)
 {
-    struct checkpoint_array arrays[KEPT_ARRAY_COUNT + 1] = {0};
+    struct kept_arrays made = {0};
+    uint64_t tail_rows = 0;
     struct kept_origin origin;
     size_t bytes;
-    int code = find_shapes(ow, step, &bytes, &arrays[KEPT_ARRAY_COUNT]);
-    bool has_shards = arrays[KEPT_ARRAY_COUNT].sharded;
+    int code = find_shapes(ow, step, &bytes, &tail_rows, &made.arrays[KEPT_ARRAY_COUNT]);
+    bool has_shards = made.arrays[KEPT_ARRAY_COUNT].sharded;
     if (code == ONWARD_OK && has_shards)
         code = checkpoint_verify_share(ow->run.path, step, rank, size, &ow->error);
     if (code != ONWARD_OK)
         return code;
+    bytes += tail_rows * ONWARD_TAIL_ROW_BYTES;
     void *state = kept_expect(ow, bytes);
     if (!state)
         return ONWARD_ERR_MEMORY;
-    describe(arrays, state, bytes, &origin);
-    code = checkpoint_read(ow->run.path, step, arrays, KEPT_ARRAY_COUNT + has_shards, &ow->error);
+    made.count = KEPT_ARRAY_COUNT + has_shards;
+    describe(&made, state, bytes, tail_rows, &origin);
+    code = checkpoint_read(ow->run.path, step, made.arrays, made.count, &ow->error);
     if (code == ONWARD_OK)
         ow->kept->arrival.origin = origin;
     ow->kept->arrival.is_stored = true;

@@ -31,8 +31,10 @@ struct kept_place {
     int64_t result_lineup; /* the lineup that summed it, or KEPT_ANY_LINEUP; 0: there is none */
     int64_t result_bytes;
     unsigned char result[ONWARD_MAX_MESSAGE_BYTES];
-    int64_t has_shards;    /* this program or another has called onward_keep_shards */
-    int64_t least_workers; /* of a resident program's onward_need_workers; 0: no call */
+    int64_t has_shards;              /* this program or another has called onward_keep_shards */
+    int64_t least_workers;           /* of a resident program's onward_need_workers; 0: no call */
+    int64_t shares_saving;           /* of onward_share_saving */
+    int64_t saver_rank, saver_count; /* for onward_saver; a count of 0: the whole state is wanted */
 };
 
 /* Where a state belongs. Checkpoints store these three numbers. */
@@ -60,6 +62,8 @@ struct kept {
     size_t own_total_bytes;
     struct kept_arrival arrival;
     struct kept_origin saved; /* an array of the checkpoint that is being written */
+    void *lent;               /* a second mapping of the state that is being written, or NULL */
+    size_t lent_bytes;
 
     /* What the newest roll call of this lineup found: */
     struct roll_verdict verdict;
@@ -71,7 +75,13 @@ struct kept {
     bool is_summing;      /* the program computes its subtasks for onward_total */
 };
 
-enum { KEPT_ARRAY_COUNT = 2 }; /* kept.shards may follow these */
+enum { KEPT_ARRAY_COUNT = 2 }; /* kept.shards and then kept.tail may follow these */
+
+struct kept_arrays {
+    struct checkpoint_array arrays[KEPT_ARRAY_COUNT + 2];
+    uint32_t count;
+    uint64_t layout; /* has to be equal on all workers */
+};
 
 /* Makes ow->kept. Errors: ORDER, MEMORY. */
 int kept_create(struct onward *ow, onward_save *save, void *context);
@@ -97,7 +107,12 @@ void kept_drop_arrival(struct onward *ow);
  * its share of their files. Has the errors of checkpoint_read. */
 int kept_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank, uint32_t size);
 struct checkpoint_array kept_describe_shards(uint64_t count, uint64_t shard_bytes);
-/* Fills in KEPT_ARRAY_COUNT arrays for this worker's shard of a checkpoint. */
-int kept_make_arrays(struct onward *ow, struct checkpoint_array *arrays, struct error *error);
+/* Returns whether a checkpoint needs this worker's state. */
+bool kept_is_saver(const struct onward *ow);
+/* Describes this worker's file of a checkpoint. With has_shards the caller fills in
+ * arrays[KEPT_ARRAY_COUNT]. Call kept_return_lent once the file is written. */
+int kept_make_arrays(struct onward *ow, bool has_shards, struct kept_arrays *made,
+                     struct error *error);
+void kept_return_lent(struct onward *ow);
 
 #endif

@@ -93,6 +93,12 @@ static void tell_end(struct onward *ow, struct message *message, int code, struc
     worker_send(ow, message);
 }
 
+static void free_kept(struct onward *ow)
+{
+    kept_shards_free(ow);
+    kept_return_lent(ow);
+}
+
 void worker_checkpoint_release(struct onward *ow)
 {
     struct checkpoint_shard shard;
@@ -103,7 +109,7 @@ void worker_checkpoint_release(struct onward *ow)
     saving_end(ow->worker->checkpoint.saving, &shard, &error);
     ow->worker->checkpoint.saving = NULL;
     ow->worker->checkpoint.saving_bytes = 0;
-    kept_shards_free(ow);
+    free_kept(ow);
 }
 
 struct run_flight worker_shared_flight(const struct onward *ow)
@@ -148,7 +154,7 @@ static void look_at_saving(struct onward *ow)
     int code = saving_end(ow->worker->checkpoint.saving, &message.shard, &error);
     ow->worker->checkpoint.saving = NULL;
     ow->worker->checkpoint.saving_bytes = 0;
-    kept_shards_free(ow);
+    free_kept(ow);
     message.took_s = seconds_since(ow->worker->checkpoint.saving_begin_ns);
     if (message.epoch == ow->role.epoch)
         tell_end(ow, &message, code, &error);
@@ -174,14 +180,15 @@ static bool begin_saving(struct onward *ow, const struct checkpoint_id *id,
 }
 
 static int make_kept_arrays(struct onward *ow, const struct shard_plan *plan,
-                            struct checkpoint_array *arrays, struct error *error)
+                            struct kept_arrays *made, struct error *error)
 {
     struct checkpoint_array *shards = &ow->worker->checkpoint.kept_shards;
     shards->slab_count = 0;
-    int code = kept_make_arrays(ow, arrays, error);
-    if (code == ONWARD_OK && plan->count > 0)
-        code = kept_shards_fill(ow, plan, shards, error);
-    arrays[KEPT_ARRAY_COUNT] = *shards;
+    int code = kept_make_arrays(ow, plan->count > 0, made, error);
+    if (code != ONWARD_OK || plan->count == 0)
+        return code;
+    code = kept_shards_fill(ow, plan, shards, error);
+    made->arrays[KEPT_ARRAY_COUNT] = *shards;
     return code;
 }
 
@@ -194,19 +201,19 @@ static void take_checkpoint(struct onward *ow, struct message *message,
         seats_is_first_of_host(&ow->seats, ow->host, ow->role.rank))
         slots_leave(ow);
     int64_t begin_ns = clock_ns();
-    struct checkpoint_array of_kept[KEPT_ARRAY_COUNT + 1];
-    const struct checkpoint_array *arrays = ow->kept ? of_kept : ow->arrays;
-    uint32_t count = ow->kept ? KEPT_ARRAY_COUNT + (plan->count > 0) : ow->array_count;
+    struct kept_arrays of_kept = {0};
     struct error error = {0};
-    if (ow->kept && make_kept_arrays(ow, plan, of_kept, &error) != ONWARD_OK) {
-        kept_shards_free(ow);
+    if (ow->kept && make_kept_arrays(ow, plan, &of_kept, &error) != ONWARD_OK) {
+        free_kept(ow);
         tell_end(ow, message, error.code, &error);
         return;
     }
+    const struct checkpoint_array *arrays = ow->kept ? of_kept.arrays : ow->arrays;
+    uint32_t count = ow->kept ? of_kept.count : ow->array_count;
     if (ow->kept && ow->role.rank == 0)
         worker_describe(ow, arrays, count);
     worker_add_metrics(ow, message);
-    message->state_sum = verify_sum_of_state(ow);
+    message->state_sum = ow->kept ? of_kept.layout : verify_sum_of_state(ow);
     bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &id, arrays, count);
     fault_at_phase(ow, INJECT_PHASE_CHECKPOINT);
     if (is_behind) {
@@ -219,7 +226,7 @@ static void take_checkpoint(struct onward *ow, struct message *message,
     int code = checkpoint_write_shard(ow->run.path, &id, arrays, count, (uint32_t)ow->role.rank,
                                       (uint32_t)ow->role.size, &message->shard, &error);
     message->cost_s = message->took_s = seconds_since(begin_ns);
-    kept_shards_free(ow);
+    free_kept(ow);
     if (ow->worker->checkpoint.waits)
         ow->worker->checkpoint.hold_until_ns =
             clock_ns() + (kept_has_shards(ow) ? halt_ns : HOLD_NS);
@@ -280,7 +287,7 @@ void worker_checkpoint(struct onward *ow)
     if (ow->worker->checkpoint.step < 0 || ow->worker->checkpoint.step > ow->complete_step ||
         is_put_off(ow) || (is_due(ow) && kept_has_shards(ow)))
         return;
-    bool is_now = is_due(ow) && !(ow->kept && ow->role.rank == 0 && kept_may_lack_data(ow));
+    bool is_now = is_due(ow) && !(ow->kept && kept_is_saver(ow) && kept_may_lack_data(ow));
     struct message message = take_order(ow);
     if (!is_now)
         worker_send(ow, &message);
@@ -290,12 +297,12 @@ void worker_checkpoint(struct onward *ow)
         take_checkpoint(ow, &message, &(struct shard_plan){0});
 }
 
-/* A state that worker 0 has just received or read may not fit the shards until a step is done. At
+/* A state that a saver has just received or read may not fit the shards until a step is done. At
  * the end of the task all workers stay in their roll calls until each has its final work. */
 struct roll_pause worker_checkpoint_pause(const struct onward *ow)
 {
     bool is_at_end = ow->complete_step >= ow->options.step_count;
-    bool is_new = ow->role.rank == 0 && ow->kept->arrival.file.base && !is_at_end;
+    bool is_new = kept_is_saver(ow) && ow->kept->arrival.file.base && !is_at_end;
     bool is_ready = is_due(ow) && !is_put_off(ow) && !is_new;
     return (struct roll_pause){.attempt = is_ready ? ow->worker->checkpoint.attempt : 0,
                                .holds = is_at_end ? !final_work_is_ordered(ow) : worker_holds(ow)};

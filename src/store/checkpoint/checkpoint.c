@@ -223,6 +223,8 @@ static int add_part(struct image *image, const struct checkpoint_array *array, u
     H5_AUTO hid_t dataset = H5I_INVALID_HID;
     int code = image_array(image, array->name, array->type, array->ndims, dims,
                            (const char *)array->data + first * row_bytes, NULL, &dataset, error);
+    if (code == ONWARD_OK && array->is_lent)
+        image_borrow_last(image);
     if (code == ONWARD_OK)
         code = h5_put_int(dataset, "first_row", (int64_t)first, error);
     if (code == ONWARD_OK)

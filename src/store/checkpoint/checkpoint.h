@@ -6,6 +6,8 @@
  *                                                  incarnation 2
  *     RUN/ckpt/step-00000120.failed                it failed to be restored: passed over from now
  *                                                  on (checkpoint_mark.c)
+ *     RUN/ckpt/frozen/NAME                         a tensor that the checkpoints of a Python
+ *                                                  program share (checkpoint_frozen.h)
  *
  * Each worker writes one shard: an HDF5 file with block checksums (summed_file.h). The shard holds
  * the worker's rows of each replicated array (checkpoint_rows). The worker's hyperslabs of a
@@ -56,7 +58,7 @@ struct checkpoint_array {
     uint64_t dims[CHECKPOINT_MAX_DIMS];
     void *data; /* the whole array, or its slabs end to end; NULL in a mere description */
     bool sharded;
-    bool is_lent;        /* the slabs outlive a staged shard, which need not copy them */
+    bool is_lent;        /* `data` outlives a staged shard, which need not copy it */
     uint32_t slab_count; /* the normalised slabs (slab.h) in `data`, if sharded */
     const struct onward_slab *slabs;
     char labels[CHECKPOINT_LABELS_BYTES]; /* names of the dimensions, or "" */
@@ -79,6 +81,7 @@ struct checkpoint_id {
 
 /* The arrays with what a program with onward_keep has saved, and with its shards as rows. */
 #define CHECKPOINT_KEPT_BYTES "kept.bytes"
+#define CHECKPOINT_KEPT_TAIL "kept.tail"
 #define CHECKPOINT_KEPT_SHARDS "kept.shards"
 
 /* A value that the program reported, such as the loss. It selects the best checkpoint. */

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_frozen.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/io/file.h"
 #include "store/io/h5.h"
@@ -87,7 +88,7 @@ static int lay_out_array(struct image *image, hid_t master, const char *path,
     H5_AUTO hid_t dataset = H5I_INVALID_HID;
     int code = image_array(image, array->name, array->type, array->ndims, array->dims, NULL, offset,
                            &dataset, error);
-    if (code != ONWARD_OK)
+    if (code != ONWARD_OK || H5Lexists(master, array->name, H5P_DEFAULT) <= 0) /* frozen weights */
         return code;
     H5_AUTO hid_t original = H5Dopen2(master, array->name, H5P_DEFAULT);
     return copy_attributes(original, dataset, false, path, error);
@@ -119,7 +120,7 @@ static int fill_arrays(const char *run, int64_t step, struct checkpoint_array *a
         arrays[i].data = bytes + offsets[i];
         arrays[i].sharded = false; /* read the whole array */
     }
-    code = checkpoint_read(run, step, arrays, array_count, error);
+    code = frozen_read_all(run, step, arrays, array_count, error);
     munmap(bytes, size);
     return code;
 }
@@ -247,7 +248,7 @@ int checkpoint_export(const char *run, int64_t step, const char *path, bool repl
     char place[PATH_MAX];
     int code = checkpoint_export_place(place, path, replace, error);
     if (code == ONWARD_OK)
-        code = checkpoint_describe(run, step, &arrays, &array_count, error);
+        code = frozen_describe_all(run, step, &arrays, &array_count, error);
     if (code == ONWARD_OK)
         code = export_arrays(run, step, arrays, array_count, place, error);
     free(arrays);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "store/checkpoint/checkpoint_frozen.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/io/file.h"
 #include "store/io/h5.h"
@@ -161,7 +162,7 @@ static int fill(const char *run, int64_t step, struct checkpoint_array *arrays, 
         arrays[i].data = bytes + entries[i].content + NPY_BYTES;
         arrays[i].sharded = false; /* read the whole array */
     }
-    int code = checkpoint_read(run, step, arrays, count, error);
+    int code = frozen_read_all(run, step, arrays, count, error);
     for (uint32_t i = 0; i < count && code == ONWARD_OK; i++) {
         struct entry *entry = &entries[i];
         write_npy_head(&arrays[i], (char *)bytes + entry->content);

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "store/checkpoint/checkpoint.h"
+#include "store/checkpoint/checkpoint_frozen.h"
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_master.h"
 #include "store/checkpoint/checkpoint_part.h"
@@ -86,7 +87,8 @@ int checkpoint_look(const char *run, int64_t step, const char *task, bool every_
 int checkpoint_verify(const char *run, int64_t step, const char *task, struct error *error)
 {
     struct checkpoint_id id;
-    return checkpoint_look(run, step, task, true, &id, error);
+    int code = checkpoint_look(run, step, task, true, &id, error);
+    return code == ONWARD_OK ? frozen_verify(run, step, error) : code;
 }
 
 int checkpoint_verify_share(const char *run, int64_t step, uint32_t rank, uint32_t size,

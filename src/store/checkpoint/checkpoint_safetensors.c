@@ -9,12 +9,13 @@
 #include <string.h>
 
 #include "base/words.h"
-#include "store/checkpoint/checkpoint_internal.h"
-#include "store/checkpoint/checkpoint_part.h"
+#include "store/checkpoint/checkpoint_frozen.h"
+#include "store/checkpoint/checkpoint_text.h"
+#include "store/checkpoint/slab.h"
 #include "store/io/file.h"
 #include "store/io/h5.h"
 
-enum { LENGTH_BYTES = 8, ALIGNMENT = 64, BUFFER_BYTES = 1 << 22, NO_ARRAY = -1 };
+enum { LENGTH_BYTES = 8, BUFFER_BYTES = 1 << 22 };
 
 static const struct type {
     const char *torch, *numpy, *name;
@@ -32,18 +33,16 @@ struct tensor {
     const char *name;
     const struct type *type;
     const json_t *shape;
+    const char *frozen; /* the name of its own file, or NULL */
     bool is_sharded;
-    uint64_t from;        /* its place in kept.bytes, or in each shard */
+    uint64_t from;        /* its place in kept.bytes and kept.tail together, or in each shard */
     uint64_t share_bytes; /* of a full shard; all of it unless it is sharded */
     uint64_t bytes, to;   /* `to` counts from the end of the header */
 };
 
 struct job {
-    const char *run, *path;
-    struct checkpoint_master master;
-    int bytes_array, shards_array; /* indices in the master */
-    json_t *head;
-    uint64_t tensors_begin; /* in kept.bytes */
+    const char *path;
+    struct kept_text kept;
     struct tensor *tensors;
     size_t tensor_count;
     uint64_t header_bytes;
@@ -55,87 +54,7 @@ struct job {
 static int refuse(const struct job *job, const char *what)
 {
     return error_set(job->error, ONWARD_ERR_INPUT, "checkpoint of step %" PRId64 ": %s",
-                     job->master.id.step, what);
-}
-
-static int open_file(const struct job *job, uint32_t rank, struct checkpoint_source *source)
-{
-    char path[PATH_MAX];
-    const struct checkpoint_shard *file = &job->master.shards[rank];
-    int code = checkpoint_shard_path(path, job->run, job->master.id.step, file->file, job->error);
-    return code == ONWARD_OK ? checkpoint_source_open(source, path, file, job->error) : code;
-}
-
-/* Python writes NaN and Infinity, which JSON lacks. They become 0 here. */
-static void blank_non_finite(char *text, size_t bytes)
-{
-    bool is_in_string = false;
-    for (size_t i = 0; i < bytes; i++) {
-        size_t length = text[i] == 'N' ? strlen("NaN") : text[i] == 'I' ? strlen("Infinity") : 0;
-        if (!is_in_string && length > 0 && length <= bytes - i) {
-            memset(text + i, ' ', length);
-            text[i] = '0';
-        }
-        is_in_string ^= text[i] == '"';
-        i += is_in_string && text[i] == '\\';
-    }
-}
-
-/* Integers are read as reals, since the state of a random generator may have 128 bits. */
-static int read_text(struct job *job, struct checkpoint_source *source, uint64_t offset)
-{
-    uint64_t length = 0, all = job->master.arrays[job->bytes_array].dims[1];
-    int code = all > LENGTH_BYTES
-                   ? summed_file_read(&source->summed, &length, LENGTH_BYTES, offset, job->error)
-                   : ONWARD_OK;
-    if (code != ONWARD_OK || length == 0 || length > all - LENGTH_BYTES)
-        return code;
-    char *text = malloc(length);
-    if (!text)
-        return error_set(job->error, ONWARD_ERR_MEMORY, "no memory to read a checkpoint");
-    code = summed_file_read(&source->summed, text, length, offset + LENGTH_BYTES, job->error);
-    if (code == ONWARD_OK) {
-        blank_non_finite(text, length);
-        job->head = json_loadb(text, length, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
-    }
-    job->tensors_begin = (LENGTH_BYTES + length + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
-    free(text);
-    return code;
-}
-
-static int read_head(struct job *job)
-{
-    struct checkpoint_source source = {0};
-    struct checkpoint_part part;
-    uint64_t offset = 0;
-    int code = ONWARD_OK;
-    for (uint32_t i = 0; i < job->master.array_count; i++) {
-        const struct checkpoint_array *array = &job->master.arrays[i];
-        if (array->ndims == 2 && strcmp(array->name, CHECKPOINT_KEPT_BYTES) == 0)
-            job->bytes_array = (int)i;
-        if (array->ndims == 2 && strcmp(array->name, CHECKPOINT_KEPT_SHARDS) == 0)
-            job->shards_array = (int)i;
-    }
-    if (job->bytes_array != NO_ARRAY &&
-        checkpoint_part_of(&job->master, (uint32_t)job->bytes_array, 0, 0, &part) &&
-        (code = open_file(job, 0, &source)) == ONWARD_OK) {
-        code = checkpoint_source_locate(&source, &job->master.arrays[job->bytes_array], &part,
-                                        &offset, job->error);
-        if (code == ONWARD_OK)
-            code = read_text(job, &source, offset);
-        checkpoint_source_close(&source);
-    }
-    if (code == ONWARD_OK && json_number_value(json_object_get(job->head, "format")) != 1)
-        return refuse(job, "a .safetensors file needs a Python program with task.keep() and "
-                           "task.steps(); expected FILE.h5 or FILE.npz");
-    return code;
-}
-
-/* Returns a number that is too large for any array if `value` is no count. */
-static uint64_t count_of(const json_t *value)
-{
-    double number = json_is_number(value) ? json_number_value(value) : -1;
-    return number >= 0 && number < 0x1p53 ? (uint64_t)number : UINT64_MAX / 2;
+                     job->kept.master.id.step, what);
 }
 
 /* Returns the description of the tensor that `value` stands for, or NULL for any other value. */
@@ -143,8 +62,8 @@ static const json_t *find_place(const struct job *job, const json_t *value)
 {
     const char *kind = json_string_value(json_object_get(value, "?"));
     return kind && strcmp(kind, "tensor") == 0
-               ? json_array_get(json_object_get(job->head, "tensors"),
-                                count_of(json_object_get(value, "=")))
+               ? json_array_get(json_object_get(job->kept.head, "tensors"),
+                                kept_text_count(json_object_get(value, "=")))
                : NULL;
 }
 
@@ -163,7 +82,7 @@ static int choose_model(const struct job *job, const char **name, json_t **model
     struct words words = words_start(names, sizeof names);
     const char *key, *only = NULL;
     size_t count = 0;
-    json_t *value, *values = json_object_get(json_object_get(job->head, "tree"), "values");
+    json_t *value, *values = json_object_get(json_object_get(job->kept.head, "tree"), "values");
     json_object_foreach(values, key, value)
     {
         if (is_model(job, value))
@@ -189,23 +108,30 @@ static const struct type *find_type(const char *name)
 /* Returns false unless the tensor lies within its array. */
 static bool measure(const struct job *job, const json_t *place, struct tensor *tensor)
 {
-    int index = tensor->is_sharded ? job->shards_array : job->bytes_array;
-    if (index == NO_ARRAY)
+    int index = tensor->is_sharded ? job->kept.shards_array : job->kept.bytes_array;
+    if (index == KEPT_NO_ARRAY)
         return false;
-    const uint64_t *dims = job->master.arrays[index].dims;
+    const uint64_t *dims = job->kept.master.arrays[index].dims;
     uint64_t row_bytes = tensor->type->width;
-    uint64_t rows = json_array_size(tensor->shape) ? count_of(json_array_get(tensor->shape, 0)) : 1;
+    uint64_t rows =
+        json_array_size(tensor->shape) ? kept_text_count(json_array_get(tensor->shape, 0)) : 1;
     for (size_t d = 1; d < json_array_size(tensor->shape); d++)
-        if (__builtin_mul_overflow(row_bytes, count_of(json_array_get(tensor->shape, d)),
+        if (__builtin_mul_overflow(row_bytes, kept_text_count(json_array_get(tensor->shape, d)),
                                    &row_bytes))
             return false;
     if (dims[0] == 0 || __builtin_mul_overflow(rows, row_bytes, &tensor->bytes))
         return false;
     tensor->share_bytes = (rows + dims[0] - 1) / dims[0] * row_bytes;
-    tensor->from = tensor->is_sharded ? count_of(json_object_get(place, "shard_at"))
-                                      : job->tensors_begin + count_of(json_object_get(place, "at"));
-    return tensor->bytes == 0 ||
-           (tensor->from <= dims[1] && tensor->share_bytes <= dims[1] - tensor->from);
+    tensor->from = tensor->is_sharded
+                       ? kept_text_count(json_object_get(place, "shard_at"))
+                       : job->kept.tensors_begin + kept_text_count(json_object_get(place, "at"));
+    uint64_t end = dims[1];
+    if (!tensor->is_sharded && job->kept.tail_array != KEPT_NO_ARRAY) {
+        const uint64_t *tail = job->kept.master.arrays[job->kept.tail_array].dims;
+        end += tail[0] * tail[1];
+    }
+    return tensor->bytes == 0 || tensor->frozen ||
+           (tensor->from <= end && tensor->share_bytes <= end - tensor->from);
 }
 
 /* torch.compile puts a prefix before each name, which the model's own class does not know. */
@@ -227,6 +153,7 @@ static int list_tensors(struct job *job, json_t *model)
         tensor->name = strncmp(key, compiled, strlen(compiled)) ? key : key + strlen(compiled);
         tensor->type = find_type(json_string_value(json_object_get(place, "type")));
         tensor->shape = json_object_get(place, "shape");
+        tensor->frozen = json_string_value(json_object_get(place, "frozen"));
         tensor->is_sharded = json_object_get(place, "shard_at") != NULL;
         if (tensor->type && measure(job, place, tensor))
             continue;
@@ -242,8 +169,8 @@ static json_t *describe(const struct tensor *tensor)
 {
     json_t *shape = json_array();
     for (size_t d = 0; d < json_array_size(tensor->shape); d++)
-        json_array_append_new(shape,
-                              json_integer((json_int_t)count_of(json_array_get(tensor->shape, d))));
+        json_array_append_new(
+            shape, json_integer((json_int_t)kept_text_count(json_array_get(tensor->shape, d))));
     return json_pack("{s:s, s:o, s:[I, I]}", "dtype", tensor->type->name, "shape", shape,
                      "data_offsets", (json_int_t)tensor->to,
                      (json_int_t)(tensor->to + tensor->bytes));
@@ -281,17 +208,16 @@ static int write_header(struct job *job)
     return code;
 }
 
-/* Copies what one row of the array has of the tensor. `offset` is where that row is in the file. */
-static int copy_share(const struct job *job, struct checkpoint_source *source, uint64_t offset,
-                      uint64_t row, const struct tensor *tensor)
+/* Copies the tensor's bytes from `begin` to before `end`. The first is at `offset` in the file. */
+static int copy_range(const struct job *job, struct checkpoint_source *source, uint64_t offset,
+                      uint64_t begin, uint64_t end, const struct tensor *tensor)
 {
-    uint64_t begin = row * tensor->share_bytes, end = begin + tensor->share_bytes;
     int code = ONWARD_OK;
     end = end < tensor->bytes ? end : tensor->bytes;
     for (uint64_t at = begin; at < end && code == ONWARD_OK; at += BUFFER_BYTES) {
         size_t bytes = end - at < BUFFER_BYTES ? (size_t)(end - at) : BUFFER_BYTES;
-        code = summed_file_read(&source->summed, job->buffer, bytes,
-                                offset + tensor->from + (at - begin), job->error);
+        code = summed_file_read(&source->summed, job->buffer, bytes, offset + (at - begin),
+                                job->error);
         if (code == ONWARD_OK)
             code = file_write_at(job->fd, job->buffer, bytes, job->header_bytes + tensor->to + at,
                                  job->path, job->error);
@@ -299,21 +225,53 @@ static int copy_share(const struct job *job, struct checkpoint_source *source, u
     return code;
 }
 
-/* Each part of either array is one row. */
+/* Copies what one part of an array has of the tensor. `offset` is where that part is in the file.
+ */
+static int copy_share(const struct job *job, struct checkpoint_source *source, uint64_t offset,
+                      int array, const struct onward_slab *slab, const struct tensor *tensor)
+{
+    const struct checkpoint_array *arrays = job->kept.master.arrays;
+    const uint64_t row = slab->start[0], *dims = arrays[array].dims;
+    if (tensor->is_sharded)
+        return copy_range(job, source, offset + tensor->from, row * tensor->share_bytes,
+                          (row + 1) * tensor->share_bytes, tensor);
+    uint64_t first =
+        row * dims[1] + (array == job->kept.tail_array ? arrays[job->kept.bytes_array].dims[1] : 0);
+    uint64_t end = first + slab_extent(slab, 0, dims) * dims[1];
+    uint64_t begin = first > tensor->from ? first : tensor->from;
+    return begin < end ? copy_range(job, source, offset + (begin - first), begin - tensor->from,
+                                    end - tensor->from, tensor)
+                       : ONWARD_OK;
+}
+
+struct frozen_copy {
+    const struct job *job;
+    const struct tensor *tensor;
+};
+
+static int copy_frozen(void *context, const void *piece, size_t bytes, uint64_t at)
+{
+    const struct frozen_copy *copy = context;
+    const struct job *job = copy->job;
+    return file_write_at(job->fd, piece, bytes, job->header_bytes + copy->tensor->to + at,
+                         job->path, job->error);
+}
+
 static int copy_parts(const struct job *job, struct checkpoint_source *source, uint32_t rank,
                       int array)
 {
     struct checkpoint_part part;
     uint64_t offset = 0;
     int code = ONWARD_OK;
-    for (uint32_t k = 0; array != NO_ARRAY && code == ONWARD_OK &&
-                         checkpoint_part_of(&job->master, (uint32_t)array, rank, k, &part);
+    for (uint32_t k = 0; array != KEPT_NO_ARRAY && code == ONWARD_OK &&
+                         checkpoint_part_of(&job->kept.master, (uint32_t)array, rank, k, &part);
          k++) {
-        code = checkpoint_source_locate(source, &job->master.arrays[array], &part, &offset,
+        code = checkpoint_source_locate(source, &job->kept.master.arrays[array], &part, &offset,
                                         job->error);
         for (size_t i = 0; i < job->tensor_count && code == ONWARD_OK; i++)
-            if (job->tensors[i].is_sharded == (array == job->shards_array))
-                code = copy_share(job, source, offset, part.slab.start[0], &job->tensors[i]);
+            if (!job->tensors[i].frozen &&
+                job->tensors[i].is_sharded == (array == job->kept.shards_array))
+                code = copy_share(job, source, offset, array, &part.slab, &job->tensors[i]);
     }
     return code;
 }
@@ -328,14 +286,21 @@ static int write_tensors(struct job *job)
     if (code != ONWARD_OK)
         return code;
     code = write_header(job);
-    for (uint32_t rank = 0; rank < job->master.shard_count && code == ONWARD_OK; rank++) {
-        if ((code = open_file(job, rank, &source)) != ONWARD_OK)
+    for (uint32_t rank = 0; rank < job->kept.master.shard_count && code == ONWARD_OK; rank++) {
+        if ((code = kept_text_open_shard(&job->kept, rank, &source, job->error)) != ONWARD_OK)
             break;
-        code = copy_parts(job, &source, rank, job->bytes_array);
+        code = copy_parts(job, &source, rank, job->kept.bytes_array);
         if (code == ONWARD_OK)
-            code = copy_parts(job, &source, rank, job->shards_array);
+            code = copy_parts(job, &source, rank, job->kept.shards_array);
+        if (code == ONWARD_OK)
+            code = copy_parts(job, &source, rank, job->kept.tail_array);
         checkpoint_source_close(&source);
     }
+    for (size_t i = 0; i < job->tensor_count && code == ONWARD_OK; i++)
+        if (job->tensors[i].frozen)
+            code =
+                frozen_read(job->kept.run, job->tensors[i].frozen, job->tensors[i].bytes,
+                            copy_frozen, &(struct frozen_copy){job, &job->tensors[i]}, job->error);
     return file_finish(code, job->fd, temporary, job->path, NULL, job->error);
 }
 
@@ -346,7 +311,7 @@ static int write_model(struct job *job, const char *name, bool replace)
     int code = choose_model(job, &name, &model);
     if (code == ONWARD_OK)
         code = list_tensors(job, model);
-    const json_t *configs = json_object_get(json_object_get(job->head, "tree"), "configs");
+    const json_t *configs = json_object_get(json_object_get(job->kept.head, "tree"), "configs");
     const char *config = json_string_value(json_object_get(configs, name));
     if (code == ONWARD_OK && config)
         code = file_parent(directory, sizeof directory, job->path, job->error);
@@ -364,20 +329,17 @@ int checkpoint_export_model(const char *run, int64_t step, const char *name, con
                             bool replace, struct error *error)
 {
     H5_QUIET;
-    struct job job = {.run = run,
-                      .path = place,
-                      .bytes_array = NO_ARRAY,
-                      .shards_array = NO_ARRAY,
-                      .error = error};
-    int code = checkpoint_master_load(run, step, &job.master, error);
+    struct job job = {.path = place, .error = error};
+    int code = kept_text_open(&job.kept, run, step, error);
     if (code != ONWARD_OK)
         return code;
-    code = read_head(&job);
-    if (code == ONWARD_OK)
-        code = write_model(&job, name, replace);
-    json_decref(job.head);
+    uint64_t format = kept_text_count(json_object_get(job.kept.head, "format"));
+    code = format == 1 || format == 2
+               ? write_model(&job, name, replace)
+               : refuse(&job, "a .safetensors file needs a Python program with task.keep() and "
+                              "task.steps(); expected FILE.h5 or FILE.npz");
     free(job.tensors);
     free(job.buffer);
-    checkpoint_master_clear(&job.master);
+    kept_text_close(&job.kept);
     return code;
 }

@@ -4,6 +4,10 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint.h \
 	src/store/checkpoint/checkpoint_commit.c \
 	src/store/checkpoint/checkpoint_export.c \
+	src/store/checkpoint/checkpoint_frozen.c \
+	src/store/checkpoint/checkpoint_frozen.h \
+	src/store/checkpoint/checkpoint_text.c \
+	src/store/checkpoint/checkpoint_text.h \
 	src/store/checkpoint/checkpoint_internal.h \
 	src/store/checkpoint/checkpoint_list.c \
 	src/store/checkpoint/checkpoint_list.h \
