@@ -42,6 +42,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/sum.md \
 	doc/developers/supervisor-states.svg \
 	doc/developers/supervisor.md \
+	doc/developers/world.md \
 	doc/users/adopt.md \
 	doc/users/bench.md \
 	doc/users/compatibility.md \
@@ -64,7 +65,8 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/slurm.md \
 	doc/users/start.md \
 	doc/users/torchrun.md \
-	doc/users/trainers.md
+	doc/users/trainers.md \
+	doc/users/world.md
 
 dist_pkgdata_DATA = share/grafana-dashboard.json
 slurmdir = $(pkgdatadir)/slurm
@@ -77,27 +79,29 @@ include src/store/files.mk
 include src/mpi/files.mk
 include src/runtime/files.mk
 
-# libonward: all of the above in one shared library, of which only onward_* can be seen.
+# libonward: all of the above in one shared library, of which only onward_* and the wrappers of MPI can be seen.
 onward_parts = libruntime.la libonwardmpi.la libstore.la libcore.la libbase.la
 libonward_la_SOURCES =
-libonward_la_LIBADD = $(onward_parts)
-libonward_la_LDFLAGS = $(AM_LDFLAGS) -shared -no-undefined -version-info 0:0:0 \
-	-export-symbols-regex '^onward_'
+libonward_la_LIBADD = libintercept.la $(onward_parts)
+shared_ldflags = $(AM_LDFLAGS) -shared -no-undefined -version-info 0:0:0
+libonward_la_LDFLAGS = $(shared_ldflags) -export-symbols-regex '^(onward|P?MPI)_'
+include src/world/files.mk
+include src/scalapack/files.mk
 
-# libonward.a: one object in which everything but onward_* is local, so that nothing of ours can
+# libonward.a: one object in which everything else is local, so that nothing of ours can
 # collide with a program's own names.
 all-local: libonward.a
-libonward.a: $(onward_parts)
+libonward.a: $(libonward_la_LIBADD)
 	$(AM_V_GEN)rm -f $@ libonward-all.o && \
-	parts= && for part in $(onward_parts:.la=.a); do parts="$$parts .libs/$$part"; done && \
+	parts= && for part in libintercept.a $(onward_parts:.la=.a); do parts="$$parts .libs/$$part"; done && \
 	$(CC) $(CFLAGS) -nostdlib -r -o libonward-all.o -Wl,--whole-archive $$parts && \
-	$(OBJCOPY) --wildcard --keep-global-symbol='onward_*' libonward-all.o && \
+	$(OBJCOPY) --wildcard --keep-global-symbol='onward_*' --keep-global-symbol='*MPI_*' libonward-all.o && \
 	$(AR) cr $@ libonward-all.o && $(RANLIB) $@ && rm -f libonward-all.o
 install-exec-local: libonward.a
 	$(MKDIR_P) '$(DESTDIR)$(libdir)' && $(INSTALL_DATA) libonward.a '$(DESTDIR)$(libdir)/libonward.a'
 uninstall-local:
 	rm -f '$(DESTDIR)$(libdir)/libonward.a'
-MOSTLYCLEANFILES = libonward.a libonward-all.o
+MOSTLYCLEANFILES = libonward.a libonward-all.o intercepted.c
 
 # ---- programs --------------------------------------------------------------------------------
 # All programs lie side by side in the build directory and take the libraries' objects in, so that
@@ -217,10 +221,11 @@ power_plain_LDADD = $(MPI_LIBS)
 power_plain_SOURCES = examples/power_plain.c examples/power.h
 
 check_PROGRAMS = trial astray heat journal kept orbits paced parts placed placed_elastic power power_plain stand_in stencil sum_groups tests/unit/launch/supervise/fake_member tests/unit/store/checkpoint/write_checkpoint $(sim_tests) $(replay_tests)
+check_PROGRAMS += habits particles worldly
 TESTS = $(sim_tests) $(replay_tests) $(script_tests) $(mpi_tests)
 if HAVE_SCALAPACK
-check_PROGRAMS += grid_large ridge_check
-ridge_test_programs = ridge_check
+check_PROGRAMS += bare_blacs grid_large ridge_check solve
+ridge_test_programs = ridge_check solve
 endif
 if HAVE_CHECK
 check_PROGRAMS += $(unit_tests)
@@ -273,7 +278,7 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 scenario_jobs = 2
 check-lab: LAB_LIMIT_S = 1800
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
-check-lab check-lab-quick: all trial heat journal stencil astray $(ridge_test_programs)
+check-lab check-lab-quick: all trial heat journal stencil astray worldly $(ridge_test_programs)
 	@$(run_scenarios)
 check-lab-quick: scenario_logs = $(lab_tests:.lab=.log)
 

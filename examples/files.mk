@@ -21,4 +21,4 @@ nobase_dist_doc_DATA += examples/Makefile examples/fashion-mnist.yaml examples/f
 	examples/fashion_cnn.py examples/jax_spiral.py examples/accelerate_loop.py examples/finetune_gpt2.py \
 	examples/fsdp_gpt2.py \
 	examples/lightning_mlp.py examples/heat.f90 examples/kmeans.cpp examples/orbits.c examples/power.c examples/power.h \
-	examples/power_plain.c examples/pytorch-ddp.py examples/stencil.c
+	examples/particles.c examples/solve.c examples/power_plain.c examples/pytorch-ddp.py examples/stencil.c

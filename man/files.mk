@@ -1,6 +1,6 @@
 # man: the pages. Each verb of onward has one, man/onward-VERB.man, which takes the options that several
 # verbs share from man/part-*.man: `.so FILE' stands for the text of that file.
-dist_man_MANS = man/onward.1 man/onward.h.3 man/onward-files.5 man/onward-recovery.7
+dist_man_MANS = man/onward.1 man/onward.h.3 man/onward_world.h.3 man/onward-files.5 man/onward-recovery.7
 man_parts = \
 	man/part-asking.man \
 	man/part-hosts.man \

@@ -31,6 +31,7 @@ def comment_text(comment: str) -> str:
 
 def c_blocks(header: str) -> Iterator[Tuple[str, str]]:
     """Each run of declarations, with the comment before it. A blank line outside of braces ends a run."""
+    header = header.split("/* The rest serves")[0].replace("ONWARD_WORLD_API", "ONWARD_API")
     header = re.sub(r"#ifdef __cplusplus\n.*\n#endif\n", "", header)
     header = re.sub(r"^#(if|endif|include|define (ONWARD_API|\w+_H$)).*\n", "", header, flags=re.M)
     block = ""
@@ -46,7 +47,7 @@ def c_blocks(header: str) -> Iterator[Tuple[str, str]]:
 def c_names(code: str) -> List[str]:
     code = COMMENT.sub("", code)
     for pattern in (r"^(?:ONWARD_API|typedef|static)[^(]*?(onward_\w+)\(", r"^((?:struct|enum) onward\w*)",
-                    r"(ONWARD_\w+)(?: =|\(X\))"):
+                    r"(ONWARD_\w+)(?: =|\(X\))", r"^#define (ONWARD_\w+)"):
         if names := re.findall(pattern, code, re.M):
             return names
     raise SystemExit(f"site: expected a declaration of onward in: {code.strip()}")

@@ -72,11 +72,13 @@ def install(source: pathlib.Path, work: pathlib.Path, is_portable: bool) -> path
 
 def replace_links(lib: pathlib.Path) -> None:
     """A wheel has no symbolic links. Programs load libonward.so.0, and the linker reads libonward.so."""
-    loaded = next(path for path in lib.glob("libonward.so.*") if path.is_symlink())
-    loaded.resolve().replace(loaded)
-    for name in "libonward.so", "libonward.la", "libonward.a":
-        (lib / name).unlink()
-    (lib / "libonward.so").write_text(f"/* GNU ld script */\nINPUT({loaded.name})\n")
+    (lib / "libonward.a").unlink()
+    for linked in list(lib.glob("libonward*.so")):
+        loaded = next(path for path in lib.glob(f"{linked.name}.*") if path.is_symlink())
+        loaded.resolve().replace(loaded)
+        linked.with_suffix(".la").unlink()
+        linked.unlink()
+        linked.write_text(f"/* GNU ld script */\nINPUT({loaded.name})\n")
 
 
 class Hook(BuildHookInterface[Any]):

@@ -55,8 +55,8 @@ def copy_licences(libraries: Dict[str, pathlib.Path], folder: pathlib.Path) -> N
 
 def ask_mpi_by_name(description: pathlib.Path) -> None:
     """The user's Open MPI lies elsewhere than that of the build, and pkg-config knows where."""
-    text = re.sub(r"(?m)^(Cflags: \S+|Libs: .*-lonward).*", r"\1", description.read_text())
-    description.write_text(re.sub(r"(?m)^Libs.private:.*", "Requires: ompi-c", text))
+    text = re.sub(r"(?m)^(Cflags: \S+|Libs: .*-lonward\S*).*", r"\1", description.read_text())
+    description.write_text(re.sub(r"(?m)^Libs.private:.*\n", "", text) + "Requires: ompi-c\n")
 
 
 def bundle(top: pathlib.Path, build: pathlib.Path) -> str:
@@ -85,6 +85,7 @@ def bundle(top: pathlib.Path, build: pathlib.Path) -> str:
         places = (f"$ORIGIN/{os.path.relpath(place, file.parent)}" for place in (folder, folder.parent))
         output("patchelf", "--set-rpath", ":".join(places), file)
     copy_licences(libraries, top / "share/doc/onward/bundled")
-    ask_mpi_by_name(top / "lib/pkgconfig/onward.pc")
+    for description in (top / "lib/pkgconfig").glob("onward*.pc"):
+        ask_mpi_by_name(description)
     glibc = max(map(int, re.findall(r"GLIBC_2\.(\d+)", output("objdump", "-p", *files))))
     return f"manylinux_2_{glibc}"

@@ -12,6 +12,7 @@ libbase_la_SOURCES = \
 	src/base/cell.h \
 	src/base/clock.c \
 	src/base/clock.h \
+	src/base/digests.h \
 	src/base/error.c \
 	src/base/error.h \
 	src/base/grow.h \

@@ -200,7 +200,7 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
     return ONWARD_OK;
 }
 
-void heart_tell_exit(const struct heart *heart, int exit_status, enum notice_request request)
+void heart_tell_exit(struct heart *heart, int exit_status, enum notice_request request)
 {
     unsigned char bytes[NOTICE_BYTES];
     if (!heart)
@@ -213,6 +213,9 @@ void heart_tell_exit(const struct heart *heart, int exit_status, enum notice_req
                             .request = (uint8_t)request,
                             .exit_status = exit_status & 0xff};
     memcpy(notice.host, heart->beat.host, sizeof notice.host);
+    pthread_mutex_lock(&heart->mutex);
+    send_beat(heart, false); /* for the newest step */
+    pthread_mutex_unlock(&heart->mutex);
     notice_encode(&notice, bytes);
     for (int i = 0; i < NOTICE_COPIES; i++)
         beat_sender_send(&heart->sender, bytes, sizeof bytes);

@@ -37,7 +37,7 @@ int heart_start(const struct heart_marks *marks, const char *host, int64_t incar
 
 /* Reports the intended exit status before this process kills itself with a signal. heart may be
  * NULL. */
-void heart_tell_exit(const struct heart *heart, int exit_status, enum notice_request request);
+void heart_tell_exit(struct heart *heart, int exit_status, enum notice_request request);
 
 /* Sends a last heartbeat that announces the exit, and ends the thread. NULL is allowed. */
 void heart_stop(struct heart *heart);

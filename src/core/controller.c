@@ -239,6 +239,11 @@ bool controller_is_stopping(const struct controller *state)
     return state->plain.end.stop_requested;
 }
 
+void controller_skip_final_checkpoint(struct controller *state)
+{
+    state->plain.policy.finish_checkpoint = false;
+}
+
 void controller_stop_spawns(struct controller *state)
 {
     state->plain.policy.can_spawn = false;

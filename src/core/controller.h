@@ -282,6 +282,8 @@ const struct controller_policy *controller_get_policy(const struct controller *s
 bool controller_is_stopping(const struct controller *state);
 /* Disables ACTION_SPAWN. Call this once MPI can no longer spawn. */
 void controller_stop_spawns(struct controller *state);
+/* Lets the task complete without a checkpoint of its last step. */
+void controller_skip_final_checkpoint(struct controller *state);
 int64_t controller_epoch(const struct controller *state);     /* newest opened; 0: none */
 int64_t controller_best_step(const struct controller *state); /* newest reported complete */
 /* Returns the step that the workers are at. While lost steps are repeated, it is below the best

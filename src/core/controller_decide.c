@@ -206,7 +206,7 @@ static void note_spare_workers(struct controller_plain *plain, uint32_t usable,
                                struct controller_actions *actions)
 {
     uint32_t ceiling = policy_ceiling(&plain->policy, plain->max_workers);
-    if (plain->spare_noted || usable <= ceiling)
+    if (plain->spare_noted || usable <= ceiling + plain->policy.spare_count)
         return;
     plain->spare_noted = 1;
     controller_note(actions, NOTE_SPARE_WORKERS, 0, 0, usable - ceiling);

@@ -5,11 +5,15 @@
 #include <stdlib.h>
 
 #include "mpi/grid_guard.h"
+#include "mpi/program_calls.h"
 #include "mpi/ulfm.h"
 
 int Csys2blacs_handle(MPI_Comm comm);
 void Cblacs_gridinit(int *context, const char *order, int rows, int columns);
 void Cblacs_gridinfo(int context, int *rows, int *columns, int *row, int *column);
+int numroc_(const int *extent, const int *block, const int *index, const int *first,
+            const int *count);
+void pb_topset_(const int *context, const char *operation, const char *scope, const char *topology);
 void pdpotrf_(const char *uplo, const int *n, double *a, const int *ia, const int *ja,
               const int *descriptor, int *info);
 void pdpotrs_(const char *uplo, const int *n, const int *right, const double *a, const int *ia,
@@ -46,6 +50,8 @@ static int derive(struct grid *grid)
     int code = MPI_Comm_dup(grid->team, &grid->comm);
     if (code == MPI_SUCCESS)
         code = MPI_Comm_set_errhandler(grid->comm, MPI_ERRORS_RETURN); /* BLACS inherits it */
+    if (code == MPI_SUCCESS)
+        code = MPI_Comm_set_name(grid->comm, GUARDED_COMM_NAME);
     return grid_agree(grid->team, code == MPI_SUCCESS);
 }
 
@@ -98,20 +104,39 @@ void grid_abandon(struct grid *grid)
     free(grid);
 }
 
-/* Rows of a block-cyclic array that the process row `row` of `rows` holds, at least 1. */
-static int leading(int extent, int block, int row, int rows)
+int grid_share(int extent, int block, int index, int count)
 {
-    int count = 0;
-    for (int first = row * block; first < extent; first += rows * block)
-        count += extent - first < block ? extent - first : block;
-    return count > 0 ? count : 1;
+    return numroc_(&extent, &block, &index, &(int){0}, &count);
+}
+
+/* A routine that was left has not restored PBLAS' topologies, and a newcomer has the default. */
+static void reset_topologies(int context)
+{
+    for (const char *operation = "BC"; *operation; operation++) /* broadcast, combine */
+        for (const char *scope = "RCA"; *scope; scope++)        /* row, column, all */
+            pb_topset_(&context, operation, scope, " ");
+}
+
+int grid_run(const struct grid *grid, onward_grid_work *work, void *context)
+{
+    const struct onward_grid shown = {grid->context, grid->rows, grid->columns, grid->row,
+                                      grid->column};
+    jmp_buf escape;
+    grid_guard_enter(grid->team);
+    if (setjmp(escape) == 0) {
+        grid_guard_escape_to(&escape);
+        work(context, &shown);
+    } else {
+        reset_topologies(grid->context);
+    }
+    return grid_guard_leave();
 }
 
 int grid_solve(const struct grid *grid, const struct grid_system *system, int *info)
 {
     const int one = 1;
     const int n = system->order, right = system->right, block = system->block;
-    const int lead = leading(n, block, grid->row, grid->rows);
+    const int held = grid_share(n, block, grid->row, grid->rows), lead = held > 0 ? held : 1;
     const int matrix[] = {1, grid->context, n, n, block, block, 0, 0, lead};
     const int solution[] = {1, grid->context, n, right, block, block, 0, 0, lead};
     int own = 0;

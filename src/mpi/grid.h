@@ -14,12 +14,16 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "onward_scalapack.h"
 
 struct grid;
 
 /* rows x columns = size, as near to a square as it gets, rows <= columns. Worker `rank` is in row
  * rank / columns and column rank % columns. Local, thread-safe. */
 void grid_shape(int size, int *rows, int *columns);
+
+/* Returns how many of `extent` rows or columns process `index` of `count` holds. Local. */
+int grid_share(int extent, int block, int index, int count);
 
 /* Returns ONWARD_OK if all workers report that they are healthy. Otherwise, or if a loss interrupts
  * the agreement, revokes the team and returns ONWARD_ERR_LOST. */
@@ -29,6 +33,10 @@ int grid_agree(MPI_Comm comm, bool healthy);
 int grid_open(MPI_Comm comm, struct grid **grid, struct error *error);
 /* Frees the handle; the context is abandoned. Local. NULL is allowed. */
 void grid_abandon(struct grid *grid);
+
+/* Calls `work`, and leaves it by longjmp at a loss. Routines that exchange indices, such as pivots,
+ * must not go on with invalid numbers. */
+int grid_run(const struct grid *grid, onward_grid_work *work, void *context);
 
 /* A symmetric positive definite system with `order` unknowns and `right` right-hand sides. Both
  * arrays are column-major and block-cyclic, in square blocks that start at the first process.

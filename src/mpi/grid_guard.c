@@ -30,7 +30,8 @@ static struct {
     MPI_Comm team;
     bool inside, failing;
     int derived;
-    int tag; /* the tag for collectives, above any that BLACS uses */
+    jmp_buf *escape; /* NULL: calls return after a loss */
+    int tag;         /* the tag for collectives, above any that BLACS uses */
     int comm_count;
     MPI_Comm comms[MOST_COMMS]; /* other workers may be deriving communicators from these */
     struct pending_send sends[MOST_SENDS];
@@ -85,6 +86,11 @@ void grid_guard_enter(MPI_Comm team)
     guard.tag = found && bound ? *bound : 32767;
 }
 
+void grid_guard_escape_to(jmp_buf *escape)
+{
+    guard.escape = escape;
+}
+
 int grid_guard_derived(void)
 {
     return guard.derived;
@@ -126,12 +132,14 @@ static int agree(bool healthy)
     finish_sends();
     if (!is_failing() && all)
         return ONWARD_OK;
-    check(MPI_ERR_OTHER); /* revoke, or other workers might count the step */
+    fail();
+    ulfm_report_loss(guard.team); /* revoke, or other workers might count the step */
     return ONWARD_ERR_LOST;
 }
 
 int grid_guard_leave(void)
 {
+    guard.escape = NULL;
     finish_sends();
     int code = agree(true);
     if (code == ONWARD_OK)
@@ -200,6 +208,14 @@ static void receive(void *data, int count, MPI_Datatype type, int from, int tag,
     finish_receive(&request);
 }
 
+/* Ends a call that should have brought data. */
+static int deliver(void)
+{
+    if (guard.failing && guard.escape)
+        longjmp(*guard.escape, 1);
+    return MPI_SUCCESS;
+}
+
 /* BLACS calls the following functions in place of MPI's own. */
 
 int MPI_Send(const void *data, int count, MPI_Datatype type, int to, int tag, MPI_Comm comm)
@@ -234,7 +250,7 @@ int MPI_Recv(void *data, int count, MPI_Datatype type, int from, int tag, MPI_Co
     if (!guard.inside)
         return PMPI_Recv(data, count, type, from, tag, comm, status);
     receive(data, count, type, from, tag, comm); /* BLACS does not read the status */
-    return MPI_SUCCESS;
+    return deliver();
 }
 
 int MPI_Irecv(void *data, int count, MPI_Datatype type, int from, int tag, MPI_Comm comm,
@@ -255,7 +271,7 @@ int MPI_Waitall(int count, MPI_Request requests[], MPI_Status statuses[])
         return PMPI_Waitall(count, requests, statuses);
     for (int i = 0; i < count; i++)
         finish_receive(&requests[i]);
-    return MPI_SUCCESS;
+    return deliver();
 }
 
 int MPI_Bcast(void *data, int count, MPI_Datatype type, int root, MPI_Comm comm)
@@ -273,7 +289,7 @@ int MPI_Bcast(void *data, int count, MPI_Datatype type, int root, MPI_Comm comm)
     for (bit >>= 1; bit > 0; bit >>= 1)
         if (place + bit < size)
             send(data, count, type, (rank + bit) % size, guard.tag, comm);
-    return MPI_SUCCESS;
+    return deliver();
 }
 
 /* The operations of BLACS are commutative. */
@@ -291,7 +307,7 @@ int MPI_Reduce(const void *data, void *result, int count, MPI_Datatype type, MPI
     char *own = malloc(2 * bytes + 1);
     if (!own) {
         check(MPI_ERR_NO_MEM);
-        return MPI_SUCCESS;
+        return deliver();
     }
     char *other = own + bytes;
     memcpy(own, data, bytes);
@@ -308,7 +324,7 @@ int MPI_Reduce(const void *data, void *result, int count, MPI_Datatype type, MPI
     else
         send(own, count, type, (rank - bit + size) % size, guard.tag, comm);
     free(own);
-    return MPI_SUCCESS;
+    return deliver();
 }
 
 int MPI_Allreduce(const void *data, void *result, int count, MPI_Datatype type, MPI_Op op,
@@ -318,6 +334,32 @@ int MPI_Allreduce(const void *data, void *result, int count, MPI_Datatype type, 
         return PMPI_Allreduce(data, result, count, type, op, comm);
     MPI_Reduce(data, result, count, type, op, 0, comm);
     return MPI_Bcast(result, count, type, 0, comm);
+}
+
+int MPI_Barrier(MPI_Comm comm)
+{
+    int own = 0, all;
+    return guard.inside ? MPI_Allreduce(&own, &all, 1, MPI_INT, MPI_MIN, comm) : PMPI_Barrier(comm);
+}
+
+int MPI_Sendrecv(const void *out, int out_count, MPI_Datatype out_type, int to, int out_tag,
+                 void *in, int in_count, MPI_Datatype in_type, int from, int in_tag, MPI_Comm comm,
+                 MPI_Status *status)
+{
+    if (!guard.inside)
+        return PMPI_Sendrecv(out, out_count, out_type, to, out_tag, in, in_count, in_type, from,
+                             in_tag, comm, status);
+    send(out, out_count, out_type, to, out_tag, comm);
+    return MPI_Recv(in, in_count, in_type, from, in_tag, comm, status);
+}
+
+/* Routines such as pdgemr2d make and free grids of their own. */
+int MPI_Comm_free(MPI_Comm *comm)
+{
+    for (int i = guard.comm_count - 1; guard.inside && i >= 0; i--)
+        if (guard.comms[i] == *comm)
+            guard.comms[i] = guard.comms[--guard.comm_count];
+    return PMPI_Comm_free(comm);
 }
 
 static void remember(MPI_Comm comm)
@@ -332,17 +374,21 @@ static bool may_derive(MPI_Comm parent, MPI_Comm *made)
     *made = MPI_COMM_NULL;
     if (guard.derived++ == 0)
         remember(parent);
-    return !is_failing();
+    if (!is_failing())
+        return true;
+    deliver();
+    return false;
 }
 
 static int derived(int code, MPI_Comm *made)
 {
     check(code);
-    if (agree(true) == ONWARD_OK)
+    /* A routine's own grid may leave workers out, so the team cannot agree on it. */
+    if (guard.escape ? !is_failing() : agree(true) == ONWARD_OK)
         remember(*made);
     else
         *made = MPI_COMM_NULL;
-    return MPI_SUCCESS;
+    return deliver();
 }
 
 int MPI_Comm_dup(MPI_Comm comm, MPI_Comm *made)
@@ -371,8 +417,8 @@ int MPI_Comm_split(MPI_Comm comm, int color, int key, MPI_Comm *made)
 /* BLACS limits a grid to the size of MPI_COMM_WORLD, which does not count spawned workers. */
 int MPI_Comm_size(MPI_Comm comm, int *size)
 {
-    int code = PMPI_Comm_size(comm, size);
-    if (guard.inside && comm == MPI_COMM_WORLD)
-        *size = GRID_GUARD_MOST_WORKERS;
-    return code;
+    if (!guard.inside || comm != MPI_COMM_WORLD)
+        return PMPI_Comm_size(comm, size);
+    *size = GRID_GUARD_MOST_WORKERS;
+    return MPI_SUCCESS;
 }

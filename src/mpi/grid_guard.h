@@ -11,12 +11,15 @@
 #define MPI_GRID_GUARD_H
 
 #include <mpi.h>
+#include <setjmp.h>
 
 /* The most workers of a grid. */
 enum { GRID_GUARD_MOST_WORKERS = 4096 };
 
 /* Starts guarding MPI calls. A revocation of `team` signals a loss. Not collective. */
 void grid_guard_enter(MPI_Comm team);
+/* Until grid_guard_leave, a call that would return without its data jumps to `escape` instead. */
+void grid_guard_escape_to(jmp_buf *escape);
 /* Stops guarding. Collective over the team. If any worker met an error, revokes the team and
  * returns ONWARD_ERR_LOST. */
 int grid_guard_leave(void);

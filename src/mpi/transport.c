@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "mpi/program_calls.h"
 #include "mpi/transport_internal.h"
 #include "mpi/ulfm.h"
 
@@ -26,6 +27,7 @@ void transport_revoke(MPI_Comm comm)
 void transport_revoke_all(struct transport *transport)
 {
     transport_revoke(transport->team);
+    program_revoke_derived();
     for (int i = 0; i < transport->order_count; i++)
         transport_revoke(transport->orders[i]);
     transport_revoke(transport->movers);
@@ -37,10 +39,12 @@ void transport_revoke_all(struct transport *transport)
 static void on_error(MPI_Comm *comm, int *error, ...)
 {
     (void)comm;
-    if (!the_transport || the_transport->loss_seen)
+    if (!the_transport)
         return;
+    bool is_first = !the_transport->loss_seen, is_loss = ulfm_is_loss(*error);
     the_transport->loss_seen = true;
-    if (the_transport->fault_tolerant && ulfm_is_loss(*error))
+    program_note_error(*error, is_first && !is_loss);
+    if (is_first && the_transport->fault_tolerant && is_loss)
         transport_revoke_all(the_transport);
 }
 
@@ -112,6 +116,7 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **result, stru
     int code = begin_mpi(&base, &transport->owns_mpi, error);
     if (code == ONWARD_OK) {
         transport->fault_tolerant = ulfm_is_on();
+        transport->spans_world = base == MPI_COMM_WORLD;
         code = create_handler(transport, error);
     }
     if (code == ONWARD_OK)
@@ -173,6 +178,16 @@ void transport_finish(struct transport *transport)
 bool transport_has_fault_tolerance(const struct transport *transport)
 {
     return transport->fault_tolerant;
+}
+
+bool transport_spans_world(const struct transport *transport)
+{
+    return transport->spans_world;
+}
+
+bool transport_owns_mpi(const struct transport *transport)
+{
+    return transport->owns_mpi;
 }
 
 int transport_rank(const struct transport *transport)
@@ -254,11 +269,13 @@ static int code_of(int mpi_code)
     return mpi_code == MPI_SUCCESS ? ONWARD_OK : ONWARD_ERR_LOST;
 }
 
+/* Without fault tolerance nobody has died, so a further pass keeps its candidate. */
 int transport_candidate(struct transport *transport, bool first, int *rank, int *size)
 {
     if (first && transport->candidate == MPI_COMM_NULL) { /* A newcomer already has a candidate. */
         transport->candidate = transport->control;
-    } else if (!first) {
+    } else if (!first &&
+               (transport_can_change(transport) || transport->candidate == MPI_COMM_NULL)) {
         if (!transport_can_change(transport))
             return ONWARD_ERR_NO_FAULT_TOLERANCE;
         MPI_Comm from =

@@ -42,6 +42,8 @@ int transport_start(MPI_Comm base, bool spawned, struct transport **transport, s
 void transport_finish(struct transport *transport);
 
 bool transport_has_fault_tolerance(const struct transport *transport);
+bool transport_spans_world(const struct transport *transport); /* base was MPI_COMM_WORLD */
+bool transport_owns_mpi(const struct transport *transport); /* the program did not call MPI_Init */
 /* Lets the lineup change without ULFM, as long as no member dies. All members must call this before
  * the first change, and must not use the team but through the transport and the sums.
  * With or without ULFM, members then sleep while a change waits for the others' steps. */

@@ -32,7 +32,8 @@ struct transport {
     MPI_Comm bridge;                       /* controller and newcomers, while there are any */
     uint32_t newcomer_count, ready_count;
     MPI_Errhandler handler;
-    bool owns_mpi; /* transport_start initialised MPI */
+    bool owns_mpi;    /* transport_start initialised MPI */
+    bool spans_world; /* the members are the ranks of MPI_COMM_WORLD */
     bool fault_tolerant;
     bool sleeps_in_change; /* members sleep until all have come to a change */
     bool loss_seen;        /* since the last adopt */

@@ -31,7 +31,7 @@ static void take_role(struct onward *ow, const struct pass *pass)
     }
     if (ow->kept)
         roll_opened(ow);
-    ending_opened(ow);
+    ending_opened(ow, opening);
     marks_open_trace(ow);
     held_forget(ow);
     if (has_role)
@@ -72,6 +72,8 @@ void change_commit(struct onward *ow, struct pass *pass)
         worker_checkpoint_hold(ow);
     copies_opened(ow, &pass->opening.copy);
     verify_opened(ow);
+    if (pass->change->has_overwritten)
+        verify_want_comparison(ow);
     sums_opened(ow);
     worker_checkpoint_give_up(ow);
     mark_place(ow, BEAT_INSIDE);

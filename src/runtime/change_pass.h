@@ -18,7 +18,8 @@ enum {
 /* Data that is carried from one pass to the next. */
 struct change {
     int passes_left;
-    int restore_code; /* why a state could not be read; a warning has the details */
+    bool has_overwritten; /* this survivor's state differed from the one that replaced it */
+    int restore_code;     /* why a state could not be read; a warning has the details */
 };
 
 struct pass {

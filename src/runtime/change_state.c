@@ -8,6 +8,7 @@
 #include "runtime/state/kept.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
+#include "runtime/verify/verify.h"
 
 static void expose(struct onward *ow, const struct opening *opening)
 {
@@ -55,6 +56,36 @@ static void compare_held(struct onward *ow, struct pass *pass)
         take_verdict(pass, held_compare(ow));
 }
 
+/* Compares a survivor's arrays with the source's, before those replace them. A survivor that is one
+ * step behind compares with the source's step before. After a difference --verify repeats the
+ * steps, and finds out whether a processor or the program is at fault. */
+static int compare_with_source(struct onward *ow, struct pass *pass)
+{
+    uint64_t sums[ONWARD_MAX_ARRAYS][2] = {{0}};
+    char text[WARNING_BYTES];
+    for (uint32_t i = 0; i < ow->array_count && is_source(pass); i++) {
+        sums[i][0] = slots_checksum(ow, i);
+        sums[i][1] = slots_checksum_before(ow, i);
+    }
+    int code = transport_move(ow->transport, pass->opening.move_to_all, source_rank(pass), sums,
+                              ow->array_count * sizeof *sums);
+    int64_t behind = pass->opening.step - ow->complete_step;
+    if (code != ONWARD_OK || is_source(pass) || ow->role.rank < 0 || !slots_have_step(ow) ||
+        behind < 0 || behind > 1 || verify_is_in_trial(ow))
+        return code;
+    for (uint32_t i = 0; i < ow->array_count && !pass->change->has_overwritten; i++) {
+        if (sums[i][behind] == 0 || sums[i][behind] == slots_checksum(ow, i))
+            continue;
+        pass->change->has_overwritten = true;
+        snprintf(text, sizeof text,
+                 "array %s differed between the workers, and all get that of one; a rank's own "
+                 "data need onward_shard or onward_world.h",
+                 ow->arrays[i].name);
+        worker_note_warning(ow, text);
+    }
+    return ONWARD_OK;
+}
+
 /* Sends every replicated array from the source to the workers. If the source is outside the lineup,
  * the other members outside it receive the state too. A dedicated controller never takes part,
  * because it has no buffers. */
@@ -66,9 +97,10 @@ static int move_state(struct onward *ow, struct pass *pass)
                        !(source == SOURCE_FRESH && shards_any(ow)); /* see shards_put_initial() */
     if (!pass->opening.move_state || (to_all ? ow->dedicated : pass->lineup_rank < 0))
         return ONWARD_OK;
+    int code = source == SOURCE_MEMBER && !ow->occupant.is_relay ? compare_with_source(ow, pass)
+                                                                 : ONWARD_OK;
     if (!is_source(pass))
         expose(ow, &pass->opening);
-    int code = ONWARD_OK;
     for (uint32_t i = 0; i < ow->array_count && code == ONWARD_OK; i++)
         if (!ow->arrays[i].sharded)
             code = transport_move(ow->transport, to_all, source_rank(pass),
@@ -107,6 +139,8 @@ static int read_arrays(struct onward *ow, int64_t step)
 
 static int read_state(struct onward *ow, const struct pass *pass)
 {
+    if (own_state_is_used(ow))
+        return own_state_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank);
     return ow->kept ? kept_read_checkpoint(ow, pass->opening.step, (uint32_t)pass->lineup_rank,
                                            pass->opening.size)
                     : read_arrays(ow, pass->opening.step);

@@ -7,7 +7,7 @@
 #include "runtime/rounds.h"
 #include "runtime/state/copies.h"
 #include "runtime/state/refusals.h"
-#include "runtime/state/slots.h"
+#include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
 #include "runtime/worker/worker.h"
 
@@ -66,6 +66,8 @@ static int decide(struct onward *ow, struct onward_role *role)
         return error_set(&ow->error, ONWARD_ERR_LOST, "the program was lost");
     if (!has_role(ow) || (ow->kept && !rounds_meet(ow)))
         return ONWARD_DONE;
+    if (own_state_is_stale(ow) && (copies_are_due(ow) || worker_checkpoint_is_due(ow)))
+        return OWN_STATE_WANTED;
     bool is_doubted = verify_doubts_shards(ow);
     if (!is_doubted && (copies_step(ow) || transport_loss_seen(ow->transport) || copies_hold(ow)))
         return ONWARD_DONE;
@@ -167,8 +169,11 @@ int onward_finish(struct onward *ow)
         ow->kept->place->is_finished = true;
         return ONWARD_OK;
     }
+    if (transport_loss_seen(ow->transport))
+        return ONWARD_OK; /* The program may have decided by the result of a failed call. */
     ow->in_step = false;
     sums_cancel(ow);
+    state_follow_pointers(ow);
     slots_discard(ow);
     ending_finish_here(ow);
     return ONWARD_OK;
@@ -177,9 +182,13 @@ int onward_finish(struct onward *ow)
 int onward_next(struct onward *ow, struct onward_role *role)
 {
     mark_place(ow, BEAT_INSIDE);
+    step_errors_end(ow);
+    state_follow_pointers(ow);
     int verdict = next(ow, role);
-    if (verdict > ONWARD_DONE)
-        mark_place(ow, verdict == ONWARD_STEP ? BEAT_STEP : BEAT_FINAL);
+    if (verdict > ONWARD_DONE) {
+        mark_place(ow, verdict == ONWARD_FINISH ? BEAT_FINAL : BEAT_STEP);
+        step_errors_begin(ow, role);
+    }
     ending_note_error(ow, verdict < 0 && !ow->end.is_known);
     return verdict;
 }

@@ -107,12 +107,17 @@ static void learn_addresses(struct onward *ow)
         transport_connect_all(ow->transport);
 }
 
+static void ask_restart(const void *ow)
+{
+    marks_ask_launcher(ow, NOTICE_RESTART, 0);
+}
+
 static struct watchdog *create_watchdog(const struct onward *ow)
 {
     char path[sizeof ow->run.path + 32];
     snprintf(path, sizeof path, "%s/logs/busy.%lld", ow->run.path, (long long)ow->run.incarnation);
-    return watchdog_create(
-        &(struct watchdog_busy){marks_busy_until(ow), path, ow->options.reform_limit_s});
+    return watchdog_create(&(struct watchdog_busy){marks_busy_until(ow), path,
+                                                   ow->options.reform_limit_s, ask_restart, ow});
 }
 
 static int open_on_rank(struct onward *ow)
@@ -150,6 +155,7 @@ static int prepare(struct onward *ow, const struct onward_options *options, size
 
 static void release(struct onward *ow)
 {
+    step_errors_close();
     worker_checkpoint_release(ow); /* may block, so the watchdog must still exist */
     control_destroy(ow);
     transport_finish(ow->transport);
@@ -228,6 +234,7 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
         return code;
     }
     leave_watch_finalize(ow);
+    step_errors_open(ow);
     if (!ow->spawned && transport_has_fault_tolerance(ow->transport))
         leave_guard(ow);
     *result = ow;

@@ -218,12 +218,13 @@ static void conclude(struct supervision *s, enum task_ending ending)
 }
 
 /* The copies of the state are needed for a resume, unless a checkpoint has the newest step. Members
- * that stop remove their own, but not those that yield. If another launcher has taken the task
- * over, its incarnations are left alone. */
+ * that stop remove their own, unless they yield or MPI has no fault tolerance. If another launcher
+ * has taken the task over, its incarnations are left alone. */
 void task_end(struct supervision *s)
 {
     const struct run_status *status = &s->watch.status;
-    bool has_saved_all = s->supervisor.changeover.is_asked && status->exit_code == EXIT_RESUMABLE &&
+    bool has_copies = s->supervisor.changeover.is_asked || s->settings->allotment->command.restarts;
+    bool has_saved_all = has_copies && status->exit_code == EXIT_RESUMABLE &&
                          status->checkpoint_step >= status->step;
     bool is_ours = rundir_check_fence(s->settings->rundir, NULL) == ONWARD_OK;
     s->parting.before = is_ours ? 0 : s->incarnation + 1;

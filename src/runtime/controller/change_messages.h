@@ -68,7 +68,8 @@ struct change_report {
 /* If is_now is set, the opening ends the task instead of starting an epoch. */
 struct opening_end {
     bool is_now;
-    bool restarts;       /* the launcher starts again at once, from the copies on the hosts */
+    bool follows;  /* the epoch begins after the last step, as when the program has finished */
+    bool restarts; /* the launcher starts again at once, from the copies on the hosts */
     bool drops_programs; /* onward_go_back: resident programs must not outlive this end */
     int32_t code;
     char text[REPORT_TEXT_BYTES];

@@ -1,6 +1,7 @@
 /* control.c - the controller's messages, time, and its part in an epoch change. What it does on
  * behalf of the core is in control_act.c. */
 #include "runtime/controller/control.h"
+#include "mpi/program_calls.h"
 #include "runtime/controller/waits.h"
 #include "runtime/member/fault.h"
 
@@ -191,10 +192,25 @@ void control_tick(struct onward *ow)
     }
 }
 
+/* A spawned process is rank 0 of a world of its own. It would run what the program means for rank
+ * 0, and miss what the ranks have shared. A launcher replaces members by a restart instead. */
+static void rule_out_spawns(struct onward *ow)
+{
+    const struct controller_policy *policy = controller_get_policy(ow->control->core);
+    if (!policy->can_spawn || (transport_owns_mpi(ow->transport) && !program_knows_real_world()))
+        return;
+    if (policy->can_relaunch)
+        controller_stop_spawns(ow->control->core);
+    else if (policy->replace == REPLACE_SPAWN)
+        control_warn(ow, "the program uses MPI before its loop: a replacement will run that code "
+                         "alone, as rank 0 of its own MPI_COMM_WORLD");
+}
+
 static void start_core(struct onward *ow, int count)
 {
     struct control *control = ow->control;
     control->started = true;
+    rule_out_spawns(ow);
     struct controller_event start = {.type = EVENT_START, .member = 1};
     control_fill_start(ow, &start);
     control_feed(ow, start);
@@ -347,6 +363,7 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
         opening->saved = controller_checkpoint_step(control->core) >= opening->step;
         opening->state_bytes = control_state_bytes(reports, count, opening);
         opening->state_bytes += control_verified_bytes(ow, opening);
+        opening->end.follows = opening->step == control_step_count(ow);
         opening->may_shrink = may_shrink(ow, opening);
         control_tell_restore(ow, opening);
     }

@@ -12,6 +12,7 @@
 
 #include "base/background.h"
 #include "runtime/controller/control.h"
+#include "store/checkpoint/checkpoint_ragged.h"
 
 enum { QUICK_SHARDS = 64, QUICK_BYTES = 1 << 26 };
 
@@ -258,6 +259,7 @@ static int take_shards(const struct attempt *attempt, struct commit *commit, str
             memcpy(next, shard->slabs, shard->slab_count * sizeof *next);
         next += shard->slab_count;
     }
+    checkpoint_join_ragged(commit->arrays, commit->array_count, commit->slabs, commit->slab_count);
     return ONWARD_OK;
 }
 

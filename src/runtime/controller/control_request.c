@@ -86,6 +86,12 @@ static enum request_verdict judge(const struct onward *ow, const struct run_requ
     enum request_verdict verdict = controller_judge_request(ow->control->core, event);
     bool by_host = event->request == REQUEST_DRAIN || event->request == REQUEST_UNDRAIN;
     reason[0] = '\0';
+    if (event->request == REQUEST_SCALE && ow->options.fixed_ranks > 0 &&
+        request->count != ow->options.fixed_ranks) {
+        snprintf(reason, reason_bytes, "the program has %lld fixed ranks",
+                 (long long)ow->options.fixed_ranks);
+        return REQUEST_UNKNOWN;
+    }
     if (changes_lineup(event->request) && !transport_can_change(ow->transport)) {
         snprintf(reason, reason_bytes,
                  "MPI runs without fault tolerance: use `onward stop', then `onward resume' with "

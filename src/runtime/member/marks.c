@@ -24,6 +24,23 @@ void marks_tell_exit(const struct onward *ow, int status)
     heart_tell_exit(ow->marks.heart, status, NOTICE_NO_REQUEST);
 }
 
+bool marks_reach_launcher(const struct onward *ow)
+{
+    return ow->marks.heart != NULL;
+}
+
+/* mpirun needs a moment to pass the last words of an aborting program on. */
+void marks_ask_launcher(const struct onward *ow, enum notice_request request, int status)
+{
+    static const double output_s = 0.3, answer_s = 5;
+    if (!marks_reach_launcher(ow))
+        return;
+    if (request == NOTICE_ABORT)
+        sleep_s(output_s);
+    heart_tell_exit(ow->marks.heart, status, request);
+    sleep_s(answer_s);
+}
+
 void mark_place(struct onward *ow, enum beat_place place)
 {
     struct heart_marks *marks = &ow->marks.now;

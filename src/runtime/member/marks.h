@@ -27,6 +27,10 @@ void marks_end(struct onward *ow);
 /* Tells the launcher the intended exit status of this process, which is about to end by a
  * signal. */
 void marks_tell_exit(const struct onward *ow, int status);
+bool marks_reach_launcher(const struct onward *ow);
+/* Asks the launcher to end mpirun, and waits a few seconds for that. Returns if nothing happens.
+ * Any thread may call this. */
+void marks_ask_launcher(const struct onward *ow, enum notice_request request, int status);
 
 /* The main thread is now at `place` (enum beat_place). */
 void mark_place(struct onward *ow, enum beat_place place);

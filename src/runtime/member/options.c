@@ -118,6 +118,17 @@ static int take_steps(struct onward_options *options, struct error *error)
     return ONWARD_OK;
 }
 
+static int fix_ranks(struct onward_options *options, struct error *error)
+{
+    if (options->fixed_ranks > options->subtask_count || options->fixed_ranks > INT32_MAX)
+        return error_set(error, ONWARD_ERR_ARGUMENT,
+                         "options.fixed_ranks is %lld, expected at most subtask_count, %u",
+                         (long long)options->fixed_ranks, options->subtask_count);
+    options->min_workers = options->max_workers = (int)options->fixed_ranks;
+    options->adapts = ONWARD_ADAPTS_NO;
+    return ONWARD_OK;
+}
+
 int options_take(struct onward_options *options, const struct onward_options *given, size_t size,
                  struct error *error)
 {
@@ -140,6 +151,8 @@ int options_take(struct onward_options *options, const struct onward_options *gi
         code = take_steps(options, error);
     if (code == ONWARD_OK)
         code = settings_check(options, error);
+    if (code == ONWARD_OK && options->fixed_ranks > 0)
+        code = fix_ranks(options, error);
     if (code == ONWARD_OK && options->max_workers > 0 &&
         options->max_workers < options->min_workers)
         code = error_set(error, ONWARD_ERR_INPUT, "at most %d workers but at least %d were asked",

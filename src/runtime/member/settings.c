@@ -67,6 +67,7 @@ static const struct setting {
     {"program", NULL, KIND_TEXT, FIELD(program), ANY},
     {"adapts", NULL, KIND_ADAPTS, FIELD(adapts), ANY},
     {"host_failures", "ONWARD_HOST_FAILURES", KIND_FAILURES, FIELD(host_failures), ANY},
+    {"fixed_ranks", "ONWARD_FIXED_RANKS", KIND_INT64, FIELD(fixed_ranks), 0},
 #undef FIELD
 };
 enum { SETTING_COUNT = sizeof settings / sizeof *settings };

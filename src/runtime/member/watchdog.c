@@ -32,10 +32,15 @@ struct watchdog {
     int64_t look_pause_ns;
     int64_t seen; /* what the file of busy members held at the last look */
     char path[PATH_MAX];
+    void (*ask_restart)(const void *context);
+    const void *context;
 };
 
-static void end_process(int exit_code)
+static void end_process(const struct watchdog *watchdog)
 {
+    int exit_code = watchdog->exit_code;
+    if (exit_code == WATCHDOG_RESTART_UNLESS_BUSY)
+        watchdog->ask_restart(watchdog->context);
     if (exit_code < 0)
         kill(getpid(), SIGKILL);
     _exit(exit_code);
@@ -67,7 +72,8 @@ static bool sees_busy(struct watchdog *watchdog)
 
 static bool is_patient(const struct watchdog *watchdog)
 {
-    return watchdog->armed && watchdog->exit_code == WATCHDOG_KILL_UNLESS_BUSY;
+    return watchdog->armed && (watchdog->exit_code == WATCHDOG_KILL_UNLESS_BUSY ||
+                               watchdog->exit_code == WATCHDOG_RESTART_UNLESS_BUSY);
 }
 
 /* The mutex is free meanwhile, so that a slow file server does not hold up the main thread. */
@@ -98,7 +104,7 @@ static void *watch(void *argument)
         look_at_busy(watchdog);
         look_ns = clock_ns() + watchdog->look_pause_ns;
         if (watchdog->armed && clock_ns() >= watchdog->deadline_ns)
-            end_process(watchdog->exit_code);
+            end_process(watchdog);
     }
     pthread_mutex_unlock(&watchdog->mutex);
     return NULL;
@@ -110,6 +116,8 @@ struct watchdog *watchdog_create(const struct watchdog_busy *busy)
     if (!watchdog)
         return NULL;
     watchdog->busy_until_ns = busy->until_ns;
+    watchdog->ask_restart = busy->ask_restart;
+    watchdog->context = busy->context;
     watchdog->look_pause_ns =
         duration_ns(fmax(least_look_s, fmin(busy->limit_s / LOOKS_PER_LIMIT, most_look_s)));
     snprintf(watchdog->path, sizeof watchdog->path, "%s", busy->path);

@@ -14,13 +14,16 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* With WATCHDOG_KILL_UNLESS_BUSY, the time limit starts again whenever any member is seen busy. */
-enum { WATCHDOG_KILL = -1, WATCHDOG_KILL_UNLESS_BUSY = -2 };
+/* With WATCHDOG_KILL_UNLESS_BUSY, the time limit starts again whenever any member is seen busy.
+ * WATCHDOG_RESTART_UNLESS_BUSY does the same, and calls ask_restart before the kill. */
+enum { WATCHDOG_KILL = -1, WATCHDOG_KILL_UNLESS_BUSY = -2, WATCHDOG_RESTART_UNLESS_BUSY = -3 };
 
 struct watchdog_busy {
     const _Atomic int64_t *until_ns; /* this member is busy until then; must outlive the watchdog */
     const char *path;                /* the file that all members share; copied */
     double limit_s;                  /* the limit that members use with WATCHDOG_KILL_UNLESS_BUSY */
+    void (*ask_restart)(const void *context);
+    const void *context;
 };
 
 struct watchdog;

@@ -87,7 +87,7 @@ void copies_opened(struct onward *ow, const struct copy_id *from)
 static void measure_step(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
-    int64_t passed_ns = clock_ns() - copies->begin_ns,
+    int64_t passed_ns = clock_ns() - copies->begin_ns - own_state_filling_ns(ow),
             steps = ow->complete_step - copies->begin_step;
     copies->times.step_ns = steps > 0 && passed_ns > steps ? passed_ns / steps : 1;
 }
@@ -125,7 +125,7 @@ static void write_copy(struct onward *ow)
                    ? copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error)
                    : ONWARD_ERR_NO_SPACE;
     if (code != ONWARD_ERR_NO_SPACE)
-        copies->cost_ns = clock_ns() - begin_ns;
+        copies->cost_ns = clock_ns() - begin_ns + own_state_filling_ns(ow);
     else if (copies->cost_ns < NO_ROOM_COST_NS)
         copies->cost_ns = NO_ROOM_COST_NS;
     copies->newest_step = ow->complete_step;
@@ -216,6 +216,8 @@ static void write_set(struct onward *ow, struct copies_agreement *agreed)
     /* Once any worker begins the next step, a killed process must find all copies written. */
     if (copies->cadence.is_each_step && agree(ow, agreed))
         copies_settle(ow, agreed);
+    else if (own_state_is_used(ow) && agree(ow, agreed)) /* The size may have changed. */
+        copies->interval = agreed->interval;
     plan_next(ow);
 }
 
@@ -227,12 +229,26 @@ static bool awaits_last_set(const struct onward *ow)
            copies->flight.step >= 0;
 }
 
+bool copies_are_due(const struct onward *ow)
+{
+    return ow->complete_step >= ow->state->copies.next_step;
+}
+
+void copies_restart_clock(struct onward *ow)
+{
+    ow->state->copies.begin_ns = clock_ns();
+}
+
 bool copies_step(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
     struct copies_agreement agreed;
     bool is_last = ow->complete_step >= ow->options.step_count;
-    bool is_due = ow->complete_step >= copies->next_step, is_judged = is_due || awaits_last_set(ow);
+    if (own_state_is_gone(ow)) { /* The last step gets no copy, and counts without one. */
+        mark_counted_limit(ow, -1);
+        return false;
+    }
+    bool is_due = copies_are_due(ow), is_judged = is_due || awaits_last_set(ow);
     if ((!is_judged && ow->complete_step < copies->settle_step) ||
         (is_last && !copies->cadence.is_each_step) || !shards_any(ow))
         return false;

@@ -60,6 +60,10 @@ void copies_opened(struct onward *ow, const struct copy_id *from);
  * steps. Returns true if they must wait for a transfer, and call again. Check transport_loss_seen
  * afterwards. */
 bool copies_step(struct onward *ow);
+/* Returns whether copies_step is about to write a copy. */
+bool copies_are_due(const struct onward *ow);
+/* Leaves the time until now out of the measured steps, as after a program's setup. */
+void copies_restart_clock(struct onward *ow);
 /* Orders an extra copy at `step`, which a planned change needs. */
 void copies_order(struct onward *ow, int64_t step);
 /* Writes the ordered copy when it is due, and tells the controller. Call this between steps.

@@ -292,6 +292,71 @@ static int bring_array(struct bringing *bringing, uint32_t index, struct array_p
     return code;
 }
 
+/* Returns the length of the current shard's ragged part, or 0 if the copy was given up. */
+static uint64_t measure_near(struct bringing *bringing)
+{
+    struct saved_place place = handle_place(bringing->ow);
+    struct error error = {0};
+    uint64_t length = 0;
+    if (copy_open(&place, &bringing->id, 1, &bringing->source, &error) == ONWARD_OK &&
+        copy_measure(bringing->source, bringing->ow->arrays, &length, &error) == ONWARD_OK)
+        return length;
+    fail_copy(bringing, &error);
+    return 0;
+}
+
+/* Moves a ragged part. `data` is NULL for a sender, and for a receiver without memory. */
+static int move_ragged(struct bringing *bringing, uint64_t length, char *data, int receiver)
+{
+    struct onward *ow = bringing->ow;
+    struct checkpoint_array array = ow->arrays[0];
+    const struct onward_slab whole = slab_whole(1, &length);
+    int code = ONWARD_OK;
+    array.dims[0] = length;
+    for (uint64_t done = 0, got = 0; done < length && code == ONWARD_OK; done += PIECE_BYTES) {
+        uint64_t size = length - done < PIECE_BYTES ? length - done : PIECE_BYTES;
+        const struct onward_slab piece = slab_rows(1, &length, done, size);
+        char *buffer = data ? data + done : bringing->dense;
+        if (bringing->is_near)
+            read_near(bringing, &array, 0, &whole, &piece, buffer, &got);
+        else
+            code = transport_take(ow->transport, bringing->holder, buffer, size);
+        if (receiver != bringing->plan->rank)
+            code = transport_put(ow->transport, receiver, buffer, size);
+    }
+    return code;
+}
+
+/* A rank's own state goes to that rank as it is, with its length ahead of it. */
+static int bring_ragged(struct bringing *bringing)
+{
+    struct onward *ow = bringing->ow;
+    const struct copies_plan *plan = bringing->plan;
+    if (plan->state.shard_count != plan->size)
+        return error_set(&ow->error, ONWARD_ERR_INPUT,
+                         "the local copies are of %u ranks, expected %u", plan->state.shard_count,
+                         plan->size);
+    bool takes = plan->lineup_rank == (int)bringing->id.shard;
+    if (!takes && bringing->holder != plan->rank)
+        return ONWARD_OK;
+    int receiver = (int)(seats_of_rank(plan->seats, (int)bringing->id.shard) - plan->seats->list);
+    if (!takes && shares_host(plan, plan->rank, receiver))
+        return ONWARD_OK;
+    uint64_t length = bringing->is_near ? measure_near(bringing) : 0;
+    int code = !takes ? transport_put(ow->transport, receiver, &length, sizeof length)
+               : bringing->is_near
+                   ? ONWARD_OK
+                   : transport_take(ow->transport, bringing->holder, &length, sizeof length);
+    if (code != ONWARD_OK)
+        return code;
+    char *data = takes && length > 0 ? own_state_expect(ow, length, &bringing->error) : NULL;
+    if (takes) /* The reader reports a copy that it could not use. */
+        bringing->found = shards_incoming_elements(ow, 0);
+    if (takes && length > 0 && !data) /* A further pass would lack the memory too. */
+        bringing->error.code = ONWARD_ERR_INPUT;
+    return move_ragged(bringing, length, data, receiver);
+}
+
 static uint64_t expected_elements(const struct onward *ow)
 {
     uint64_t expected = 0;
@@ -313,7 +378,9 @@ static int bring_shards(struct bringing *bringing, struct array_part *scratch)
         bringing->is_given_up = false;
         bringing->source = NULL;
         for (uint32_t i = 0; i < bringing->ow->array_count && code == ONWARD_OK; i++)
-            code = bring_array(bringing, i, &scratch[0], &scratch[1]);
+            code = bringing->ow->arrays[i].is_ragged
+                       ? bring_ragged(bringing)
+                       : bring_array(bringing, i, &scratch[0], &scratch[1]);
         copy_close(bringing->source);
     }
     return code;

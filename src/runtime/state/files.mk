@@ -11,6 +11,8 @@ libruntime_la_SOURCES += \
 	src/runtime/state/held.h \
 	src/runtime/state/kept.c \
 	src/runtime/state/kept.h \
+	src/runtime/state/own_state.c \
+	src/runtime/state/own_state.h \
 	src/runtime/state/refusals.c \
 	src/runtime/state/refusals.h \
 	src/runtime/state/saving.c \

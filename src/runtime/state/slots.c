@@ -9,6 +9,7 @@
 #include "base/pages.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
+#include "store/io/hash.h"
 
 enum { REMOVAL_CHECK_NS = 20000000 };
 
@@ -164,6 +165,9 @@ static void renew_if_removed(struct onward *ow)
 
 void slots_commit(struct onward *ow)
 {
+    ow->state->slots.has_step_before =
+        ow->state->slots.has_step && ow->state->slots.step + 1 == ow->complete_step;
+    ow->state->slots.step = ow->complete_step;
     ow->state->slots.has_step = true;
     ow->state->slots.lost_initial = false;
     take_arriving(ow);
@@ -281,4 +285,17 @@ void slots_disown(struct onward *ow)
 {
     local_remove(ow->state->slots.left);
     local_remove(ow->state->slots.local);
+}
+
+uint64_t slots_checksum(const struct onward *ow, uint32_t array)
+{
+    return XXH3_64bits(ow->arrays[array].data, state_array_bytes(ow, array)) | 1;
+}
+
+uint64_t slots_checksum_before(const struct onward *ow, uint32_t array)
+{
+    const struct slots *slots = &ow->state->slots;
+    if (!slots->has_step_before || has_no_slots(ow, array) || ow->state->protected[array].is_ours)
+        return 0;
+    return XXH3_64bits(local_other(slots->local, array), state_array_bytes(ow, array)) | 1;
 }

@@ -11,12 +11,14 @@
 
 /* slots.c alone knows the fields. */
 struct slots {
-    struct local *local; /* NULL before the first change */
-    bool outlives;       /* the slots are in a file and hold the whole state */
-    struct local *left;  /* the file that slots_leave wrote; NULL: none */
-    bool has_step;       /* the program's memory is the state after complete_step */
-    bool lost_initial;   /* the program's memory holds neither that state nor the initial values */
-    int64_t check_ns;    /* when to check next whether the file was removed */
+    struct local *local;  /* NULL before the first change */
+    bool outlives;        /* the slots are in a file and hold the whole state */
+    struct local *left;   /* the file that slots_leave wrote; NULL: none */
+    bool has_step;        /* the program's memory is the state after complete_step */
+    bool lost_initial;    /* the program's memory holds neither that state nor the initial values */
+    int64_t step;         /* of the newest commit */
+    bool has_step_before; /* the commit before was that of the step before */
+    int64_t check_ns;     /* when to check next whether the file was removed */
 };
 
 /* Returns whether slots_create has made the slots. */
@@ -72,5 +74,10 @@ void slots_leave(struct onward *ow);
 void slots_remove_older(const struct onward *ow, bool is_saved);
 /* Removes the files that earlier incarnations left. Call this when a checkpoint is committed. */
 void slots_saved(const struct onward *ow);
+
+/* These return a checksum of a replicated array after complete_step, and after the step before.
+ * Only an array of onward_protect keeps the step before; the result is 0 for any other. */
+uint64_t slots_checksum(const struct onward *ow, uint32_t array);
+uint64_t slots_checksum_before(const struct onward *ow, uint32_t array);
 
 #endif

@@ -69,6 +69,10 @@ static int protect(struct onward *ow, const char *name, void *data, enum onward_
                    int ndims, const uint64_t *dims, unsigned flags)
 {
     uint64_t bytes = array_bytes(type, ndims, dims);
+    const void *pointer = flags & ONWARD_BY_POINTER ? data : NULL;
+    if (pointer)
+        memcpy(&data, pointer, sizeof data);
+    flags &= ~(unsigned)ONWARD_BY_POINTER;
     int code = check_array(ow, "onward_protect", name, data ? bytes : 0);
     if (code != ONWARD_OK)
         return code;
@@ -78,9 +82,16 @@ static int protect(struct onward *ow, const char *name, void *data, enum onward_
                          "without ONWARD_ATOMIC",
                          name, flags);
     ow->state->protected[ow->array_count] =
-        (struct protected_array){.bytes = bytes, .flags = flags};
+        (struct protected_array){.bytes = bytes, .flags = flags, .pointer = pointer};
     add_array(ow, name, data, type, ndims, dims);
     return ONWARD_OK;
+}
+
+void state_follow_pointers(struct onward *ow)
+{
+    for (uint32_t i = 0; i < ow->array_count; i++)
+        if (ow->state->protected[i].pointer)
+            memcpy(&ow->arrays[i].data, ow->state->protected[i].pointer, sizeof(void *));
 }
 
 /* Returns whether exactly this array is already protected. Protecting it again returns an error,
@@ -280,7 +291,8 @@ uint64_t state_signature(const struct onward *ow)
 
 void state_sizes(const struct onward *ow, uint64_t *replicated_bytes, uint64_t *sharded_bytes)
 {
-    *replicated_bytes = *sharded_bytes = 0;
+    *replicated_bytes = 0;
+    *sharded_bytes = own_state_stored_bytes(ow);
     for (uint32_t i = 0; i < ow->array_count; i++) {
         const struct checkpoint_array *array = &ow->arrays[i];
         uint64_t *sum = array->sharded ? sharded_bytes : replicated_bytes;

@@ -4,6 +4,7 @@
 
 #include "runtime/state/copies.h"
 #include "runtime/state/held.h"
+#include "runtime/state/own_state.h"
 #include "runtime/state/slots.h"
 
 struct array_part; /* shards.h */
@@ -16,11 +17,12 @@ struct protected_array {
     /* The array's values before slots exist, or NULL. A task with sharded state keeps them for
      * good, for every replicated array. */
     void *initial;
-    struct pages_file initial_file;     /* holds `initial` for a relay */
-    bool is_written;                    /* onward_write has handed out the initial values */
-    void *arriving;                     /* receive buffer of slots_keep_state; NULL: none */
-    onward_layout *layout;              /* of a sharded array; see shards.h */
-    void *context;                      /* passed to layout */
+    struct pages_file initial_file; /* holds `initial` for a relay */
+    bool is_written;                /* onward_write has handed out the initial values */
+    const void *pointer;   /* the program's pointer to an array of ONWARD_BY_POINTER, or NULL */
+    void *arriving;        /* receive buffer of slots_keep_state; NULL: none */
+    onward_layout *layout; /* of a sharded array; see shards.h */
+    void *context;         /* passed to layout */
     struct array_part *held, *incoming; /* what this worker holds, and what a change lays out */
 };
 
@@ -33,9 +35,12 @@ struct state {
     struct held held;
     struct unread unread;
     struct copies copies;
+    struct own_state own;
 };
 /* Returns the size of a replicated array, or 0 for a sharded one. */
 uint64_t state_array_bytes(const struct onward *ow, uint32_t index);
+/* Takes the present addresses of the arrays of ONWARD_BY_POINTER. */
+void state_follow_pointers(struct onward *ow);
 /* Frees the values that an array had before its slots existed. */
 void state_free_initial(struct protected_array *array);
 /* Returns the mappable file that contains `address` of an array, or a zeroed struct. */

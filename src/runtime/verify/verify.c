@@ -50,6 +50,7 @@ int verify_create(struct onward *ow)
     if (!ow->verify)
         return error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to verify the steps");
     ow->verify->every = every;
+    ow->verify->is_by_lineup = ow->options.fixed_ranks > 0; /* a doubled step has other ranks */
     ow->verify->copy.step = -1;
     ow->verify->processor = verify_processor("/proc/cpuinfo");
     return ONWARD_OK;
@@ -70,6 +71,7 @@ void verify_release(struct onward *ow)
     verify_log_release(&verify->log);
     free(verify->copy.bytes);
     free(verify);
+    ow->verify = NULL;
 }
 
 enum verify_way verify_fail(struct onward *ow)

@@ -56,7 +56,8 @@ static uint32_t find_array(struct onward *ow)
 
 /* Names the item that differs, such as "the contribution of subtask 5" or "array weights". Wrong
  * bits that reached all states are attributed to the sum that spread them. */
-static void name_item(struct onward *ow, const struct verdict *verdict, char *item)
+static void name_item(struct onward *ow, const struct verdict *verdict, const char *otherwise,
+                      char *item)
 {
     if (verdict->subtask != VERDICT_NONE) {
         snprintf(item, ITEM_BYTES, shards_any(ow) ? "shard %u" : "the contribution of subtask %u",
@@ -67,7 +68,7 @@ static void name_item(struct onward *ow, const struct verdict *verdict, char *it
     if (array < ow->array_count)
         snprintf(item, ITEM_BYTES, "array %s", ow->arrays[array].name);
     else
-        snprintf(item, ITEM_BYTES, "a contribution to a sum");
+        snprintf(item, ITEM_BYTES, "%s", otherwise);
 }
 
 static const struct seat *seat_of(const struct onward *ow, uint32_t worker)
@@ -243,7 +244,7 @@ static bool leave_trial(struct onward *ow)
 enum verify_way verify_settle(struct onward *ow, const struct verdict *verdict, int64_t step)
 {
     char steps[64], item[ITEM_BYTES];
-    name_item(ow, verdict, item);
+    name_item(ow, verdict, "a contribution to a sum", item);
     name_steps(ow, step, steps, sizeof steps);
     if (transport_loss_seen(ow->transport))
         return VERIFY_WAIT;
@@ -259,7 +260,7 @@ enum verify_way verify_settle_change(struct onward *ow)
     struct verify *verify = ow->verify;
     struct verdict state = {.subtask = VERDICT_NONE};
     char text[TEXT_BYTES], item[ITEM_BYTES];
-    name_item(ow, &state, item);
+    name_item(ow, &state, "the state", item);
     bool has_copy = verify_share_copy(ow);
     if (transport_loss_seen(ow->transport))
         return VERIFY_WAIT;

@@ -145,9 +145,12 @@ void ending_finish_here(struct onward *ow)
     ow->options.step_count = ow->complete_step;
 }
 
-void ending_opened(struct onward *ow)
+/* Holders of a kept state repeat no step, and tell newcomers of the end themselves. */
+void ending_opened(struct onward *ow, const struct opening *opening)
 {
-    if (ow->complete_step != ow->options.step_count)
+    if (!ow->kept && opening->end.follows)
+        ow->options.step_count = opening->step;
+    else if (!ow->kept || ow->complete_step != ow->options.step_count)
         ow->options.step_count = ow->end.step_limit;
 }
 

@@ -38,8 +38,9 @@ void ending_note_error(struct onward *ow, bool in_error);
 
 /* Makes complete_step the task's number of steps. The next report tells the controller. */
 void ending_finish_here(struct onward *ow);
-/* Call this when an epoch opens. A task that has gone back has not finished yet. */
-void ending_opened(struct onward *ow);
+/* Call this when an epoch opens. The task has finished only if the controller says so. Otherwise
+ * all workers repeat the step in which some have called onward_finish. */
+void ending_opened(struct onward *ow, const struct opening *opening);
 
 void final_work_order(struct onward *ow);
 /* Returns false if the final work is not ordered or has already begun. */

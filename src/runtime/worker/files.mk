@@ -15,6 +15,8 @@ libruntime_la_SOURCES += \
 	src/runtime/worker/roll_call.h \
 	src/runtime/worker/speed.c \
 	src/runtime/worker/speed.h \
+	src/runtime/worker/step_errors.c \
+	src/runtime/worker/step_errors.h \
 	src/runtime/worker/sums.c \
 	src/runtime/worker/sums.h \
 	src/runtime/worker/worker.c \

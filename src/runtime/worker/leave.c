@@ -90,6 +90,7 @@ int leave_task(struct onward *ow, const char *call)
 {
     if (ow->worker->has_left)
         return end_code(ow);
+    step_errors_end(ow);
     ending_leave_early(ow, call);
     /* These MPI calls have no timeout. The work is done, so the watchdog may end the process. */
     watchdog_arm(ow->marks.watchdog, leave_limit_s(), onward_exit_code(end_code(ow)));

@@ -9,6 +9,7 @@
 #include "runtime/worker/kept_shards.h"
 #include "runtime/worker/pieces.h"
 #include "runtime/worker/speed.h"
+#include "runtime/worker/step_errors.h"
 #include "runtime/worker/sums.h"
 #include "runtime/worker/worker_checkpoint.h"
 
@@ -31,6 +32,7 @@ struct worker {
     struct deal deal;
     struct pieces pieces;
     struct ending ending;
+    struct step_errors errors;
     struct worker_checkpoint checkpoint;
     struct kept_shards shards;
     bool has_left; /* MPI is not called any more, see onward_close */

@@ -17,6 +17,7 @@
 #include "runtime/controller/control.h"
 #include "runtime/member/fault.h"
 #include "runtime/state/kept.h"
+#include "runtime/state/own_state.h"
 #include "runtime/state/saving.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/slots.h"
@@ -60,6 +61,8 @@ static bool tell_slabs(struct onward *ow, struct message *message)
     message->slab_count =
         ow->kept ? list_kept_slabs(ow, sent.slabs)
                  : shards_entries(ow, (uint32_t)ow->role.rank, message->slab_first, sent.slabs);
+    if (own_state_is_used(ow))
+        sent.slabs[0].slab = ow->worker->checkpoint.own_slab;
     message->kind = message->slab_count < SHARDS_ENTRIES_AT_ONCE ? MESSAGE_SHARD : MESSAGE_SLABS;
     sent.message = *message;
     return worker_send_bytes(ow, &sent,
@@ -212,6 +215,8 @@ static void take_checkpoint(struct onward *ow, struct message *message,
     uint32_t count = ow->kept ? of_kept.count : ow->array_count;
     if (ow->kept && ow->role.rank == 0)
         worker_describe(ow, arrays, count);
+    if (own_state_is_used(ow))
+        ow->worker->checkpoint.own_slab = arrays[0].slabs[0];
     worker_add_metrics(ow, message);
     message->state_sum = ow->kept ? of_kept.layout : verify_sum_of_state(ow);
     bool is_behind = !ow->worker->checkpoint.waits && begin_saving(ow, &id, arrays, count);
@@ -241,6 +246,11 @@ void worker_checkpoint_hold(struct onward *ow)
 static bool is_due(const struct onward *ow)
 {
     return ow->worker->checkpoint.step >= 0 && ow->worker->checkpoint.step == ow->complete_step;
+}
+
+bool worker_checkpoint_is_due(const struct onward *ow)
+{
+    return is_due(ow);
 }
 
 /* Returns whether a due checkpoint waits for the previous save. Only the last checkpoint waits: it
@@ -287,7 +297,8 @@ void worker_checkpoint(struct onward *ow)
     if (ow->worker->checkpoint.step < 0 || ow->worker->checkpoint.step > ow->complete_step ||
         is_put_off(ow) || (is_due(ow) && kept_has_shards(ow)))
         return;
-    bool is_now = is_due(ow) && !(ow->kept && kept_is_saver(ow) && kept_may_lack_data(ow));
+    bool is_now = is_due(ow) && !own_state_is_gone(ow) &&
+                  !(ow->kept && kept_is_saver(ow) && kept_may_lack_data(ow));
     struct message message = take_order(ow);
     if (!is_now)
         worker_send(ow, &message);

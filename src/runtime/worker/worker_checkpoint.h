@@ -19,7 +19,9 @@ struct worker_checkpoint {
     struct saving *saving;  /* the shard being saved in the background; NULL: none */
     struct message message; /* sent to the controller when the saving ends */
     int64_t saving_begin_ns;
-    uint64_t saving_bytes;               /* size of the copy being saved */
+    struct onward_slab
+        own_slab;          /* of a rank's own state in the shard; its size changes meanwhile */
+    uint64_t saving_bytes; /* size of the copy being saved */
     struct checkpoint_array kept_shards; /* in the newest shard; no slabs if it had none */
 };
 
@@ -45,6 +47,7 @@ void worker_checkpoint(struct onward *ow);
 struct roll_pause worker_checkpoint_pause(const struct onward *ow);
 /* Collective over the team, once a roll call has found all workers ready. */
 void worker_checkpoint_together(struct onward *ow);
+bool worker_checkpoint_is_due(const struct onward *ow);
 /* Whether the next step has to wait for the checkpoint. */
 bool worker_holds(const struct onward *ow);
 /* Describes the shard being saved. Returns zeros if there is none. */

@@ -59,6 +59,7 @@ struct checkpoint_array {
     void *data; /* the whole array, or its slabs end to end; NULL in a mere description */
     bool sharded;
     bool is_lent;        /* `data` outlives a staged shard, which need not copy it */
+    bool is_ragged;      /* each worker describes only its own part; see checkpoint_ragged.h */
     uint32_t slab_count; /* the normalised slabs (slab.h) in `data`, if sharded */
     const struct onward_slab *slabs;
     char labels[CHECKPOINT_LABELS_BYTES]; /* names of the dimensions, or "" */

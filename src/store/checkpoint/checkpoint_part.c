@@ -244,6 +244,20 @@ int checkpoint_source_locate(struct checkpoint_source *source, const struct chec
     return ONWARD_OK;
 }
 
+int checkpoint_source_measure(struct checkpoint_source *source,
+                              const struct checkpoint_array *array, uint64_t *length,
+                              struct error *error)
+{
+    char name[CHECKPOINT_NAME_BYTES + 16];
+    source->block_error.code = ONWARD_OK;
+    checkpoint_part_name(name, array, 0);
+    H5_AUTO hid_t dataset = H5Dopen2(source->file, name, H5P_DEFAULT);
+    int code = dataset < 0 ? fail_reading(source, name, error)
+                           : h5_get_list(dataset, "whole_shape", source->path, H5T_NATIVE_UINT64, 1,
+                                         length, error);
+    return judge_description(source, array, code, error);
+}
+
 struct reading {
     struct summed_file *summed;
     uint64_t offset, type_bytes; /* `offset` is where the part begins in the file */

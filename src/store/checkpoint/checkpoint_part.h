@@ -48,4 +48,9 @@ int checkpoint_source_read(struct checkpoint_source *source, const struct checkp
                            const struct checkpoint_part *part, const struct onward_slab *wanted,
                            void *data, uint64_t *elements, struct error *error);
 
+/* Reads the length of the shard's part of a ragged array. */
+int checkpoint_source_measure(struct checkpoint_source *source,
+                              const struct checkpoint_array *array, uint64_t *length,
+                              struct error *error);
+
 #endif

@@ -154,6 +154,13 @@ int copy_open(const struct saved_place *place, const struct copy_id *id, uint32_
     return code;
 }
 
+int copy_measure(struct copy_source *source, const struct checkpoint_array *array, uint64_t *length,
+                 struct error *error)
+{
+    H5_QUIET;
+    return checkpoint_source_measure(&source->source, array, length, error);
+}
+
 int copy_read(struct copy_source *source, const struct checkpoint_array *array, uint32_t index,
               const struct onward_slab *part, const struct onward_slab *wanted, void *data,
               uint64_t *elements, struct error *error)

@@ -37,6 +37,9 @@ struct copy_source;
 int copy_open(const struct saved_place *place, const struct copy_id *id, uint32_t array_count,
               struct copy_source **source, struct error *error);
 void copy_close(struct copy_source *source); /* NULL is allowed */
+/* Reads the length of the copy's part of a ragged array. */
+int copy_measure(struct copy_source *source, const struct checkpoint_array *array, uint64_t *length,
+                 struct error *error);
 /* Reads the elements that `part` and `wanted` share into `data`, and adds their number to
  * *elements. `part` describes the copy's dataset number `index` of the array. */
 int copy_read(struct copy_source *source, const struct checkpoint_array *array, uint32_t index,

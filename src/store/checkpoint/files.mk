@@ -18,6 +18,8 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_npz.c \
 	src/store/checkpoint/checkpoint_part.c \
 	src/store/checkpoint/checkpoint_part.h \
+	src/store/checkpoint/checkpoint_ragged.c \
+	src/store/checkpoint/checkpoint_ragged.h \
 	src/store/checkpoint/checkpoint_read.c \
 	src/store/checkpoint/checkpoint_retain.c \
 	src/store/checkpoint/checkpoint_safetensors.c \

@@ -312,6 +312,11 @@ void *local_current(const struct local *local, uint32_t array)
     return slot(local, array, local_bit(local->newest.second, array));
 }
 
+const void *local_other(const struct local *local, uint32_t array)
+{
+    return slot(local, array, !local_bit(local->newest.second, array));
+}
+
 void *local_next(struct local *local, uint32_t array)
 {
     if (!local->is_begun) {

@@ -69,6 +69,8 @@ void local_remove(struct local *local); /* like local_close, but removes the fil
 
 /* Returns the array's current slot, aligned to 4096 bytes. It is valid until the next commit. */
 void *local_current(const struct local *local, uint32_t array);
+/* Returns the array's other slot, only to be read. */
+const void *local_other(const struct local *local, uint32_t array);
 /* Returns the array's other slot, which the next commit makes current. The slot's contents are
  * undefined. */
 void *local_next(struct local *local, uint32_t array);

@@ -1,0 +1,104 @@
+! onward_world.f90 - the module onward_world: onward_world.h for Fortran, with any of MPI's bindings.
+!
+!     do while (step < steps)
+!         do while (onward_state())
+!             call onward_keep("step", step)
+!             call onward_keep("field", field)
+!         end do
+!         ...
+!
+! Compile it with your program: mpifort onward_world.f90 main.f90 $(pkg-config --libs onward-world)
+!
+! onward_keep takes a scalar or an array. Allocate an array anew if onward_loads() and its size has
+! changed. onward_keep_bytes takes other types without pointers, and their size in bytes.
+! The main loop must be a do while, because Fortran lets nobody change the counter of a do.
+module onward_world
+    use, intrinsic :: iso_c_binding
+    use, intrinsic :: iso_fortran_env, only: output_unit
+    implicit none
+    private
+    public :: onward_state, onward_loads, onward_keep, onward_keep_bytes
+
+    interface
+        logical(c_bool) function onward_world_state(place) bind(c)
+            import c_bool, c_int
+            integer(c_int), value :: place
+        end function
+        logical(c_bool) function onward_loads() bind(c, name="onward_world_loads")
+            import c_bool
+        end function
+        subroutine onward_world_keep(name, data, size) bind(c)
+            import c_char, c_ptr, c_size_t
+            character(kind=c_char), intent(in) :: name(*)
+            type(c_ptr), value :: data
+            integer(c_size_t), value :: size
+        end subroutine
+    end interface
+
+    interface onward_keep
+        module procedure keep_int8, keep_int32, keep_int64, keep_float, keep_double
+        module procedure keep_float_complex, keep_double_complex, keep_logical
+    end interface
+
+contains
+
+    logical function onward_state()
+        onward_state = onward_world_state(0_c_int)
+        if (onward_state) flush (output_unit) ! A restart does not print the earlier steps again.
+    end function
+
+    subroutine onward_keep_bytes(name, data, bytes)
+        character(*), intent(in) :: name
+        type(*), intent(inout), target, contiguous :: data(..)
+        integer(c_size_t), intent(in) :: bytes
+        call onward_world_keep(trim(name)//c_null_char, c_loc(data), bytes)
+    end subroutine
+
+    subroutine keep_int8(name, data)
+        character(*), intent(in) :: name
+        integer(c_int8_t), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_int32(name, data)
+        character(*), intent(in) :: name
+        integer(c_int32_t), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_int64(name, data)
+        character(*), intent(in) :: name
+        integer(c_int64_t), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_float(name, data)
+        character(*), intent(in) :: name
+        real(c_float), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_double(name, data)
+        character(*), intent(in) :: name
+        real(c_double), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_float_complex(name, data)
+        character(*), intent(in) :: name
+        complex(c_float), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_double_complex(name, data)
+        character(*), intent(in) :: name
+        complex(c_double), intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+
+    subroutine keep_logical(name, data)
+        character(*), intent(in) :: name
+        logical, intent(inout), contiguous :: data(..)
+        call onward_keep_bytes(name, data, size(data, kind=c_size_t)*(storage_size(data)/8))
+    end subroutine
+end module

@@ -1,0 +1,53 @@
+# intercept.awk - writes a wrapper (intercept.h) for each function of MPI that takes a communicator.
+#
+#     cpp mpi.h | awk -f intercept.awk intercept.c -
+#
+# The first file has the wrappers that are written by hand.
+BEGIN {
+    RS = ";"
+    print "/* Generated from mpi.h by intercept.awk. */\n#include \"mpi/intercept.h\""
+    skipped["Comm_c2f"] = skipped["Comm_toint"] = 1 # A handle must keep its meaning.
+}
+
+FNR == NR {
+    for (rest = $0; match(rest, /INTERCEPT\([A-Za-z_]+/); rest = substr(rest, RSTART + RLENGTH))
+        skipped[substr(rest, RSTART + 10, RLENGTH - 10)] = 1
+    next
+}
+
+{ gsub(/[ \t\n]+/, " ") }
+
+/typedef|__error__/ || !match($0, /int MPI_[A-Z][a-z0-9_]* ?\([^()]*\)/) { next }
+
+{
+    split(substr($0, RSTART + 8, RLENGTH - 9), halves, / ?\(/)
+    name = halves[1]
+    count = split(halves[2], parameters, ",")
+    arguments = parent = made = ""
+    for (i = 1; i <= count; i++) {
+        argument = parameters[i]
+        sub(/ *(\[.*)?$/, "", argument)
+        sub(/.*[ *]/, "", argument)
+        if (parameters[i] ~ /MPI_Comm ?\*/) {
+            made = argument
+        } else if (parameters[i] ~ /MPI_Comm /) {
+            parent = parent == "" ? argument : parent
+            argument = "program_comm(" argument ")"
+        }
+        arguments = arguments (i > 1 ? ", " : "") argument
+    }
+    if (parent == "" || name in skipped)
+        next
+    skipped[name] = 1
+    call = "next(" arguments ")"
+    if (made != "")
+        call = "program_note_derived(" call ", " parent ", " made ")"
+    printf "INTERCEPT(%s, (%s), %s)\n", name, halves[2], call
+}
+
+END {
+    if (!("Allreduce" in skipped)) {
+        print "intercept.awk: found no MPI_Allreduce: expected the preprocessed mpi.h" >"/dev/stderr"
+        exit 1
+    }
+}

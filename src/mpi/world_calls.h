@@ -1,0 +1,21 @@
+/* world_calls.h - MPI_Init and MPI_Finalize of libonward-world, and the communicator that stands
+ * for MPI_COMM_WORLD between them. MPI's errors are fatal here, as in any ordinary program. */
+#ifndef MPI_WORLD_CALLS_H
+#define MPI_WORLD_CALLS_H
+
+#include <mpi.h>
+#include <stdbool.h>
+
+/* The wrappers call these two, which src/world defines: the first once MPI has started, and the
+ * second in place of MPI_Finalize after world_calls_begin. */
+void world_open(void);
+void world_finalize(void);
+
+/* Makes a duplicate of the team the program's world. Collective over the team. */
+void world_calls_begin(MPI_Comm team);
+/* Waits for all ranks, and returns whether they have the same number. */
+bool world_calls_agree(long long number);
+/* Really finalizes MPI. */
+void world_calls_end(void);
+
+#endif

@@ -1,0 +1,168 @@
+/* own_state.c - see own_state.h. */
+#include "runtime/state/own_state.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "runtime/controller/control.h"
+#include "runtime/state/shards.h"
+#include "runtime/state/state.h"
+#include "store/checkpoint/checkpoint_ragged.h"
+#include "store/checkpoint/slab.h"
+
+/* Each part has one byte until it is restored or filled. */
+static int lay_out(void *context, const struct onward_role *role, struct onward_slab *slab)
+{
+    (void)context;
+    onward_slab_block(slab, 0, (uint64_t)role->size, role->rank, role->size);
+    return 1;
+}
+
+int own_state_declare(struct onward *ow)
+{
+    uint64_t length = (uint64_t)ow->options.fixed_ranks;
+    int array,
+        code = onward_shard(ow, "ranks.bytes", ONWARD_BYTE, 1, &length, lay_out, NULL, &array);
+    ow->arrays[0].is_ragged = code == ONWARD_OK;
+    ow->state->own.step = -1;
+    if (ow->control)
+        controller_skip_final_checkpoint(ow->control->core);
+    return code;
+}
+
+bool own_state_is_used(const struct onward *ow)
+{
+    return ow->arrays[0].is_ragged;
+}
+
+bool own_state_is_gone(const struct onward *ow)
+{
+    return own_state_is_used(ow) && ow->complete_step >= ow->options.step_count;
+}
+
+bool own_state_is_stale(const struct onward *ow)
+{
+    return own_state_is_used(ow) && !own_state_is_gone(ow) &&
+           ow->state->own.step != ow->complete_step;
+}
+
+static struct array_part *held(const struct onward *ow)
+{
+    return ow->state->protected[0].held;
+}
+
+const void *own_state_restored(struct onward *ow, uint64_t *size)
+{
+    *size = held(ow)->elements;
+    return epoch_action(ow)->source == SOURCE_FRESH ? NULL : held(ow)->data;
+}
+
+static int resize(struct array_part *part, uint64_t size, struct error *error)
+{
+    void *data = realloc(part->data, size);
+    if (!data)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for %llu bytes of a rank's state",
+                         (unsigned long long)size);
+    part->data = data;
+    return ONWARD_OK;
+}
+
+void own_state_begin(struct onward *ow)
+{
+    struct own_state *own = &ow->state->own;
+    own->begin_ns = clock_ns();
+    own->room_bytes = own->room_bytes > 0 ? own->room_bytes : held(ow)->elements;
+    held(ow)->elements = 0;
+}
+
+int own_state_add(struct onward *ow, const void *bytes, uint64_t size)
+{
+    struct own_state *own = &ow->state->own;
+    struct array_part *part = held(ow);
+    uint64_t needed = part->elements + size;
+    if (needed > own->room_bytes) {
+        if (resize(part, needed + needed / 4, &ow->error) != ONWARD_OK)
+            return ONWARD_ERR_MEMORY;
+        own->room_bytes = needed + needed / 4;
+    }
+    if (size > 0)
+        memcpy((char *)part->data + part->elements, bytes, size);
+    part->elements = needed;
+    return ONWARD_OK;
+}
+
+void own_state_end(struct onward *ow)
+{
+    struct own_state *own = &ow->state->own;
+    struct array_part *part = held(ow);
+    ow->arrays[0].data = part->data;
+    ow->arrays[0].dims[0] = part->elements;
+    part->slabs[0] = slab_whole(1, &part->elements);
+    own->step = ow->complete_step;
+    own->filling_ns = clock_ns() - own->begin_ns;
+}
+
+int64_t own_state_filling_ns(const struct onward *ow)
+{
+    return ow->state->own.filling_ns;
+}
+
+void *own_state_expect(struct onward *ow, uint64_t size, struct error *error)
+{
+    struct array_part *part = ow->state->protected[0].incoming;
+    if (resize(part, size, error) != ONWARD_OK)
+        return NULL;
+    part->elements = size;
+    return part->data;
+}
+
+int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank)
+{
+    struct checkpoint_array array = ow->arrays[0];
+    struct onward_slab slab;
+    int code = checkpoint_find_ragged(ow->run.path, step, rank, (uint32_t)ow->options.fixed_ranks,
+                                      array.dims, &slab, &ow->error);
+    if (code != ONWARD_OK)
+        return code;
+    array.slabs = &slab;
+    array.slab_count = 1;
+    array.data = own_state_expect(ow, slab_elements(&slab, 1, array.dims), &ow->error);
+    return array.data ? checkpoint_read(ow->run.path, step, &array, 1, &ow->error)
+                      : ONWARD_ERR_MEMORY;
+}
+
+static uint64_t newest_checkpoint_bytes(const struct onward *ow)
+{
+    struct checkpoint_entry *entries = NULL;
+    size_t count = 0;
+    int code = checkpoint_list(ow->run.path, NULL, &entries, &count, NULL);
+    uint64_t bytes = code == ONWARD_OK && count > 0 ? entries[0].bytes : 0;
+    free(entries);
+    return bytes;
+}
+
+static uint64_t largest_copy_bytes(const struct onward *ow)
+{
+    struct saved_place place = handle_place(ow);
+    struct saved_list list = {0};
+    char path[PATH_MAX];
+    struct stat status;
+    uint64_t bytes = 0;
+    saved_list(&place, SAVED_COPIES, &list, NULL); /* copies_find reports an error */
+    for (uint32_t i = 0; i < list.count; i++)
+        if (copy_path(&place, &list.files[i].id, path, NULL) == ONWARD_OK &&
+            stat(path, &status) == 0 && (uint64_t)status.st_size > bytes)
+            bytes = (uint64_t)status.st_size;
+    free(list.files);
+    return bytes;
+}
+
+uint64_t own_state_stored_bytes(const struct onward *ow)
+{
+    if (!own_state_is_used(ow))
+        return 0;
+    return ow->dedicated ? newest_checkpoint_bytes(ow)
+                         : largest_copy_bytes(ow) * (uint64_t)ow->options.fixed_ranks;
+}

@@ -1,0 +1,45 @@
+/* own_state.h - each rank's own state, of any and changing size, in a task with fixed ranks.
+ *
+ * The state is the task's only array: bytes, sharded and ragged (checkpoint_ragged.h). Copies and
+ * checkpoints treat it as any shard. A step does not keep the part up to date. Instead onward_next
+ * returns OWN_STATE_WANTED when a copy or checkpoint is due; the caller fills the part, and calls
+ * onward_next again. The lineup never changes after the first. */
+#ifndef RUNTIME_OWN_STATE_H
+#define RUNTIME_OWN_STATE_H
+
+#include "runtime/member/handle.h"
+
+enum { OWN_STATE_WANTED = ONWARD_FINISH + 1 };
+
+/* own_state.c alone knows the fields. */
+struct own_state {
+    int64_t step;        /* whose state the part holds; -1: none */
+    uint64_t room_bytes; /* of the part's buffer, once it has grown */
+    int64_t begin_ns, filling_ns;
+};
+
+int own_state_declare(struct onward *ow);
+bool own_state_is_used(const struct onward *ow);
+/* Returns whether the part lacks the state of complete_step, and the program could still give it.
+ */
+bool own_state_is_stale(const struct onward *ow);
+/* Returns whether the program has left its loop, so that nothing can be saved any more. */
+bool own_state_is_gone(const struct onward *ow);
+
+/* Returns the part that the first lineup has restored, or NULL if the task begins anew. */
+const void *own_state_restored(struct onward *ow, uint64_t *size);
+
+/* These fill the part, with at least one byte. Errors: MEMORY. */
+void own_state_begin(struct onward *ow);
+int own_state_add(struct onward *ow, const void *bytes, uint64_t size);
+void own_state_end(struct onward *ow);
+/* Returns how long the newest filling took; 0 in a task without such a state. */
+int64_t own_state_filling_ns(const struct onward *ow);
+
+/* Returns the incoming part's buffer for so many bytes, or NULL with ONWARD_ERR_MEMORY. */
+void *own_state_expect(struct onward *ow, uint64_t size, struct error *error);
+int own_state_read_checkpoint(struct onward *ow, int64_t step, uint32_t rank);
+/* Estimates the size of all ranks' stored states, for the time limit of a restore. */
+uint64_t own_state_stored_bytes(const struct onward *ow);
+
+#endif

@@ -1,0 +1,233 @@
+/* world.c - the life of a program with onward_world.h, as a member of its task.
+ *
+ *     the program      the member
+ *     MPI_Init         opens the task and restores the state. The controller and spares stay here
+ *     its setup        waits for the first step
+ *     the block        ends a step and begins the next
+ *     MPI_Finalize     ends the last step, and begins the final work
+ *     exit             ends the final work, and MPI
+ *
+ * So a task is complete only when all ranks have exited with status 0, and a loss before that costs
+ * one more restart. */
+#include "onward_world.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/say.h"
+#include "mpi/world_calls.h"
+#include "runtime/rounds.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify.h"
+#include "world/items.h"
+
+enum phase {
+    PHASE_BEFORE_INIT,
+    PHASE_ALONE, /* There is no launcher, and the library does nothing. */
+    PHASE_SETUP,
+    PHASE_LOADING,
+    PHASE_SAVING,
+    PHASE_STEP,
+    PHASE_FINALIZED,
+    PHASE_CLOSED
+};
+
+static struct {
+    enum phase phase;
+    struct onward *ow;
+    struct items items;
+    int place; /* of the block */
+    pid_t process;
+    pthread_t thread;
+} world;
+
+_Noreturn static void fail(int status, const char *text)
+{
+    if (world.ow)
+        say("rank %d, step %lld: %s", world.ow->role.rank, (long long)world.ow->complete_step,
+            text);
+    else
+        say("%s", text);
+    fflush(NULL);
+    if (world.ow)
+        marks_ask_launcher(world.ow, NOTICE_ABORT, status);
+    _exit(status);
+}
+
+static void check(int code)
+{
+    if (code != ONWARD_OK)
+        fail(onward_exit_code(code), onward_text(world.ow));
+}
+
+/* MPI_Finalize waits for all members, and only a complete task brings all of them here. */
+static int close_task(void)
+{
+    world.phase = PHASE_CLOSED;
+    int code = onward_close(world.ow);
+    world.ow = NULL;
+    if (code == ONWARD_OK)
+        world_calls_end();
+    return onward_exit_code(code);
+}
+
+/* The program's exit handlers must not run: they expect its normal end, and may call MPI. */
+_Noreturn static void leave(void)
+{
+    fflush(NULL);
+    _exit(close_task());
+}
+
+static void on_program_exit(int status, void *context)
+{
+    struct onward_role role;
+    (void)context;
+    if (getpid() != world.process || !world.ow) /* A forked child inherits this handler. */
+        return;
+    fflush(NULL);
+    if (status != 0)
+        marks_ask_launcher(world.ow, NOTICE_ABORT, status);
+    else if (world.phase != PHASE_FINALIZED)
+        fail(1, "the program has exited without MPI_Finalize");
+    else if (onward_next(world.ow, &role) == ONWARD_DONE)
+        close_task();
+}
+
+/* Handlers run in reverse order. This one comes after the program's, which may call MPI_Finalize.
+ */
+__attribute__((constructor)) static void watch_exit(void)
+{
+    if (on_exit(on_program_exit, NULL) != 0)
+        fail(1, "no memory for an exit handler");
+}
+
+static bool is_launched(const struct onward_options *options)
+{
+    const char *rank = getenv("OMPI_COMM_WORLD_RANK");
+    if (options->fixed_ranks > 0 || !getenv("ONWARD_INCARNATION"))
+        return options->fixed_ranks > 0;
+    if (!getenv("ONWARD_RESTART_DIR")) /* The world has a rank for a controller. */
+        fail(EXIT_USAGE, "the program uses onward_world.h: expected onward run --recovery world");
+    if (!rank || atoi(rank) == 0)
+        say("warning: the program runs as a plain one, and saves no state: a wrapper script needs "
+            "onward run --recovery world");
+    return false;
+}
+
+void world_open(void)
+{
+    struct onward_options options;
+    onward_options_init(&options);
+    world.phase = PHASE_ALONE;
+    if (!is_launched(&options))
+        return;
+    options.subtask_count = (uint32_t)options.fixed_ranks;
+    options.step_count = ONWARD_UNTIL_FINISH;
+    options.wants_finish = true;
+    options.wants_ft = false;
+    if (options.host_failures == CADENCE_AUTO) /* A restart costs more than a few steps. */
+        options.host_failures = 0;
+    check(onward_open(MPI_COMM_NULL, &options, &world.ow));
+    struct onward *ow = world.ow;
+    verify_release(ow); /* No second worker has a rank's state, so nothing can be compared. */
+    check(own_state_declare(ow));
+    if ((onward_is_controller(ow) ? onward_control(ow) : next_await_role(ow)) != ONWARD_STEP)
+        leave();
+    (void)
+        checkpoint_may_thread(); /* This loads HDF5, so that the first copy shows its true cost. */
+    check(items_open(&world.items, ow));
+    world_calls_begin(ow->role.comm);
+    world.phase = PHASE_SETUP;
+    world.process = getpid();
+    world.thread = pthread_self();
+    mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
+}
+
+/* Returns true if the block has to save before the next step. */
+static bool begin_step(void)
+{
+    struct onward_role role;
+    int verdict = onward_next(world.ow, &role);
+    if (verdict == ONWARD_FINISH) /* --steps ends the program here. */
+        verdict = onward_next(world.ow, &role);
+    if (verdict <= ONWARD_DONE)
+        leave();
+    world.phase = verdict == ONWARD_STEP ? PHASE_STEP : PHASE_SAVING;
+    if (world.phase == PHASE_SAVING) {
+        fflush(NULL); /* A restart from this copy does not write the earlier steps' output again. */
+        own_state_begin(world.ow);
+    }
+    return world.phase == PHASE_SAVING;
+}
+
+static void check_block(int place)
+{
+    if (world.phase == PHASE_BEFORE_INIT || world.phase >= PHASE_FINALIZED)
+        fail(EXIT_USAGE, "ONWARD_STATE: expected it between MPI_Init and MPI_Finalize, in a "
+                         "program that links onward-world before MPI");
+    if (!pthread_equal(world.thread, pthread_self()))
+        fail(EXIT_USAGE, "ONWARD_STATE: expected it only in the thread that called MPI_Init");
+    if (world.phase != PHASE_SETUP && place != world.place)
+        fail(EXIT_USAGE, "ONWARD_STATE: the program has a second block, expected one");
+    world.place = place;
+}
+
+bool onward_world_state(int place)
+{
+    if (world.phase == PHASE_ALONE)
+        return false;
+    check_block(place);
+    if (world.phase == PHASE_SETUP && world.items.next) {
+        world.phase = PHASE_LOADING;
+        return true;
+    }
+    if (world.phase == PHASE_LOADING)
+        check(items_end_load(&world.items, world.ow));
+    if (world.phase == PHASE_LOADING || world.phase == PHASE_SETUP) {
+        world_calls_agree(0); /* A rank with a long setup must not seem to hang in a step. */
+        copies_restart_clock(world.ow);
+    }
+    if (world.phase == PHASE_SAVING) {
+        check(items_end_save(&world.items, world.ow));
+        own_state_end(world.ow);
+    }
+    return begin_step();
+}
+
+bool onward_world_loads(void)
+{
+    return world.items.next != NULL;
+}
+
+void onward_world_keep(const char *name, void *data, size_t size)
+{
+    char text[WARNING_BYTES];
+    bool is_in_block = world.phase == PHASE_LOADING || world.phase == PHASE_SAVING;
+    if (!is_in_block || !name || !*name || (!data && size > 0) || size > PTRDIFF_MAX) {
+        snprintf(text, sizeof text, "%.80s cannot be kept: expected %s", name ? name : "an item",
+                 is_in_block ? "a name, memory, and a size that is not negative"
+                             : "it inside of ONWARD_STATE");
+        fail(EXIT_USAGE, text);
+    }
+    check(onward_world_loads() ? items_load(&world.items, world.ow, name, data, size)
+                               : items_save(&world.items, world.ow, name, data, size));
+}
+
+void world_finalize(void)
+{
+    struct onward *ow = world.ow;
+    struct onward_role role;
+    int64_t step_count = ow->complete_step + ow->in_step;
+    fflush(NULL);
+    if (world.phase == PHASE_LOADING || world.phase == PHASE_SAVING || world.items.next)
+        fail(EXIT_USAGE, "MPI_Finalize: expected the block ONWARD_STATE to have run to its end");
+    mark_place(ow, BEAT_FINAL);
+    if (!world_calls_agree(step_count + 1))
+        fail(EXIT_USAGE,
+             "MPI_Finalize: expected all ranks to have reached ONWARD_STATE equally often");
+    ow->options.step_count = step_count;
+    if (onward_next(ow, &role) != ONWARD_FINISH)
+        leave();
+    world.phase = PHASE_FINALIZED;
+}

@@ -1,0 +1,121 @@
+/* worldly.c - a program with onward_world.h that goes right or wrong in many ways, for the
+ * scenarios of tests/mpi/world.
+ *
+ *     worldly CASE [FILE]
+ *
+ * Rank r holds r times as many cells as steps are done. The steps are slow until FILE exists. */
+#include <mpi.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "onward_world.h"
+
+enum { STEPS = 20, SLOW_STEPS = 3000, AT_STEP = 10, MOST_RANKS = 8 };
+
+static const char *which;
+static int rank, size, step, count, parity;
+static unsigned cells[SLOW_STEPS * MOST_RANKS], total, printed;
+
+static bool is(const char *name)
+{
+    return strcmp(which, name) == 0;
+}
+
+static void keep_state(void)
+{
+    int process = getpid();
+    ONWARD_STATE {
+        if (!is("no-step"))
+            ONWARD_KEEP(step);
+        if (!is("no-count"))
+            ONWARD_KEEP(count);
+        if (!is("no-parity"))
+            ONWARD_KEEP(parity);
+        if (!is("no-printed"))
+            ONWARD_KEEP(printed);
+        if (is("unsteady"))
+            ONWARD_KEEP(process);
+        ONWARD_KEEP(total);
+        ONWARD_KEEP_ARRAY(cells, count);
+        if (is("tells") && rank == 0)
+            fprintf(stderr, "block %d\n", step);
+    }
+}
+
+static void do_step(void)
+{
+    unsigned own = (unsigned)(parity = !parity);
+    for (int i = 0; i < rank; i++)
+        cells[count++] = total + 1;
+    for (int i = 0; i < count; i++)
+        own = own * 31 + cells[i];
+    MPI_Allreduce(&own, &total, 1, MPI_UNSIGNED, MPI_SUM, MPI_COMM_WORLD);
+    printed += total;
+    if (step != AT_STEP || rank != 1)
+        return;
+    if (is("abort"))
+        MPI_Abort(MPI_COMM_WORLD, 42);
+    if (is("stop"))
+        exit(0);
+    if (is("two-blocks"))
+        ONWARD_STATE {
+            ONWARD_KEEP(step);
+        }
+}
+
+/* The file has each rank's share, by way of a window and of MPI-IO. */
+static void write_file(void)
+{
+    MPI_File file;
+    MPI_Win window;
+    unsigned *share;
+    MPI_Win_allocate(sizeof *share, 1, MPI_INFO_NULL, MPI_COMM_WORLD, &share, &window);
+    MPI_Win_fence(0, window);
+    MPI_Put(&count, 1, MPI_INT, (rank + 1) % size, 0, 1, MPI_INT, window);
+    MPI_Win_fence(0, window);
+    MPI_File_open(MPI_COMM_WORLD, "shares", MPI_MODE_CREATE | MPI_MODE_WRONLY, MPI_INFO_NULL,
+                  &file);
+    MPI_File_write_at_all(file, (MPI_Offset)sizeof *share * rank, share, 1, MPI_INT,
+                          MPI_STATUS_IGNORE);
+    MPI_File_close(&file);
+    MPI_Win_free(&window);
+}
+
+/* Libraries clean up like this. */
+static int on_finalize(MPI_Comm comm, int key, void *value, void *extra)
+{
+    (void)comm, (void)key, (void)value, (void)extra;
+    return MPI_Allreduce(MPI_IN_PLACE, &count, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);
+}
+
+int main(int argc, char **argv)
+{
+    int key, *most_tag, has_tags, is_finalized;
+    which = argc > 1 ? argv[1] : "";
+    MPI_Init(&argc, &argv);
+    bool is_first = !onward_world_loads();
+    MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    MPI_Comm_size(MPI_COMM_WORLD, &size);
+    MPI_Comm_get_attr(MPI_COMM_WORLD, MPI_TAG_UB, &most_tag, &has_tags);
+    MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, on_finalize, &key, NULL);
+    MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
+    for (; step < (argc > 2 ? SLOW_STEPS : STEPS) && size <= MOST_RANKS; step++) {
+        keep_state();
+        do_step();
+        if (argc > 2 && access(argv[2], F_OK) != 0)
+            usleep(step < SLOW_STEPS / 2 ? 20000 : 200000);
+    }
+    if (is("io"))
+        write_file();
+    MPI_Finalize();
+    MPI_Finalized(&is_finalized);
+    if (is("dies-late") && is_first && rank == 0)
+        raise(SIGKILL);
+    if (rank == 0)
+        printf("%d ranks, %d cells, %u, %u, flags %d %d\n", size, count, total, printed, has_tags,
+               is_finalized);
+    return is("fails-late") && rank == 1 ? 7 : 0;
+}
