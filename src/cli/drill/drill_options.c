@@ -14,6 +14,7 @@ enum {
     KEY_AGENT,
     KEY_HOST_COMMAND,
     KEY_REHEARSE,
+    KEY_RESTORE,
     MAX_FAULTS = 1000000
 };
 
@@ -60,7 +61,11 @@ static void check_input(const struct drill_input *input)
     if (input->rehearsed && (input->task.task || input->mtbf_s > 0 || input->task.json))
         options_refuse("drill: --rehearse runs a task of its own; expected no TASK, and no other "
                        "option");
-    if (!input->rehearsed && !(input->mtbf_s > 0))
+    if (input->restored && (!*input->restored || input->rehearsed || input->task.task ||
+                            input->mtbf_s > 0 || input->task.json))
+        options_refuse("drill: --restore: expected the options and the program of `onward run' "
+                       "behind it, and only --dir before it");
+    if (!input->rehearsed && !input->restored && !(input->mtbf_s > 0))
         options_refuse("drill: expected --mtbf SECONDS, the mean time between faults");
     if (wants(input, DRILL_CUT) && !input->strike.host_command)
         options_refuse(
@@ -98,11 +103,15 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
             options_refuse("drill: --rehearse %s: expected nccl or gloo", text);
         input->rehearsed = text;
         return 0;
+    case KEY_RESTORE:
+        input->restored = state->argv + state->next;
+        state->next = state->argc;
+        return 0;
     case 'y':
         input->yes = true;
         return 0;
     default:
-        if (key == ARGP_KEY_SUCCESS && input->rehearsed)
+        if (key == ARGP_KEY_SUCCESS && (input->rehearsed || input->restored))
             return 0;
         return task_parse_one("drill", key, text, state, &input->task);
     }
@@ -120,6 +129,10 @@ static const struct argp_option table[] = {
      "what takes a host down and up: CMD kill|boot|cut|heal HOST", 0},
     {"rehearse", KEY_REHEARSE, "BACKEND", 0,
      "instead, lose workers of a small PyTorch task: nccl (two GPUs) or gloo", 0},
+    {"restore", KEY_RESTORE, NULL, 0,
+     "instead, find a variable that a program with onward_world.h does not keep; the arguments of "
+     "`onward run' follow",
+     0},
     {"yes", 'y', NULL, 0, "do not ask before it begins", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};

@@ -16,6 +16,7 @@ struct drill_input {
     uint64_t seed;
     bool yes;
     const char *rehearsed; /* the backend of --rehearse, or NULL */
+    char **restored;       /* the words behind --restore, or NULL */
 };
 
 /* Parses the command line. Exits with status 2 on a usage error. */

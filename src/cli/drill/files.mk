@@ -12,6 +12,10 @@ libcli_la_SOURCES += \
 	src/cli/drill/drill_story.h \
 	src/cli/drill/rehearsal.c \
 	src/cli/drill/rehearsal.h \
+	src/cli/drill/restore_compare.c \
+	src/cli/drill/restore_compare.h \
+	src/cli/drill/restore_drill.c \
+	src/cli/drill/restore_drill.h \
 	src/cli/drill/strike.c \
 	src/cli/drill/strike.h \
 	src/cli/drill/verb_drill.c

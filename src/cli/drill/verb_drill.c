@@ -18,6 +18,8 @@
 #include "cli/drill/drill_options.h"
 #include "cli/drill/drill_story.h"
 #include "cli/drill/rehearsal.h"
+#include "cli/drill/restore_drill.h"
+#include "cli/start/start.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
@@ -394,7 +396,9 @@ static int prepare(struct drill_run *run, struct error *error)
         code = rundir_read_task(run->rundir, &record, error);
     if (code != ONWARD_OK)
         return code;
-    run->drill.min_workers = record.min_workers > 0 ? record.min_workers : 1;
+    /* A restart gives a task with fixed ranks all of them back. */
+    run->drill.min_workers =
+        record.min_workers > 0 && !start_is_world(&record) ? record.min_workers : 1;
     task_record_clear(&record);
     struct run_members members;
     code = rundir_read_members(run->rundir, &members, error);
@@ -434,6 +438,8 @@ static int drill_main(int argc, char **argv)
 {
     struct drill_input input;
     drill_options_parse(argc, argv, &input);
+    if (input.restored)
+        return restore_drill_run(input.restored, input.task.directory);
     if (input.rehearsed)
         return rehearsal_run(input.rehearsed);
     struct drill_run *run = calloc(1, sizeof *run);
