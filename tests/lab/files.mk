@@ -64,8 +64,10 @@ lab_more_tests = \
 	tests/lab/ridge.lab \
 	tests/lab/run_plain.lab \
 	tests/lab/run_program.lab \
+	tests/lab/scalapack.lab \
 	tests/lab/stopped.lab \
 	tests/lab/storm.lab \
 	tests/lab/two_at_once.lab \
 	tests/lab/undrain.lab \
+	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab

@@ -15,6 +15,7 @@ include tests/mpi/sharded/files.mk
 include tests/mpi/slow/files.mk
 include tests/mpi/train/files.mk
 include tests/mpi/verify/files.mk
+include tests/mpi/world/files.mk
 mpi_tests += tests/mpi/operate/idle.mpi
 
 include tests/mpi/programs/files.mk
@@ -30,6 +31,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/kept_shards.sh \
 	tests/mpi/lib/python_resident.sh \
 	tests/mpi/lib/python_trainer.sh \
+	tests/mpi/lib/printed.sh \
 	tests/mpi/lib/ridge.sh \
 	tests/mpi/lib/ridge_data.sh \
 	tests/mpi/lib/run \
