@@ -1,10 +1,13 @@
 """onward.Task: a program's handle on a training that outlives its workers."""
+import contextlib
 import functools
 import os
 import sys
+import time
 from typing import (Any, Callable, ContextManager, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple,
                     TypeVar)
 
+from ._ranks.world import choose_size, without_torchrun, world
 from ._runtime import library
 from ._runtime.alone import Alone
 from ._runtime.member import Member, Setting
@@ -16,6 +19,7 @@ from ._values import seeds
 from ._values.kept import Values
 
 Result = TypeVar("Result")
+_DISCOVERY_S = 120  # NFS may hide a new file for a minute.
 _LAUNCH_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "ONWARD_INCARNATION")
 
 
@@ -24,9 +28,19 @@ def _launched_calls() -> library.Calls:
     return Relay() if library.PROGRAM_VARIABLE in os.environ else library.Library()
 
 
+def _make_known() -> None:
+    """Tells a launcher that has not seen the import (src/cli/verbs/discovery.h), and waits for its end."""
+    note = os.environ.get("ONWARD_DISCOVERY")
+    if note and os.environ.get("ONWARD_START") == "1" and "mpi4py.MPI" not in sys.modules:
+        open(note, "a").close()
+        time.sleep(_DISCOVERY_S)
+        raise RuntimeError(f"the launcher has not seen {note}; expected a run directory that all hosts share")
+
+
 def _calls() -> library.Calls:
     """The relay of a resident program, the library in an MPI process, or else one worker alone."""
     if any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES)):
+        _make_known()
         return _launched_calls()
     return Alone()
 
@@ -42,17 +56,37 @@ class Task(Member):
     parameters on a GPU, and otherwise MPI. With shard_optimizer=True each worker has only a shard of the
     state of the kept optimizers (ZeRO-1). With exact=False NCCL or gloo sums by its own all-reduce. No step
     is lost then either, but the last bits depend on the workers.
+
+    With `ranks`, or under `onward run --ranks', no batch is cut. A part is then the whole batch of one of so
+    many ranks of torchrun, and the gradient is their mean, as under DistributedDataParallel.
     """
 
     def __init__(self, steps: Optional[int] = None, parts: int = 8, *, seed: Optional[int] = None,
-                 **settings: Setting) -> None:
-        super().__init__(steps, parts, seed or 0, settings, _calls())
+                 ranks: Optional[int] = None, **settings: Setting) -> None:
+        self.ranks = world.size = choose_size(ranks)
+        self.at_end: Callable[[], None] = lambda: None  # is called before the task is complete
+        with without_torchrun():
+            super().__init__(steps, self.ranks or parts, seed or 0, settings, _calls())
+        world.has_task = True
+        if self.ranks:
+            from ._ranks import distributed
+            distributed.install()
+        world.is_writer, world.share = self._is_first_worker, self._share_value
         if seed is not None:
             seeds.plant(seed)
             if "torch" in sys.modules:
                 sys.modules["torch"].manual_seed(seed)  # also for a GPU that is not yet in use
         self.step_loop = Steps(self)
-        self.step_parts = Parts(self, self.step_loop)
+        self.step_parts = Parts(self, self.step_loop, bool(self.ranks))
+
+    def _is_first_worker(self) -> bool:
+        return self.rank == 0
+
+    def _share_value(self, value: Any) -> Any:
+        if self.step_count is not None or self.step_loop.open_call:
+            return value
+        shared = self.once(lambda: [value])
+        return shared[0] if shared else value
 
     def keep(self, **named: Any) -> Values:
         """Names what changes from step to step: objects with state_dict(), dicts, arrays, plain values.
@@ -83,13 +117,23 @@ class Task(Member):
         numbers = count if isinstance(count, range) else range(count)
         return Loop(self.step_loop.epochs(numbers), numbers)
 
+    def _batches(self, data: Any) -> Iterator[Any]:
+        if not self.ranks:
+            yield from self.step_loop.batches(data)
+            return
+        from ._data.ranks import RankLoader
+        loader = data if isinstance(data, RankLoader) else RankLoader.dealing(data)
+        steps: Any = self.step_loop.batches(loader.data)
+        with contextlib.closing(steps):
+            yield from map(loader.wrap, steps)
+
     def steps(self, data: Iterable[Any]) -> Iterable[Any]:
         """The batches of a DataLoader or any other iterable. Each is a step, and the batch of all workers."""
-        return Loop(self.step_loop.batches(data), data, self.step_loop.warn_of_counter)
+        return Loop(self._batches(data), data, self.step_loop.warn_of_counter)
 
     def enumerate(self, data: Iterable[Any]) -> Iterable[Tuple[int, Any]]:
         """enumerate(task.steps(data)), with the right numbers on a worker that joins in mid-epoch."""
-        return Loop(((self.step_loop.index, batch) for batch in self.step_loop.batches(data)), data)
+        return Loop(((self.step_loop.index, batch) for batch in self._batches(data)), data)
 
     def split(self, batch: Any, weight: Weight = "items", *, like: Any = None) -> Iterator[Any]:
         """This worker's parts of a batch. Afterwards each .grad has the gradient of the whole batch.
@@ -156,6 +200,7 @@ class Task(Member):
 
     def _finish(self) -> None:
         if self.runtime.phase == "forward" or self.runtime.phase == "start" and self.step_count is None:
+            self.at_end()
             self.step_loop.finish()
         else:
             super()._finish()
@@ -171,6 +216,8 @@ class Task(Member):
         if self.runtime.phase != "start":
             raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
                                "epochs, expected task.epochs() and task.steps() (doc/users/python.md)")
+        if self.ranks:
+            raise RuntimeError("task.batches() does not support ranks; expected task.steps()")
         if self._models:
             from ._batches import ddp
             return ddp.shared(self, self._models, source, state)

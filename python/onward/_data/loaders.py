@@ -5,6 +5,8 @@ The user's DataLoader gives the order and the settings. Another one runs the loa
 import collections
 import itertools
 import multiprocessing
+import os
+import random
 import weakref
 import zlib
 from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Optional, Sequence
@@ -12,9 +14,10 @@ from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Optio
 import torch
 from torch.utils.data import DataLoader, DistributedSampler, IterableDataset
 
-from .._values import cutting, digests, seeds
+from .._values import copies, cutting, digests, seeds
 from . import sources
 
+_WRAPPED = ("dataset", "data_collator")
 _CHUNK = 64  # batches of indices that are drawn from the sampler at once
 
 
@@ -26,15 +29,42 @@ class _Request(NamedTuple):
 
 
 def has_indices(data: Any) -> bool:
+    """As only_collates(), for a loader whose batches are those of all workers."""
+    sampler = data.sampler if isinstance(data, DataLoader) else None
+    if isinstance(sampler, DistributedSampler) and sampler.num_replicas != 1:
+        raise TypeError("steps: onward shares out the items itself; expected a DataLoader with "
+                        "shuffle=True in place of its DistributedSampler, or Task(ranks=...)")
+    return only_collates(data)
+
+
+def only_collates(data: Any) -> bool:
     """Whether `data` is a DataLoader that only fetches and collates the batches of its sampler."""
     if not isinstance(data, DataLoader):
         return False
-    if isinstance(data.sampler, DistributedSampler) and data.sampler.num_replicas != 1:
-        raise TypeError("steps: onward shares out the items itself; expected a DataLoader with "
-                        "shuffle=True in place of its DistributedSampler")
     is_usual = type(data).__iter__ is DataLoader.__iter__ or type(data).__name__ == "StatefulDataLoader"
     return (is_usual and not isinstance(data.dataset, IterableDataset) and data.batch_sampler is not None
             and not hasattr(data.dataset, "load_state_dict"))
+
+
+def fetch(dataset: Any, indices: List[Any]) -> Any:
+    """The items of a batch, as a DataLoader gets them."""
+    if len(indices) and getattr(dataset, "__getitems__", None):
+        return dataset.__getitems__(indices)
+    return [dataset[index] for index in indices]
+
+
+def find_generators(*owners: Any) -> List[Any]:
+    """The random generators of datasets and collators, and of those that they wrap."""
+    found = []
+    for owner in owners:
+        own = getattr(getattr(owner, "__self__", owner), "__dict__", {})
+        if hasattr(type(owner), "create_rng") and own.get("seed") is not None and (
+                own.get("generator") is None or own.get("_generator_pid", os.getpid()) != os.getpid()):
+            owner.create_rng()  # A collator of transformers would do that in its first call.
+        found += [each for each in own.values() if seeds.is_generator(type(each))
+                  and not isinstance(each, random.SystemRandom)]
+        found += find_generators(*(own[name] for name in _WRAPPED if name in own))
+    return found
 
 
 def process_options(loader: "DataLoader[Any]") -> Dict[str, Any]:
@@ -70,10 +100,7 @@ class _Fetcher:
     def _items(self, request: _Request, part: int) -> List[Any]:
         indices = request.indices[cutting.span(len(request.indices), part, request.parts)]
         seeds.plant(seeds.mix(request.seed, part))
-        if indices and getattr(self._dataset, "__getitems__", None):
-            items: List[Any] = self._dataset.__getitems__(indices)
-            return items
-        return [self._dataset[index] for index in indices]
+        return fetch(self._dataset, indices)
 
     def _load(self, request: _Request, part: Optional[int]) -> Any:
         if part is not None:
@@ -117,6 +144,8 @@ def _fetch_now(loader: "DataLoader[Any]", request: _Request) -> Dict[Optional[in
         return loaded
     outside = seeds.snapshot() if None in request.wanted else []  # split() restores the generators itself.
     try:
+        if loader.pin_memory and torch.cuda.is_available():
+            return next(iter(_with_processes(loader, [request])))
         return _Fetcher(loader.dataset, loader.collate_fn)[request]
     finally:
         seeds.restore(outside)
@@ -127,8 +156,20 @@ class _Batch(cutting.Batch):
                  loaded: Dict[Optional[int], Any], own_parts: Callable[[], Sequence[int]]) -> None:
         super().__init__(len(request.indices))
         self._loader, self._request, self._loaded, self._own_parts = loader, request, loaded, own_parts
+        self.is_first_read = False  # A hook of a trainer may look at the batch of rank 0 in every step.
+
+    @property
+    def keys_of_items(self) -> List[Any]:
+        """What the sampler has given."""
+        return self._request.indices
+
+    def load_some(self, keys: List[Any], parts: int) -> List[Any]:
+        """Other items of the same dataset: as one batch, and then in so many parts."""
+        request = _Request(keys, self._request.seed, parts, [None, *range(parts)])
+        return list(_fetch_now(self._loader, request).values())
 
     def load(self, part: Optional[int]) -> Any:
+        self.is_first_read |= part == 0
         if part not in self._loaded:
             wanted = [part]
             if part is not None and self._loader.num_workers > 0:  # One process loads all that are missing.
@@ -174,6 +215,8 @@ class Loader(sources.Source):
             wanted: List[Optional[int]] = [part for part in self._own_parts() if part < len(indices)]
             if self._batch is not None and self._batch.is_whole:
                 wanted = [None]
+            elif self._batch is not None and self._batch.is_first_read and 0 not in wanted:
+                wanted.append(0)
             asked.append(_Request(indices, seeds.mix(self._seed, index), self._parts, wanted))
             yield asked[-1]
 
@@ -220,5 +263,9 @@ class Loader(sources.Source):
     def sample(self) -> Any:
         """The first item of the batch, unless the dataset draws from a generator of its own."""
         request = _Request(self._request.indices[:1], self._seed, 1, [None, 0])
+        generators = find_generators(self._data.dataset) if self._data.num_workers == 0 else []
+        states = seeds.snapshot(generators)  # Only some workers may look.
         one, again = _fetch_now(self._data, request).values()
-        return None if digests.differ(digests.digest(one), digests.digest(again)) else one
+        has_drawn = bool(generators) and not copies.are_equal(states, seeds.snapshot(generators))
+        seeds.restore(states, generators)
+        return None if has_drawn or digests.differ(digests.digest(one), digests.digest(again)) else one

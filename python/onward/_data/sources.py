@@ -15,6 +15,8 @@ def samplers(data: Any) -> List[Any]:
     for each in found:
         inner = [getattr(each, name, None) for name in ("batch_sampler", "sampler")]
         inner += getattr(each, "__dict__", {}).get("flattened", [])  # several loaders that are read together
+        if hasattr(each, "num_replicas"):  # Lightning shards a sampler by making it a dataset.
+            inner.append(getattr(getattr(each, "dataset", None), "_sampler", None))
         found += [one for one in inner if hasattr(one, "__dict__") and all(one is not old for old in found)]
     return found
 

@@ -39,6 +39,6 @@ def write(room: Any, kind: int, content: bytes) -> None:
     room[:len(words)] = words
 
 
-def read(room: Any, kind: int, size: int) -> Any:
-    """The value whose `size` bytes are at the beginning of `room`."""
-    return unwrap(room[:length(kind, size)].astype(_TYPES[kind]).tobytes()[:size])
+def read_bytes(room: Any, kind: int, size: int) -> bytes:
+    """The reverse of write()."""
+    return room[:length(kind, size)].astype(_TYPES[kind]).tobytes()[:size]

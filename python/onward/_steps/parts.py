@@ -3,11 +3,14 @@ import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
 
+from .._ranks.exchange import Exchange
 from .._runtime.member import Member, number
 from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
 from .._values import cutting, digests, seeds
 from . import notes, parcels
+from .doubts import Doubts
+from .playing import Stage
 from .steps import Steps
 
 Weight = Union[str, Callable[[Any], Any]]
@@ -41,8 +44,10 @@ class _Call(NamedTuple):
 class Parts:
     """The results of the newest split(), and the part that is being computed."""
 
-    def __init__(self, member: Member, steps: Steps) -> None:
-        self._member, self._steps = member, steps
+    def __init__(self, member: Member, steps: Steps, has_ranks: bool) -> None:
+        self._member, self._steps, self._has_ranks = member, steps, has_ranks
+        self.doubts = Doubts(member.runtime)
+        self._stage = Stage(has_ranks, self.doubts)
         self.means: Dict[str, float] = {}
         self.skipped = False
         self.gradient: Any = None
@@ -80,11 +85,10 @@ class Parts:
         self._running("collect")
         self._parcel = parcels.wrap(value)
 
-    def _choose_summand(self, like: Any) -> Summand:
+    def _choose_summand(self, like: Any, model: Any) -> Summand:
         if like is not None:
             from .._sums.pytree_sum import PytreeSum
             return PytreeSum(like)
-        model = self._steps.model()
         if not model or not model.parameters:
             raise RuntimeError("split: no parameters are kept; expected task.keep(model=model, "
                                "optimizer=optimizer), or split(batch, like=parameters) for JAX")
@@ -111,8 +115,9 @@ class Parts:
         data = source.sample() if isinstance(batch, (cutting.Batch, range)) else batch
         return source.checksum(), digests.digest(summand.weights(step == 0)), digests.digest(data)
 
-    def split(self, batch: Any, weight: Weight, like: Any) -> Iterator[Any]:
-        """See Task.split()."""
+    def split(self, batch: Any, weight: Weight, like: Any = None,
+              accepts: Callable[[List[Any]], bool] = lambda _collected: True) -> Iterator[Any]:
+        """See Task.split(). All parts are computed again until accepts(collected) is true."""
         steps, count = self._steps, cutting.count_items(batch)
         if steps.source is None:
             raise RuntimeError("task.split() was called outside of a step; expected it in task.steps()")
@@ -121,11 +126,16 @@ class Parts:
         if not count:
             raise TypeError(f"split: a {type(batch).__name__} without items; expected tensors, or a tuple, "
                             "list or dict with tensors")
+        if self._has_ranks and not isinstance(batch, (cutting.Batch, range)):
+            raise TypeError(f"split: a {type(batch).__name__} in a task with ranks; expected the batch as "
+                            "task.steps() gave it, which has that of each rank")
         steps.begin_round("split")
-        summand = self._choose_summand(like)
+        model = steps.model() if like is None else None
+        summand = self._choose_summand(like, model)
         generators = [each for each in steps.kept.objects() if seeds.is_generator(each)]
         call = _Call(batch, count, weight, summand, self._make_checks(batch, summand), generators)
         outside = seeds.snapshot(generators)
+        self._stage.begin(model, is_careful=len(call.checks) > 1)
         summand.begin()
         try:
             while True:
@@ -134,9 +144,10 @@ class Parts:
                     continue
                 told = [_Note(*each) for each in notes.read(self._notes(total, summand))]
                 needed = max(each.parcel_bytes for each in told)
-                if needed <= steps.position.parcel_bytes:
+                if needed > steps.position.parcel_bytes:
+                    steps.position.parcel_bytes = needed + needed // 2  # All parts are computed again for it.
+                elif self._open_parcels(total, told, summand, accepts):
                     break
-                steps.position.parcel_bytes = needed + needed // 2  # All parts are computed again for it.
         finally:
             self._summand = None
             seeds.restore(outside, generators)
@@ -193,8 +204,14 @@ class Parts:
         if weight or must_run:
             seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
             self._summand = summand
-            yield piece
+            with self._stage.running(part, items) as sent:
+                yield piece
             self._summand = None
+            if sent or self._parcel:
+                self._parcel = len(self._parcel).to_bytes(8, "little") + self._parcel \
+                    + (parcels.wrap(sent) if sent else b"")
+        if self._has_ranks:
+            items = int(part == 0)  # The items weigh the changes of buffers, and DDP keeps rank 0's.
         if not weight:
             items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
         fill_numbers = summand.end_part(weight, items)
@@ -222,13 +239,27 @@ class Parts:
         parts = self._member.parts
         return parcels.numbers(vector[summand.length + notes.length(parts):]).reshape(parts, -1)
 
+    def _open_parcels(self, total: Vector, told: List[_Note], summand: Summand,
+                      accepts: Callable[[List[Any]], bool]) -> bool:
+        """Returns whether the pass is final. A parcel has a size, the collected value, and the calls."""
+        self.collected, self.weights, sent = [], [], []
+        if not any(each.parcel_bytes for each in told):
+            return True
+        for room, note in zip(self._parcel_rooms(total, summand), told):
+            content = parcels.read_bytes(room, summand.kind, note.parcel_bytes)
+            end = 8 + int.from_bytes(content[:8], "little")
+            sent.append(parcels.unwrap(content[end:]) if content[end:] else [])
+            if end > 8:
+                self.collected.append(parcels.unwrap(content[8:end]))
+                self.weights.append(note.weight)
+        if not accepts(self.collected):
+            self._stage.exchange = Exchange()
+            return False
+        return self._stage.exchange.settle(sent)
+
     def _take_total(self, total: Vector, told: List[_Note], summand: Summand, is_sum: bool) -> None:
         member = self._member
         self._compare(told)
-        self.weights = [each.weight for each in told if each.parcel_bytes]
-        rooms = self._parcel_rooms(total, summand) if self.weights else ()
-        self.collected = [parcels.read(room, summand.kind, each.parcel_bytes)
-                          for room, each in zip(rooms, told) if each.parcel_bytes]
         self.skipped = any(each.skips for each in told)
         self.means = {}
         for name in dict.fromkeys(name for each in told for name in each.metrics):

@@ -2,6 +2,7 @@
 import itertools
 from typing import Any, Callable, Dict, List, Sequence
 
+from .._ranks.exchange import Exchange
 from .._runtime import runtime
 from .._runtime.member import Member
 from .._values import cutting, seeds
@@ -37,11 +38,30 @@ def shared_map(member: Member, steps: Steps, work: Callable[[Any], Any], items: 
         elif steps.sharded and steps.sharded.units and steps.position.cut:
             pieces = [_in_turns(member, steps, result_of, len(items))]
         else:
-            pieces = _exchange(member, steps, compute)
+            pieces = exchange(member, steps, compute)
     finally:
         seeds.restore(outside)
     member.runtime.busy()
     return [result for piece in pieces for result in piece]
+
+
+def map_ranks(member: Member, steps: Steps, work: Callable[[int], Any],
+              accepts: Callable[[List[Any]], bool]) -> List[Any]:
+    """work(rank) as each rank, in as many passes as its collective calls need. See Parts.split()."""
+    calls, splits = Exchange(), steps.splits
+
+    def play(rank: int) -> Any:
+        with calls.playing(rank) as sent:
+            return work(rank), sent
+
+    while True:
+        steps.splits = splits  # Each pass draws the same random numbers.
+        played = shared_map(member, steps, play, range(member.parts))
+        results, sent = [each[0] for each in played], [each[1] for each in played]
+        if not accepts(results):
+            calls = Exchange()
+        elif calls.settle(sent):
+            return results
 
 
 def _in_turns(member: Member, steps: Steps, result_of: Callable[[int], Any], count: int) -> List[Any]:
@@ -58,13 +78,13 @@ def _in_turns(member: Member, steps: Steps, result_of: Callable[[int], Any], cou
             index = missing[min(first + rank, len(missing) - 1)]
             own[index] = result_of(index)
             collectives.in_round(lambda: collectives.meet_at("the end of an item of task.map()"))
-        for each in _exchange(member, steps, lambda part: parcels.wrap(
+        for each in exchange(member, steps, lambda part: parcels.wrap(
                 own if part == member.own_parts.start else {})):
             results.update(each)
     return [results[index] for index in range(count)]
 
 
-def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> List[Any]:
+def exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> List[Any]:
     """The vector has the size of each part's results, and then the results that fit into their rooms."""
     parts = member.parts
     rooms = [_FIRST_BYTES] * parts
@@ -77,7 +97,8 @@ def _exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> 
             sizes = [int(each) for each in vector[:parts]]
             if all(size <= room for size, room in zip(sizes, rooms)):
                 steps.open_call = ""
-                return [parcels.read(vector[start:], _KIND, size) for start, size in zip(starts, sizes)]
+                return [parcels.unwrap(parcels.read_bytes(vector[start:], _KIND, size))
+                        for start, size in zip(starts, sizes)]
             rooms = [max(size, room) for size, room in zip(sizes, rooms)]
             continue
         for part in member.own_parts:

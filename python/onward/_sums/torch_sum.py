@@ -188,7 +188,7 @@ class TorchSum(Summand):
     def begin(self) -> None:
         self._held = [each.grad for each in self._model.parameters]
         self._clear()
-        self._versions = list(map(torch_private.version, self._model.optimized))
+        self._versions = self._model.count_changes()
 
     def _clear(self) -> None:
         for parameter in self._model.parameters:
@@ -209,8 +209,7 @@ class TorchSum(Summand):
     def end_part(self, weight: float, items: int) -> Fill:
         while self._probes:
             self._probes.pop().end()
-        if self._splits <= _CAREFUL_SPLITS and self._versions != list(map(torch_private.version,
-                                                                          self._model.optimized)):
+        if self._splits <= _CAREFUL_SPLITS and self._versions != self._model.count_changes():
             raise RuntimeError("split: a part changed the weights; expected optimizer.step() after that loop")
         parameters = self._model.parameters
         changes = [each.take_change() for each in self._buffers]

@@ -1,10 +1,13 @@
 """The kept objects of PyTorch, and the state of theirs that no state_dict() has."""
+import contextlib
 import os
-from typing import Any, Dict, Iterable, List
+from typing import Any, Callable, Dict, Iterable, Iterator, List
 
 import torch
 
 from . import torch_private
+
+_UNSHARDED = (torch.Tensor, torch.nn.Parameter)
 
 
 def use_one_thread() -> None:
@@ -29,9 +32,14 @@ class Model:
                           for parameter in group["params"]]
         tensors = [each for each in objects if isinstance(each, torch.nn.Parameter)
                    or isinstance(each, torch.Tensor) and each.requires_grad and each.is_leaf]
-        self.parameters = _unique([*(parameter for module in self.modules
-                                     for parameter in torch_private.own_parameters(module)),
-                                   *tensors, *self.optimized])
+        named = _unique([*(parameter for module in self.modules
+                           for parameter in torch_private.own_parameters(module)), *tensors])
+        self.parameters = _unique([*named, *self.optimized])
+        self._loose = self.parameters[len(named):]  # Only an optimizer has these, as of a loss's own head.
+
+    def count_changes(self) -> List[int]:
+        """Of each trained weight. An optimizer may also have frozen ones, which a step may move."""
+        return [torch_private.version(each) for each in self.optimized if each.requires_grad]
 
     def modes(self) -> List[bool]:
         """Whether each module is in training."""
@@ -41,6 +49,22 @@ class Model:
         """The reverse of modes(). train() would set the modules within, too."""
         for module, mode in zip(self.modules, modes):
             module.training = mode
+
+    @contextlib.contextmanager
+    def sparing_batch_norm(self, tell: Callable[[], None]) -> Iterator[None]:
+        """Lets a BatchNorm that gets one value for each channel use its running statistics, and not fail."""
+        def look(module: Any, inputs: Any) -> None:
+            module.training = not inputs or inputs[0].numel() > module.num_features
+            if not module.training:
+                tell()
+
+        kinds = torch.nn.BatchNorm1d, torch.nn.BatchNorm2d, torch.nn.BatchNorm3d
+        with contextlib.ExitStack() as stack:
+            for each in self.modules:
+                if isinstance(each, kinds) and each.training:
+                    stack.enter_context(each.register_forward_pre_hook(look))
+                    stack.callback(each.train)
+            yield
 
     def dump_trained(self) -> List[Any]:
         """Whether each parameter is trained, and the parameters in each group of each optimizer."""
@@ -60,6 +84,7 @@ class Model:
     def dump(self) -> Dict[str, Any]:
         """That, the modes, and the gradients, which the program may be accumulating."""
         return {"modes": self.modes(), "trained": self.dump_trained(),
+                "loose": [each.detach() for each in self._loose if type(each) in _UNSHARDED],
                 "gradients": [each.grad for each in self.parameters]}
 
     def load(self, state: Dict[str, Any], is_whole: bool) -> None:
@@ -70,6 +95,9 @@ class Model:
             self.load_trained(state["trained"])
             for parameter, gradient in zip(self.parameters, state["gradients"]):
                 parameter.grad = gradient
+            for parameter, value in zip((each for each in self._loose if type(each) in _UNSHARDED),
+                                        state.get("loose", ())):
+                parameter.detach().copy_(value)
         elif is_whole:
             raise ValueError(f"the task keeps {counts[0]} parameters in {counts[1]} modules, and this "
                              f"program {len(self.parameters)} in {len(self.modules)}; expected one model")

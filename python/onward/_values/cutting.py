@@ -2,6 +2,8 @@
 import copy
 from typing import Any, Mapping, Optional
 
+from . import copies
+
 
 def span(length: int, part: int, parts: int) -> slice:
     """The items of a part. The first parts get one more if `parts` does not divide `length`."""
@@ -23,6 +25,11 @@ class Batch:
     def load(self, part: Optional[int]) -> Any:
         """Loads a part, or the whole batch for None."""
         raise NotImplementedError
+
+    def cut(self, part: int, parts: int) -> Any:
+        """A part. The program may have changed the whole batch, so that is cut if it has a row an item."""
+        is_cut = self.is_whole and _has_rows(self._whole, self.item_count)
+        return cut(self._whole, self.item_count, part, parts) if is_cut else self.load(part)
 
     @property
     def whole(self) -> Any:
@@ -49,6 +56,17 @@ class Batch:
         self.whole[key] = value
 
 
+class Uncut(Batch):
+    """A batch that is one item."""
+
+    def __init__(self, batch: Any) -> None:
+        super().__init__(1)
+        self._batch = batch
+
+    def load(self, part: Optional[int]) -> Any:
+        return copies.clone(self._batch)
+
+
 def _is_array(value: Any) -> bool:
     return hasattr(value, "shape") and hasattr(value, "dtype") and len(value.shape) > 0
 
@@ -61,6 +79,13 @@ def _is_column(value: Any) -> bool:
     if isinstance(value, list) and isinstance(first, list) and first:
         first = first[0]
     return isinstance(first, (str, bytes, int, float))
+
+
+def _has_rows(batch: Any, count: int) -> bool:
+    if _is_array(batch) or _is_column(batch):
+        return len(batch) == count
+    values = batch.values() if isinstance(batch, Mapping) else batch
+    return isinstance(batch, (Mapping, list, tuple)) and any(_has_rows(each, count) for each in values)
 
 
 def count_items(batch: Any) -> Optional[int]:
@@ -78,7 +103,7 @@ def count_items(batch: Any) -> Optional[int]:
 def cut(batch: Any, count: int, part: int, parts: int) -> Any:
     """A part of each array and column that has `count` items. Everything else is passed whole."""
     if isinstance(batch, Batch):
-        return cut(batch.whole, count, part, parts) if batch.is_whole else batch.load(part)
+        return batch.cut(part, parts)
     if _is_array(batch) or _is_column(batch):
         if len(batch) != count:
             return batch

@@ -113,6 +113,11 @@ class Kept:
                 self._loose[name] = weakref.ref(values)
         return values
 
+    def clear(self) -> None:
+        """Forgets all values, before a trainer's next training."""
+        self._variables.clear()
+        self._named.clear()
+
     def _note_ids(self, value: Any) -> None:
         if isinstance(value, (dict, list)) or _is_array(value):
             self._named.add(id(value))

@@ -1,7 +1,7 @@
 """Feeds Lightning's loop over the batches of an epoch from task.steps()."""
 from typing import Any, Callable, Iterator, Tuple
 
-from .._values import cutting
+from ..task import Task
 from ..trainers.lookahead import Wrapper
 
 _END: Any = object()
@@ -51,15 +51,16 @@ class _Marked:
 class Fetcher:
     """Takes the place of Lightning's fetcher, which would begin a step before the one before has ended."""
 
-    def __init__(self, own: Any, progress: Any, steps_of: Callable[[Any], Any], is_lazy: bool,
-                 on_step: Callable[[], None]) -> None:
+    def __init__(self, own: Any, progress: Any, task: Task, on_step: Callable[[Any], Any]) -> None:
         combined = own.combined_loader
         combined.flattened = [each.loader if isinstance(each, Unread) else each
                               for each in combined.flattened]
-        self._length, self._progress, self._is_lazy, self._on_step = own.length, progress, is_lazy, on_step
+        self._length, self._progress, self._on_step = own.length, progress, on_step
         self._is_plain = self._length is not None and combined.iterables is combined.flattened[0]
-        self._steps = steps_of(combined.iterables if self._is_plain
-                               else _Marked(combined, looks_ahead=self._length is None))
+        if self._is_plain:
+            self._steps: Any = task.steps(combined.iterables.for_pass() if task.ranks else combined.iterables)
+        else:
+            self._steps = task.step_loop.batches(_Marked(combined, looks_ahead=self._length is None))
         self.done, self.fetched = False, 0
 
     def __iter__(self) -> "Fetcher":
@@ -69,10 +70,9 @@ class Fetcher:
         if self.done:
             raise StopIteration
         batch, is_last = (next(self._steps), False) if self._is_plain else next(self._steps)
-        self._on_step()
         index = self._progress.current.ready  # A newcomer has loaded it just now.
         self.done = is_last or self._length is not None and index + 1 >= self._length
-        return batch.whole if isinstance(batch, cutting.Batch) and not self._is_lazy else batch, index, 0
+        return self._on_step(batch), index, 0
 
     def close(self) -> None:
         """Ends the loop over the steps."""

@@ -6,14 +6,12 @@ import sys
 import types
 from typing import Any, Callable, Dict, Optional
 
-import lightning.pytorch as pl
 import torch
-from lightning.fabric.utilities.cloud_io import get_filesystem
-from lightning.fabric.utilities.device_dtype_mixin import _update_properties
 
 from ..trainers import sharding
 from ..trainers.session import Session
 from . import metrics, refusals
+from .private import fabric, pl
 
 _RESHARDS = {"FULL_SHARD": True, "SHARD_GRAD_OP": False}
 _USED = ("auto_wrap_policy", "activation_checkpointing_policy", "sharding_strategy", "mixed_precision")
@@ -90,7 +88,7 @@ class Shards:
                 each.data = each.data.to(device)
         for metric in metrics.find(module).values():
             metric.to(device)
-        _update_properties(module, device=device)
+        fabric.utilities.device_dtype_mixin._update_properties(module, device=device)
 
     @staticmethod
     def of(module: pl.LightningModule) -> Optional["Shards"]:
@@ -125,7 +123,7 @@ class Shards:
 
 def write_checkpoint(checkpoint: Dict[str, Any], path: Any) -> None:
     """Lightning's own way makes the whole file in memory first."""
-    files, partial = get_filesystem(path), f"{path}.partial"
+    files, partial = fabric.utilities.cloud_io.get_filesystem(path), f"{path}.partial"
     files.makedirs(os.path.dirname(path) or ".", exist_ok=True)
     with files.open(partial, "wb") as file:
         torch.save(checkpoint, file)

@@ -8,13 +8,14 @@ the leading call had at each point, and computes only the gradient that is asked
 import copy
 from typing import Any, Callable, Dict, List, Optional
 
-import lightning.pytorch as pl
 import torch
 
+from .._ranks.world import world
 from .._steps.parts import Weight
 from .._values import cutting, seeds
 from ..task import Task
 from .effects import Effects, Record
+from .private import pl
 
 Gradients = List[Optional[torch.Tensor]]
 
@@ -99,8 +100,9 @@ class ManualStep:
 
     def lead(self) -> Record:
         """Runs the step. Returns the leading call's record; task.collected has those of the parts."""
-        with self._effects.recording() as record:
-            self._run(self._piece(next(iter(self._parts))))
+        piece = self._piece(next(iter(self._parts)))
+        with world.playing(0 if world.size else None), self._effects.recording(piece) as record:
+            self._run(piece)
             if self._backwards == 0:
                 self.share_backward()
         _set_values(self._buffers, self._last_buffers)
@@ -135,8 +137,9 @@ class ManualStep:
         # All rehearsals of a part draw the same numbers, as one call would.
         seed = self._task.step_loop.position.seed or 0
         seeds.plant(seeds.mix(seed, self._task.step, -2, self._parts[items]))
-        with self._effects.recording() as record:
-            record["output"] = self._run(self._piece(items))
+        piece = self._piece(items)
+        with self._effects.recording(piece) as record:
+            record["output"] = self._run(piece)
         self._task.collect(record)
 
     def rehearse_backward(self, backward: Callable[[], None]) -> None:

@@ -46,15 +46,18 @@ def _add(metric: Any, left: State, right: State) -> State:
             for name, default in metric._defaults.items()}
 
 
-def add_parts(metric: Any, parts: List[State], shares: List[float]) -> None:
+def add_parts(metric: Any, parts: List[State], shares: List[float], are_ranks: bool) -> None:
     """Updates the metric by the states that the parts of one batch have left."""
-    if isinstance(metric, torchmetrics.MeanMetric) and all(each["weight"] == 1 for each in parts):
+    is_mean = isinstance(metric, torchmetrics.MeanMetric) and not are_ranks
+    if is_mean and all(each["weight"] == 1 for each in parts):
         # Each part gave one number, such as its loss, where one process gives one for the batch.
         parts = [{**each, **{name: each[name] * (share / sum(shares)) for name in metric._defaults}}
                  for each, share in zip(parts, shares)]
     before, batch = dump(metric), functools.reduce(functools.partial(_add, metric), parts)
     of_batch = before["_forward_cache"]
-    if parts[0]["_forward_cache"] is not None:
+    if parts[0]["_forward_cache"] is not None and are_ranks and not metric.dist_sync_on_step:
+        of_batch = parts[0]["_forward_cache"]
+    elif parts[0]["_forward_cache"] is not None:
         load(metric, {**batch, "_update_count": 1, "_computed": None})
         of_batch = metric.compute()
     load(metric, {**_add(metric, before, batch), "_forward_cache": of_batch, "_computed": None,

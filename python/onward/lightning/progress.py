@@ -5,12 +5,12 @@ loaded one takes other ways, which skip a scheduler or a validation.
 """
 from typing import Any, Dict, List
 
-import lightning.pytorch as pl
 import torch
 
 from ..trainers import attributes
 from . import metrics
 from .effects import own_attributes
+from .private import pl
 
 _OF_CONNECTOR = ("_progress_bar_metrics", "_logged_metrics", "_callback_metrics", "_current_fx",
                  "_first_loop_iter")
@@ -23,8 +23,8 @@ _OF_PROCESS = ("_last_time_checked",)  # a time of this host's clock
 class Progress:
     """An object for task.keep()."""
 
-    def __init__(self, trainer: pl.Trainer, writing: Any) -> None:
-        self._trainer, self._writing = trainer, writing
+    def __init__(self, trainer: pl.Trainer, writing: Any, steps: Any) -> None:
+        self._trainer, self._writing, self._steps = trainer, writing, steps
         self._loop = trainer.fit_loop.epoch_loop
 
     def _stateful(self) -> List[Any]:
@@ -48,6 +48,7 @@ class Progress:
         return {"objects": [each.state_dict() for each in self._stateful()],
                 "counters": [{name: getattr(owner, name) for name in names}
                              for owner, names in self._counters().items()],
+                "steps": self._steps.state_dict(),
                 "module": attributes.dump(module, own_attributes()),
                 "callbacks": [attributes.dump(each, _OF_PROCESS) for each in self._callbacks()],
                 "metrics": {name: metrics.dump(each) for name, each in metrics.find(module).items()},
@@ -56,6 +57,8 @@ class Progress:
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         module = self._trainer.lightning_module
         attributes.load(module, state["module"])
+        if "steps" in state:  # onward 0.3 has not kept it.
+            self._steps.load_state_dict(state["steps"])
         for callback, each in zip(self._callbacks(), state["callbacks"]):
             attributes.load(callback, each)
         for owner, each in zip(self._stateful(), state["objects"]):

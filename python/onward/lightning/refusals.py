@@ -1,9 +1,9 @@
 """Finds what OnwardStrategy does not support, before the first step is complete."""
 from typing import Dict, List, Optional
 
-import lightning.pytorch as pl
 import torch
-from lightning.pytorch.utilities.signature_utils import is_param_in_hook_signature
+
+from .private import is_param_in_hook_signature, pl
 
 _ACCELERATORS = (pl.accelerators.CPUAccelerator, pl.accelerators.CUDAAccelerator)
 _CALLBACKS = (pl.callbacks.StochasticWeightAveraging, pl.callbacks.BatchSizeFinder,

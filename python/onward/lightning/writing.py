@@ -3,42 +3,59 @@ import contextlib
 import csv
 import fcntl
 import functools
-import itertools
 import os
 import tempfile
 import weakref
 from typing import Any, Callable, Dict, Iterator, Optional
 
-import lightning.pytorch as pl
-from lightning.pytorch.loggers.csv_logs import ExperimentWriter
-from lightning.pytorch.utilities import rank_zero_only
-
+from .._ranks.world import world
 from ..trainers import process
 from ..trainers.attributes import replaced
 from ..trainers.session import Session
+from .private import pl, rank_zero_only
 
 _rows: "weakref.WeakKeyDictionary[Any, int]" = weakref.WeakKeyDictionary()  # that each logger has got
-_numbers = itertools.count()
+_names: "weakref.WeakKeyDictionary[Any, str]" = weakref.WeakKeyDictionary()  # for process.agree()
+
+
+def _agree_on_folder(owner: Any, *names: str) -> None:
+    for name in names:
+        if vars(owner).get(name):
+            vars(owner)[name] = process.agree_on_folder(name, vars(owner)[name])
+
+
+def _continue_run(logger: Any, name: str) -> None:
+    """A new writer goes on with the run of the first one."""
+    if isinstance(logger, pl.loggers.MLFlowLogger):
+        logger._run_id = logger._run_id or process.agree(name, None)
+        process.agree(name, logger.run_id)
+    elif isinstance(logger, pl.loggers.WandbLogger):
+        logger._wandb_init["id"] = logger._wandb_init["id"] or process.agree(name, None)
+        process.agree(name, logger.experiment.id)
 
 
 def prepare(trainer: pl.Trainer) -> None:
     """Each worker would take the next free `version_N' for its logs, and write LightningCLI's config."""
+    _agree_on_folder(trainer, "_default_root_dir")
+    for callback in trainer.checkpoint_callbacks:
+        _agree_on_folder(callback, "dirpath")
     for callback in trainer.callbacks:
-        if hasattr(callback, "already_saved") and not process.is_first():
+        if hasattr(callback, "already_saved") and not (world.is_main() and process.is_first()):
             callback.already_saved = True
     for logger in trainer.loggers:
         if logger not in _rows and isinstance(logger, (pl.loggers.CSVLogger, pl.loggers.TensorBoardLogger)):
-            logger._version = process.agree(f"logger{next(_numbers)}", logger.version)
+            _agree_on_folder(logger, "_root_dir", "_save_dir")
+            logger._version = process.agree(f"logger{next(process.LOGGER_NUMBERS)}", logger.version)
         _rows.setdefault(logger, 0)
+        _names.setdefault(logger, f"run.{process.count_call(__name__)}")
 
 
 def prepare_data_in_turn(prepare: Callable[[], None]) -> None:
     """One worker downloads, and the others then find the files. Afterwards no logger opens by itself."""
-    folder = process.directory()
     with contextlib.ExitStack() as stack:
-        if folder:
-            os.makedirs(os.path.join(folder, "trainer"), exist_ok=True)
-            lock = stack.enter_context(open(os.path.join(folder, "trainer", "prepare_data.lock"), "w"))
+        stack.enter_context(replaced(world, is_writer=lambda: True))
+        if process.directory():
+            lock = stack.enter_context(open(process.path("prepare_data.lock"), "w"))
             with contextlib.suppress(OSError):  # a file system without locks
                 fcntl.lockf(lock, fcntl.LOCK_EX)
         rank_zero_only.rank = 0
@@ -49,7 +66,7 @@ def prepare_data_in_turn(prepare: Callable[[], None]) -> None:
 def _take_over_csv(logger: Any, rows: int) -> None:
     """Goes on behind the first `rows` rows. The logger's own way to open its file deletes that."""
     with tempfile.TemporaryDirectory() as empty:
-        writer = ExperimentWriter(empty)
+        writer = pl.loggers.csv_logs.ExperimentWriter(empty)
     writer.log_dir = logger.log_dir
     path = writer.metrics_file_path = os.path.join(logger.log_dir, writer.NAME_METRICS_FILE)
     writer._fs = logger._fs
@@ -93,7 +110,7 @@ class Writing:
                     stack.enter_context(replaced(each, **{
                         name: functools.partial(self._ask, getattr(each, name))
                         for name in ("file_exists", "_link_checkpoint")}))
-            session.follow_lineup()
+            session.replace_lost_writer()
             self.follow_with_bar(is_running=False)
             yield
 
@@ -102,10 +119,12 @@ class Writing:
         return self._session.once(lambda: method(*arguments))
 
     def _follow_role(self) -> None:
-        is_writer = self._session.is_writer
+        # A repetition of the script finds the logs complete.
+        is_writer = self._session.is_writer and process.REPETITION not in os.environ
         rank_zero_only.rank = 0 if is_writer else 1
         if is_writer and not self._was_writer:
             for logger in self._trainer.loggers:
+                _continue_run(logger, _names[logger])
                 if isinstance(logger, pl.loggers.CSVLogger):
                     _take_over_csv(logger, _rows[logger])
         self._was_writer = is_writer

@@ -7,11 +7,12 @@ from typing import Any, Container, Dict, Iterable, Iterator, List
 import numpy
 import torch
 
+from .._ranks.deferred import Deferred
 from .._values import seeds
 from .._values.kept import has_state_dict
 
 DICTS = (dict, collections.defaultdict, collections.OrderedDict)
-_SCALARS = (type(None), bool, int, float, str)
+_SCALARS = (type(None), bool, int, float, str, Deferred)
 
 
 def is_plain(value: Any) -> bool:
@@ -31,17 +32,37 @@ def dump(owner: Any, left_out: Container[str] = ()) -> Dict[str, Any]:
             if name not in left_out and is_plain(value)}
 
 
+def assign(holder: Dict[Any, Any], key: Any, value: Any) -> None:
+    """Lists and dicts stay the objects that they are."""
+    old = holder.get(key)
+    if isinstance(old, list) and isinstance(value, list):
+        old[:] = value
+    elif isinstance(old, dict) and isinstance(value, dict):
+        for gone in old.keys() - value.keys():
+            del old[gone]
+        for name, each in value.items():
+            assign(old, name, each)
+    else:
+        holder[key] = value
+
+
 def load(owner: Any, state: Dict[str, Any]) -> None:
-    """The reverse of dump(). Lists and dicts stay the objects that they are."""
+    """The reverse of dump()."""
     for name, value in state.items():
-        old = vars(owner).get(name)
-        if isinstance(old, list) and isinstance(value, list):
-            old[:] = value
-        elif isinstance(old, dict) and isinstance(value, dict):
-            old.clear()
-            old.update(value)
-        else:
-            vars(owner)[name] = value
+        assign(vars(owner), name, value)
+
+
+def find_modules(owner: Any, model: torch.nn.Module) -> List[torch.nn.Module]:
+    """The modules among the attributes, such as a teacher or a loss, without what they have of the model."""
+    known = set(model.modules())
+
+    def apart(module: torch.nn.Module) -> List[torch.nn.Module]:
+        if known.isdisjoint(module.modules()):
+            return [module]
+        return [] if module in known else [each for child in module.children() for each in apart(child)]
+
+    return [each for value in vars(owner).values() if isinstance(value, torch.nn.Module)
+            for each in apart(value)]
 
 
 def find_helpers(owners: Iterable[Any], model: torch.nn.Module) -> List[Any]:

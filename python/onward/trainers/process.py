@@ -1,25 +1,34 @@
 """Prepares the process for a trainer, before the program makes its model: the GPU, seeds, and MPI."""
+import collections
 import contextlib
 import functools
+import hashlib
+import itertools
 import json
 import os
 import re
 import socket
+import sys
 import tempfile
-from typing import Any, Dict, Iterator, List, Optional
+import types
+from typing import Any, Dict, Iterator, List, Optional, Union
 
-import torch
-
+from .._ranks.world import FRAMEWORKS
 from .._runtime import local_rank
-from .._values import seeds
+from .._runtime.library import PROGRAM_VARIABLE
+from .._values import seeds, tree
 
+REPETITION = "ONWARD_REPETITION"  # is set for a process that repeats the end of the script
+FIRST_DIRECTORY = os.getcwd()
+LOGGER_NUMBERS = itertools.count()  # for both names of Lightning
+_calls: "collections.Counter[str]" = collections.Counter()
 _hidden: Dict[str, str] = {}
 _holders: List[socket.socket] = []
 
 
 def directory() -> Optional[str]:
     """The run directory, or None for a program that runs alone."""
-    names = "ONWARD_DIR", "ONWARD_TASK", "ONWARD_INCARNATION"
+    names = "ONWARD_DIR", "ONWARD_TASK", REPETITION if REPETITION in os.environ else "ONWARD_INCARNATION"
     if not all(name in os.environ for name in names):
         return None
     return os.path.join(os.environ["ONWARD_DIR"], os.environ["ONWARD_TASK"])
@@ -28,6 +37,7 @@ def directory() -> Optional[str]:
 @functools.lru_cache(maxsize=None)
 def prepare() -> None:
     """Runs when the program imports a trainer's module."""
+    import torch  # --ranks imports this module in any Python.
     if torch.initial_seed() >= 1 << 32:  # PyTorch has drawn its own seed, so each worker has another.
         seeds.plant(0)
         torch.manual_seed(0)  # also for a GPU that is not yet in use
@@ -59,25 +69,58 @@ def mpi_shown() -> Iterator[None]:
             os.environ.pop(name, None)
 
 
+def path(name: str) -> str:
+    """A file that the trainers of all workers share."""
+    folder = os.path.join(directory() or "", "trainer")
+    os.makedirs(folder, exist_ok=True)
+    return os.path.join(folder, name)
+
+
+def script_frame() -> types.FrameType:
+    """The innermost running frame that is of no framework."""
+    frame, passed = sys._getframe(1), (*FRAMEWORKS, "contextlib", "functools")
+    while frame.f_back and frame.f_globals.get("__name__", "").partition(".")[0] in passed:
+        frame = frame.f_back
+    return frame
+
+
+def script_line() -> str:
+    """Names the line of that frame."""
+    frame = script_frame()
+    return f"{os.path.basename(frame.f_code.co_filename)}, line {frame.f_lineno}"
+
+
+def count_call(site: str) -> str:
+    """A key that is the same for the n-th call at a site in every worker."""
+    _calls[site] += 1
+    name = f"{os.path.basename(sys.argv[0])} {site} {_calls[site]}"
+    return hashlib.blake2b(os.fsencode(name), digest_size=8).hexdigest()
+
+
+def allowed_classes(like: Any = None) -> Union[bool, tree.Names]:
+    """What such a file may have in pickled form: harmless classes, and those in the program's own `like`."""
+    return os.environ.get("ONWARD_PICKLED") == "yes" or tree.classes_in(tree.plain(like, lambda *_: 0))
+
+
 def agree(name: str, value: Any) -> Any:
     """Returns the value that the first process of the task has given under this name, also after a resume.
 
-    The workers need not have met, so a newcomer makes nobody wait.
+    The workers need not have met, so a newcomer makes nobody wait. A value of None only asks.
     """
-    folder = directory()
-    if folder is None:
+    if directory() is None:
         return value
-    os.makedirs(os.path.join(folder, "trainer"), exist_ok=True)
-    path = os.path.join(folder, "trainer", f"{name}.json")
-    if not os.path.exists(path):
-        with tempfile.NamedTemporaryFile("w", dir=os.path.dirname(path)) as file:
+    target = path(f"{name}.json")
+    if not os.path.exists(target):
+        if value is None:
+            return None
+        with tempfile.NamedTemporaryFile("w", dir=os.path.dirname(target)) as file:
             json.dump(value, file)
             file.flush()
             os.fsync(file.fileno())
             os.chmod(file.name, 0o644)
             with contextlib.suppress(FileExistsError):
-                os.link(file.name, path)
-    with open(path) as agreed:
+                os.link(file.name, target)
+    with open(target) as agreed:
         return json.load(agreed)
 
 
@@ -86,6 +129,34 @@ def is_first() -> bool:
     """Whether this process is the task's first to ask, for a write before the workers have met."""
     token = os.urandom(8).hex()
     return bool(agree("first", token) == token)
+
+
+def _launch() -> str:
+    return f"first{os.environ.get('ONWARD_INCARNATION')}"
+
+
+def is_first_of_launch() -> bool:
+    """As is_first(), but anew after a resume, and for the program that will most likely play rank 0."""
+    if os.environ.get("ONWARD_START", "1") != "1" or REPETITION in os.environ:
+        return REPETITION in os.environ
+    host, program = os.environ.get("ONWARD_KEPT", "").partition("/")[0], os.environ.get(PROGRAM_VARIABLE)
+    first_host = os.environ.get("ONWARD_HOST_NAMES", "").partition("=")[0] or host
+    token = [host, program or os.getpid()]
+    return (program is None or token == [first_host, "1"]) and bool(agree(_launch(), token) == token)
+
+
+def has_first_of_launch() -> bool:
+    """Whether that process has begun."""
+    return agree(_launch(), None) is not None
+
+
+def agree_on_folder(name: str, folder: Any) -> Any:
+    """The first process's folder, as for one with the time in its name. A project may have moved since."""
+    if folder is None or "://" in str(folder):
+        return folder
+    key = count_call(f"{name} {script_line()}")
+    base, agreed = agree(f"folder.{key}", [os.getcwd(), os.path.abspath(folder)])
+    return agreed if agreed != os.path.abspath(folder) and os.path.isdir(base) else folder
 
 
 def first_workers() -> int:

@@ -1,11 +1,18 @@
 """The task of a trainer, and the choice of the worker that writes its files and logs."""
+import contextlib
 import os
 import sys
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Set
 
+from .._data.ranks import RankBatch
+from .._ranks.world import world
 from .._runtime.member import Setting, number
+from .._steps import parcels, shared_map
+from .._values import copies, seeds
 from ..task import Task
-from . import process
+from . import finished, process
+from .attributes import replaced
+from .writer import BARRIER, writer
 
 _LEAST_PARTS = 4
 _MOST_METRICS, _MOST_NAME_BYTES = 7, 31  # The library has room for 8 names, and one is onward's own.
@@ -26,26 +33,40 @@ def _choose_parts(told: Optional[int], batch_items: Optional[int]) -> int:
     return agreed
 
 
+def _check_ranks(ranks: int, parts: Optional[int]) -> None:
+    if ranks and parts not in (None, ranks):
+        raise ValueError(f"parts is {parts}, and ranks {ranks}; expected only ranks, which are the parts")
+    agreed = process.agree("ranks", 0 if process.agree("parts", None) else ranks)
+    if agreed != ranks:
+        raise ValueError(f"the task began with {agreed or 'no'} ranks, and now has {ranks or 'none'}; "
+                         "expected the same, or a new task")
+
+
 class Session:
     """A launched process has one task. A program that runs alone has one for each training."""
 
-    def __init__(self, parts: int, settings: Dict[str, Setting]) -> None:
+    def __init__(self, parts: int, ranks: int, settings: Dict[str, Setting]) -> None:
         with process.mpi_shown():
-            self.task = Task(None, parts, **settings)  # type: ignore[arg-type]
-        self.is_writer = process.is_first()
+            self.task = Task(None, parts, ranks=ranks or None, **settings)  # type: ignore[arg-type]
+        self.task.at_end = self._end_script
+        world.is_writer, world.share, world.write = writer.answer, self._share, self._write_alone
+        writer.choose(writer.is_chosen or not process.directory())
+        self.is_writer = writer.is_chosen
         self.on_role: Callable[[], None] = lambda: None  # is called when is_writer may have changed
-        self.has_trained = False
+        self.trainings = 0  # that have begun
+        self._epochs: Any = None
         self._has_told = False
         self._shown: Set[str] = {"loss"}
 
     @classmethod
-    def open(cls, parts: Optional[int], batch_items: Optional[int],
+    def open(cls, parts: Optional[int], ranks: int, batch_items: Optional[int],
              settings: Dict[str, Setting]) -> "Session":
         """The session of this process. `batch_items` is the size of a batch, if that is known."""
+        _check_ranks(ranks, parts)
         if _launched:
             return _launched[0]
-        session = cls(_choose_parts(parts, batch_items), settings)
-        if session.task.runtime.is_launched:
+        session = cls(ranks or _choose_parts(parts, batch_items), ranks, settings)
+        if session.task.runtime.is_launched or process.REPETITION in os.environ:
             _launched.append(session)
         return session
 
@@ -60,24 +81,109 @@ class Session:
         """Whether the model or the state of its optimizer is sharded."""
         return bool(self.task.step_loop.sharded or self.task.shard_optimizer)
 
-    def begin_training(self, call: str) -> Iterator[int]:
-        """Returns the task's epochs. A newcomer has the kept values once it has taken the first."""
-        if self.has_trained:
-            raise RuntimeError(f"{call} was called a second time; expected one training in a task")
-        self.has_trained = True
-        return iter(self.task.epochs(sys.maxsize))
+    def own_ranks(self) -> Sequence[int]:
+        """The ranks that this worker will most likely play next."""
+        return self.task.own_parts if self.is_arriving else self.task.step_loop.dealt_parts()
 
+    # ---- trainings -------------------------------------------------------------------------------
+    def begin_training(self, call: str, progress: Any) -> Optional[Iterator[int]]:
+        """Keeps `progress`, begins the first epoch, and returns the others. None: the training is finished.
+
+        A newcomer has the kept values afterwards.
+        """
+        if self.trainings and self.has_shards:
+            raise RuntimeError(f"{call} was called a second time; expected one training in a task with "
+                               "sharded state")
+        if self._epochs is not None:
+            self._epochs.close()
+            self.task.step_loop.kept.clear()
+        self.trainings += 1
+        self._has_told = False
+        if process.REPETITION in os.environ:
+            return None
+        self.task.keep(trainer=progress)
+        self._epochs = iter(self.task.epochs(sys.maxsize))
+        return None if next(self._epochs, None) is None and self.is_arriving else self._epochs
+
+    def end_training(self, model: Any, describe: Callable[[], Any]) -> None:
+        """Keeps the model and describe() for finished.load()."""
+        def save() -> None:
+            try:
+                finished.save(self.trainings, model, describe())
+            except (OSError, RuntimeError) as error:  # PyTorch reports a full disk as a RuntimeError.
+                self.task.runtime.warn(f"the result of training {self.trainings} is not kept: {error}")
+
+        writer.has_trained = True
+        if process.directory() and not self.has_shards:
+            self.once(save)
+
+    def _end_script(self) -> None:
+        def complete() -> Optional[str]:
+            if writer.has_skipped_work:
+                if not finished.exists(self.trainings):
+                    return "the trained model is not kept whole"
+                self.task.runtime.warn("the writer was lost, and the script had left work to it; the script "
+                                       "runs again with the trained model")
+                if status := finished.repeat_script():
+                    return f"its repetition ended with status {status}"
+            return None
+
+        if not writer.has_trained or self.task.step_loop.open_call:
+            return
+        if fault := self.once(complete):
+            self.task.runtime.give_up(f"no writer has run the script to its end, and {fault}; `onward "
+                                      "resume' goes on from the newest checkpoint")
+        if self.is_writer:
+            finished.remove(self.trainings)
+
+    @contextlib.contextmanager
+    def in_trainer(self) -> Iterator[None]:
+        """All workers are in the same call of the trainer, and take over from a lost writer themselves."""
+        with replaced(writer, is_in_trainer=True):
+            yield
+
+    # ---- the writer ------------------------------------------------------------------------------
     def _set_writer(self, is_writer: bool) -> None:
+        writer.choose(is_writer)
         self.is_writer = is_writer
         self.on_role()
 
     def follow_lineup(self) -> None:
-        """Makes the first worker the writer."""
-        self._set_writer(not self.is_arriving and self.task.rank == 0)
+        """Makes the first worker the writer. With ranks a writer stays one, since scripts rely on that."""
+        if self.is_arriving:
+            self.is_writer = False
+            writer.choose(bool(self.task.ranks) and writer.is_chosen)
+            self.on_role()
+        else:
+            self._set_writer(writer.is_chosen if self.task.ranks else self.task.rank == 0)
+
+    def replace_lost_writer(self) -> None:
+        """As follow_lineup(), after a round. All workers must call it."""
+        if self.task.ranks and self.task.runtime.is_launched and not self.is_arriving:
+            if self.task.runtime.sum_over_workers(1, lambda: [writer.is_chosen]) != [1]:
+                writer.choose(self.task.rank == 0)
+        self.follow_lineup()
+
+    def _on_chosen(self, work: Callable[[], Any]) -> List[Any]:
+        """The result of the writer, or none if that is lost."""
+        task = self.task
+        results: List[Any] = []
+
+        def compute(part: int) -> bytes:
+            if writer.is_chosen and not results:
+                task.runtime.busy()
+                generators = seeds.snapshot()
+                results.append(work())
+                seeds.restore(generators)
+            return parcels.wrap(results if part == task.own_parts.start else [])
+
+        if task.step_loop.sharded:
+            task.step_loop.sharded.reshard()
+        return sum(shared_map.exchange(task, task.step_loop, compute), [])
 
     def once(self, work: Callable[[], Any]) -> Any:
         """As Task.once(), and the worker that does the work is the writer from then on."""
-        if self.task.step_loop.open_call:
+        if self.task.step_loop.open_call or writer.is_working:
             return work()
         if self.is_arriving:
             return None
@@ -89,9 +195,38 @@ class Session:
             self._set_writer(True)
             return work()
 
-        result = self.task.once(as_writer)
+        results = self._on_chosen(as_writer) if self.task.ranks else []
+        result = results[0] if results else self.task.once(as_writer)
         self._set_writer(has_worked)
+        if not self.task.step_loop.source:
+            self.announce_work()
         return result
+
+    def _has_loss(self) -> Optional[bool]:
+        if self.task.runtime.phase != "forward":
+            return None
+        has_loss = not self.task.runtime.poll()
+        self.announce_work()
+        return has_loss
+
+    def write(self, work: Callable[[], Any], site: str = "") -> Any:
+        """As once(), for a call of the script. Outside of the trainer, the writer may make it alone."""
+        def as_writer() -> Any:
+            self._set_writer(True)
+            return work()
+
+        if writer.is_in_trainer or self.task.step_loop.open_call:
+            return self.once(work)
+        return writer.do(as_writer, self._has_loss, site)
+
+    def _write_alone(self, work: Callable[[], Any]) -> Any:
+        """A callback may come here on the writer alone, so there must be no round."""
+        if writer.is_in_trainer or self.task.step_loop.open_call:
+            return work() if writer.is_chosen else None
+        return self.write(work)
+
+    def _share(self, value: Any) -> Any:
+        return self.decide(lambda: value) if writer.is_in_trainer else self.write(lambda: value, BARRIER)
 
     def decide(self, decision: Callable[[], Any]) -> Any:
         """The writer's answer to a question on which workers may differ, such as one about the time."""
@@ -103,6 +238,15 @@ class Session:
         self.follow_lineup()
         return results
 
+    def map_ranks(self, work: Callable[[int], Any],
+                  accepts: Callable[[List[Any]], bool] = lambda _results: True) -> List[Any]:
+        """work(rank) as each rank, shared out."""
+        results = shared_map.map_ranks(self.task, self.task.step_loop, work, accepts)
+        self.replace_lost_writer()
+        self.announce_work()
+        return results
+
+    # ---- words to the user -----------------------------------------------------------------------
     def announce_work(self) -> None:
         """A validation may take far longer than a step."""
         if self.task.runtime.phase == "forward":
@@ -115,6 +259,23 @@ class Session:
                   f"{self.task.parts} parts, which they share out (ONWARD_PARTS sets that)",
                   file=sys.__stderr__, flush=True)
         self._has_told = True
+
+    def tell_ranks(self, what: str, batch: Optional[RankBatch] = None) -> None:
+        """Prints what onward has put in place, before the first step of a training."""
+        ranks = self.task.ranks
+        if self.is_writer and not self._has_told:
+            print(f"onward: {what} trains as under `torchrun --nproc-per-node {ranks}'. The workers play "
+                  f"those {ranks} ranks, each with its own whole batches", file=sys.__stderr__, flush=True)
+            if batch is not None and ranks > 1 and all(
+                    copies.are_equal(batch.peek(0), batch.peek(each)) for each in (1, ranks - 1)):
+                self.warn("the ranks have the same first batch. Data that a script shards by its rank "
+                          "outside of the trainer are those of rank 0 (doc/users/trainers.md)")
+        self._has_told = True
+
+    def warn(self, text: str) -> None:
+        """The writer says the text, once."""
+        if self.is_writer:
+            self.task.step_parts.doubts.warn(text)
 
     def show(self, metrics: Mapping[str, Any], most: int = _MOST_METRICS) -> None:
         """Gives numbers to `onward top` and the report, as far as the library has room for their names."""

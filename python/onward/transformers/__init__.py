@@ -2,9 +2,24 @@
 
     from onward.transformers import Trainer
 """
-from ..trainers import process
-from .trainer import Seq2SeqTrainer, Trainer
+from typing import Any
 
-__all__ = ["Seq2SeqTrainer", "Trainer"]
+import transformers.trainer  # Under --ranks this imports .trainer, which must not have begun by then.
+
+from ..trainers import accelerate_state, process
+from .trainer import Trainer
+
+__all__ = ["Seq2SeqTrainer", "Trainer"]  # noqa: F822
+
+
+def __getattr__(name: str) -> Any:
+    """Under --ranks this module is imported before transformers has made its own Seq2SeqTrainer."""
+    if name != "Seq2SeqTrainer":
+        raise AttributeError(name)
+    globals()[name] = type(name, (Trainer, transformers.Seq2SeqTrainer), {"__doc__": Trainer.__doc__})
+    return globals()[name]
+
 
 process.prepare()
+accelerate_state.install()
+accelerate_state.set_mode()

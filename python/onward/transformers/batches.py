@@ -8,7 +8,7 @@ from accelerate.utils import recursively_apply
 from torch.utils.data import BatchSampler, DataLoader
 
 from .._data import loaders
-from .._values import cutting
+from .._values import copies, cutting, seeds
 from ..trainers.lookahead import Wrapper
 
 _IGNORED = -100  # the label of padding
@@ -28,18 +28,17 @@ class _MicroBatches:
     """A dataset whose keys are lists of indices."""
 
     def __init__(self, dataset: Any, collate: Callable[[Any], Any]) -> None:
-        self._dataset, self._collate = dataset, collate
+        self.dataset, self.data_collator = dataset, collate  # loaders.find_generators() knows the names.
 
     def __getitem__(self, indices: List[Any]) -> Any:
-        fetch = getattr(self._dataset, "__getitems__", None)
-        return self._collate(fetch(indices) if fetch else [self._dataset[index] for index in indices])
+        return self.data_collator(loaders.fetch(self.dataset, indices))
 
 
 class StepData:
     """Gives task.steps() the micro-batches of each optimizer step as one batch."""
 
     def __init__(self, loader: Any, accumulated: int) -> None:
-        plain = getattr(loader, "base_dataloader", loader)  # within the loader of Accelerate
+        self._plain = plain = getattr(loader, "base_dataloader", loader)  # within the loader of Accelerate
         has_indices = loaders.has_indices(plain)
         self._data: Iterable[Any]
         self._data = self._groups = _Groups(loader.batch_sampler if has_indices else loader, accumulated)
@@ -48,6 +47,23 @@ class StepData:
             self._data = DataLoader(dataset, batch_sampler=self._groups, collate_fn=list,
                                     generator=plain.generator, persistent_workers=plain.persistent_workers,
                                     **loaders.process_options(plain))
+
+    def generators(self) -> List[Any]:
+        """Those that the dataset and the collator draw from in this process."""
+        if getattr(self._plain, "num_workers", 1) > 0:
+            return []
+        return loaders.find_generators(self._plain.dataset, self._plain.collate_fn)
+
+    def collate(self, keys: List[Any]) -> Any:
+        """A batch of some items. Only one worker makes it, so it must not advance the generators."""
+        generators = loaders.find_generators(self._plain.dataset, self._plain.collate_fn)
+        states = list(map(seeds.state_of, generators))
+        for each in generators:
+            seeds.plant_one(each, torch.initial_seed())  # The seed is the running part's.
+        batch = _MicroBatches(self._plain.dataset, self._plain.collate_fn)[keys]
+        for each, state in zip(generators, states):
+            seeds.set_state(each, state)
+        return batch
 
     def after(self, skipped: int) -> Iterable[Any]:
         """The steps of one epoch, without the first ones."""
@@ -83,25 +99,46 @@ class Trimming(Wrapper):
         return recursively_apply(lambda each: each[:self._current] if each.dim() else each, value)
 
 
+class Way(NamedTuple):
+    """How a micro-batch becomes pieces."""
+
+    cut: str  # "rows" of its tensors, "items" before they are collated, or "whole"
+    weight: str  # The loss is a mean over "labels" or "items", or a "sum".
+
+
+class MicroBatch(NamedTuple):
+    """What the collator has made, and the sampler's keys if the dataset has any."""
+
+    inputs: Any
+    keys: Optional[List[Any]]
+
+    def rows(self, own: range) -> Any:
+        """Those of each tensor."""
+        return _cut(self.inputs, cutting.count_items(self.inputs) or 0, slice(own.start, own.stop))
+
+
 class Piece(NamedTuple):
     """Some items of a micro-batch."""
 
+    number: int  # of the micro-batch
     inputs: Any
     share: float  # of what the loss of the micro-batch is a mean over
 
 
 class Step:
-    """The items of all micro-batches of a step, numbered in one row."""
+    """The items of all micro-batches of a step, numbered in one row. collate(keys) makes a batch."""
 
-    def __init__(self, micro_batches: List[Any], shifts_labels: bool) -> None:
-        self._batches, self._shifts = micro_batches, shifts_labels
-        self._counts = [cutting.count_items(each) or 0 for each in micro_batches]
-        if not all(self._counts) or not all(isinstance(each, Mapping) for each in micro_batches):
+    def __init__(self, micro_batches: List[MicroBatch], way: Way, collate: Any, shifts_labels: bool) -> None:
+        self._batches, self._way, self._collate, self._shifts = micro_batches, way, collate, shifts_labels
+        self._counts = [1] if way.cut == "whole" else [
+            len(each.keys or ()) if way.cut == "items" else cutting.count_items(each.inputs) or 0
+            for each in micro_batches]
+        if not all(self._counts):
             raise TypeError("the data collator gave a batch without items; expected a dict with tensors")
         self.items = range(sum(self._counts))
 
     def _count_targets(self, inputs: Mapping[str, Any], items: int) -> int:
-        labels = inputs.get("shift_labels", inputs.get("labels"))
+        labels = inputs.get("shift_labels", inputs.get("labels")) if self._way.weight == "labels" else None
         if not isinstance(labels, torch.Tensor) or labels.is_floating_point() or labels.dim() == 0:
             return items
         is_shifted = self._shifts and labels.dim() > 1 and "shift_labels" not in inputs
@@ -115,14 +152,21 @@ class Step:
 
     def pieces(self, items: range) -> Iterator[Piece]:
         """The pieces that hold `items`, without those that are all padding."""
-        for batch, count, end in zip(self._batches, self._counts, itertools.accumulate(self._counts)):
+        if self._way.cut == "whole":
+            yield from (Piece(0, copies.clone(each.inputs), 1.0) for each in self._batches)
+            return
+        for number, end in enumerate(itertools.accumulate(self._counts)):
+            batch, count = self._batches[number], self._counts[number]
             own = range(max(items.start - end + count, 0), min(items.stop - end + count, count))
             if not own:
                 continue
-            inputs = {name: _cut(value, count, slice(own.start, own.stop)) for name, value in batch.items()}
-            targets, all_targets = self._count_targets(inputs, len(own)), self._count_targets(batch, count)
-            if targets or not all_targets:
-                yield Piece(inputs, targets / all_targets if all_targets else len(own) / count)
+            is_collated = batch.keys and self._way.cut == "items"
+            inputs = self._collate((batch.keys or [])[own.start:own.stop]) if is_collated else batch.rows(own)
+            targets, total = self._count_targets(inputs, len(own)), self._count_targets(batch.inputs, count)
+            if self._way.weight == "sum":
+                yield Piece(number, inputs, 1.0)
+            elif targets or not total:
+                yield Piece(number, inputs, targets / total if total else len(own) / count)
 
 
 def _cut(value: Any, count: int, span: slice) -> Any:

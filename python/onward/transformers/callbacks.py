@@ -5,7 +5,7 @@ from typing import Any, List
 import transformers
 from transformers.integrations import TensorBoardCallback
 
-from ..trainers import process
+from ..trainers import process, trackers
 from ..trainers.attributes import replaced
 from ..trainers.session import Session
 
@@ -51,14 +51,16 @@ class Events:
         self._is_training |= event == "on_train_begin"
 
         def report() -> None:
-            if self._is_training and not self._has_begun and event != "on_train_begin":
-                self._call(reporters, "on_train_begin", args, state, control)
+            if self._is_training and not self._has_begun:
+                with trackers.continuing(session.trainings):
+                    self._call(reporters, "on_train_begin", args, state, control)
             self._has_begun = self._is_training
-            self._call(reporters, event, args, state, control, **more)
+            if event != "on_train_begin":
+                self._call(reporters, event, args, state, control, **more)
 
         control = self._call(others, event, args, state, control, **more)
         if reporters and event in _WRITING_EVENTS:
-            session.once(report)
+            session.write(report)
         elif session.is_writer:
             report()
         if event == "on_train_end":

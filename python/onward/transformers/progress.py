@@ -1,19 +1,16 @@
 """The state of a Trainer beside its model and optimizer, and the way of a newcomer into its loop."""
 import dataclasses
 import os
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Dict, List
 
 import transformers
 from transformers.trainer import TRAINER_STATE_NAME
 
-from .._values import cutting
 from ..trainers import attributes
 from ..trainers.session import Session
-from .batches import StepData
 from .callbacks import is_reporter
+from .private import COUNTERS
 
-_COUNTERS = ("_total_loss_scalar", "_globalstep_last_logged", "_initial_global_step", "current_flos",
-             "_initial_num_input_tokens_seen")
 _OF_PROCESS = ("is_world_process_zero", "is_local_process_zero")
 
 
@@ -31,16 +28,15 @@ class Place:
 class Progress:
     """Feeds the Trainer's loop from task.steps(), and is kept for newcomers and checkpoints."""
 
-    def __init__(self, trainer: Any, session: Session) -> None:
-        self._trainer, self._session = trainer, session
+    def __init__(self, trainer: Any, session: Session, data: Any, others: Dict[str, Any]) -> None:
+        """data(epoch, skipped) gives the steps of an epoch. `others` have a state_dict(), too."""
+        self._trainer, self._session, self._data, self._others = trainer, session, data, others
         self.place = Place()
         self.carried_loss = 0.0  # the running loss, which a newcomer has yet to give to its loop
-        self._data: Optional[StepData] = None
         self._steps: Any = None
         self._epoch_iterator: Any = None
-        session.task.keep(trainer=self)
-        self._epochs: Iterator[int] = session.begin_training("train()")
-        next(self._epochs, None)
+        self._epochs: Any = session.begin_training("train()", self)
+        self.is_finished = self._epochs is None  # by the other workers
 
     def _callbacks(self) -> List[Any]:
         return [each for each in self._trainer.callback_handler.callbacks if not is_reporter(each)]
@@ -50,7 +46,8 @@ class Progress:
         return {"place": dataclasses.asdict(self.place), "control": attributes.dump(trainer.control),
                 "state": {name: value for name, value in vars(trainer.state).items()
                           if name not in _OF_PROCESS},
-                "counters": {name: getattr(trainer, name) for name in _COUNTERS if hasattr(trainer, name)},
+                "counters": {name: getattr(trainer, name) for name in COUNTERS if hasattr(trainer, name)},
+                **{name: each.state_dict() for name, each in self._others.items()},
                 "callbacks": [attributes.dump(each) for each in self._callbacks()]}
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
@@ -62,6 +59,8 @@ class Progress:
         vars(trainer).update(state["counters"])
         for callback, each in zip(self._callbacks(), state["callbacks"]):
             attributes.load(callback, each)
+        for name in self._others.keys() & state.keys():
+            self._others[name].load_state_dict(state[name])
 
     def write_entry(self, folder: str) -> None:
         """Writes a checkpoint without weights, from which the Trainer resumes at the others' step."""
@@ -74,9 +73,7 @@ class Progress:
     def _begin_epoch(self) -> None:
         trainer, place, task = self._trainer, self.place, self._session.task
         self.close()
-        if self._data is None:
-            self._data = StepData(trainer.callback_handler.train_dataloader,
-                                  trainer.args.gradient_accumulation_steps)
+        if self._steps is None:
             task.keep(model=trainer.model, scheduler=trainer.lr_scheduler,
                       optimizer=getattr(trainer.optimizer, "optimizer", trainer.optimizer),
                       **({"scaler": trainer.accelerator.scaler} if trainer.accelerator.scaler else {}))
@@ -87,17 +84,19 @@ class Progress:
             place.epoch, place.step, place.skipped = place.epoch + 1, 0, 0
             next(self._epochs, None)
         task.keep(helpers=attributes.find_helpers(self._callbacks(), trainer.model))
-        self._steps = task.steps(self._data.after(place.skipped))
+        if task.ranks:
+            task.keep(modules=attributes.find_modules(trainer, trainer.model))
+        self._steps = task.steps(self._data(place.epoch, place.skipped))
 
-    def next_step(self, epoch_iterator: Any) -> List[Any]:
-        """The micro-batches of the next step, or none. The Trainer makes a new iterator for each epoch."""
+    def next_step(self, epoch_iterator: Any) -> Any:
+        """The batch of the next step, or None. The Trainer makes a new iterator for each epoch."""
         if epoch_iterator is not self._epoch_iterator:
             self._epoch_iterator = epoch_iterator
             self._begin_epoch()
-        batch: Any = next(self._steps, [])
+        batch = next(self._steps, None)
         self._session.follow_lineup()
         self.place.step += 1
-        return list(batch.whole if isinstance(batch, cutting.Batch) else batch)
+        return batch
 
     def close(self) -> None:
         """Ends the loop over the steps of an epoch."""

@@ -2,27 +2,25 @@
 import contextlib
 import copy
 import functools
-import glob
-import os
-import shutil
 import sys
 import tempfile
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 import torch
 import transformers
-from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_NAMES
 
+from .._ranks import distributed
+from .._ranks.world import choose_size, world
 from .._runtime.member import Setting
-from ..trainers import process, sharding
+from ..trainers import finished, process, sharding
 from ..trainers.attributes import replaced
 from ..trainers.gathering import once_whole
-from ..trainers.lookahead import Lookahead
 from ..trainers.session import Session
-from . import fsdp
-from .batches import Piece, Step, Trimming
+from . import fsdp, parts, private
 from .callbacks import Events, share_log_directory
+from .effects import Effects
 from .progress import Progress
+from .ranks import Evaluation, RankSteps
 
 
 def _refuse_unsupported(args: Any) -> None:
@@ -33,36 +31,49 @@ def _refuse_unsupported(args: Any) -> None:
              "enable_jit_checkpoint": getattr(args, "enable_jit_checkpoint", False),
              f"optim={optimizer}": "lomo" in optimizer or "layerwise" in optimizer,  # step within backward()
              f"{args.n_gpu} GPUs in one worker": args.n_gpu > 1,
-             "a start by torchrun or accelerate launch": args.world_size > 1}
+             "a start by torchrun or accelerate launch": args.world_size != max(world.size, 1),
+             "use_vllm": getattr(args, "use_vllm", False)}
     for name, is_used in found.items():
         if is_used:
             raise ValueError(f"onward's Trainer does not support {name}; expected a Trainer for one device, "
                              "and a start by `onward run -n WORKERS' (doc/users/trainers.md)")
+    generated = getattr(args, "generation_batch_size", None)
+    if world.size and generated and generated != (args.per_device_train_batch_size * world.size
+                                                  * getattr(args, "steps_per_generation", 1)):
+        raise ValueError(f"{type(args).__name__} was made for another number of ranks; expected `onward run "
+                         f"--ranks {world.size}' in place of ranks={world.size}")
 
 
 def _on_writer(name: str, saves_model: bool = False) -> Callable[..., Any]:
     """A method that one worker runs, or the next if that one is lost."""
-    def method(self: "Trainer", *arguments: Any, **options: Any) -> Any:
-        inherited = getattr(super(Trainer, self), name)
+    def method(self: "_Shared", *arguments: Any, **options: Any) -> Any:
+        inherited = getattr(super(_Shared, self), name)
         return self._write(lambda: inherited(*arguments, **options), [self.model] if saves_model else [])
-    return functools.update_wrapper(method, getattr(transformers.Trainer, name))
+    return functools.update_wrapper(method, getattr(private.Trainer, name))
 
 
-class Trainer(transformers.Trainer):
-    """per_device_train_batch_size is the batch of all workers.
+def _on_all(name: str) -> Callable[..., Any]:
+    """A method that every worker runs."""
+    def method(self: "_Shared", *arguments: Any, **options: Any) -> Any:
+        with self._session.in_trainer():
+            return getattr(super(_Shared, self), name)(*arguments, **options)
+    return functools.update_wrapper(method, getattr(private.Trainer, name))
 
-    `parts` is the number of parts that the items of a step are cut into. `onward_settings` are the other
-    settings of onward.Task.
-    """
 
+class _Shared(private.Trainer):
     _session: Session
 
-    def __init__(self, *arguments: Any, parts: Optional[int] = None,
+    def __init__(self, *arguments: Any, parts: Optional[int] = None, ranks: Optional[int] = None,
                  onward_settings: Optional[Dict[str, Setting]] = None, **options: Any) -> None:
         args = options.get("args", arguments[1] if len(arguments) > 1 else None)
+        private.check()
+        world.size = choose_size(ranks)
+        if world.size:
+            distributed.install()
         with contextlib.ExitStack() as stack:
             if args is not None:
                 _refuse_unsupported(args)
+                args.output_dir = process.agree_on_folder("output_dir", args.output_dir)
             if args is not None and args.fsdp:
                 stack.enter_context(replaced(args, fsdp=None, fsdp_plugin_args=None))
                 stack.enter_context(replaced(self, _move_model_to_device=lambda *_: None))
@@ -71,11 +82,11 @@ class Trainer(transformers.Trainer):
             raise ValueError("fsdp makes new parameters, so it does not support `optimizers'; expected "
                              "optimizer_cls_and_kwargs, or a create_optimizer() of your own")
         self._open_session = functools.partial(
-            Session.open, parts, self.args.train_batch_size * self.args.gradient_accumulation_steps,
-            onward_settings or {})
+            Session.open, parts, world.size,
+            self.args.train_batch_size * self.args.gradient_accumulation_steps, onward_settings or {})
         self._use(self._open_session())
-        self._micro_batches: List[Any] = []
-        self._unseen = 0  # of these, by training_step()
+        self._effects = Effects(self)
+        self._unseen = 0  # micro-batches of the step, by training_step()
 
     def _use(self, session: Session) -> None:
         self._session = session
@@ -87,27 +98,49 @@ class Trainer(transformers.Trainer):
         if trial is not None:
             raise ValueError("onward's Trainer does not support hyperparameter_search(); expected one "
                              "training in a task, and `onward farm' for many")
-        if self._session.has_trained:
+        if self._session.trainings:
             self._use(self._open_session())
         share_log_directory(self.args, self.callback_handler.callbacks)
         if self.args.fsdp:
             sharding.find_mesh(self._session.task, self.args.device)
-        self._progress = Progress(self, self._session)
-        self._session.follow_lineup()
-        with contextlib.ExitStack() as stack:
-            stack.callback(self._progress.close)
-            shared = functools.partial(self._share_step, self.training_step)
-            stack.enter_context(replaced(self, training_step=shared))
-            if self.args.fsdp:
-                self._shard(stack)
-            self._way_in = stack.enter_context(contextlib.ExitStack())
-            if self._session.is_arriving:
-                resume_from_checkpoint = self._way_in.enter_context(tempfile.TemporaryDirectory())
-                self._progress.write_entry(resume_from_checkpoint)
-                stack.enter_context(replaced(self, _load_rng_state=lambda *_: None))
-                self._way_in.enter_context(replaced(self, _load_from_checkpoint=lambda *_: None))
-                self._way_in.enter_context(replaced(self.args, ignore_data_skip=False, eval_on_start=False))
-            return super().train(resume_from_checkpoint, None, *arguments, **options)
+        with self._session.in_trainer(), contextlib.ExitStack() as stack:
+            session = self._session
+            kept: Dict[str, Any] = {"attributes": self._effects.changes}
+            if session.task.ranks:
+                self._sharing: Any = RankSteps(self, session, self._effects, stack)
+            else:
+                self._sharing = kept["cutting"] = parts.CutSteps(self, session, self._effects)
+            self._progress = Progress(self, session, self._sharing.data, kept)
+            session.replace_lost_writer()
+            if self._progress.is_finished:
+                return self._load_finished()
+            checkpoint = self._enter_loop(stack) or resume_from_checkpoint
+            output = super().train(checkpoint, None, *arguments, **options)
+            self._progress.close()
+            session.end_training(self.model, lambda: (self._progress.state_dict(), tuple(output or ())))
+            return output
+
+    def _enter_loop(self, stack: contextlib.ExitStack) -> Optional[str]:
+        """Returns a checkpoint that leads a newcomer to the others' step."""
+        stack.callback(self._progress.close)
+        shared = functools.partial(self._share_step, self.training_step)
+        stack.enter_context(replaced(self, training_step=shared))
+        if self.args.fsdp:
+            self._shard(stack)
+        self._way_in = stack.enter_context(contextlib.ExitStack())
+        if not self._session.is_arriving:
+            return None
+        checkpoint = self._way_in.enter_context(tempfile.TemporaryDirectory())
+        self._progress.write_entry(checkpoint)
+        stack.enter_context(replaced(self, _load_rng_state=lambda *_: None))
+        self._way_in.enter_context(replaced(self, _load_from_checkpoint=lambda *_: None))
+        self._way_in.enter_context(replaced(self.args, ignore_data_skip=False, eval_on_start=False))
+        return checkpoint
+
+    def _load_finished(self) -> Any:
+        state, output = finished.load(self._session.trainings, self.model, self._progress.state_dict())
+        self._progress.load_state_dict(state)
+        return transformers.trainer_utils.TrainOutput(*output) if output else None
 
     def _shard(self, stack: contextlib.ExitStack) -> None:
         task, make = self._session.task, self.call_model_init
@@ -132,15 +165,19 @@ class Trainer(transformers.Trainer):
             super()._load_optimizer_and_scheduler(checkpoint)
 
     def set_initial_training_values(self, *arguments: Any, **options: Any) -> Any:
-        values = super().set_initial_training_values(*arguments, **options)
+        with world.playing(0 if world.size else None):  # A loader asks for the ranks, for its length.
+            values = super().set_initial_training_values(*arguments, **options)
         self._progress.place.steps_per_epoch = values[1]
         return values
 
     def get_batch_samples(self, epoch_iterator: Any, num_batches: int, device: Any) -> Tuple[List[Any], Any]:
-        self._micro_batches = self._progress.next_step(epoch_iterator)
-        self._unseen = len(self._micro_batches)
+        batch, inherited = self._progress.next_step(epoch_iterator), super().get_batch_samples
         self._way_in.close()
-        return super().get_batch_samples(iter(self._micro_batches), num_batches, device)
+        if batch is None:
+            return [], None
+        batches, count = self._sharing.begin(batch, lambda some: inherited(iter(some), num_batches, device))
+        self._unseen = len(batches)
+        return batches, count
 
     def _share_step(self, training_step: Callable[..., torch.Tensor], model: Any, _inputs: Any,
                     num_items_in_batch: Any = None) -> torch.Tensor:
@@ -149,67 +186,36 @@ class Trainer(transformers.Trainer):
         loss = torch.zeros((), device=self.args.device)
         if self._unseen > 0:
             return loss
-        base = self.model.get_base_model() if hasattr(self.model, "get_base_model") else self.model
-        step = Step(self._micro_batches, base._get_name() in MODEL_FOR_CAUSAL_LM_MAPPING_NAMES.values())
-        task, progress = self._session.task, self._progress
-        self._session.tell_batch(len(step.items))
         model.train()
-        total = 0.0
-        # Under FSDP all parts must run the model equally often, so each part is one piece.
-        spans = step.spans(task.parts) if self.args.fsdp else []
-        for some in [spans[i:i + task.parts] for i in range(0, len(spans), task.parts)] or [[]]:
-            for items in task.split(range(len(some)) or step.items, "sum"):
-                task.metric("loss", sum(self._train_piece(training_step, model, piece, num_items_in_batch)
-                                        for piece in step.pieces(some[items.start] if some else items)))
-            total += task.means["loss"]
-        task.metric("loss", total)
-        self._session.follow_lineup()
-        carried, progress.carried_loss = progress.carried_loss, 0.0
+        total = self._sharing.run(training_step, model, num_items_in_batch)
+        self._session.replace_lost_writer()
+        for logs in self._session.task.collected[0]["logs"] if world.size else ():
+            _Shared.log(self, logs)
+        carried, self._progress.carried_loss = self._progress.carried_loss, 0.0
         return loss + carried + torch.tensor(total, dtype=loss.dtype)
-
-    def _train_piece(self, training_step: Callable[..., torch.Tensor], model: Any, piece: Piece,
-                     num_items_in_batch: Any) -> torch.Tensor:
-        """A loss is a mean, or a sum divided by num_items_in_batch. The share makes both come out right."""
-        compute_loss = self.compute_loss
-
-        def weighted(*arguments: Any, **options: Any) -> Any:
-            loss = compute_loss(*arguments, **options)
-            return (loss[0] * piece.share, *loss[1:]) if isinstance(loss, tuple) else loss * piece.share
-
-        with replaced(self, compute_loss=weighted):
-            return training_step(model, piece.inputs,
-                                 None if num_items_in_batch is None else num_items_in_batch * piece.share)
 
     def _maybe_log_save_evaluate(self, tr_loss: torch.Tensor, *arguments: Any, **options: Any) -> None:
         super()._maybe_log_save_evaluate(tr_loss, *arguments, **options)
         self._progress.place.running_loss = tr_loss.item()
 
     # ---- validation ------------------------------------------------------------------------------
+    evaluate, predict = _on_all("evaluate"), _on_all("predict")
+
     def evaluation_loop(self, dataloader: Any, *arguments: Any, **options: Any) -> Any:
-        self._session.follow_lineup()
-        self._session.announce_work()
-        # With batch_eval_metrics the Trainer asks the loader whether this is its last batch. And under FSDP
-        # all workers must run the model equally often, which generate() does only for the same batch.
-        if self.args.batch_eval_metrics or self.args.fsdp and getattr(self.args, "predict_with_generate", 0):
-            return super().evaluation_loop(dataloader, *arguments, **options)
-        trimming = Trimming(dataloader, self.accelerator, self.gather_function)
-        batches, predict = Lookahead(trimming), self.prediction_step
-        reduce = self.preprocess_logits_for_metrics
+        session, inherited = self._session, super().evaluation_loop
 
-        def shared(model: Any, _inputs: Any, *more: Any, **named: Any) -> Any:
-            def work(_ahead: int, inputs: Any) -> Any:
-                loss, logits, labels = predict(model, inputs, *more, **named)
-                return loss, reduce(logits, labels) if reduce and logits is not None else logits, labels
-            trimming.advance()
-            return batches.take(self._session, work)
+        def loop(loader: Any) -> Any:
+            return inherited(loader, *arguments, **options)
 
-        with replaced(self, prediction_step=shared, preprocess_logits_for_metrics=None,
-                      gather_function=trimming.gather):
-            return super().evaluation_loop(batches, *arguments, **options)
+        session.follow_lineup()
+        session.announce_work()
+        if session.task.ranks and not (self.args.fsdp and getattr(self.args, "predict_with_generate", False)):
+            return Evaluation(self, session, self._effects, dataloader).run(loop)
+        return parts.evaluate(self, session, self._effects, dataloader, loop)
 
     # ---- files and logs --------------------------------------------------------------------------
     def is_world_process_zero(self) -> bool:
-        return self._session.is_writer if hasattr(self, "_session") else process.is_first()
+        return world.is_main() if world.size or hasattr(self, "_session") else process.is_first()
 
     is_local_process_zero = is_world_process_zero
 
@@ -222,7 +228,7 @@ class Trainer(transformers.Trainer):
                 return work()
 
         if not owners or not self._session.has_shards or self._session.task.step_loop.open_call:
-            return self._session.once(work)
+            return self._session.write(work)
         return once_whole(self._session, [each.state_dict() for each in owners], with_wholes)
 
     save_model = _on_writer("save_model", saves_model=True)
@@ -233,21 +239,16 @@ class Trainer(transformers.Trainer):
     push_to_hub = _on_writer("push_to_hub", saves_model=True)
 
     def log(self, logs: Dict[str, float], *arguments: Any, **options: Any) -> None:
+        if world.played is not None:  # A rank may run again, and on any worker.
+            self._effects.logs.append(logs)
+            return
         if "train_loss" in logs:
             self._progress.close()
-            self._session.once(self._delete_all_but_best)
         else:
             self._session.show({name: value for name, value in logs.items() if name not in ("loss", "epoch")
                                 and not name.endswith(("_runtime", "_per_second", "_time"))})
-        super().log(logs, *arguments, **options)
-
-    def _delete_all_but_best(self) -> None:
-        """Every worker is about to do this at the end of the training, and they would trip each other."""
-        best = self.state.best_model_checkpoint
-        if best is not None and self.args.save_total_limit == 1:
-            for path in glob.glob(os.path.join(glob.escape(self.args.output_dir), "checkpoint-*")):
-                if path.rpartition("-")[2].isdecimal() and not os.path.samefile(path, best):
-                    shutil.rmtree(path, ignore_errors=True)
+        with world.playing(None):
+            super().log(logs, *arguments, **options)
 
     def _save_checkpoint(self, *arguments: Any, **options: Any) -> None:
         inherited = super()._save_checkpoint
@@ -262,5 +263,15 @@ class Trainer(transformers.Trainer):
             self.state.best_model_checkpoint, self.state.stateful_callbacks = saved
 
 
-class Seq2SeqTrainer(Trainer, transformers.Seq2SeqTrainer):
-    """The same for transformers.Seq2SeqTrainer."""
+class Trainer(_Shared):
+    """With `ranks`, it trains as so many processes of torchrun would, on any number of workers.
+
+    Without, per_device_train_batch_size is the batch of all workers, and the items of a step are cut into
+    `parts`. `onward_settings` are the other settings of onward.Task.
+    """
+
+
+def take_place() -> None:
+    """For --ranks. This class is a sibling of Trainer, so a script can inherit from that and a subclass."""
+    names = {"__module__": private.Trainer.__module__, "__doc__": private.Trainer.__doc__}
+    setattr(sys.modules[private.Trainer.__module__], "Trainer", type("Trainer", (_Shared,), names))

@@ -38,11 +38,30 @@ static int read_record(struct mpirun_line *line, const struct task_record *recor
     return code;
 }
 
+/* An -x PYTHONPATH= replaces the launcher's, so it needs the folder, too. */
+static int prepare_ranks(struct mpirun_line *line, struct error *error)
+{
+    static const char name[] = "PYTHONPATH=";
+    int code = python_prepare_ranks(error);
+    for (uint32_t i = 0; code == ONWARD_OK && getenv(PYTHON_RANKS) && i < line->variables.count;
+         i++) {
+        char **word = &line->variables.words[i];
+        if (begins_with(*word, name))
+            *word = line_format(line, "%s:%s", *word, getenv("PYTHONPATH"));
+    }
+    return code;
+}
+
 int start_line_read(struct mpirun_line *line, const struct launch_options *options,
                     const struct command_settings *command, struct task_record *record,
                     struct error *error)
 {
     int code = read_record(line, record, error);
+    if (code == ONWARD_OK && is_kind(record, "run")) {
+        python_take_variables(line->variables.words, line->variables.count);
+        python_prepare(record->arguments, record->argument_count);
+        code = prepare_ranks(line, error);
+    }
     if (code != ONWARD_OK)
         return code;
     line_add_raw(line, options->mpirun.arguments, options->mpirun.argument_count);
@@ -102,6 +121,15 @@ static int check_slots(const struct launch_options *options, const struct task_r
     return ONWARD_OK;
 }
 
+static bool names_own_path(const struct mpirun_line *line)
+{
+    bool is_named = false;
+    for (uint32_t i = 0; i < line->passed.count; i++)
+        is_named |= begins_with(line->passed.words[i], "PATH=") ||
+                    strcmp(line->passed.words[i], "--prefix") == 0;
+    return is_named;
+}
+
 int start_line_apply(struct mpirun_line *line, const struct launch_options *options,
                      const struct task_record *record, struct allotment *allotment,
                      struct error *error)
@@ -120,6 +148,9 @@ int start_line_apply(struct mpirun_line *line, const struct launch_options *opti
         code = cores_plan(line, request, command, error);
     if (code == ONWARD_OK && command->is_plain)
         code = line_put_below(line, command->program[0], command, error);
+    const char *path = getenv("PATH");
+    if (path && !names_own_path(line)) /* onward-rank puts it before the folder that mpirun adds. */
+        setenv("ONWARD_PATH", path, 1);
     /* A batch system gives each host the job's variables, and knows best which differ. */
     if (code == ONWARD_OK && !batch_reaches(record->agent) &&
         !(allotment->places.environment = environment_list()))

@@ -12,6 +12,7 @@
 #include "cli/options/launch_arguments.h"
 #include "cli/options/mpirun_arguments.h"
 #include "cli/start/start.h"
+#include "cli/verbs/discovery.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
 #include "launch/mpirun/exit_status.h"
@@ -22,6 +23,7 @@
 enum {
     KEY_PLAIN = 1024,
     KEY_ELASTIC,
+    KEY_RANKS,
     KEY_RESTART_COMMAND,
     KEY_RESTART_FILE,
     KEY_DONE_FILE,
@@ -32,6 +34,8 @@ struct run_input {
     struct launch_options launch;
     bool is_plain, is_elastic; /* find_kind decides if neither option was given */
     struct task_plain plain;   /* an option that was not given is "" */
+    const char *ranks;         /* NULL: not given */
+    bool may_use_module;       /* Nothing shows whether the program uses the Python module. */
     struct mpirun_line line;
 };
 
@@ -51,6 +55,15 @@ static char *check_statuses(char *text)
     return text;
 }
 
+static const char *check_ranks(const char *text)
+{
+    bool is_number = *text >= '1' && text[strspn(text, "0123456789")] == '\0';
+    if (strcmp(text, "auto") != 0 && !(is_number && strtoll(text, NULL, 10) <= LAUNCH_MAX_WORKERS))
+        options_refuse("run: --ranks %s: expected auto, or a number from 1 to %d", text,
+                       LAUNCH_MAX_WORKERS);
+    return text;
+}
+
 static error_t parse_run(int key, char *text, struct argp_state *state)
 {
     struct run_input *input = state->input;
@@ -63,6 +76,9 @@ static error_t parse_run(int key, char *text, struct argp_state *state)
         return 0;
     case KEY_ELASTIC:
         input->is_elastic = true;
+        return 0;
+    case KEY_RANKS:
+        input->ranks = check_ranks(text);
         return 0;
     case KEY_RESTART_COMMAND:
         input->plain.restart_command = check_not_empty("--restart-cmd", text);
@@ -83,6 +99,8 @@ static error_t parse_run(int key, char *text, struct argp_state *state)
 
 static const struct argp_option option_table[] = {
     OPTIONS_FIRST("workers hosts task dir checkpoint min"),
+    {"ranks", KEY_RANKS, "R|auto", 0,
+     "train an unchanged script of Hugging Face or Lightning as R processes of torchrun would", 0},
     {"plain", KEY_PLAIN, NULL, 0,
      "PROGRAM does not use libonward (default: as its file and libraries tell)", 0},
     {"elastic", KEY_ELASTIC, NULL, 0, "PROGRAM uses libonward, or starts one that does", 0},
@@ -116,6 +134,7 @@ static void check_plain(const struct run_input *input)
 {
     static const char why[] = "expected a program that uses libonward (--elastic)";
     const struct launch_options *launch = &input->launch;
+    refuse_one(input->ranks != NULL, "--ranks", "expected no --plain with it");
     refuse_one(launch->spares > 0, "--spares", why);
     refuse_one(launch->step_count >= 0, "--steps", why);
     refuse_one(launch->checkpoints.interval != NULL, "--checkpoint", why);
@@ -196,6 +215,35 @@ static void change_directory(const char *directory)
         options_refuse("run: %s: %m", directory);
 }
 
+/* The task stores its variables, so `onward resume' finds them again. */
+static void record_variable(struct mpirun_line *line, const char *pair)
+{
+    line_add(line, &line->recorded, "-x");
+    line_add(line, &line->recorded, pair);
+    line_add(line, &line->variables, pair);
+}
+
+/* Returns whether the command, the options or an earlier start show that the module is used. */
+static bool find_module(struct run_input *input)
+{
+    struct mpirun_line *line = &input->line;
+    if (input->ranks)
+        record_variable(line, line_format(line, PYTHON_RANKS "=%s", input->ranks));
+    python_take_variables(line->variables.words, line->variables.count);
+    if (python_program(line->programs.words, line->programs.count))
+        return true;
+    struct task_record record = new_task(&input->launch, "run", line->programs.words[0]);
+    if (discovery_is_recorded(&input->launch, record.task)) {
+        record_variable(line, PYTHON_IS_RESIDENT);
+        return true;
+    }
+    const struct task_plain *plain = &input->plain;
+    input->may_use_module = line->program_count == 1 && !getenv("ONWARD_RELAY") &&
+                            !*plain->restart_command && !*plain->restart_file &&
+                            !*plain->done_file && !*plain->final_statuses;
+    return false;
+}
+
 /* Decides whether the program is plain or elastic, and refuses the options of the other kind.
  * Keepers and spawns know nothing of --wdir, so the launcher of an elastic program moves there. */
 static int find_kind(struct run_input *input, struct error *error)
@@ -214,15 +262,15 @@ static int find_kind(struct run_input *input, struct error *error)
                "expected one of them");
     const char *back = line->directory ? getcwd(here, sizeof here) : NULL;
     change_directory(line->directory);
-    if (!input->is_elastic && !input->is_plain)
-        input->is_plain = !is_linked && !python_program(line->programs.words, line->programs.count);
+    if (!input->is_plain && !is_linked && !find_module(input))
+        input->is_plain = !input->is_elastic;
     if (input->is_plain) {
         change_directory(back);
         check_plain(input);
     } else {
         check_elastic(input);
     }
-    return ONWARD_OK;
+    return line_check_memory(line, error);
 }
 
 static int start(struct run_input *input)
@@ -235,6 +283,8 @@ static int start(struct run_input *input)
     record.argument_count = programs->count;
     record.mpirun = (struct task_mpirun){input->line.recorded.words, input->line.recorded.count};
     record.plain = input->plain;
+    if (input->may_use_module)
+        discovery_watch(&input->launch, record.task);
     return start_task(&input->launch, &record, false);
 }
 
@@ -242,6 +292,7 @@ static int run_main(int argc, char **argv)
 {
     struct run_input input = {.plain = {(char *)"", (char *)"", (char *)"", (char *)""}};
     struct error error;
+    discovery_note_start(argc, argv);
     launch_options_init(&input.launch);
     mpirun_arguments_parse(&run_argp, argc, argv, &input, &input.launch, &input.line);
     int exit_code = find_kind(&input, &error) == ONWARD_OK ? start(&input) : say_error(&error);

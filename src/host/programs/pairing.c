@@ -220,11 +220,17 @@ static void pair(struct peer *relay, struct slot *slot)
     slot->rank = relay->rank;
 }
 
+/* A trainer's script takes the first program for its main process, before any has a rank. */
+static int64_t wanted_rank(const struct slot *slot)
+{
+    return slot->rank == 0 && slot->number == 1 ? 1 : slot->rank;
+}
+
 /* Returns whether the relay that has this program's former rank is still without a program. */
 static bool is_promised(const struct programs *programs, const struct slot *slot)
 {
     for (const struct peer *peer = programs->peers; peer; peer = peer->next)
-        if (is_vacant(programs, peer) && peer->rank == slot->rank)
+        if (is_vacant(programs, peer) && peer->rank == wanted_rank(slot))
             return true;
     return false;
 }
@@ -235,7 +241,7 @@ static void serve(struct programs *programs, struct peer *relay)
     struct slot *chosen = NULL;
     bool is_coming = false;
     for (struct slot *slot = programs->slots; slot; slot = slot->next) {
-        bool is_own = slot->rank == relay->rank;
+        bool is_own = wanted_rank(slot) == relay->rank;
         if (slot->state != SLOT_READY || !slot->link || (!is_own && is_promised(programs, slot)))
             continue;
         if (slot->relay)

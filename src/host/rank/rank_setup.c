@@ -2,9 +2,12 @@
  * ends. */
 #include "host/rank/rank_setup.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/say.h"
 #include "host/setup/core_sets.h"
 #include "host/setup/stored_input.h"
@@ -42,10 +45,26 @@ static void warn_of_threads(pid_t daemon)
             threads, CPU_COUNT(&own), CPU_COUNT(&own) == 1 ? "" : "s", threads);
 }
 
+/* An mpirun that is called by its path puts its own folder first. That hides the python3 of a
+ * virtual environment. */
+static void put_users_path_first(void)
+{
+    const char *users = getenv("ONWARD_PATH"), *now = getenv("PATH");
+    char *path;
+    if (!users || !now || strlen(now) <= strlen(users) + 1 || !ends_with(now, users))
+        return;
+    int added = (int)(strlen(now) - strlen(users)) - 1;
+    if (now[added] != ':' || asprintf(&path, "%s:%.*s", users, added, now) < 0)
+        return;
+    setenv("PATH", path, 1);
+    free(path);
+}
+
 bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon)
 {
     const char *path = getenv(INPUT_VARIABLE);
     take_cores(setup, rank, is_elastic);
+    put_users_path_first();
     if (rank == (is_elastic ? 1 : 0) && number_in("ONWARD_START", 1) == 1)
         warn_of_threads(daemon);
     if (!path || number_in(INPUT_RANK_VARIABLE, rank) != rank)

@@ -54,6 +54,21 @@ static bool look_at_module(const char *module, struct python_signs *signs,
     return false;
 }
 
+static bool is_declared(void)
+{
+    const char *relay = getenv("ONWARD_RELAY");
+    return getenv(PYTHON_RANKS) || (relay && strcmp(relay, "yes") == 0);
+}
+
+void python_take_variables(char *const *pairs, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (begins_with(pairs[i], PYTHON_RANKS "="))
+            setenv(PYTHON_RANKS, pairs[i] + sizeof PYTHON_RANKS, 1);
+        else if (strcmp(pairs[i], PYTHON_IS_RESIDENT) == 0)
+            setenv("ONWARD_RELAY", "yes", 1);
+}
+
 static const char *find_script(char *const *words, uint32_t count, struct python_signs *signs,
                                const struct python_visitor *visitor)
 {
@@ -61,9 +76,9 @@ static const char *find_script(char *const *words, uint32_t count, struct python
         bool is_module = i > 0 && strcmp(words[i - 1], "-m") == 0;
         if (is_module ? look_at_module(words[i], signs, visitor)
                       : look_at(words[i], false, signs, visitor))
-            return signs->imports_onward ? words[i] : NULL;
+            return signs->imports_onward || is_declared() ? words[i] : NULL;
     }
-    return NULL;
+    return count > 0 && is_declared() ? words[0] : NULL;
 }
 
 const char *python_program(char *const *words, uint32_t count)
@@ -82,13 +97,13 @@ void python_visit_modules(char *const *words, uint32_t count,
 
 bool python_is_resident(char *const *words, uint32_t count)
 {
-    struct python_signs signs;
+    struct python_signs signs = {.uses_mpi = false};
     const char *relay = getenv("ONWARD_RELAY");
     for (uint32_t i = 0; i < count; i++)
         if (strcmp(words[i], "mpi4py") == 0) /* python3 -m mpi4py train.py */
             return false;
     return !(relay && strcmp(relay, "no") == 0) && find_script(words, count, &signs, NULL) &&
-           !signs.uses_mpi;
+           (is_declared() || !signs.uses_mpi);
 }
 
 /* The module comes after the user's entries. Python would not
@@ -97,7 +112,8 @@ void python_show_module(void)
 {
     char folder[PATH_MAX], module[PATH_MAX + 16], list[2 * PATH_MAX];
     const char *given = getenv("PYTHONPATH");
-    if (!find_installed(ONWARD_DATADIR "/python", folder, sizeof folder))
+    if (!find_installed(ONWARD_DATADIR "/python", folder, sizeof folder) ||
+        (given && strstr(given, folder)))
         return;
     snprintf(module, sizeof module, "%s/onward", folder);
     int length = snprintf(list, sizeof list, "%s%s%s", given ? given : "",
@@ -112,4 +128,42 @@ void python_prepare(char *const *words, uint32_t count)
         return;
     setenv("OMP_NUM_THREADS", "1", 0);
     python_show_module();
+}
+
+/* The module's own folder serves where onward is not installed. */
+static bool find_site(char *folder, size_t folder_bytes)
+{
+    for (const char *at = getenv("PYTHONPATH"); at && *at; at += *at == ':') {
+        int length = (int)strcspn(at, ":");
+        snprintf(folder, folder_bytes, "%.*s/onward/_site", length, at);
+        if (access(folder, X_OK) == 0)
+            return true;
+        at += length;
+    }
+    return find_installed(ONWARD_DATADIR "/site", folder, folder_bytes) &&
+           access(folder, X_OK) == 0;
+}
+
+/* A script may replace PYTHONPATH. Its trainer then finds torchrun's variables, and fails with the
+ * text in the port. Otherwise each process would train alone. */
+int python_prepare_ranks(struct error *error)
+{
+    char folder[PATH_MAX], *list;
+    const char *given = getenv("PYTHONPATH");
+    if (!getenv(PYTHON_RANKS))
+        return ONWARD_OK;
+    if (!find_site(folder, sizeof folder))
+        return error_set(error, ONWARD_ERR_NOT_FOUND,
+                         "--ranks: expected %s/site, or the module onward in PYTHONPATH",
+                         ONWARD_DATADIR);
+    if (asprintf(&list, "%s%s%s", folder, given && *given ? ":" : "", given ? given : "") < 0)
+        return error_set(error, ONWARD_ERR_MEMORY, "PYTHONPATH: out of memory");
+    setenv("PYTHONPATH", list, 1);
+    free(list);
+    setenv("WORLD_SIZE", "2", 1);
+    setenv("RANK", "0", 1);
+    setenv("LOCAL_RANK", "0", 1);
+    setenv("MASTER_ADDR", "localhost", 1);
+    setenv("MASTER_PORT", "onward is not loaded: --ranks expects that PYTHONPATH is kept", 1);
+    return ONWARD_OK;
 }

@@ -5,6 +5,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/error.h"
+
+#define PYTHON_RANKS "ONWARD_RANKS"
+#define PYTHON_IS_RESIDENT "ONWARD_RELAY=yes"
+
+/* Sets those two variables if they are among the pairs NAME=VALUE. Either one declares that the
+ * command uses the module, whatever its files show. */
+void python_take_variables(char *const *pairs, uint32_t count);
+
+/* With PYTHON_RANKS, makes each Python of the program load onward as it starts. */
+int python_prepare_ranks(struct error *error);
+
 /* Finds the first script (FILE.py, or a file whose first line names python) or module (-m MODULE)
  * in the command. Returns that word if the program imports onward, directly or through the
  * project's own modules. Otherwise returns NULL. */

@@ -11,6 +11,7 @@ mpi_tests += \
 	tests/mpi/python/python_lightning.mpi \
 	tests/mpi/python/python_numpy.mpi \
 	tests/mpi/python/python_places.mpi \
+	tests/mpi/python/python_ranks.mpi \
 	tests/mpi/python/python_resident.mpi \
 	tests/mpi/python/python_steps.mpi \
 	tests/mpi/python/python_successors.mpi \
@@ -26,6 +27,9 @@ EXTRA_DIST += \
 	tests/mpi/python/python_lightning.py \
 	tests/mpi/python/python_numpy.py \
 	tests/mpi/python/python_places.py \
+	tests/mpi/python/python_ranks.py \
+	tests/mpi/python/python_ranks_lightning.py \
+	tests/mpi/python/python_ranks_transformers.py \
 	tests/mpi/python/python_resident.py \
 	tests/mpi/python/python_steps.py \
 	tests/mpi/python/python_train.py \

@@ -1,0 +1,1 @@
+"""The ranks of torchrun, as workers play them. See doc/developers/ranks.md."""

@@ -1,0 +1,89 @@
+"""Gives each rank the batches that DDPStrategy would give it."""
+import contextlib
+import functools
+from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence
+
+from torch.utils.data import DataLoader, IterableDataset
+
+from .._data import ranks
+from .._ranks.world import world
+from .._values import copies, seeds
+from ..trainers.attributes import replaced
+from ..trainers.lookahead import Wrapper
+from .private import pl
+
+_connector = pl.trainer.connectors.data_connector
+
+
+class OfRanks(Wrapper):
+    """Acts as the loader of rank 0, and gives RankBatches."""
+
+    _joined: Optional[ranks.RankLoader]
+
+    def __init__(self, loaders: List[Any], trainer: pl.Trainer, own: Callable[[], Sequence[int]]) -> None:
+        super().__init__(loaders[0], _loaders=loaders, _trainer=trainer, _own=own, _joined=None)
+
+    def for_pass(self) -> ranks.RankLoader:
+        """Lightning has told the epoch only to rank 0's sampler."""
+        for each in self._loaders[1:]:
+            _connector._set_sampler_epoch(each, self._trainer.fit_loop.epoch_progress.current.processed)
+        self._joined = self._joined or ranks.RankLoader.of(self._loaders)
+        return self._joined
+
+    def __iter__(self) -> Iterator[ranks.RankBatch]:
+        return self.for_pass().read(self._own)
+
+
+def as_one(batch: Any) -> Optional[ranks.RankBatch]:
+    """A batch of a CombinedLoader has a RankBatch for each loader. None: `batch` is one rank's."""
+    found: List[Any] = []
+    copies.map_leaves(batch, found.append)
+    if not any(isinstance(each, ranks.RankBatch) for each in found):
+        return None
+    return batch if batch is found[0] else ranks.RankBatch(
+        lambda rank: copies.map_leaves(batch, lambda each: None if each is None else each.peek(rank)))
+
+
+def _flatten(loaders: Any) -> List[Any]:
+    combined = pl.utilities.CombinedLoader
+    return list((loaders if isinstance(loaders, combined) else combined(loaders)).flattened)
+
+
+class Sharding:
+    """During one fit(), validate() or test()."""
+
+    def __init__(self, trainer: pl.Trainer, stack: contextlib.ExitStack) -> None:
+        self._trainer = trainer
+        self._siblings: Dict[int, Sequence[Any]] = {}  # by the id of rank 0's loader
+        for loop in (trainer.fit_loop, trainer.fit_loop.epoch_loop.val_loop, trainer.validate_loop,
+                     trainer.test_loop):
+            source = loop._data_source
+            stack.enter_context(replaced(source, dataloader=functools.partial(self._make, source.dataloader)))
+
+    def _make(self, make: Callable[[], Any]) -> Any:
+        """A hook that asks for its rank is called as each rank."""
+        made, generators, questions = [], seeds.snapshot(), world.questions
+        for rank in range(world.size):
+            seeds.restore(generators)
+            with world.playing(rank):
+                made.append(make())
+            if world.questions == questions:
+                return made[0]
+        self._siblings.update({id(each[0]): each for each in zip(*map(_flatten, made))})
+        return made[0]
+
+    def _shard(self, rank: int, loader: Any) -> Any:
+        trainer = self._trainer
+        if not isinstance(loader, DataLoader) or isinstance(loader.dataset, IterableDataset) \
+                or ranks.is_sharded(loader) or not trainer._accelerator_connector.use_distributed_sampler:
+            return loader
+        is_shuffled = trainer.training or _connector._is_dataloader_shuffled(loader)
+        return _connector._update_dataloader(loader, _connector._get_distributed_sampler(
+            loader, is_shuffled, trainer.overfit_batches, num_replicas=world.size, rank=rank))
+
+    def wrap(self, loader: Any, own: Callable[[], Sequence[int]]) -> OfRanks:
+        """own() gives the ranks that this worker loads ahead."""
+        if isinstance(loader, OfRanks):  # A CombinedLoader of the script's keeps it.
+            return loader
+        loaders = self._siblings.pop(id(loader), [loader])
+        return OfRanks([self._shard(*each) for each in enumerate(loaders)], self._trainer, own)

@@ -1,0 +1,71 @@
+"""What a step of a Trainer does beside computing: it changes attributes, and gathers metrics."""
+import contextlib
+import sys
+from typing import Any, Callable, Dict, Iterator, List
+
+import torch
+
+from .._ranks.deferred import Gathered, Tape
+from .._ranks.world import world
+from ..trainers.attributes import replaced
+from ..trainers.changes import Changes, Record
+from . import private
+
+# These gather only for their logs, in every step.
+_DEFERRING = ("trl.trainer.sft_trainer", "trl.trainer.dpo_trainer", "trl.trainer.reward_trainer")
+
+
+def _join(tensors: List[torch.Tensor]) -> torch.Tensor:
+    return torch.cat([torch.atleast_1d(each) for each in tensors])
+
+
+class Effects:
+    """Lives as long as its Trainer."""
+
+    def __init__(self, trainer: Any) -> None:
+        self._trainer = trainer
+        self.changes = Changes(trainer, private.own_attributes())
+        self._start: Dict[str, Any] = {}
+        self._defers = False
+        self.logs: List[Dict[str, float]] = []  # that the running rank has given to log()
+
+    def begin(self, defers: bool = True) -> Dict[str, Any]:
+        """Is called before the parts of a step. Returns the attributes that each of them begins with."""
+        self._start, self._defers = self.changes.snapshot(), defers
+        return self._start
+
+    @contextlib.contextmanager
+    def recording(self) -> Iterator[Record]:
+        """A part runs within this. The record is complete afterwards."""
+        tape, accelerator, self.logs = Tape(), self._trainer.accelerator, []
+
+        def deferring(gather: Callable[..., Any]) -> Callable[..., Any]:
+            def method(*arguments: Any, **options: Any) -> Any:
+                if options or not self._defers or not isinstance(arguments[0], torch.Tensor) \
+                        or sys._getframe(1).f_globals.get("__name__") not in _DEFERRING:
+                    return gather(*arguments, **options)
+                return tape.gather(arguments[0], _join([arguments[0].detach()] * max(world.size, 1)))
+            return method
+
+        state = self._trainer.state
+        seen = state.num_input_tokens_seen  # GRPO counts its own.
+        with replaced(accelerator, gather=deferring(accelerator.gather),
+                      gather_for_metrics=deferring(accelerator.gather_for_metrics)), \
+                self.changes.recording(self._start) as record:
+            yield record
+        record.update(tape=tape.dump(), logs=self.logs, tokens_seen=state.num_input_tokens_seen - seen)
+        state.num_input_tokens_seen = seen
+
+    def resolve(self, records: List[Record]) -> None:
+        """Puts the gathered metrics into the records."""
+        gathered = Gathered([each.pop("tape") for each in records], _join)
+        for each in records:
+            each.update({kind: gathered.resolve(each[kind]) for kind in ("appended", "changed", "logs")})
+
+    def accepts(self, records: List[Record]) -> bool:
+        """As resolve(), for ranks. False: they have to run again, and will then defer nothing."""
+        if not Gathered([each["tape"] for each in records], _join).is_valid():
+            self._defers = False
+            return False
+        self.resolve(records)
+        return True
