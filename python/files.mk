@@ -21,6 +21,7 @@ python_files = \
 	python/onward/_ranks/distributed.py \
 	python/onward/_ranks/exchange.py \
 	python/onward/_ranks/imports.py \
+	python/onward/_ranks/left_group.py \
 	python/onward/_ranks/world.py \
 	python/onward/_runtime/__init__.py \
 	python/onward/_runtime/alone.py \
@@ -118,6 +119,7 @@ python_files = \
 	python/onward/sharded/state.py \
 	python/onward/sharded/tensor.py \
 	python/onward/sharded/verifier.py \
+	python/onward/sharded/views.py \
 	python/onward/task.py \
 	python/onward/trainers/__init__.py \
 	python/onward/trainers/accelerate_state.py \

@@ -12,8 +12,11 @@
 
 Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alone. See doc/users/python.md.
 """
+from ._ranks.left_group import allow_process_group
 from ._runtime.library import Error
 from .checkpoint import Checkpoint, load, metrics
 from .task import Task
 
 __all__ = ["Checkpoint", "Error", "Task", "load", "metrics"]
+
+allow_process_group()

@@ -37,11 +37,27 @@ def _make_known() -> None:
         raise RuntimeError(f"the launcher has not seen {note}; expected a run directory that all hosts share")
 
 
+def _is_below_launcher() -> bool:
+    """Whether a keeper or a rank has started this process, through wrappers that are no Python."""
+    pid = os.getppid()
+    with contextlib.suppress(OSError):
+        while pid > 1:
+            with open(f"/proc/{pid}/stat", errors="replace") as file:
+                name, _, rest = file.read().partition("(")[2].rpartition(")")
+            if "onward" in name or name.startswith("python"):
+                return name.endswith(("onward-keeper", "onward-rank"))
+            pid = int(rest.split()[1])
+    return False
+
+
 def _calls() -> library.Calls:
     """The relay of a resident program, the library in an MPI process, or else one worker alone."""
     if any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES)):
         _make_known()
         return _launched_calls()
+    if "ONWARD_REPETITION" not in os.environ and _is_below_launcher():
+        raise RuntimeError("onward has started this program, and its variables are gone, so each process "
+                           "would train alone; expected a wrapper that keeps the environment")
     return Alone()
 
 

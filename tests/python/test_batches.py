@@ -1,4 +1,5 @@
 """task.batches() runs its body for each part. Bodies for which that is wrong are mended or refused."""
+import collections
 import copy
 
 import pytest
@@ -110,3 +111,25 @@ def test_a_batch_sampler_is_told_the_epoch():
     train(lambda task, x, *rest: seen.append(int(x[0, 0]) // 4) or usual(task, x / 99, *rest),
           load=torch.utils.data.DataLoader(torch.arange(16.0).view(4, 4), batch_sampler=Sampler()))
     assert seen == [0] * 8 + [1] * 8 + [2] * 8
+
+
+def test_a_mapping_that_is_no_dict_is_cut():
+    sizes = set()
+    train(lambda task, batch, *rest: (sizes.add(len(batch.data["x"])), usual(task, batch["x"], *rest)),
+          load=lambda step: collections.UserDict(x=torch.randn(8, 4)))
+    assert sizes == {2}
+
+
+def test_the_body_may_save_a_schedule_and_change_the_dataset():
+    model, rows, seen = nn.Linear(4, 1), torch.zeros(12, 4), {}
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
+    schedule = torch.optim.lr_scheduler.StepLR(optimizer, 1)
+
+    def body(task, x, *rest):
+        usual(task, x, *rest)
+        assert not any(map(callable, schedule.state_dict().values()))
+        seen[task.step] = x.mean().item()
+        rows.fill_(task.step)
+
+    train(body, model, optimizer, torch.utils.data.DataLoader(rows, 4, num_workers=1), schedule=schedule)
+    assert list(seen.values()) == [0, 0, 0, 2, 2, 2]

@@ -232,3 +232,24 @@ def test_only_a_worker_that_two_others_outvote_is_blamed():
     assert verifier.blame(passes(3, lambda worker, _: worker == 1)) == 1
     assert verifier.blame(passes(2, lambda worker, _: worker == 1)) is None
     assert verifier.blame(passes(3, lambda _, shift: shift)) is None
+
+
+class ThroughViews(torch.optim.SGD):
+    @torch.no_grad()
+    def step(self):
+        for each in self.param_groups[0]["params"]:
+            turned = each.T
+            each.mul_(0.9)
+            turned[0].sub_(each.grad.T[1])
+            each.add_(0.1)
+            each.view(-1)[:3].mul_(2)
+
+
+@pytest.mark.parametrize("make", [torch.optim.Muon, ThroughViews])
+def test_an_optimizer_may_take_views(make):
+    results = []
+    for kind in "whole", "fsdp", "zero":
+        task = onward.Task(parts=4, shard_optimizer=kind == "zero")
+        model = sharded(task, make_model()) if kind == "fsdp" else make_model()
+        results.append(train(task, model, make([model[0].weight, model[2].weight], lr=0.02)))
+    torch.testing.assert_close(results[1:], results[:1] * 2, atol=1e-3, rtol=0)

@@ -1,8 +1,9 @@
 """Cuts the batch of a step into parts, and gives each worker its own."""
 import collections
+import copy
 import inspect
 import itertools
-from typing import Any, Callable, Deque, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Deque, Iterator, List, Mapping, NamedTuple, Optional, Tuple
 
 import torch
 from torch.utils.data import DataLoader, IterableDataset
@@ -51,18 +52,27 @@ def _length(batch: Any) -> Optional[int]:
     """How many items a batch has: the length of its first array."""
     if _is_array(batch):
         return len(batch)
-    values = list(batch.values()) if isinstance(batch, dict) else batch
+    values = list(batch.values()) if isinstance(batch, Mapping) else batch
     if not isinstance(values, (list, tuple)):
         return None
     return next((length for length in map(_length, values) if length is not None), None)
+
+
+def _like(mapping: Any, entries: Any) -> Any:
+    """A tokenizer's result is a UserDict with methods of its own."""
+    if not isinstance(mapping, collections.UserDict):
+        return entries
+    result = copy.copy(mapping)
+    result.update(entries)
+    return result
 
 
 def _choose(batch: Any, items: Any) -> Any:
     """The given items of every array in a batch."""
     if _is_array(batch):
         return batch[items]
-    if isinstance(batch, dict):
-        return {key: _choose(value, items) for key, value in batch.items()}
+    if isinstance(batch, Mapping):
+        return _like(batch, {key: _choose(value, items) for key, value in batch.items()})
     if isinstance(batch, tuple) and hasattr(batch, "_fields"):
         return type(batch)(*(_choose(value, items) for value in batch))
     if isinstance(batch, (list, tuple)):
@@ -73,15 +83,22 @@ def _choose(batch: Any, items: Any) -> Any:
 def _concatenate(batches: List[Any]) -> Any:
     """Several batches of one structure as one."""
     first = batches[0]
-    if len(batches) == 1 or not isinstance(first, (dict, list, tuple)) and not _is_array(first):
+    if len(batches) == 1:
         return first
+    if not isinstance(first, (Mapping, list, tuple)) and not _is_array(first):
+        own = getattr(first, "__dict__", {})
+        if _length(own) is None or all(each is first for each in batches):
+            return first
+        result = copy.copy(first)  # such as a dataclass of tensors
+        vars(result).update(_concatenate([vars(each) for each in batches]))
+        return result
     if isinstance(first, torch.Tensor):
         return torch.cat(batches)
     if _is_array(first):
         import numpy
         return numpy.concatenate(batches)
-    if isinstance(first, dict):
-        return {key: _concatenate([batch[key] for batch in batches]) for key in first}
+    if isinstance(first, Mapping):
+        return _like(first, {key: _concatenate([batch[key] for batch in batches]) for key in first})
     return type(first)(_concatenate(list(items)) for items in zip(*batches))
 
 
@@ -187,11 +204,10 @@ class _Loader(Source):
         self._epoch = (epoch, [batch for batch in batches if len(batch) >= self._task.parts])
         return self._epoch[1]
 
-    def _schedule(self, first_step: int, groups: List[List[int]],
-                  shares: Deque[float]) -> Iterator[List[Key]]:
+    def _schedule(self, steps: range, groups: List[List[int]], shares: Deque[float]) -> Iterator[List[Key]]:
         """Tells the loading processes what to load, some batches ahead of the program."""
         task = self._task
-        for step in range(first_step, task.step_count or 0):
+        for step in steps:
             batch = self._batches(step // self._per_epoch)[step % self._per_epoch]
             for group in groups:
                 shares.append(_share(len(batch), group, task.parts))
@@ -202,8 +218,13 @@ class _Loader(Source):
         given = self._loader
         dataset = (_SeededMany if hasattr(given.dataset, "__getitems__") else _Seeded)(given.dataset)
         shares: Deque[float] = collections.deque()
-        loader: "DataLoader[Any]" = DataLoader(
-            dataset, batch_sampler=self._schedule(first_step, groups, shares),  # type: ignore[arg-type]
-            collate_fn=given.collate_fn, **loaders.process_options(given))
-        for batch in loader:
-            yield Piece(batch, shares.popleft())
+        steps = range(first_step, self._task.step_count or 0)
+        while steps:  # Each epoch has new processes, which see what the program has changed in the dataset.
+            has_new = given.num_workers and not given.persistent_workers
+            count = self._per_epoch - steps.start % self._per_epoch if has_new else len(steps)
+            schedule: Any = self._schedule(steps[:count], groups, shares)
+            generator = None if steps.start == first_step else torch.Generator()
+            for batch in DataLoader(dataset, batch_sampler=schedule, collate_fn=given.collate_fn,
+                                    generator=generator, **loaders.process_options(given)):
+                yield Piece(batch, shares.popleft())
+            steps = steps[count:]

@@ -28,6 +28,11 @@ class Endings:
             method = getattr(target, name, None)
             if callable(method) and (name == "update_parameters" or not isinstance(target, torch.nn.Module)):
                 yield target, name, vars(target).get(name), self._replace(target, name)
+        if hasattr(target, "optimizer") and hasattr(target, "state_dict"):  # a schedule
+            dump = target.state_dict
+            yield target, "state_dict", vars(target).get("state_dict"), lambda: {
+                name: each for name, each in dump().items()
+                if not (name in (*_NAMES, "state_dict") and callable(each))}
 
     def _replace(self, target: Any, name: str) -> Callable[..., Any]:
         method, is_optimizer = getattr(target, name), isinstance(target, torch.optim.Optimizer)

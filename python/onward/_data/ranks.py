@@ -1,7 +1,6 @@
 """Reads the loaders of all ranks as one loader, whose items are the ranks' whole batches."""
 import copy
 import itertools
-import zlib
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple
 
 import torch
@@ -178,10 +177,9 @@ class RankLoader:
             return batches if self._accumulated else batches[0]
         return RankBatch(fetch)
 
-    def read(self, own_ranks: Callable[[], Sequence[int]]) -> Iterator[RankBatch]:
+    def read(self, seed: int, own_ranks: Callable[[], Sequence[int]]) -> Iterator[RankBatch]:
         """A pass outside of task.steps(), as for a validation."""
         if self.data is self._rounds:
             return map(self.wrap, self.data)
-        seed = zlib.crc32(torch.get_rng_state().numpy().tobytes())
         source = loaders.Loader(self.data, seed, world.size, own_ranks)
         return map(self.wrap, source.batches(None, lambda: None))

@@ -1,13 +1,14 @@
 """Reports the exception that ended the program."""
 import contextlib
 import dis
+import errno
 import io
 import os
 import re
 import sys
 import traceback
 import types
-from typing import Any, Iterator, NoReturn, Optional, Type
+from typing import Any, Callable, Iterator, NoReturn, Optional, Type
 
 _SIGNS_OF_WORKER = ("DataLoader worker (pid", "out of memory", "can't allocate memory", "RESOURCE_EXHAUSTED")
 # CUDA's texts for faults of the hardware or its driver. An illegal address or an assertion is the program's.
@@ -28,13 +29,14 @@ class ExitWatch:
 
     def __init__(self) -> None:
         self._exit, self._status = sys.exit, None
+        self.handled: Optional[BaseException] = None  # Hydra turns each exception into sys.exit(1).
         self._outermost = sys._getframe()
         while self._outermost.f_back:
             self._outermost = self._outermost.f_back
         sys.exit = self._note  # type: ignore[assignment]
 
     def _note(self, status: Any = None) -> NoReturn:
-        self._status = status
+        self._status, self.handled = status, sys.exc_info()[1]
         self._exit(status)
 
     def failure(self) -> Optional[str]:
@@ -42,6 +44,22 @@ class ExitWatch:
         frame = self._outermost
         has_returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
         return None if has_returned or self._status in (None, 0) else f"sys.exit({self._status!r})"
+
+
+class AfterExitFunctions:
+    """An argument for atexit.register(). Python drops those when all functions at exit have run."""
+
+    action: Optional[Callable[[], None]] = None
+
+    def __del__(self) -> None:
+        if self.action:
+            self.action()
+
+
+def is_of_file_system(error: BaseException) -> bool:
+    """Whether another host may well read the file. A DataLoader passes on only the text of an error."""
+    numbers = (errno.ESTALE, errno.EIO, errno.ENOTCONN, errno.ETIMEDOUT, errno.ESHUTDOWN, errno.EHOSTDOWN)
+    return isinstance(error, OSError) and any(f"[Errno {each}]" in str(error) for each in numbers)
 
 
 def is_of_gpu(error: BaseException) -> bool:

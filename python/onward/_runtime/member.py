@@ -71,7 +71,7 @@ class Member:
         self._hook = sys.excepthook
         if self.runtime.is_launched:
             sys.excepthook = self._fail
-            atexit.register(self._end_program, failure.ExitWatch())
+            atexit.register(self._end_program, failure.ExitWatch(), failure.AfterExitFunctions())
 
     # ---- what this worker is ---------------------------------------------------------------------
     @property
@@ -240,12 +240,21 @@ class Member:
         self.runtime.busy(seconds)
 
     # ---- the end ---------------------------------------------------------------------------------
-    def _end_program(self, watch: failure.ExitWatch) -> None:
+    def _end_program(self, watch: failure.ExitWatch, last: failure.AfterExitFunctions) -> None:
         if self.runtime.phase == "ended" or self._pid != os.getpid():
             return
         call = watch.failure()
+        if call and watch.handled:
+            self._drop_out_if_local(watch.handled)
         if call:
             self.runtime.give_up(f"the program ended in step {self.step} by {call}")
+        if self.runtime.phase == "forward":  # A logger may still upload, and the task is complete only then.
+            self.runtime.busy()
+            last.action = self._complete
+        else:
+            self._complete()
+
+    def _complete(self) -> None:
         try:
             self._finish()
         except Exception as error:  # Python does not call sys.excepthook at its exit.
@@ -270,6 +279,17 @@ class Member:
             self.runtime.leave()
         self.runtime.close()
 
+    def _drop_out_if_local(self, error: BaseException) -> None:
+        """Ends this worker alone, if another may well succeed. A file gets one such chance in a step."""
+        raised = type(error), error, error.__traceback__
+        if failure.is_of_gpu(error):
+            local_rank.note_fault(failure.summary(*raised))
+            self.runtime.drop_out(failure.summary(*raised))
+        if self.runtime.phase in ("steps", "forward") and (
+                failure.is_of_worker(error) or failure.is_of_file_system(error)
+                and failure.is_first(self.directory, f"step{self.step}", *raised)):
+            self.runtime.drop_out(failure.summary(*raised))
+
     def _fail(self, kind: Type[BaseException], error: BaseException,
               trace: Optional[types.TracebackType]) -> None:
         """The program raised an exception. That ends the task, since a new worker would raise it again."""
@@ -278,11 +298,7 @@ class Member:
             self._hook(kind, error, trace)
             return
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # A DataLoader's handler would raise in this hook.
-        if failure.is_of_gpu(error):
-            local_rank.note_fault(failure.summary(kind, error, trace))
-            runtime.drop_out(failure.summary(kind, error, trace))
-        if runtime.phase in ("steps", "forward") and failure.is_of_worker(error):
-            runtime.drop_out(failure.summary(kind, error, trace))
+        self._drop_out_if_local(error)
         if self._models and runtime.phase == "steps" and isinstance(error, RuntimeError):
             runtime.await_loss()  # the error may be one of torch's process group
         if runtime.phase != "forward" and not runtime.ok():

@@ -1,6 +1,7 @@
 """Gives each rank the batches that DDPStrategy would give it."""
 import contextlib
 import functools
+import os
 from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence
 
 from torch.utils.data import DataLoader, IterableDataset
@@ -31,7 +32,8 @@ class OfRanks(Wrapper):
         return self._joined
 
     def __iter__(self) -> Iterator[ranks.RankBatch]:
-        return self.for_pass().read(self._own)
+        seed = seeds.mix(int(os.environ.get("PL_GLOBAL_SEED", 0)), self._trainer.current_epoch)
+        return self.for_pass().read(seed, self._own)
 
 
 def as_one(batch: Any) -> Optional[ranks.RankBatch]:

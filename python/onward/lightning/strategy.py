@@ -212,6 +212,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
                   **({"held": self._steps.held} if self._shards else {}),
                   schedulers=[each.scheduler for each in self.lr_scheduler_configs],
                   helpers=find_helpers([module, *trainer.callbacks], module))
+        self._session.share_generators()
         fetcher = Fetcher(own_fetcher, trainer.fit_loop.epoch_loop.batch_progress, task, self._begin_step)
         with contextlib.closing(fetcher):
             run(fetcher)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Dict, List
 
 import torch
 
-from . import kernels
+from . import kernels, views
 from .kernels import Facts, Named, Rows, operands
 from .tensor import Cell, Mirrors, ShardedTensor
 
@@ -27,10 +27,16 @@ def dispatch(operation: Any, args: Any, kwargs: Named) -> Any:
     if facts.name in ("detach", "alias") or facts.name == "view" and tuple(args[1]) == args[0].shape:
         return ShardedTensor(args[0].cell)
     if operation.is_view:
-        raise NotImplementedError(f"{facts.name}() of a sharded tensor would be a view of rows that other "
-                                  "workers have; expected full_tensor() first")
+        return operation(views.lend(args[0].cell, facts.name), *args[1:], **kwargs)
     named = {**dict(zip(facts.arguments, args)), **kwargs}
     cells = _cells(named)
+    views.write_back(cells)
+    result = _compute(operation, facts, named, cells)
+    views.refresh(_cells({name: each for name, each in named.items() if name in facts.written}))
+    return result
+
+
+def _compute(operation: Any, facts: Facts, named: Named, cells: List[Cell]) -> Any:
     state = cells[0].state
     state.check_use(cells, facts.name)
     if facts.name in ("linalg_vector_norm", "_foreach_norm") and _is_plain_norm(named):

@@ -105,6 +105,11 @@ class Session:
         self._epochs = iter(self.task.epochs(sys.maxsize))
         return None if next(self._epochs, None) is None and self.is_arriving else self._epochs
 
+    def share_generators(self) -> None:
+        """Before a pass with ranks. Code for the main process may have drawn numbers, and a sampler will."""
+        if self.task.ranks and not self.is_arriving:
+            seeds.restore(self.once(seeds.snapshot))
+
     def end_training(self, model: Any, describe: Callable[[], Any]) -> None:
         """Keeps the model and describe() for finished.load()."""
         def save() -> None:

@@ -86,6 +86,7 @@ class Progress:
         task.keep(helpers=attributes.find_helpers(self._callbacks(), trainer.model))
         if task.ranks:
             task.keep(modules=attributes.find_modules(trainer, trainer.model))
+        self._session.share_generators()
         self._steps = task.steps(self._data(place.epoch, place.skipped))
 
     def next_step(self, epoch_iterator: Any) -> Any:

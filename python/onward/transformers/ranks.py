@@ -168,7 +168,8 @@ class Evaluation(Wrapper):
 
     def __iter__(self) -> Iterator[Dict[str, Any]]:
         """gather_for_metrics() asks the newest loader how many rows of its last batch are real."""
-        state, batches = self._trainer.accelerator.gradient_state, self._ranks.read(self._session.own_ranks)
+        state = self._trainer.accelerator.gradient_state
+        batches = self._ranks.read(self._trainer.args.seed, self._session.own_ranks)
         if hasattr(self.loader, "begin"):
             self.loader.begin()
             self.loader.end()

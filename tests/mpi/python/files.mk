@@ -13,6 +13,7 @@ mpi_tests += \
 	tests/mpi/python/python_places.mpi \
 	tests/mpi/python/python_ranks.mpi \
 	tests/mpi/python/python_resident.mpi \
+	tests/mpi/python/python_starts.mpi \
 	tests/mpi/python/python_steps.mpi \
 	tests/mpi/python/python_successors.mpi \
 	tests/mpi/python/python_transformers.mpi \
@@ -31,6 +32,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ranks_lightning.py \
 	tests/mpi/python/python_ranks_transformers.py \
 	tests/mpi/python/python_resident.py \
+	tests/mpi/python/python_starts.py \
 	tests/mpi/python/python_steps.py \
 	tests/mpi/python/python_train.py \
 	tests/mpi/python/python_transformers.py
@@ -46,4 +48,6 @@ EXTRA_DIST += \
 	tests/python/test_lightning.py \
 	tests/python/test_loop.py \
 	tests/python/test_package.py \
+	tests/python/test_cutting.py \
+	tests/python/test_ranks.py \
 	tests/python/test_transformers.py
