@@ -35,6 +35,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/open-mpi.md \
 	doc/developers/packaging.md \
 	doc/developers/python.md \
+	doc/developers/ranks.md \
 	doc/developers/scale.md \
 	doc/developers/slow.md \
 	doc/developers/sharding.md \

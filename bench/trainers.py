@@ -34,14 +34,14 @@ def newest_step(log: str) -> float:
 
 
 def command(build: str, trainer: str, way: str, log: str) -> List[str]:
-    program = [os.path.join(HERE, "trainers_train.py"), trainer, way, log]
+    program = [os.path.join(HERE, "trainers_train.py"), trainer, log]
     if way == "torchrun":
         return [sys.executable, "-m", "torch.distributed.run", "--standalone", "--nproc_per_node", "2",
                 *program]
     # The launcher must not take a job that waits for its turn for dead.
     return [os.path.join(build, "onward"), "run", "-q", "-n", "2", "--dir", os.path.dirname(log),
-            "--task", "task", "--replace", "none", "--detect", "600", "--hang", "600", "--", sys.executable,
-            *program]
+            "--task", "task", "--replace", "none", "--detect", "600", "--hang", "600", "--ranks", "2",
+            "--", sys.executable, *program]
 
 
 def measure(build: str, trainer: str, stack: contextlib.ExitStack) -> str:

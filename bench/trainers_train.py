@@ -1,4 +1,4 @@
-"""One training of bench/trainers.py: trainers_train.py lightning|transformers onward|torchrun LOG
+"""One training of bench/trainers.py: trainers_train.py lightning|transformers LOG
 
 Each process appends the number and the time of each step to LOG.PID.
 """
@@ -10,9 +10,8 @@ from typing import Any, List
 import torch
 from torch import nn
 
-trainer_name, way, log_name = sys.argv[1:]
+trainer_name, log_name = sys.argv[1:]
 log = open(f"{log_name}.{os.getpid()}", "a", buffering=1)
-own_share = 1 if way == "onward" else 2  # Under torchrun the batch is that of one worker.
 
 
 def note(step: int) -> None:
@@ -22,7 +21,6 @@ def note(step: int) -> None:
 def train_lightning() -> None:
     """The network of PyTorch's example for MNIST, with batches of 256."""
     import lightning.pytorch as pl
-    from onward.lightning import OnwardStrategy
 
     class Net(pl.LightningModule):
         def __init__(self) -> None:
@@ -44,15 +42,13 @@ def train_lightning() -> None:
 
     pl.seed_everything(0)
     data = torch.utils.data.TensorDataset(torch.randn(51200, 1, 28, 28), torch.randint(10, (51200,)))
-    shared = {"strategy": OnwardStrategy()} if way == "onward" else {"strategy": "ddp", "devices": 2}
     pl.Trainer(accelerator="cpu", logger=False, enable_checkpointing=False, enable_progress_bar=False,
-               **shared).fit(Net(), torch.utils.data.DataLoader(data, 256 // own_share, shuffle=True))
+               strategy="ddp", devices=2).fit(Net(), torch.utils.data.DataLoader(data, 128, shuffle=True))
 
 
 def train_transformers() -> None:
     """A GPT-2 of 2.6 million parameters, with batches of 32 times 64 tokens."""
     import transformers
-    from onward.transformers import Trainer
 
     class Noting(transformers.TrainerCallback):
         def on_step_end(self, _args: Any, state: Any, *_: Any, **__: Any) -> None:
@@ -63,11 +59,9 @@ def train_transformers() -> None:
     model = transformers.GPT2LMHeadModel(transformers.GPT2Config(
         vocab_size=4096, n_positions=64, n_embd=256, n_layer=2, n_head=4))
     arguments = transformers.TrainingArguments(
-        f"{log_name}-saved", use_cpu=True, per_device_train_batch_size=32 // own_share, save_strategy="no",
-        report_to="none", disable_tqdm=True, ddp_find_unused_parameters=False,
-        ddp_backend=None if way == "onward" else "gloo")
-    (Trainer if way == "onward" else transformers.Trainer)(model, arguments, train_dataset=rows,
-                                                           callbacks=[Noting()]).train()
+        f"{log_name}-saved", use_cpu=True, per_device_train_batch_size=16, save_strategy="no",
+        report_to="none", disable_tqdm=True, ddp_find_unused_parameters=False, ddp_backend="gloo")
+    transformers.Trainer(model, arguments, train_dataset=rows, callbacks=[Noting()]).train()
 
 
 {"lightning": train_lightning, "transformers": train_transformers}[trainer_name]()

@@ -53,7 +53,8 @@ def test_a_newcomer_gets_the_counter_the_loose_weight_and_the_generator(alike, t
             return {"x": torch.stack(rows) + torch.randn((), generator=self.generator)}
 
     result = alike(lambda _task: train(shared.Trainer, tmp_path, lambda y: y.square().mean(), Noisy()))
-    assert result == pytest.approx(train(tf.Trainer, tmp_path, lambda y: y.square().mean(), Noisy()), abs=1e-6)
+    expected = train(tf.Trainer, tmp_path, lambda y: y.square().mean(), Noisy())
+    assert result == pytest.approx(expected, abs=1e-6)
 
 
 @pytest.mark.parametrize("loss_of, count", [(lambda y: y.mean(0).square().sum(), 1),
@@ -100,7 +101,8 @@ class Stream(torch.utils.data.IterableDataset):
 
 @pytest.mark.parametrize("options", [
     {"collate_fn": nn.utils.rnn.pad_sequence}, {"collate_fn": nn.utils.rnn.pad_sequence, "rows": Stream()},
-    {"collate_fn": lambda rows: types.SimpleNamespace(x=torch.stack(rows, 1))}], ids=["time", "stream", "object"])
+    {"collate_fn": lambda rows: types.SimpleNamespace(x=torch.stack(rows, 1))}],
+    ids=["time", "stream", "object"])
 def test_the_strategy_finds_a_way_and_moves_a_teacher_once(start, options):
     task = start(losses=[1, 2])
     assert fit("onward", OverTime(), **options) == pytest.approx(fit("auto", OverTime(), **options), abs=1e-6)

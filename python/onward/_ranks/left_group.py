@@ -8,6 +8,8 @@ from .imports import after_import
 
 
 def _change_group(torch: Any) -> None:
+    if not torch.distributed.is_available():
+        return
     own = torch.distributed.init_process_group
 
     @functools.wraps(own)
@@ -23,4 +25,4 @@ def _change_group(torch: Any) -> None:
 
 def allow_process_group() -> None:
     """Only a call that would fail for the lack of torchrun's variables is changed."""
-    after_import("torch", lambda torch: torch.distributed.is_available() and _change_group(torch))
+    after_import("torch", _change_group)

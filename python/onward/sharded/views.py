@@ -8,7 +8,7 @@ import weakref
 from typing import Any, Iterable, Tuple
 
 import torch
-from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook
+from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook  # type: ignore
 
 from .._values.copies import are_equal
 from .tensor import Cell, ShardedTensor

@@ -80,6 +80,21 @@ static int print_line(const struct task_record *record, const char *text, int ex
     return is_trainer ? finish_output(exit_code) : exit_code;
 }
 
+/* A Python program leaves this line if its model may be wrong. Hours of output must not hide it. */
+static void add_doubt(const struct rundir *rundir, char *text, size_t text_bytes)
+{
+    char path[PATH_MAX + 16], doubt[ERROR_TEXT_BYTES];
+    size_t used = strlen(text);
+    snprintf(path, sizeof path, "%s/doubt.txt", rundir_path(rundir));
+    FILE *file = fopen(path, "re");
+    if (!file)
+        return;
+    if (fgets(doubt, sizeof doubt, file))
+        snprintf(text + used, text_bytes - used, "; warning: %.*s", (int)strcspn(doubt, "\r\n"),
+                 doubt);
+    fclose(file);
+}
+
 int ending_report(const struct launch_options *options, struct supervise_result *result,
                   const struct rundir *rundir, const struct task_record *record)
 {
@@ -108,6 +123,7 @@ int ending_report(const struct launch_options *options, struct supervise_result 
                                .place = place,
                                .hosts_lost = result->hosts_lost};
     progress_end_line(&end, text, sizeof text);
+    add_doubt(rundir, text, sizeof text);
     if (result->exit_code != 0) {
         say("%s", text);
         if (is_resumable)

@@ -14,7 +14,7 @@ import onward
 
 @atexit.register
 def upload():
-    print("resident," if "PROGRAM_OF_ONWARD" in os.environ else "an MPI process,",
+    print("resident," if "OMPI_COMM_WORLD_SIZE" not in os.environ else "an MPI process,",
           "after" if task.runtime.phase == "ended" else "before", "the task is complete")
 
 
