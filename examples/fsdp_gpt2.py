@@ -38,6 +38,7 @@ task.keep(model=model, optimizer=optimizer)
 for _ in task.steps(range(STEPS)):
     batch = text[torch.randint(len(text) - LENGTH, (ITEMS, 1)) + torch.arange(LENGTH + 1)]
     for rows in task.split(batch):
+        rows = rows.to(task.mesh.device_type)
         logits = model(rows[:, :-1]).logits
         loss = torch.nn.functional.cross_entropy(logits.flatten(0, 1), rows[:, 1:].flatten())
         loss.backward()

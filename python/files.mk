@@ -102,7 +102,10 @@ python_files = \
 	python/onward/lightning/writing.py \
 	python/onward/py.typed \
 	python/onward/pytorch_lightning.py \
-	python/onward/rehearsal.py \
+	python/onward/rehearsal/__init__.py \
+	python/onward/rehearsal/__main__.py \
+	python/onward/rehearsal/training.py \
+	python/onward/rehearsal/trials.py \
 	python/onward/sharded/__init__.py \
 	python/onward/sharded/collectives.py \
 	python/onward/sharded/cut.py \

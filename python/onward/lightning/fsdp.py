@@ -86,8 +86,6 @@ class Shards:
         for each in (*module.parameters(), *module.buffers()) if has_units(module) else ():
             if not each.is_meta and each.device != device:
                 each.data = each.data.to(device)
-        for metric in metrics.find(module).values():
-            metric.to(device)
         fabric.utilities.device_dtype_mixin._update_properties(module, device=device)
 
     @staticmethod
@@ -98,6 +96,8 @@ class Shards:
     def prepare(self, options: Dict[str, Any], is_fit: bool) -> None:
         """Until fit(), each worker has the whole module, since a newcomer repeats those calls by itself."""
         module, task = self._module, self.session.task
+        for metric in metrics.find(module).values():  # The end of fit() moves logged ones to the host.
+            metric.to(module.device)
         if self._is_cut:
             return
         self._is_cut = is_fit

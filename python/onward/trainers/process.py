@@ -11,10 +11,9 @@ import socket
 import sys
 import tempfile
 import types
-from typing import Any, Dict, Iterator, List, Optional, Union
+from typing import Any, Dict, Iterator, Optional, Union
 
 from .._ranks.world import FRAMEWORKS
-from .._runtime import local_rank
 from .._runtime.library import PROGRAM_VARIABLE
 from .._values import seeds, tree
 
@@ -23,7 +22,6 @@ FIRST_DIRECTORY = os.getcwd()
 LOGGER_NUMBERS = itertools.count()  # for both names of Lightning
 _calls: "collections.Counter[str]" = collections.Counter()
 _hidden: Dict[str, str] = {}
-_holders: List[socket.socket] = []
 
 
 def directory() -> Optional[str]:
@@ -38,24 +36,15 @@ def directory() -> Optional[str]:
 def prepare() -> None:
     """Runs when the program imports a trainer's module."""
     import torch  # --ranks imports this module in any Python.
+
+    from .._torch import gpu_choice
+    gpu_choice.choose(directory())
     if torch.initial_seed() >= 1 << 32:  # PyTorch has drawn its own seed, so each worker has another.
         seeds.plant(0)
         torch.manual_seed(0)  # also for a GPU that is not yet in use
     # Accelerate would take the ranks of mpirun for its own, and wait for a process group.
     for name in [name for name in os.environ if name.startswith("OMPI_COMM_WORLD_")]:
         _hidden[name] = os.environ.pop(name)
-    if not torch.cuda.is_initialized() and torch.cuda.device_count() > 1:
-        _choose_gpu(torch.cuda.device_count())
-
-
-def _choose_gpu(count: int) -> None:
-    """A trainer takes all GPUs that it sees, so each worker sees one."""
-    folder, number = directory(), 0
-    if folder:
-        number = local_rank.claim(folder)
-    visible = os.environ.get("CUDA_VISIBLE_DEVICES")
-    names = visible.split(",") if visible else list(map(str, range(count)))
-    os.environ["CUDA_VISIBLE_DEVICES"] = names[number % count]
 
 
 @contextlib.contextmanager

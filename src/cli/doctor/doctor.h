@@ -21,7 +21,7 @@ struct check {
 
 struct doctor {
     const char *directory, *host_list, *agent; /* as given, or NULL */
-    bool json;
+    bool json, tries_gpus;
     uint32_t count;
     struct check checks[DOCTOR_MAX_CHECKS];
     char mpirun[PATH_MAX], probe[PATH_MAX]; /* paths; "" if not found */

@@ -7,16 +7,18 @@
 
 #include "cli/base/options.h"
 #include "cli/doctor/doctor.h"
+#include "cli/doctor/rehearsal.h"
 #include "cli/options/launch_arguments.h"
 #include "cli/start/start.h"
 #include "cli/verbs/verb.h"
 #include "host/keeper/facts.h"
+#include "launch/batch/batch.h"
 #include "launch/hosts/hosts.h"
 #include "launch/hosts/network.h"
 #include "launch/programs/find.h"
 #include "store/rundir/rundir.h"
 
-enum { KEY_HOSTS = 256, KEY_AGENT };
+enum { KEY_HOSTS = 256, KEY_AGENT, KEY_GPUS };
 
 static void check_hosts_given(const struct doctor *doctor)
 {
@@ -45,6 +47,9 @@ static error_t parse_doctor(int key, char *text, struct argp_state *state)
     case KEY_AGENT:
         doctor->agent = launch_check_agent(text);
         return 0;
+    case KEY_GPUS:
+        doctor->tries_gpus = true;
+        return 0;
     case ARGP_KEY_ARG:
         options_refuse("doctor: %s: expected no argument", text);
     default:
@@ -58,6 +63,7 @@ static const struct argp_option table[] = {
     {"json", 'j', NULL, 0, "print JSON", 0},
     {"hosts", KEY_HOSTS, "LIST", 0, "try these hosts too: NAME,... as onward run has them", 0},
     {"agent", KEY_AGENT, "CMD", 0, "what reaches another host (default ssh)", 0},
+    {"gpus", KEY_GPUS, NULL, 0, "instead train on the GPUs with PyTorch, through faults", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 static const struct argp doctor_argp = {
@@ -137,10 +143,25 @@ static void check_rungs(struct doctor *doctor, bool has_mpirun, bool spawns)
                  "resume later from the newest checkpoint");
 }
 
+static int try_gpus(struct doctor *doctor)
+{
+    struct error error;
+    if (doctor->json)
+        options_refuse("doctor: --gpus prints a text; expected no --json");
+    if (rundir_base(doctor->directory, doctor->base, sizeof doctor->base, &error) != ONWARD_OK)
+        options_refuse("doctor: %s", error.text);
+    const char *job = batch_job();
+    return rehearsal_run("doctor", (const char *[]){doctor->base, job ? job : "",
+                                                    doctor->host_list ? doctor->host_list : "",
+                                                    doctor->agent});
+}
+
 static int doctor_main(int argc, char **argv)
 {
     static struct doctor doctor = {.agent = "ssh"};
     options_parse(&doctor_argp, "onward doctor", argc, argv, &doctor);
+    if (doctor.tries_gpus)
+        return try_gpus(&doctor);
     bool has_mpirun = doctor_check_mpirun(&doctor);
     doctor.recovers = has_mpirun && doctor_check_recovery(&doctor);
     bool spawns = doctor.recovers && doctor_check_spawn(&doctor);

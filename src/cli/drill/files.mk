@@ -10,8 +10,6 @@ libcli_la_SOURCES += \
 	src/cli/drill/drill_options.h \
 	src/cli/drill/drill_story.c \
 	src/cli/drill/drill_story.h \
-	src/cli/drill/rehearsal.c \
-	src/cli/drill/rehearsal.h \
 	src/cli/drill/restore_compare.c \
 	src/cli/drill/restore_compare.h \
 	src/cli/drill/restore_drill.c \

@@ -13,11 +13,11 @@
 
 #include "base/say.h"
 #include "cli/base/json_output.h"
+#include "cli/doctor/rehearsal.h"
 #include "cli/drill/draw.h"
 #include "cli/drill/drill_costs.h"
 #include "cli/drill/drill_options.h"
 #include "cli/drill/drill_story.h"
-#include "cli/drill/rehearsal.h"
 #include "cli/drill/restore_drill.h"
 #include "cli/start/start.h"
 #include "cli/verbs/standing.h"
@@ -441,7 +441,7 @@ static int drill_main(int argc, char **argv)
     if (input.restored)
         return restore_drill_run(input.restored, input.task.directory);
     if (input.rehearsed)
-        return rehearsal_run(input.rehearsed);
+        return rehearsal_run("drill", (const char *[REHEARSAL_MAX_ARGUMENTS]){input.rehearsed});
     struct drill_run *run = calloc(1, sizeof *run);
     if (!run) {
         say("drill: out of memory");

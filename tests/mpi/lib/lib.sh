@@ -9,7 +9,7 @@ folder=$(cd "$(dirname "$0")" && pwd)
 command -v mpirun >/dev/null || { echo "no mpirun here"; exit 77; }
 mpirun --version | grep -q 'Open MPI) [5-9]' || { echo "Open MPI 5 or later is needed"; exit 77; }
 # shellcheck source=tests/mpi/lib/json.sh
-. "$folder/../lib/json.sh"
+. "$srcdir/tests/mpi/lib/json.sh"
 work=$(mktemp -d "${TMPDIR:-/tmp}/onward-$name.XXXXXX")
 ONWARD_LOCAL_DIR=$(mktemp -d /dev/shm/onward-test.XXXXXX)
 unmount() { :; } # a scenario that mounts something has one of its own

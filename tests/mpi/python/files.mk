@@ -5,7 +5,7 @@ mpi_tests += \
 	tests/mpi/python/python_ddp_waits.mpi \
 	tests/mpi/python/python_ends.mpi \
 	tests/mpi/python/python_forward.mpi \
-	tests/mpi/python/python_gpu.mpi \
+	tests/mpi/python/python_frozen.mpi \
 	tests/mpi/python/python_group.mpi \
 	tests/mpi/python/python_habits.mpi \
 	tests/mpi/python/python_lightning.mpi \
@@ -23,6 +23,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ddp_waits.py \
 	tests/mpi/python/python_ends.py \
 	tests/mpi/python/python_forward.py \
+	tests/mpi/python/python_frozen.py \
 	tests/mpi/python/python_group.py \
 	tests/mpi/python/python_habits.py \
 	tests/mpi/python/python_lightning.py \

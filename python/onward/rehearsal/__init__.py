@@ -1,0 +1,1 @@
+"""`onward doctor --gpus` and `onward drill --rehearse`: a small training that suffers faults."""
