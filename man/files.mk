@@ -12,6 +12,7 @@ man_parts = \
 	man/part-task.man \
 	man/part-trials.man
 verb_pages = \
+	man/onward-attach.1 \
 	man/onward-checkpoint.1 \
 	man/onward-ckpt.1 \
 	man/onward-doctor.1 \

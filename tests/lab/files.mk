@@ -14,6 +14,7 @@ lab_tests = \
 	tests/lab/plate_host.lab \
 	tests/lab/plate_sizes.lab \
 	tests/lab/supervisor.lab \
+	tests/lab/takeover.lab \
 	tests/lab/train.lab \
 	tests/lab/two_hosts.lab
 lab_more_tests = \
@@ -39,6 +40,7 @@ lab_more_tests = \
 	tests/lab/in_place.lab \
 	tests/lab/kept_shards.lab \
 	tests/lab/kill.lab \
+	tests/lab/last_save.lab \
 	tests/lab/last_words.lab \
 	tests/lab/late_heal.lab \
 	tests/lab/lone_worker.lab \
@@ -49,6 +51,7 @@ lab_more_tests = \
 	tests/lab/one_by_one.lab \
 	tests/lab/one_host.lab \
 	tests/lab/other_host.lab \
+	tests/lab/outage.lab \
 	tests/lab/phase_loss.lab \
 	tests/lab/plate_copy.lab \
 	tests/lab/plate_each_step.lab \
@@ -71,3 +74,4 @@ lab_more_tests = \
 	tests/lab/undrain.lab \
 	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab
+EXTRA_DIST += tests/lab/takeover.sh

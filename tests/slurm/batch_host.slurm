@@ -1,37 +1,53 @@
 #!/bin/sh
-# the node on which the job script runs loses power, and the launcher with it. With --no-kill Slurm lets
-# the rest of the job run on with nobody to lead it; the deputy on another node puts it back into the
-# queue, it resumes from the shared checkpoint, fenced against the old one, and ends COMPLETED with
-# equal bits
+# The node of the job script loses power, and the launcher with it. Another node takes over within the same job, and
+# writes on into the job's file. The job ends COMPLETED, so that a job with `afterok' runs. After such a takeover,
+# `onward stop' and scancel leave nothing behind, for a C program too.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+# shellcheck source=tests/lab/takeover.sh
+. "$srcdir/tests/lab/takeover.sh"
+LAB_LIFE_S=1200
 start_slurm 3
-steps=600
-reference
 
-submit batch -N 2 --ntasks-per-node=1 --requeue --no-kill --open-mode=append <<END
-exec onward run --task batch --requeue --checkpoint 50 -- '$trial' --alloc --steps $steps --pause 20000
+lose_script() { # TASK PROGRAM...
+    task=$1
+    shift
+    submit "$task" -N 2-3 --ntasks-per-node=1 --requeue --no-kill --open-mode=append <<END
+export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1
+exec onward run --task $task --requeue --checkpoint 100000 -- $*
 END
-await_step 60 batch 150
-first=$(record "$job" BatchHost)
-before_loss batch
-"$lab" kill "$first"
-others=$(echo "$nodes" | grep -v "$first")
-await 100 is_pending "$job"
-# Slurm lost sight of the others for a moment, too, and ends there what is left of the job: its daemons
-# look every 10 s whether that is done, and would end a new start of the job with it.
-# shellcheck disable=SC2086
-nothing_runs $others
-sleep 11
+    await_step 90 "$task" 20
+    before_loss "$task"
+    "$lab" kill n0
+    await 90 status_is "$task" '.state == "running" and .workers == 2'
+    since "$task goes on"
+    await 120 node_is n0 'down*'
+    await_step 60 "$task" $(($(step_of "$task") + 3))
+}
+recover() {
+    nothing_runs n1 n2
+    "$slurm" boot n0
+    for node in $nodes; do await 120 node_is "$node" idle; done
+}
+
+lose_script batch $python "$steady" "$work/batch"
+next=$(at_login sbatch --parsable -o /dev/null "--dependency=afterok:$job" --wrap true)
+touch "$work/batch.end"
 at_once "$job"
-since "job $job is back in the queue"
-await 90 has_opening batch 2
-resumed=$(opening batch 2 | field resume_step)
-since "it goes on from step $resumed ($known was known)"
-[ "$resumed" -ge $((known - 100)) ] || fail "step $known was complete, it went on from $resumed"
-[ "$(record "$job" BatchHost)" != "$first" ] || fail "it runs on the lost node again"
 job_ends 150 "$job" COMPLETED 0:0
-completed batch
-equal reference batch
-# shellcheck disable=SC2086
-nothing_runs $others
+job_ends 60 "$next" COMPLETED 0:0
+grep -q 'the training is over' "$work/batch.log" || fail "the job's file lacks the last output"
+started_once batch n1 n2
+is_undisturbed batch
+recover
+
+lose_script cancelled $python "$steady" "$work/cancelled"
+at_login scancel "$job"
+recover
+saved_all cancelled
+
+lose_script stopped "$trial" --alloc --steps 100000 --pause 20000
+no_steps_lost stopped
+at_login onward stop stopped >"$work/stop.log" 2>&1 || fail "stop"
+await_state 90 "$job" CANCELLED
+nothing_runs n1 n2

@@ -49,6 +49,7 @@ enum {
     KEY_WAIT,
     KEY_REQUEUE,
     KEY_GIVE_BACK,
+    KEY_DETACH,
     KEY_BY_CPUS
 };
 
@@ -368,6 +369,9 @@ static error_t parse_launch(int key, char *text, struct argp_state *state)
     case KEY_MPIRUN_ARGUMENT:
         add_mpirun_argument(options, text);
         return 0;
+    case KEY_DETACH:
+        options->job.detaches = true;
+        return 0;
     case 'q':
         options->quiet = true;
         return 0;
@@ -388,6 +392,8 @@ static const struct argp_option table[] = {
     {"if-changed", KEY_IF_CHANGED, "refuse|afresh|go-on", 0,
      "if the task was started with other inputs (default refuse)", GROUP_OUTPUT},
     {"dir", 'd', "DIR", 0, "where run directories are (default $ONWARD_DIR or ./onward-runs)",
+     GROUP_OUTPUT},
+    {"detach", KEY_DETACH, NULL, 0, "return once the task has started; `onward attach' follows it",
      GROUP_OUTPUT},
     {"steps", KEY_STEPS, "N", 0, "the task is complete after N steps", GROUP_STEPS},
     {"min", KEY_MIN, "N", 0, "give up, resumable, with fewer than N workers (default 1)",

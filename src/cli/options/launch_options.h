@@ -40,11 +40,12 @@ struct launch_mpirun {
     uint32_t argument_count;
 };
 
-/* These options apply inside a batch job. */
+/* These options concern the batch job or session around the launcher. */
 struct launch_job {
     double end_time_s; /* seconds since 1970; 0: not given */
     bool requeue;      /* The job is requeued after the task was stopped. */
     bool give_back;    /* hosts that are drained go back to the system */
+    bool detaches;     /* The launcher leaves the terminal. */
     bool by_cpus;      /* Slots are counted by the job's CPUs, not by its tasks. */
 };
 

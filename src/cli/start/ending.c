@@ -8,9 +8,12 @@
 #include <unistd.h>
 
 #include "apps/farm/journal/journal.h"
+#include "base/portable.h"
 #include "base/say.h"
 #include "cli/base/json_output.h"
+#include "cli/start/follower.h"
 #include "cli/view/progress.h"
+#include "launch/batch/batch.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
 #include "store/rundir/rundir_completion.h"
@@ -208,4 +211,54 @@ bool ending_is_there(const struct launch_options *options, const struct rundir *
              completion.step == 1 ? "" : "s", place);
     *exit_code = print_line(record, text, result.exit_code);
     return true;
+}
+
+/* Returns true if a signal, the job's time limit or a loss of hosts cut the task short. A task
+ * ended by `onward stop' is not requeued. */
+static bool has_more_to_do(const struct supervise_result *result, int exit_code)
+{
+    if (result->signal)
+        return exit_code != 0;
+    if (result->program_status == exit_code)
+        return false;
+    return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
+}
+
+int ending_leave_job(const struct launch_options *options, const struct succession *succession,
+                     const struct rundir *rundir, const struct supervise_result *result,
+                     int exit_code)
+{
+    const struct batch_system *batch = batch_now();
+    bool requeues = result && options->job.requeue && has_more_to_do(result, exit_code);
+    bool is_fenced = rundir_check_fence(rundir, NULL) == ONWARD_ERR_FENCED;
+    if (requeues && batch && batch->deletes_by_signal && result->signal &&
+        result->signal != batch->limit_signal)
+        say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
+            portable_signal_name(result->signal), batch_job());
+    else if (requeues && batch)
+        batch->requeue();
+    else if (requeues)
+        say("--requeue: this is no job of Slurm, PBS or LSF");
+    /* A first launcher that follows ends the job at this news, so the requeue comes before. */
+    if (!is_fenced)
+        follower_tell_exit(rundir, exit_code);
+    bool has_lost_script = batch && succession->won.term > 0 && !(result && result->follows_kill);
+    if (has_lost_script && !is_fenced && !follower_has_heard(rundir))
+        batch->end_job(exit_code == 0);
+    return exit_code;
+}
+
+int ending_follow(const struct launch_options *options, const struct succession *succession,
+                  struct rundir *rundir, int64_t incarnation)
+{
+    rundir_let_go(rundir);
+    if (succession->won.term > 0)
+        return EXIT_RESUMABLE;
+    say("another host has taken the task over; this process follows it to its end");
+    return follower_run(rundir,
+                        (struct follower_settings){
+                            .shown_incarnations = incarnation,
+                            .is_quiet = options->quiet,
+                            .is_silent = json_object_get(succession->charter, "output") != NULL,
+                            .has_led = true});
 }

@@ -1,9 +1,15 @@
 # src/cli/start: turns a verb's options into a supervised task, and reports its end.
 libcli_la_SOURCES += \
+	src/cli/start/detach.c \
+	src/cli/start/detach.h \
 	src/cli/start/ending.c \
 	src/cli/start/ending.h \
 	src/cli/start/farm_environment.c \
 	src/cli/start/farm_environment.h \
+	src/cli/start/follower.c \
+	src/cli/start/follower.h \
+	src/cli/start/successor.c \
+	src/cli/start/successor.h \
 	src/cli/start/gang_hosts.c \
 	src/cli/start/gang_hosts.h \
 	src/cli/start/same_inputs.c \

@@ -8,13 +8,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/portable.h"
 #include "base/say.h"
+#include "cli/start/detach.h"
 #include "cli/start/ending.h"
 #include "cli/start/gang_hosts.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/settings.h"
 #include "cli/start/start_line.h"
+#include "cli/start/successor.h"
 #include "cli/view/task_viewer.h"
 #include "host/keeper/facts.h"
 #include "host/session.h"
@@ -29,6 +30,7 @@
 #include "launch/supervise/plain.h"
 #include "launch/supervise/supervise.h"
 #include "store/copies/local_strays.h"
+#include "store/rundir/lease.h"
 #include "store/rundir/rundir_request.h"
 
 enum { MAX_STALE_REQUESTS = 1000 };
@@ -44,17 +46,23 @@ struct start_paths {
     struct same_inputs same;
     struct command_settings command; /* which mpirun runs the task, and how */
     struct mpirun_line line;
+    struct succession succession;
     bool again; /* The task is resumed. */
 };
 
-/* Requests that nobody answered were meant for an earlier start. */
-static void drop_stale_requests(struct rundir *rundir)
+/* Requests that nobody answered were meant for an earlier start. A successor drops only
+ * those by which its predecessor wanted to replace mpirun. */
+static void drop_stale_requests(struct rundir *rundir, bool is_successor)
 {
     struct run_request request;
     struct error error;
     for (int i = 0; i < MAX_STALE_REQUESTS; i++) {
         bool found = false;
-        int code = rundir_take_request(rundir, &request, &found, &error);
+        int code = is_successor
+                       ? rundir_take_request_of(rundir, "handover", &request, &found, &error)
+                       : rundir_take_request(rundir, &request, &found, &error);
+        if (is_successor && !found)
+            code = rundir_take_request_of(rundir, "restart", &request, &found, &error);
         if (code == ONWARD_OK && !found)
             return;
     }
@@ -104,17 +112,6 @@ static int open_allotment(const struct launch_options *options, const struct tas
     return code;
 }
 
-/* Returns true if a signal, the job's time limit or a loss of hosts cut the task short. A task
- * ended by `onward stop' is not requeued. */
-static bool has_more_to_do(const struct supervise_result *result, int exit_code)
-{
-    if (result->signal)
-        return exit_code != 0;
-    if (result->program_status == exit_code)
-        return false;
-    return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
-}
-
 /* Builds the first line that the launcher prints about a task. */
 static void describe(const struct task_record *record, const struct rundir *rundir,
                      const struct command_settings *command, char *line, size_t line_bytes)
@@ -142,6 +139,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     if (begins)
         describe(record, rundir, &allotment->command, line, sizeof line);
     struct supervise_settings settings = {.allotment = allotment,
+                                          .succession = paths->succession,
                                           .rundir = rundir,
                                           .incarnation = incarnation,
                                           .max_restarts = options->max_restarts,
@@ -170,8 +168,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.grace_s = settings_export_grace(record);
     settings.give_back = options->job.give_back;
     settings.relay = *paths->relay ? paths->relay : NULL;
-    settings.variables = paths->line.variables.words;
-    settings.variable_count = paths->line.variables.count;
+    settings.variables = &paths->line.variables;
     struct plain_settings plain = {.restart_command = record->plain.restart_command,
                                    .restart_file = record->plain.restart_file,
                                    .done_file = record->plain.done_file,
@@ -181,22 +178,17 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
     display_clear(&viewer.display);
+    if (result.has_moved) {
+        notify_hand_over(notify);
+        return ending_follow(options, &paths->succession, rundir, result.incarnation);
+    }
     if (code != ONWARD_OK)
-        return ending_refuse(error, notify);
+        return ending_leave_job(options, &paths->succession, rundir, NULL,
+                                ending_refuse(error, notify));
     int exit_code = ending_report(options, &result, rundir, record);
     ending_notify(notify, &result, exit_code);
     ending_tell_faults(options, rundir, incarnation, &result);
-    const struct batch_system *batch = batch_now();
-    bool requeues = options->job.requeue && has_more_to_do(&result, exit_code);
-    if (requeues && batch && batch->deletes_by_signal && result.signal &&
-        result.signal != batch->limit_signal)
-        say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
-            portable_signal_name(result.signal), batch_job());
-    else if (requeues && batch)
-        batch->requeue();
-    else if (requeues)
-        say("--requeue: this is no job of Slurm, PBS or LSF");
-    return exit_code;
+    return ending_leave_job(options, &paths->succession, rundir, &result, exit_code);
 }
 
 static int run_opened(const struct launch_options *options, struct rundir *rundir, const char *base,
@@ -209,13 +201,24 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     int exit_code;
     session_remove_strays(); /* Even this task may have left strays, if it outlived its launcher. */
     local_remove_strays(record->copies.directory);
-    if (!paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code))
-        return exit_code;
+    bool is_successor = paths->succession.won.term > 0;
+    if (!paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code)) {
+        if (!is_successor)
+            return exit_code;
+        paths->succession.won.state = LEASE_OVER;
+        lease_renew(rundir_path(rundir), &paths->succession.won); /* Or the orphans time out. */
+        return ending_leave_job(options, &paths->succession, rundir, NULL, exit_code);
+    }
+    if (options->job.detaches &&
+        detach_launcher(rundir, record->task, &watching.hooks, &error) != ONWARD_OK)
+        return say_error(&error);
+    successor_write_charter(&paths->succession, options, record, base, *paths->relay != '\0');
     rundir_name_start(rundir, 1);
     if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK ||
-        same_inputs_keep(&paths->same, rundir, record, &watching.hooks, &error) != ONWARD_OK)
+        (!is_successor &&
+         same_inputs_keep(&paths->same, rundir, record, &watching.hooks, &error) != ONWARD_OK))
         return say_error(&error);
-    drop_stale_requests(rundir);
+    drop_stale_requests(rundir, is_successor);
     batch_record_task(rundir);
     if (options->step_count >= 0 &&
         rundir_update_task(rundir, record->subtask_count, record->step_count, &error) != ONWARD_OK)
@@ -239,6 +242,8 @@ static int open_task(const struct launch_options *options, struct task_record *r
                      struct start_paths *paths, const char *base, bool again,
                      struct rundir **rundir, struct error *error)
 {
+    if (paths->succession.won.term > 0) /* Its programs have read their inputs long ago. */
+        return successor_open_task(&paths->succession, base, record->task, rundir, error);
     int code = same_inputs_collect(&paths->same, options, base, record, &again, error);
     if (code != ONWARD_OK)
         return code;
@@ -295,7 +300,8 @@ static int start_program(const struct launch_options *options, struct task_recor
     int exit_code = EXIT_USAGE;
     if (code == ONWARD_OK)
         exit_code = run_opened(options, rundir, base, record, paths, &allotment);
-    else if (!may_open || rundir || !is_complete(options, record, base, &paths->same, &exit_code))
+    else if (!may_open || rundir || paths->succession.won.term > 0 ||
+             !is_complete(options, record, base, &paths->same, &exit_code))
         exit_code = say_error(&error);
     same_inputs_close(&paths->same);
     if (exit_code == EXIT_USAGE)
@@ -440,9 +446,15 @@ int start_task(const struct launch_options *options, struct task_record *record,
     struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
     struct task_record placed = *record;
     struct error error;
+    if (options->job.detaches && !strcmp(record->program, "farm")) {
+        say("--detach: a farm prints the output of its commands: expected nohup in its place");
+        return EXIT_USAGE;
+    }
+    successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
     int exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
+    json_decref(paths.succession.charter);
     line_clear(&paths.line);
     free(paths.hosts);
     free(paths.gang_hosts);

@@ -17,6 +17,7 @@ libcli_la_SOURCES += \
 	src/cli/verbs/task_options.h \
 	src/cli/verbs/verb.h \
 	src/cli/verbs/verb_ask.c \
+	src/cli/verbs/verb_attach.c \
 	src/cli/verbs/verb_ckpt.c \
 	src/cli/verbs/verb_farm.c \
 	src/cli/verbs/verb_gang.c \

@@ -10,6 +10,7 @@
 
 #include "base/say.h"
 #include "cli/base/options.h"
+#include "cli/start/follower.h"
 #include "cli/verbs/join_check.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
@@ -30,6 +31,7 @@ struct join {
     bool answered, accepted, left;
     char reason[256];
     struct standing now;
+    double missed_s;
 };
 
 static volatile sig_atomic_t asked_to_leave;
@@ -82,7 +84,8 @@ static bool look(struct join *join, struct rundir *rundir, struct watch *watch)
 {
     sleep_s(look_s);
     watch_look(watch, take_event, join);
-    return standing_read(rundir, &join->now, NULL) == ONWARD_OK && join->now.owned;
+    return standing_read(rundir, &join->now, NULL) == ONWARD_OK &&
+           follower_sees_launcher(rundir, &join->missed_s);
 }
 
 static int tell_end(const struct join *join, bool runs)

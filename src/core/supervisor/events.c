@@ -43,7 +43,14 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
         host->is_wanted = !supervisor_host_answers(host);
         host->retry_at_s = host->retry_s = 0;
         break;
+    case SUPERVISOR_HOST_INHERITED:
+        host->share = event->count;
+        host->has_copies = host->may_be_orphan = event->count > 0;
+        host->is_awaited = !event->flag;
+        break;
     case SUPERVISOR_HOST_ANSWERED:
+        if (host->state == HOST_REACHING)
+            host->programs = event->count;
         host->has_answer = true;
         host->heard_s = s->now_s;
         break;
@@ -89,7 +96,8 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
     switch (event->type) {
     case SUPERVISOR_PROGRESS:
         s->run.progress = event->progress;
-        raise_minimum(&s->policy, event->progress.least_workers);
+        if (!s->stop.lacks_hosts)
+            raise_minimum(&s->policy, event->progress.least_workers);
         break;
     case SUPERVISOR_OUTCOME: /* The first news of an end starts the kills, whose news is moot. */
         if (s->state >= TASK_SETTLING && event->outcome > OUTCOME_ENDED)
@@ -115,6 +123,16 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
     }
 }
 
+/* A launcher that takes over begins in the middle of a restart, with steps that are not saved. */
+static void inherit(struct supervisor *s, uint32_t used_restarts)
+{
+    s->state = TASK_GATHERING;
+    s->starts = 1;
+    s->run.progress.has_lineup = true;
+    s->budget.used = (int)used_restarts;
+    s->next = (struct next_start){.is_free = true, .is_takeover = true};
+}
+
 static void record(struct supervisor *s, const struct supervisor_event *event)
 {
     switch (event->type) {
@@ -123,11 +141,20 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
     case SUPERVISOR_WANT:
         s->wanted = event->count;
         break;
+    case SUPERVISOR_INHERIT:
+        inherit(s, event->count);
+        break;
+    case SUPERVISOR_ORPHANS:
+        s->next.census.orphans = event->count;
+        s->next.census.has_found_orphans |= event->count > 0;
+        s->next.census.is_taken = true;
+        break;
     case SUPERVISOR_HURRY:
         s->refill.is_asked = true;
         break;
     case SUPERVISOR_HOST_LISTED:
     case SUPERVISOR_HOST_STANDING:
+    case SUPERVISOR_HOST_INHERITED:
     case SUPERVISOR_HOST_WANTED:
     case SUPERVISOR_HOST_HEARD:
     case SUPERVISOR_HOST_ANSWERED:

@@ -99,7 +99,8 @@ uint32_t host_states_count(const struct supervisor *s, enum host_state state)
 static void reach(struct supervisor *s, struct supervised_host *host)
 {
     if (fire(s, host, REACH))
-        order(s, DO_REACH, host, 0, s->policy.by_batch && s->state != TASK_REACHING);
+        order(s, DO_REACH, host, 0,
+              s->policy.by_batch && s->state != TASK_REACHING && !host->is_awaited);
 }
 
 /* Taking a host back later costs other programs one more start, so hosts that an earlier
@@ -249,6 +250,9 @@ static void lose(struct supervisor *s, struct supervised_host *host)
     if (host->state == HOST_LOST || host->state == HOST_RELEASED)
         return;
     plan_retry(s, host, had_keeper);
+    if (had_keeper)
+        host->may_be_orphan = !host->has_failed;
+    host->is_awaited = false;
     fire(s, host, FAIL);
     if (was_parting) {
         release(s, host, false);
@@ -281,7 +285,7 @@ static void take_answer(struct supervisor *s, struct supervised_host *host)
         return;
     s->answered_s = host->reached_s = s->now_s;
     s->refill.is_asked |= host->is_wanted;
-    host->is_wanted = host->is_unknown = false;
+    host->is_wanted = host->is_unknown = host->is_awaited = false;
     if (is_local_mishap(s, host))
         fire(s, host, USE);
 }
@@ -299,6 +303,10 @@ static bool is_due(const struct supervisor *s, const struct supervised_host *hos
 {
     if (s->state == TASK_REACHING) /* Each host gets one attempt. */
         return host->retry_s == 0;
+    if (s->state == TASK_GATHERING && s->next.is_takeover && host->retry_s == 0)
+        return true;
+    if (s->state == TASK_GATHERING && s->next.census.is_wanted && majority_misses(host))
+        return s->now_s - host->since_s > first_retry_s;
     if (s->state == TASK_WAITING_FOR_HOSTS && s->next.has_reached_all) /* The time is up. */
         return false;
     if (s->state == TASK_WAITING_FOR_HOSTS && s->now_s - host->since_s > usual_retry_s)

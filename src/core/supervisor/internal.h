@@ -43,6 +43,13 @@ uint32_t host_states_count(const struct supervisor *s, enum host_state state);
 /* Whether the task would use the host if it answered. */
 bool host_states_is_eligible(const struct supervised_host *host);
 
+/* ---- majority.c ---- */
+
+/* Whether the host worked in the last mpirun, and may still hold its programs out of reach. */
+bool majority_misses(const struct supervised_host *host);
+/* Updates the census. Returns whether the restart must wait for such hosts. */
+bool majority_await(struct supervisor *s);
+
 /* ---- plan.c ---- */
 
 /* Whether the hosts that answer have room for the fewest workers allowed. */

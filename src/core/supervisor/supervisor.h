@@ -114,6 +114,7 @@ struct supervisor_policy {
     bool takes_back;        /* A restart may take a returning host back without a request. */
     bool has_host_file;     /* More hosts may be named while the task waits. */
     bool by_batch;          /* Each attempt to reach a host costs the batch system a job step. */
+    bool has_lease;         /* Keepers outlast their launcher, and may replace it. */
     bool outlives_hosts;    /* mpirun may go on without a lost host. */
 };
 
@@ -154,17 +155,20 @@ struct aftermath {
 
 enum supervisor_event_type {
     SUPERVISOR_TICK,
-    SUPERVISOR_WANT,          /* count: the workers and spares that are wanted from now on */
-    SUPERVISOR_HURRY,         /* An operator waits for the missing members. */
-    SUPERVISOR_HOST_LISTED,   /* host, count: its slots, flag: local. A new index adds it. */
-    SUPERVISOR_HOST_STANDING, /* host, standing */
-    SUPERVISOR_HOST_WANTED,   /* host: the operator asks for it, and is told if it fails */
-    SUPERVISOR_HOST_HEARD,    /* host: its keeper is alive */
-    SUPERVISOR_HOST_ANSWERED, /* host: its keeper has carried out the newest order */
-    SUPERVISOR_HOST_FAILED,   /* host: its link is closed, or it is unfit. flag: unknown name */
-    SUPERVISOR_HOST_PROGRAMS, /* host, count: its ready programs, relays: the standby's relays */
-    SUPERVISOR_PROGRESS,      /* progress */
-    SUPERVISOR_OUTCOME,       /* outcome; linger_s: how long news of a signal may still take */
+    SUPERVISOR_WANT,    /* count: the workers and spares that are wanted from now on */
+    SUPERVISOR_INHERIT, /* Before the first tick: go on for a lost launcher. count: used restarts */
+    SUPERVISOR_ORPHANS, /* count: the keepers that are alive, and miss their launcher */
+    SUPERVISOR_HURRY,   /* An operator waits for the missing members. */
+    SUPERVISOR_HOST_LISTED,    /* host, count: its slots, flag: local. A new index adds it. */
+    SUPERVISOR_HOST_STANDING,  /* host, standing */
+    SUPERVISOR_HOST_WANTED,    /* host: the operator asks for it, and is told if it fails */
+    SUPERVISOR_HOST_INHERITED, /* host, count: its share, flag: it is probably dead */
+    SUPERVISOR_HOST_HEARD,     /* host: its keeper is alive */
+    SUPERVISOR_HOST_ANSWERED,  /* host: the newest order is done. count: its programs */
+    SUPERVISOR_HOST_FAILED,    /* host: its link is closed, or it is unfit. flag: unknown name */
+    SUPERVISOR_HOST_PROGRAMS,  /* host, count: its ready programs, relays: the standby's relays */
+    SUPERVISOR_PROGRESS,       /* progress */
+    SUPERVISOR_OUTCOME,        /* outcome; linger_s: how long news of a signal may still take */
     SUPERVISOR_MPIRUN_EXITED,
     SUPERVISOR_STANDBY_FAILED,
     SUPERVISOR_AFTERMATH, /* aftermath */
@@ -238,6 +242,8 @@ struct supervised_host {
     bool has_copies;             /* The host was used, so it may hold copies of the state. */
     bool is_wanted;              /* The operator waits for this host. */
     bool is_unknown;             /* The agent could not resolve the host's name. */
+    bool may_be_orphan;          /* Its keeper fell silent, or served the launcher before. */
+    bool is_awaited;             /* A launcher that takes over waits for this host's answer. */
     bool has_answer, has_failed; /* news for the next tick */
     double since_s, heard_s;     /* when the state began, and when the keeper last spoke */
     double reached_s;            /* when the keeper first answered */
@@ -248,6 +254,7 @@ struct supervised_host {
 struct stop_request {
     bool is_asked, by_signal, is_taken, has_failed, is_interrupted;
     bool is_unsent;          /* The next tick writes the request. */
+    bool lacks_hosts;        /* Fewer workers than the minimum run, only to save their step. */
     bool came_while_waiting; /* No controller ran, so there was nothing new to save. */
     int restarts; /* A stopping task restarts once, to save state that only hosts hold. */
     double asked_s;
@@ -275,12 +282,22 @@ struct incarnation {
     bool was_recovery; /* A failure ended the incarnation before this one. */
 };
 
+/* The count of the orphans before a restart; see majority.c. */
+struct census {
+    bool is_wanted; /* The launcher must keep counting, and answer SUPERVISOR_ORPHANS. */
+    bool is_taken, has_found_orphans, is_outnumbered;
+    uint32_t orphans;
+    double until_s;
+};
+
 /* The start that comes next. */
 struct next_start {
     bool is_planned;      /* No failure caused it. */
     bool is_free;         /* It has no pause, and costs nothing of the budget. */
     bool has_reached_all; /* The lost hosts were tried. */
     enum { CLAIM_OPEN, CLAIM_MADE, CLAIM_DISK_FULL } claim;
+    bool is_takeover; /* This launcher has not started mpirun yet. */
+    struct census census;
     double not_before_s;
     double disk_until_s; /* when to give the claim up; 0: it has not failed */
 };

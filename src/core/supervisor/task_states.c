@@ -117,11 +117,22 @@ static enum trigger go_on(struct supervisor *s)
     return s->starts == 0 ? START : ENOUGH;
 }
 
+/* The programs that a launcher has taken over hold steps that no checkpoint has. */
+static enum trigger save_or_end(struct supervisor *s, enum task_ending ending)
+{
+    if (!s->next.is_takeover || !s->policy.is_resident || supervisor_fitting_members(s) == 0)
+        return end(s, ending);
+    s->policy.min_workers = 1;
+    s->stop.is_asked = s->stop.lacks_hosts = true;
+    s->stop.asked_s = s->now_s;
+    return go_on(s);
+}
+
 static enum trigger lack_hosts(struct supervisor *s)
 {
     if (s->stop.by_signal || (s->starts == 0 && s->stop.is_asked))
-        return end(s, ENDING_STOPPED_WAITING);
-    return s->policy.wait_s > 0 ? TOO_FEW : end(s, ENDING_TOO_FEW);
+        return save_or_end(s, ENDING_STOPPED_WAITING);
+    return s->policy.wait_s > 0 ? TOO_FEW : save_or_end(s, ENDING_TOO_FEW);
 }
 
 /* A new task waits for hosts only with --wait, and never for a name that cannot be resolved. */
@@ -162,7 +173,8 @@ static enum trigger review_waiting_for_hosts(struct supervisor *s)
         return go_on(s);
     if (s->stop.came_while_waiting)
         return end(s, ENDING_STOPPED_WAITING);
-    return spent_s(s) > s->policy.wait_s && !host_states_await(s) ? end(s, ENDING_TOO_FEW) : STAY;
+    return spent_s(s) > s->policy.wait_s && !host_states_await(s) ? save_or_end(s, ENDING_TOO_FEW)
+                                                                  : STAY;
 }
 
 static void enter_claiming(struct supervisor *s)
@@ -383,7 +395,7 @@ static enum trigger review_gathering(struct supervisor *s)
         drop_standby(s);
         host_states_sweep(s);
     }
-    if (s->now_s < s->next.not_before_s || host_states_await(s))
+    if (majority_await(s) || s->now_s < s->next.not_before_s || host_states_await(s))
         return STAY;
     return plan_has_enough(s) ? go_on(s) : lack_hosts(s);
 }

@@ -5,7 +5,13 @@ libhost_la_SOURCES += \
 	src/host/keeper/daemon_agent.c \
 	src/host/keeper/daemon_agent.h \
 	src/host/keeper/facts.c \
-	src/host/keeper/facts.h
+	src/host/keeper/facts.h \
+	src/host/keeper/succession.h
 onward_keeper_CPPFLAGS = $(libhost_la_CPPFLAGS)
 onward_keeper_LDADD = libhost.la libstore.la libcore.la libbase.la -lm
-onward_keeper_SOURCES = src/host/keeper/keeper.h src/host/keeper/keeper_main.c src/host/keeper/orders.c
+onward_keeper_SOURCES = \
+	src/host/keeper/adoption.c \
+	src/host/keeper/keeper.h \
+	src/host/keeper/keeper_main.c \
+	src/host/keeper/orders.c \
+	src/host/keeper/orphan.c

@@ -1,20 +1,46 @@
 /* keeper.h - onward-keeper, the one process that the launcher runs on each host of a task.
  *
  * The keeper starts mpirun's daemons and the resident programs, and adopts all their orphans. It
- * talks to the launcher only through its standard input and output (channel.h). When that
- * connection is gone for good, the keeper kills everything below it. */
+ * talks to the launcher only through its standard input and output (channel.h). Without that
+ * connection it awaits a new launcher for a while, or starts one. Then it kills everything below
+ * it. */
 #ifndef HOST_KEEPER_H
 #define HOST_KEEPER_H
 
 #include <limits.h>
 
+#include "base/process/child.h"
+#include "core/supervisor/election.h"
 #include "host/keeper/channel.h"
 #include "host/leftovers.h"
 #include "host/programs/programs.h"
+#include "host/programs/wire.h"
+
+/* With this option the process only waits for the end of its input; see adoption.c. */
+#define KEEPER_SESSION_OPTION "--session"
 
 enum { KEEPER_BEATS_PER_DETECTION = 8, KEEPER_DAEMONS = 8 };
 
+struct adoption {
+    char address[WIRE_ADDRESS_BYTES]; /* "" if the launcher has no lease */
+    int listener;
+    int session; /* the connection to the process that holds the agent's session open, or -1 */
+};
+
+struct orphan {
+    struct election election;
+    json_t *charter; /* NULL until the launcher has sent one */
+    double silent_s, turned_s, looked_s;
+    bool misses_launcher, was_closed;
+    struct lease won; /* the newest term that this keeper has won, and its launcher */
+    enum election_verdict errand;
+    struct child successor;
+};
+
 struct keeper {
+    struct adoption adoption;
+    struct orphan orphan;
+    bool is_local; /* The launcher runs on this host, so its death closes the channel. */
     struct channel channel;
     struct leftover_choice task; /* the task's processes on this host */
     const char *local_directory;
@@ -41,7 +67,27 @@ void orders_obey(struct keeper *keeper, const json_t *order);
 void orders_reap(struct keeper *keeper);
 /* Removes the files that dead MPI processes left on this host. */
 void orders_tidy(struct keeper *keeper);
+/* Kills everything below the keeper but the resident programs. */
+void orders_end_mpirun(struct keeper *keeper);
+
 /* Kills everything below the keeper. */
 void orders_abandon(struct keeper *keeper);
+
+/* Each returns a NULL-terminated list for orders_free_words, or NULL. The second has the keeper's
+ * variables and then the given ones, with only the last of each name. */
+char **orders_decode_words(const json_t *list);
+char **orders_merge_environment(const json_t *given);
+void orders_free_words(char **words);
+
+/* Hands the launcher over to a keeper that already runs. Returns only if there is none. */
+void adoption_offer(struct keeper *keeper);
+/* Returns true if the channel now leads to a launcher that has just called. */
+bool adoption_accept(struct keeper *keeper);
+
+void orphan_take_charter(struct keeper *keeper, const json_t *order);
+/* Call this in each turn. Returns false once the keeper must end its programs. */
+bool orphan_turn(struct keeper *keeper, bool has_heard);
+/* Hangs up, and waits for the launcher that this keeper has started. */
+void orphan_close(struct keeper *keeper);
 
 #endif

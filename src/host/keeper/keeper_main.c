@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -23,8 +24,6 @@
 /* While so many bytes wait for the launcher, the keeper reads no output, and the writers block. */
 enum { FULL_BYTES = 1 << 20, PROGRAMS_TURN_MS = 50, OUTPUT_BYTES = 4096 };
 
-/* The keeper gives its launcher up after so many detection periods, and at least least_lease_s. */
-static const double lease_detections = 6, least_lease_s = 10;
 static const double last_words_s = 5;
 
 void keeper_beat(struct keeper *keeper)
@@ -62,16 +61,6 @@ static void tell_programs(struct keeper *keeper, struct programs_count *told)
     *told = now;
 }
 
-/* A launcher that was stopped by Ctrl-Z is silent too, but its mpirun goes on. A daemon that has
- * lost mpirun ends within --detect, by TCP keepalive. */
-static bool has_lost_launcher(const struct keeper *keeper, double *silent_s)
-{
-    if (*silent_s < fmax(least_lease_s, lease_detections * keeper->detect_s))
-        return false;
-    *silent_s -= keeper->detect_s;
-    return !leftovers_have_daemon(&keeper->task);
-}
-
 /* Returns whether anything came from the launcher. */
 static bool take_orders(struct keeper *keeper)
 {
@@ -90,36 +79,40 @@ static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
     struct signalfd_siginfo info;
     double wait_s = fmax(0, keeper->beat_s - clock_now_s());
     struct pollfd fds[] = {
-        {STDIN_FILENO, POLLIN, 0},
+        {keeper->channel.is_closed ? -1 : STDIN_FILENO, POLLIN, 0},
+        {keeper->adoption.listener, POLLIN, 0},
         {signals, POLLIN, 0},
         {channel_flush(&keeper->channel) > 0 ? STDOUT_FILENO : -1, POLLOUT, 0},
         {is_full ? -1 : keeper->daemon_output[0], POLLIN, 0},
         {is_full || !keeper->programs ? -1 : programs_fd(keeper->programs), POLLIN, 0}};
-    int wait_ms = (int)fmin(wait_s * 1e3 + 1, keeper->programs ? PROGRAMS_TURN_MS : 1000);
+    int wait_ms =
+        (int)fmin(wait_s * 1e3 + 1,
+                  keeper->programs || keeper->orphan.misses_launcher ? PROGRAMS_TURN_MS : 1000);
     poll(fds, sizeof fds / sizeof *fds, wait_ms);
     while (read(signals, &info, sizeof info) > 0)
         ;
 }
 
-/* A long turn counts as a second at most: a batch system may have suspended the whole job. */
-static void serve(struct keeper *keeper, int signals, bool is_local)
+/* While no launcher is connected, the output waits in its pipes. */
+static void serve(struct keeper *keeper, int signals)
 {
     struct programs_count told = {.ready = 0};
-    double silent_s = 0, turned_s = clock_now_s();
-    while (!keeper->has_parted && !keeper->channel.is_closed &&
-           (is_local || !has_lost_launcher(keeper, &silent_s))) {
-        bool is_full = channel_flush(&keeper->channel) > FULL_BYTES;
+    bool has_heard = true;
+    while (!keeper->has_parted && orphan_turn(keeper, has_heard)) {
+        bool is_full = keeper->channel.is_closed || channel_flush(&keeper->channel) > FULL_BYTES;
         wait_for_work(keeper, signals, is_full);
         if (!is_full)
             pass_on_daemon_output(keeper);
         orders_reap(keeper);
-        silent_s = take_orders(keeper) ? 0 : silent_s + fmin(1, clock_now_s() - turned_s);
-        turned_s = clock_now_s();
+        bool is_adopted = adoption_accept(keeper);
+        if (is_adopted)
+            told = (struct programs_count){.ready = 0};
+        has_heard = take_orders(keeper) || is_adopted;
         if (keeper->programs && !is_full)
             programs_turn(keeper->programs);
         if (keeper->programs)
             tell_programs(keeper, &told);
-        if (keeper->tidy_s > 0 && turned_s > keeper->tidy_s)
+        if (keeper->tidy_s > 0 && clock_now_s() > keeper->tidy_s)
             orders_tidy(keeper);
         if (!keeper->has_parted)
             keeper_beat(keeper);
@@ -173,7 +166,8 @@ static bool read_arguments(struct keeper *keeper, int argc, char **argv)
     if (argc < 3 || argc > 4 || !keeper->task.task || !keeper->task.base)
         return false;
     keeper->local_directory = argv[1];
-    keeper->detect_s = strtod(argv[2], NULL);
+    keeper->is_local = argc == 4;
+    keeper->detect_s = keeper->orphan.election.detect_s = strtod(argv[2], NULL);
     int length = snprintf(keeper->run_directory, sizeof keeper->run_directory, "%s/%s",
                           keeper->task.base, keeper->task.task);
     return keeper->detect_s > 0 && length < (int)sizeof keeper->run_directory;
@@ -185,6 +179,8 @@ int main(int argc, char **argv)
     struct error error;
     if (argc > 1 && !strcmp(argv[1], DAEMON_AGENT_OPTION))
         return daemon_agent_run(argc - 2, argv + 2);
+    if (argc == 2 && !strcmp(argv[1], KEEPER_SESSION_OPTION))
+        return prctl(PR_SET_NAME, "onward-session") != 0 || getchar() != EOF;
     if (!read_arguments(&keeper, argc, argv)) {
         say("onward-keeper: expected to be started by onward");
         return EXIT_USAGE;
@@ -198,14 +194,17 @@ int main(int argc, char **argv)
         say("onward-keeper: cannot set up its descriptors: %m");
         return 1;
     }
+    adoption_offer(&keeper);
     if (child_adopt_orphans(&error) != ONWARD_OK)
         return say_error(&error);
     channel_open(&keeper.channel, STDIN_FILENO, STDOUT_FILENO);
-    serve(&keeper, signals, argc == 4);
+    serve(&keeper, signals);
+    wire_close(&keeper.adoption.listener);
     if (keeper.has_parted)
         send_last_words(&keeper);
     else
         orders_abandon(&keeper);
     channel_close(&keeper.channel);
+    orphan_close(&keeper);
     return 0;
 }

@@ -86,7 +86,20 @@ static void sweep(struct keeper *keeper, const json_t *order)
         local_remove_strays(keeper->local_directory);
     }
     keeper->has_swept = true;
-    answer(keeper, order, facts_gather(keeper->run_directory), is_clean);
+    /* A launcher that has adopted this keeper knows neither its token nor its programs. */
+    json_t *facts = facts_gather(keeper->run_directory);
+    const char *token = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
+    if (token)
+        json_object_set_new(facts, "token", json_string(token + 1));
+    if (keeper->programs)
+        json_object_set_new(facts, "programs",
+                            json_integer(programs_count(keeper->programs).running));
+    answer(keeper, order, facts, is_clean);
+}
+
+void orders_end_mpirun(struct keeper *keeper)
+{
+    kill_all(keeper, 0, false, 0);
 }
 
 void orders_abandon(struct keeper *keeper)
@@ -131,28 +144,26 @@ static void signal_ranks(struct keeper *keeper, const json_t *order)
     leftovers_signal_ranks(&keeper->task, (int)number(order, "number"));
 }
 
-static void free_words(char **words)
+void orders_free_words(char **words)
 {
     for (char **each = words; each && *each; each++)
         free(*each);
     free(words);
 }
 
-/* Returns a NULL-terminated list for free_words, or NULL. */
-static char **decode_words(const json_t *list)
+char **orders_decode_words(const json_t *list)
 {
     char **words = calloc(json_array_size(list) + 1, sizeof *words);
     for (size_t i = 0; words && i < json_array_size(list); i++) {
         if ((words[i] = channel_decode(json_array_get(list, i), NULL)) != NULL)
             continue;
-        free_words(words);
+        orders_free_words(words);
         return NULL;
     }
     return words;
 }
 
-/* Returns the keeper's variables and then the launcher's, with only the last of each name. */
-static char **merge_environment(const json_t *given)
+char **orders_merge_environment(const json_t *given)
 {
     size_t own = 0, count = 0;
     while (environ[own])
@@ -163,7 +174,7 @@ static char **merge_environment(const json_t *given)
         char *pair =
             i < own ? strdup(environ[i]) : channel_decode(json_array_get(given, i - own), NULL);
         if (!pair) {
-            free_words(merged);
+            orders_free_words(merged);
             return NULL;
         }
         size_t at = i < own ? count : 0, name_bytes = strcspn(pair, "=") + 1;
@@ -201,7 +212,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
              named ? strtoll(named + sizeof key - 1, NULL, 10) : 0);
     char *const arguments[] = {(char *)"env", incarnation, (char *)find_shell(),
                                (char *)"-c",  command,     NULL};
-    char **environment = merge_environment(json_object_get(order, "environment"));
+    char **environment = orders_merge_environment(json_object_get(order, "environment"));
     struct child_plan plan = {.arguments = arguments,
                               .environment = environment,
                               .input = CHILD_NULL,
@@ -219,7 +230,7 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
         tell_daemon_end(keeper, caller, NOT_EXECUTED);
     }
     free(command);
-    free_words(environment);
+    orders_free_words(environment);
 }
 
 void orders_reap(struct keeper *keeper)
@@ -247,8 +258,8 @@ static void send_warning(void *context, const char *text)
 
 static void open_programs(struct keeper *keeper, const json_t *order)
 {
-    char **arguments = decode_words(json_object_get(order, "arguments"));
-    char **environment = merge_environment(json_object_get(order, "environment"));
+    char **arguments = orders_decode_words(json_object_get(order, "arguments"));
+    char **environment = orders_merge_environment(json_object_get(order, "environment"));
     char *directory = channel_decode(json_object_get(order, "directory"), NULL);
     struct programs_settings settings = {.arguments = arguments,
                                          .environment = environment,
@@ -264,8 +275,8 @@ static void open_programs(struct keeper *keeper, const json_t *order)
         setenv(KEEPER_VARIABLE, settings.address, 1); /* for the relays below the daemons */
     else
         send_warning(keeper, error.text);
-    free_words(arguments);
-    free_words(environment);
+    orders_free_words(arguments);
+    orders_free_words(environment);
     free(directory);
 }
 
@@ -302,8 +313,10 @@ void orders_obey(struct keeper *keeper, const json_t *order)
     static const struct {
         const char *name;
         void (*run)(struct keeper *keeper, const json_t *order);
-    } orders[] = {{"sweep", sweep},         {"part", part},           {"kill", kill_one},
-                  {"signal", signal_ranks}, {"daemon", start_daemon}, {"programs", run_programs}};
+    } orders[] = {{"sweep", sweep},          {"part", part},
+                  {"kill", kill_one},        {"charter", orphan_take_charter},
+                  {"signal", signal_ranks},  {"daemon", start_daemon},
+                  {"programs", run_programs}};
     const char *name = json_string_value(json_object_get(order, "order"));
     take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)

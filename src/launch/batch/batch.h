@@ -20,7 +20,8 @@ struct batch_news {
 
 /* A listener reports actions of the batch system that the job script is not told about. */
 struct batch_listener {
-    void (*start)(const struct places *places, bool gives_back);
+    /* A deputy requeues the job if the launcher's host is lost. */
+    void (*start)(const struct places *places, bool gives_back, bool needs_deputy);
     bool (*take)(struct batch_news *news); /* Returns false if there is no news. Never blocks. */
     bool (*may_signal)(void);              /* Returns whether a signal can still arrive. */
     void (*stop)(void);
@@ -70,6 +71,8 @@ struct batch_system {
     int (*give_host)(const struct places *places, const char *host, struct error *error);
     /* Requeues the job, and prints the result or the reason for a failure. */
     void (*requeue)(void);
+    /* Ends a job that has outlived the host of its script. NULL if no job does. */
+    void (*end_job)(bool is_complete);
     /* Deleting a job sends it an ordinary signal, so a signalled job must not be requeued. */
     bool deletes_by_signal;
     int limit_signal; /* This signal says that the job's time is over; 0 if there is none. */

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Returns whether any host has more ranks than cores. The controller counts on the first host. */
 static bool is_crowded(const struct places *places, uint32_t members, bool has_controller)
@@ -37,6 +38,20 @@ static void list_hosts(const struct places *places, bool by_share, struct hosts 
         hosts->list[hosts->count] = place->host;
         hosts->list[hosts->count].slots = by_share ? place->share : place->host.slots;
         hosts->count += by_share ? place->share > 0 : place->usable;
+    }
+}
+
+/* mpirun fills its own host first, wherever the list has it. The controller's slot must be there.
+ */
+static void put_own_host_first(struct hosts *hosts)
+{
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        struct host own = hosts->list[i];
+        if (!places_is_local(own.name))
+            continue;
+        memmove(hosts->list + 1, hosts->list, i * sizeof own);
+        hosts->list[0] = own;
+        return;
     }
 }
 
@@ -109,6 +124,8 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
     if (code == ONWARD_OK && !allotment->places.is_alone)
         code = export_hosts(allotment, &hosts, error);
     list_hosts(&allotment->places, true, &hosts);
+    if (!allotment->command.is_plain)
+        put_own_host_first(&hosts);
     if (code == ONWARD_OK)
         code = build(allotment, &hosts, incarnation, error);
     hosts_clear(&hosts);

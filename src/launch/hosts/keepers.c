@@ -36,6 +36,15 @@ void keepers_drop(struct keepers *keepers, uint32_t host, bool has_parted)
     keepers->links[host]->has_failed = true;
 }
 
+/* The local keeper is its own agent. An srun that stayed would end its job step with this job. */
+void keepers_leave(struct keepers *keepers)
+{
+    for (uint32_t i = 0; i < keepers->places->count; i++) {
+        link_destroy(keepers->links[i], !keepers->places->list[i].is_local);
+        keepers->links[i] = NULL;
+    }
+}
+
 void keepers_close(struct keepers *keepers)
 {
     if (!keepers->links)
@@ -133,8 +142,13 @@ static bool is_fit(struct keepers *keepers, uint32_t host, const json_t *answer)
 {
     const struct keepers_listener *listener = &keepers->listener;
     struct place *place = &keepers->places->list[host];
-    if (keepers->links[host]->is_parting)
+    struct link *link = keepers->links[host];
+    if (link->is_parting)
         return json_is_true(json_object_get(answer, "clean"));
+    const char *token = json_string_value(json_object_get(answer, "token"));
+    if (token)
+        snprintf(link->token, sizeof link->token, "%s", token);
+    link->programs = (uint32_t)json_integer_value(json_object_get(answer, "programs"));
     keepers->has_new_names = true;
     if (places_take_facts(keepers->places, place, answer, true))
         return true;

@@ -54,6 +54,9 @@ int keepers_open(struct keepers *keepers, struct places *places,
 /* Closes all links, and gives their agents a second to exit. Safe on a zeroed struct. */
 void keepers_close(struct keepers *keepers);
 
+/* Closes all links, and leaves the keepers running for another launcher. */
+void keepers_leave(struct keepers *keepers);
+
 /* Lets mpirun start its daemons through the keepers, with the agent in keepers->daemon_agent. */
 int keepers_serve_daemons(struct keepers *keepers, struct error *error);
 

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/quote.h"
+#include "host/keeper/succession.h"
 #include "host/leftovers.h"
 
 enum { MAX_AGENT_WORDS = 64, NOT_EXECUTED = 127, VARIABLE_BYTES = 4200 };
@@ -115,19 +116,21 @@ bool link_start(struct link *link, const struct places *places, struct place *pl
                 double detect_s)
 {
     char task[VARIABLE_BYTES], base[VARIABLE_BYTES], mark[VARIABLE_BYTES];
-    char incarnation[64], detect[32];
+    char incarnation[64], detect[32], lease[128];
     struct error error = {.errno_value = 0};
     snprintf(task, sizeof task, "ONWARD_TASK=%s", places->task);
     snprintf(base, sizeof base, "ONWARD_DIR=%s", places->base);
     snprintf(incarnation, sizeof incarnation, "ONWARD_INCARNATION=%lld",
              (long long)link->incarnation);
     snprintf(detect, sizeof detect, "%g", detect_s);
+    snprintf(lease, sizeof lease, LEASE_VARIABLE "=%s", places->lease);
     link_mark(link, place, mark, sizeof mark);
     const char *keeper[] = {"env",
                             task,
                             base,
                             incarnation,
                             mark,
+                            lease,
                             places->keeper,
                             places->local_directory,
                             detect,

@@ -18,7 +18,8 @@ struct link {
     json_t *unsent;            /* the order that waits for the agent to start */
     json_int_t serial;         /* of the newest sweep or parting */
     int64_t incarnation;       /* marks the keeper, for later ones to find it */
-    bool checks_job, is_parting, has_spoken, has_failed;
+    uint32_t programs;         /* the resident programs that ran at the newest sweep */
+    bool checks_job, is_parting, has_spoken, has_failed, has_charter;
 };
 
 /* Returns a link whose agent has not started yet, or NULL if out of memory. */

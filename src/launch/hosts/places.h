@@ -48,6 +48,7 @@ struct places {
     const char *program, *keeper; /* the paths of onward-host and onward-keeper */
     const char *task, *base, *local_directory;
     json_t *environment; /* NAME=VALUE for the keepers of other hosts, or NULL */
+    char lease[72];      /* the value of LEASE_VARIABLE for the keepers, or "" */
     bool is_alone;       /* No hosts were named, and the only place is this machine. */
     struct place *list;
     uint32_t count;

@@ -139,3 +139,13 @@ void slurm_requeue(void)
         pause_s = 2 * pause_s < longest_pause_s ? 2 * pause_s : longest_pause_s;
     }
 }
+
+void slurm_end_job(bool is_complete)
+{
+    char *const command[] = {(char *)"scancel", (char *)"--state=RUNNING", (char *)slurm_job_name(),
+                             NULL};
+    if (is_complete)
+        slurm_requeue();
+    if (!slurm_ask(command, requeue_limit_s, &result))
+        say("scancel %s: %s", slurm_job_name(), result.error_line);
+}

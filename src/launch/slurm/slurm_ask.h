@@ -28,4 +28,8 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error);
  * answer, the request is repeated while the job exists, for at most a day. */
 void slurm_requeue(void);
 
+/* Ends a job that has lost its script. Only a script can give a job the state COMPLETED. So the job
+ * of a complete task is requeued, and its script then finds nothing to do. Others are cancelled. */
+void slurm_end_job(bool is_complete);
+
 #endif

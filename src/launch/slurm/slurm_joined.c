@@ -36,7 +36,7 @@ static bool is_text(const char *found, size_t size, const char *text)
     return strlen(text) == size && !memcmp(found, text, size);
 }
 
-/* Replaces the job's entries in the variable by `hosts`, which may be NULL. */
+/* Adds `hosts` to the job's entries in the variable. NULL removes all its entries. */
 static int rewrite(const struct hosts *hosts, const char *job, struct error *error)
 {
     char *text = NULL;
@@ -46,7 +46,7 @@ static int rewrite(const struct hosts *hosts, const char *job, struct error *err
     FILE *stream = open_memstream(&text, &size);
     const char *comma = "";
     while (stream && take_entry(&before, &entry)) {
-        if (is_text(entry.job, entry.job_size, job))
+        if (!hosts && is_text(entry.job, entry.job_size, job))
             continue;
         fprintf(stream, "%s%.*s=%.*s", comma, (int)entry.host_size, entry.host, (int)entry.job_size,
                 entry.job);

@@ -84,7 +84,7 @@ static void start_step(struct source *source, const struct places *places, const
     start(source, places->agent, host, command);
 }
 
-static void start_news(const struct places *places, bool gives_back)
+static void start_news(const struct places *places, bool gives_back, bool needs_deputy)
 {
     memset(sources, 0, sizeof sources);
     const char *first = usable_host(places, 0), *second = usable_host(places, 1);
@@ -95,7 +95,7 @@ static void start_news(const struct places *places, bool gives_back)
         start_step(&sources[HEAR], places, first, "hear");
     if (gives_back && second) /* A job cannot give back its only node. */
         start(&sources[WATCH], places->program, "", "watch");
-    if (by_step && second && places_is_local(first))
+    if (needs_deputy && by_step && second && places_is_local(first))
         start_step(&sources[DEPUTIZE], places, second, "deputize");
 }
 

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 
 #include "base/say.h"
+#include "launch/supervise/inheritance.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/observe.h"
@@ -31,6 +32,7 @@ static void drop(struct supervision *s, struct place *place, bool is_wanted)
     if (supervise_host(s, place)->share > 0 && link && link->has_spoken)
         cause_note_lost_host(s, place, is_silent);
     keepers_drop(&s->keepers, host, false);
+    inheritance_see_host(s, host, false);
     if (is_wanted)
         supervise_warn_of_host(s, place->host.name, place->reason);
 }

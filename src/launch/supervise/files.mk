@@ -8,8 +8,12 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/disk_full.h \
 	src/launch/supervise/host_changes.c \
 	src/launch/supervise/host_changes.h \
+	src/launch/supervise/inheritance.c \
+	src/launch/supervise/inheritance.h \
 	src/launch/supervise/joins.c \
 	src/launch/supervise/joins.h \
+	src/launch/supervise/leadership.c \
+	src/launch/supervise/leadership.h \
 	src/launch/supervise/mpirun.c \
 	src/launch/supervise/mpirun.h \
 	src/launch/supervise/notify.c \

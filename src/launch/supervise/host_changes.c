@@ -267,8 +267,7 @@ static void take_named(struct supervision *s, const char *text)
     hosts_clear(&hosts);
 }
 
-/* An operator's request may exceed --max, and then raises that limit. */
-static void scale(struct supervision *s, uint32_t workers)
+void host_changes_scale(struct supervision *s, uint32_t workers)
 {
     struct allotment *allotment = s->settings->allotment;
     uint32_t members = workers + allotment->spare_count;
@@ -291,7 +290,7 @@ static void take_width(struct supervision *s, const char *verb, const json_t *ev
     bool changes = json_is_true(json_object_get(event, "changes"));
     uint32_t least = allotment->min_workers > 1 ? allotment->min_workers : 1;
     if (scales && count > 0 && count <= LAUNCH_MAX_WORKERS) {
-        scale(s, (uint32_t)count);
+        host_changes_scale(s, (uint32_t)count);
         supervise_tell_type(s, SUPERVISOR_HURRY);
     } else if (!changes || !json_object_get(event, "member"))
         return;

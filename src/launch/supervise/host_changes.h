@@ -18,6 +18,9 @@ void host_changes_set_standing(struct supervision *s, const struct place *place,
 /* Sets the number of workers and spares that are wanted, at most that of --max. */
 void host_changes_set_members(struct supervision *s, uint32_t count);
 
+/* Sets the number of workers that an operator wants, and raises --max if that is lower. */
+void host_changes_scale(struct supervision *s, uint32_t workers);
+
 /* Checks the host file for changes. */
 void host_changes_look(struct supervision *s);
 /* Call the first when the task has accepted a request, and the second when it has a new lineup. */

@@ -140,7 +140,8 @@ static void take(struct notifier *notifier, const struct message *message)
         return;
     }
     run_lost(notifier);
-    run_command(notifier, message);
+    if (message->event[0])
+        run_command(notifier, message);
     notifier->is_over = message->exit_code >= 0;
 }
 
@@ -226,6 +227,11 @@ void notify_tell(struct notify *notify, const struct notification *notice)
     snprintf(message.hosts, sizeof message.hosts, "%s", notice->hosts ? notice->hosts : "");
     if (send(notify->socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
         say("--notify: %s is not told: %s", notice->event, strerror(errno));
+}
+
+void notify_hand_over(struct notify *notify)
+{
+    notify_tell(notify, &(struct notification){.event = "", .text = "", .exit_code = 0});
 }
 
 bool notify_has_failed(struct notify *notify, char *text, size_t text_bytes)

@@ -37,6 +37,9 @@ int notify_open(const char *command, const char *base, const char *task, struct 
 void notify_tell(struct notify *notify, const struct notification *notice);
 /* Returns true once after a command has failed, and describes the failure in text. */
 bool notify_has_failed(struct notify *notify, char *text, size_t text_bytes);
+/* Call this if another launcher goes on with the task, and will report its end. */
+void notify_hand_over(struct notify *notify);
+
 /* Waits for pending notifications, at most slightly longer than NOTIFY_LIMIT_S. */
 void notify_close(struct notify *notify);
 

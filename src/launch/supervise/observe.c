@@ -15,6 +15,7 @@
 #include "launch/follow/event.h"
 #include "launch/follow/prometheus.h"
 #include "launch/supervise/host_changes.h"
+#include "launch/supervise/inheritance.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/supervision.h"
@@ -43,7 +44,11 @@ static void note_heard(void *context, uint32_t host)
 
 static void note_answer(void *context, uint32_t host)
 {
-    tell_of_host(context, SUPERVISOR_HOST_ANSWERED, host);
+    struct supervision *s = context;
+    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_ANSWERED,
+                                                .host = host,
+                                                .count = s->keepers.links[host]->programs});
+    inheritance_see_host(s, host, true);
 }
 
 static void note_failure(void *context, uint32_t host)
@@ -358,6 +363,7 @@ void observe(struct supervision *s)
     pump_output(s);
     mpirun_pump(&s->standby);
     requests_look_at_batch(s);
+    leadership_look(s);
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
         supervise_tell_type(s, SUPERVISOR_STANDBY_FAILED);
     /* mpirun takes up to a second from its report of a lost host to its end. */

@@ -6,6 +6,7 @@
 
 #include "base/say.h"
 #include "launch/batch/batch.h"
+#include "launch/follow/event.h"
 #include "launch/supervise/host_changes.h"
 #include "launch/supervise/supervision.h"
 #include "store/rundir/rundir_request.h"
@@ -208,9 +209,10 @@ static void note_checkpoint(struct supervision *s, const json_t *event)
 
 /* A stop request that follows a signal comes from the launcher, and must not count as an
  * operator's. */
-static void note_stop(struct supervision *s)
+static void note_stop(struct supervision *s, const char *by)
 {
-    s->result->was_asked_to_stop |= !s->signals.number;
+    s->result->was_asked_to_stop |= !s->signals.number && !s->supervisor.stop.lacks_hosts &&
+                                    strcmp(by, RUNDIR_BY_FORMER_LAUNCHER) != 0;
     supervise_tell_type(s, SUPERVISOR_STOP);
     supervise_tell_type(s, SUPERVISOR_STOP_TAKEN);
 }
@@ -220,7 +222,7 @@ static void note_accepted(struct supervision *s, const char *verb, const json_t 
     if (!strcmp(verb, "restart") || !strcmp(verb, "handover"))
         supervise_tell_type(s, SUPERVISOR_YIELD_TAKEN);
     else if (!strcmp(verb, "stop"))
-        note_stop(s);
+        note_stop(s, event_text(event, "by"));
     else if (!strcmp(verb, "checkpoint"))
         note_checkpoint(s, event);
     host_changes_accepted(s, verb, event);
@@ -266,7 +268,7 @@ void requests_listen(struct supervision *s)
         (s->requests.is_listening && !memcmp(hosts, s->requests.heard_on, sizeof hosts)))
         return;
     requests_stop_listening(s);
-    listener->start(s->places, s->settings->give_back);
+    listener->start(s->places, s->settings->give_back, s->leadership.lease.term == 0);
     memcpy(s->requests.heard_on, hosts, sizeof hosts);
     s->requests.is_listening = true;
 }

@@ -49,8 +49,8 @@ static json_t *list_environment(const struct supervision *s, uint32_t host)
     char text[PATH_MAX];
     const struct place *place = &s->places->list[host];
     json_t *list = channel_list_variables();
-    for (uint32_t i = 0; i < s->settings->variable_count; i++)
-        add(list, s->settings->variables[i]);
+    for (uint32_t i = 0; i < s->settings->variables->count; i++)
+        add(list, s->settings->variables->words[i]);
     snprintf(text, sizeof text, "ONWARD_START=%lld",
              (long long)s->starts.count + (s->supervisor.state == TASK_WARMING));
     add(list, text);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/say.h"
+#include "launch/supervise/inheritance.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
 #include "launch/supervise/residents.h"
@@ -124,6 +125,8 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     struct allotment *allotment = s->settings->allotment;
     struct command_settings command = allotment->command;
     take_plan(s);
+    if (s->supervisor.stop.lacks_hosts)
+        export_number("ONWARD_MIN_WORKERS", 1);
     residents_prepare(s, &allotment->command);
     export_number("ONWARD_INCARNATION", incarnation);
     export_number("ONWARD_START", ++s->starts.count);
@@ -188,6 +191,8 @@ void starts_start(struct supervision *s, bool by_standby)
         mpirun_init(&s->standby);
     }
     if (code == ONWARD_OK) {
+        inheritance_store(s);
+        leadership_send_charters(s);
         requests_listen(s);
     } else if (child_may_start_later(&error)) {
         snprintf(s->cause.cut_off, sizeof s->cause.cut_off, "%.191s", error.text);

@@ -11,6 +11,7 @@
 #include "host/programs/programs.h"
 #include "launch/follow/prometheus.h"
 #include "launch/supervise/actions.h"
+#include "launch/supervise/inheritance.h"
 #include "launch/supervise/observe.h"
 #include "launch/supervise/supervision.h"
 
@@ -107,6 +108,7 @@ static void open_supervisor(struct supervision *s)
         .takes_back = !settings->has_commands,
         .has_host_file = settings->hostfile != NULL,
         .by_batch = batch_reaches(s->places->agent),
+        .has_lease = s->leadership.lease.term > 0,
         .outlives_hosts = command_may_outlive_hosts(&settings->allotment->command)};
     supervisor_init(&s->supervisor, &policy, now_s);
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_WANT,
@@ -147,11 +149,15 @@ static int open_parts(struct supervision *s, struct error *error)
     struct keepers_listener listener = observe_keepers(s);
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         unsetenv(inherited[i]);
-    open_supervisor(s);
-    host_watch_start(&s->host_watch);
     int code = signals_open(&s->signals, error);
     if (code == ONWARD_OK)
         code = child_adopt_orphans(error);
+    if (code == ONWARD_OK)
+        code = leadership_open(s, error);
+    open_supervisor(s);
+    if (code == ONWARD_OK)
+        code = inheritance_take(s, error);
+    host_watch_start(&s->host_watch);
     if (code == ONWARD_OK)
         code = open_detector(s, error);
     if (code == ONWARD_OK)
@@ -164,7 +170,8 @@ static int open_parts(struct supervision *s, struct error *error)
     return code;
 }
 
-/* Ticks until the supervisor wants nothing more. */
+/* Ticks until the supervisor wants nothing more. Each change of state needs the lease. A successor
+ * takes its term before it claims, so two launchers never start mpirun under one claim. */
 static void decide(struct supervision *s, struct supervisor_actions *actions)
 {
     enum task_state before;
@@ -173,6 +180,8 @@ static void decide(struct supervision *s, struct supervisor_actions *actions)
         supervisor_step(&s->supervisor,
                         &(struct supervisor_event){.type = SUPERVISOR_TICK, .now_s = clock_now_s()},
                         actions);
+        if (s->leadership.has_left || (s->supervisor.state != before && !leadership_holds(s)))
+            return;
         for (uint32_t i = 0; i < actions->count; i++)
             actions_carry_out(s, &actions->list[i]);
     } while (s->supervisor.state != before);
@@ -181,8 +190,12 @@ static void decide(struct supervision *s, struct supervisor_actions *actions)
 static void close_parts(struct supervision *s)
 {
     requests_stop_listening(s);
+    if (s->leadership.has_left)
+        keepers_leave(&s->keepers);
     keepers_close(&s->keepers);
     child_kill_below(NULL, NULL, kill_limit_s);
+    leadership_close(s);
+    mpirun_close(&s->standby);
     mpirun_close(&s->mpirun);
     watch_end(&s->watch);
     watch_end(&s->starts.next_watch);
@@ -190,7 +203,8 @@ static void close_parts(struct supervision *s)
         supervise_say(s,
                       "onward: no answer from %s: what may be left of the task there was not ended",
                       s->parting.unconfirmed);
-    prometheus_write(s->settings->rundir, *s->result->state ? s->result->state : NULL);
+    if (!s->leadership.has_left)
+        prometheus_write(s->settings->rundir, *s->result->state ? s->result->state : NULL);
     signals_close(&s->signals);
     detector_close(&s->detector);
     plain_close(&s->plain);
@@ -219,14 +233,16 @@ int supervise(const struct supervise_settings *settings, struct supervise_result
     mpirun_init(&s->mpirun);
     mpirun_init(&s->standby);
     int code = open_parts(s, error);
-    for (bool has_ticked = false; code == ONWARD_OK && s->supervisor.state != TASK_ENDED;
+    for (bool has_ticked = false;
+         code == ONWARD_OK && s->supervisor.state != TASK_ENDED && !s->leadership.has_left;
          has_ticked = true) {
         if (has_ticked)
             observe(s);
         decide(s, actions);
     }
     close_parts(s);
-    if (s->error.code != ONWARD_OK)
+    result->has_moved = s->leadership.has_left;
+    if (s->error.code != ONWARD_OK && !result->has_moved)
         code = (*error = s->error).code;
     result->seconds = clock_now_s() - begin_s;
     result->status = s->watch.status;

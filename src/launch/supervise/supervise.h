@@ -3,14 +3,24 @@
 #ifndef LAUNCH_SUPERVISE_H
 #define LAUNCH_SUPERVISE_H
 
+#include "core/supervisor/election.h"
 #include "launch/follow/viewer.h"
 #include "launch/hosts/allot.h"
+#include "launch/mpirun/line.h"
 #include "store/rundir/rundir.h"
 
 struct notify;
 struct plain_settings;
 
+/* How this launcher is replaced, and whether it replaces one itself. */
+struct succession {
+    json_t *charter;  /* how a keeper starts a successor; NULL: the task ends with its launcher */
+    struct lease won; /* the term that a keeper has won for this launcher; 0: the user started it */
+    enum election_verdict errand;
+};
+
 struct supervise_settings {
+    struct succession succession;
     struct allotment *allotment; /* Its command has the program, even a resident one. */
     struct rundir *rundir;       /* already claimed by the caller */
     int64_t incarnation;         /* the incarnation of that claim */
@@ -31,8 +41,7 @@ struct supervise_settings {
     bool waits_for_members;  /* The task does no work while members are missing. */
     bool give_back;          /* hosts that are drained go back to Slurm */
     const char *relay;       /* the path of onward-relay if the program is resident, or NULL */
-    char *const *variables;  /* NAME=VALUE from -x, for resident programs */
-    uint32_t variable_count;
+    const struct word_list *variables;  /* NAME=VALUE from -x, for resident programs */
     const struct plain_settings *plain; /* NULL if the program uses libonward */
     const struct viewer *viewer;
     struct notify *notify; /* NULL without --notify */
@@ -46,6 +55,8 @@ struct supervise_result {
     struct run_status status; /* the task's last status */
     int64_t incarnation;      /* the last incarnation */
     int signal;               /* the signal that asked for a stop, or 0 */
+    bool follows_kill;        /* The launcher before was killed, so its job script is alive. */
+    bool has_moved;           /* The task goes on under another launcher. No other field counts. */
     bool was_asked_to_stop;   /* An operator requested the stop. */
     double seconds;           /* since the first start */
     int restarts;

@@ -15,6 +15,7 @@
 #include "launch/hosts/keepers.h"
 #include "launch/supervise/cause.h"
 #include "launch/supervise/disk_full.h"
+#include "launch/supervise/leadership.h"
 #include "launch/supervise/mpirun.h"
 #include "launch/supervise/opening.h"
 #include "launch/supervise/plain.h"
@@ -59,6 +60,7 @@ struct supervision {
     struct signals signals;
     struct chores chores;
     struct parting parting;
+    struct leadership leadership;
     struct error error; /* why the launcher cannot go on; its code is ONWARD_OK otherwise */
 };
 

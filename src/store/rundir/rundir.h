@@ -137,6 +137,10 @@ int rundir_newest_incarnation(const struct rundir *rundir, int64_t *incarnation,
                               struct error *error);
 /* Whether a living process owns the task; never waits, changes nothing. */
 int rundir_is_owned(const struct rundir *rundir, bool *owned, struct error *error);
+/* Returns whether the file system at `path` shows one host's locks to other hosts. */
+bool rundir_shares_locks(const char *path);
+/* Releases the lock, so that every host sees the task as free at once. */
+void rundir_let_go(struct rundir *rundir);
 /* Shows that the owner is alive, for hosts that cannot see its lock. Call at least every 30 s. */
 void rundir_live(struct rundir *rundir);
 /* Reads the host name and process ID of the last owner, which may be dead by now. host needs

@@ -250,7 +250,9 @@ int rundir_claim(struct rundir *rundir, int64_t *incarnation, struct error *erro
     code = read_claim(rundir, &newest, error);
     if (code == ONWARD_OK)
         code = check_owner(rundir, rundir->incarnation > 0, &newest, error);
-    int64_t next = newest.incarnation + 1;
+    /* A launcher that has lost its lease may have put an older claim back. */
+    int64_t next =
+        (newest.incarnation > rundir->incarnation ? newest.incarnation : rundir->incarnation) + 1;
     if (code == ONWARD_OK)
         code = rundir_write_json(rundir, "incarnation.json", describe_owner(next, rundir->start),
                                  NULL, error);

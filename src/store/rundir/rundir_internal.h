@@ -30,13 +30,9 @@ struct rundir {
  * rundir->made. Waits half a second for an owner that may be about to be refused. */
 int rundir_own(struct rundir *rundir, bool create, struct error *error);
 
-/* Returns whether the file system at `path` shows one host's locks to other hosts. */
-bool rundir_shares_locks(const char *path);
 /* Returns whether the task has a living owner although no lock is visible. has_locks says whether
  * the file system supports locks at all. */
 bool rundir_owner_lives(const struct rundir *rundir, bool has_locks);
-/* Releases the lock, so that every host sees the task as free at once. */
-void rundir_let_go(struct rundir *rundir);
 
 /* Turns a permission error into ONWARD_ERR_INPUT with advice. Returns the resulting code. */
 int rundir_judge_access(int code, struct error *error);

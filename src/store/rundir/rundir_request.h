@@ -5,6 +5,9 @@
 
 #include "store/rundir/rundir.h"
 
+/* The field `by` of a stop that a replaced launcher asks for. It counts as a signal. */
+#define RUNDIR_BY_FORMER_LAUNCHER "onward, after a signal to the first launcher"
+
 struct run_request {
     char name[64];    /* file name without .json; given by rundir_put_request */
     char request[24]; /* checkpoint stop restart scale drain undrain hosts */

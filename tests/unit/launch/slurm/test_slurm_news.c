@@ -23,7 +23,7 @@ static void start_news(uint32_t host_count, bool gives_back, const char *awaited
     snprintf(program, sizeof program, "%s/onward-host", commands_directory);
     snprintf(agent, sizeof agent, "%s reach", program);
     struct places places = {.agent = agent, .program = program, .list = list, .count = host_count};
-    slurm_listener.start(&places, gives_back);
+    slurm_listener.start(&places, gives_back, true);
     for (double end_s = clock_now_s() + wait_limit_s;
          count_calls(awaited) == 0 && clock_now_s() < end_s;)
         sleep_s(0.01);

@@ -1,0 +1,165 @@
+/* successor.c - see successor.h. */
+#include "cli/start/successor.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/match.h"
+#include "host/keeper/channel.h"
+#include "host/keeper/succession.h"
+#include "launch/batch/batch.h"
+#include "store/rundir/lease.h"
+
+static void add(json_t *list, const char *text)
+{
+    json_array_append_new(list, channel_encode(text, strlen(text)));
+}
+
+/* A keeper has the user's other variables. A keeper in a job that lends its hosts has the number of
+ * that job, and its successor must act for the first one. */
+void successor_begin(struct succession *succession)
+{
+    static const char *const lacking[] = {
+        "ONWARD_", "OMPI_", "PRTE_", "SLURM_JOB_ID=", "SLURM_JOB_NODELIST=", NULL};
+    const char *text = getenv(SUCCESSOR_VARIABLE);
+    struct lease won = {.term = 0};
+    int errand;
+    *succession = (struct succession){.charter = NULL};
+    if (text && sscanf(text, "%" SCNd64 " %" SCNd64 " %d", &won.lineage, &won.term, &errand) == 3)
+        *succession = (struct succession){.won = won, .errand = (enum election_verdict)errand};
+    unsetenv(SUCCESSOR_VARIABLE);
+    json_t *variables = json_array();
+    for (char **each = environ; *each; each++)
+        if (begins_with_any(*each, lacking) && !begins_with(*each, "ONWARD_INCARNATION="))
+            add(variables, *each);
+    succession->charter = json_pack("{s:o}", "environment", variables);
+}
+
+static void add_text(json_t *list, const char *option, const char *text)
+{
+    if (!text || !*text)
+        return;
+    add(list, option);
+    add(list, text);
+}
+
+/* `option` ends with its equals sign. A number below `least` means that the option is not set. */
+static void add_number(json_t *list, const char *option, double number, double least)
+{
+    char text[64];
+    snprintf(text, sizeof text, "%s%.15g", option, number);
+    if (number >= least)
+        add(list, text);
+}
+
+/* task.yaml has the settings of the task's first start, which this start may have overridden. */
+static void add_record(json_t *list, const struct task_record *record)
+{
+    add_number(list, "--workers=", record->workers, 1);
+    add_number(list, "--min=", record->min_workers, 1);
+    add_number(list, "--max=", record->max_workers, 1);
+    add_number(list, "--spares=", record->spares, 0);
+    add_number(list, "--keep=", record->keep.newest, 1);
+    add_number(list, "--keep-every=", (double)record->keep.every, 0);
+    add_number(list, "--wait=", record->wait_s, 0);
+    add_text(list, "--keep-best", record->keep.best);
+    add_text(list, "--checkpoint", record->checkpoint);
+    add_text(list, "--hosts", record->hosts);
+    add_text(list, "--local-dir", record->copies.directory);
+    add_text(list, "--host-failures", record->copies.host_failures);
+    add_text(list, "--replace", record->replace);
+    add_text(list, "--recovery", record->recovery);
+    add_text(list, "--verify", record->verify);
+    add_text(list, "--agent", *record->hosts ? record->agent : NULL);
+}
+
+static void add_options(json_t *list, const struct launch_options *options)
+{
+    add_number(list, "--max-restarts=", options->max_restarts, 0);
+    add_number(list, "--detect=", options->detect_s, 0);
+    add_number(list, "--hang=", options->hang_s, 0);
+    add_number(list, "--end-time=@", options->job.end_time_s, 1);
+    add_text(list, "--notify", options->notify);
+    add_text(list, "--mpirun", options->mpirun.path);
+    for (uint32_t i = 0; i < options->mpirun.argument_count; i++) {
+        add(list, "--mpirun-arg");
+        add(list, options->mpirun.arguments[i]);
+    }
+    if (options->job.requeue)
+        add(list, "--requeue");
+    if (options->job.give_back)
+        add(list, "--give-back");
+    if (options->quiet || options->json)
+        add(list, options->quiet ? "--quiet" : "--json");
+}
+
+/* Returns the path of the regular file behind a link of /proc, or NULL. */
+static json_t *find_file(const char *link)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    bool is_file = realpath(link, path) && stat(path, &status) == 0 && S_ISREG(status.st_mode);
+    return is_file ? channel_encode(path, strlen(path)) : NULL;
+}
+
+/* Two launchers may write into the job's file, so both must append. */
+static void share_output(json_t *charter, const char *key, int fd)
+{
+    char link[32];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (json_object_set_new(charter, key, find_file(link)) == 0 &&
+        fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_APPEND) != 0)
+        json_object_del(charter, key);
+}
+
+/* A farm's launcher reads its commands and prints their output, which no other process can do. On
+ * one machine only resident programs have something left to save. */
+static bool can_outlive_launcher(const struct task_record *record, bool is_resident)
+{
+    const struct batch_system *batch = batch_now();
+    return strcmp(record->program, "farm") != 0 && (*record->hosts || is_resident) &&
+           (!batch || batch->end_job);
+}
+
+void successor_write_charter(struct succession *succession, const struct launch_options *options,
+                             const struct task_record *record, const char *base, bool is_resident)
+{
+    json_t *list = can_outlive_launcher(record, is_resident)
+                       ? json_pack("[o, s, s]", find_file("/proc/self/exe"), "resume", record->task)
+                       : NULL;
+    if (json_object_set_new(succession->charter, "arguments", list) != 0) {
+        json_decref(succession->charter);
+        succession->charter = NULL;
+        return;
+    }
+    add_text(list, "--dir", base);
+    add_record(list, record);
+    add_options(list, options);
+    if (!batch_now())
+        return;
+    share_output(succession->charter, "output", STDOUT_FILENO);
+    share_output(succession->charter, "error_output", STDERR_FILENO);
+}
+
+/* A file server keeps the lock of a dead host for minutes, so the successor locks a new file. A
+ * killed launcher has released its lock, and a user's resume may hold it by now. */
+int successor_open_task(const struct succession *succession, const char *base, const char *task,
+                        struct rundir **rundir, struct error *error)
+{
+    char run[PATH_MAX], lock[PATH_MAX];
+    struct lease newest;
+    int code = file_join(run, sizeof run, base, task, error);
+    if (code == ONWARD_OK)
+        code = file_join(lock, sizeof lock, run, "lock", error);
+    if (code != ONWARD_OK)
+        return code;
+    if (!lease_read(run, &newest) || newest.term != succession->won.term)
+        return error_set(error, ONWARD_ERR_IN_USE, "task %s has another launcher by now", task);
+    if (succession->errand != ELECTION_SAVE || !rundir_shares_locks(run))
+        unlink(lock); /* If the file stays, the next call names its owner. */
+    return rundir_open_owned(base, task, NULL, rundir, error);
+}
