@@ -145,9 +145,8 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
         inherit(s, event->count);
         break;
     case SUPERVISOR_ORPHANS:
-        s->next.census.orphans = event->count;
-        s->next.census.has_found_orphans |= event->count > 0;
-        s->next.census.is_taken = true;
+    case SUPERVISOR_SPLIT:
+        majority_record(s, event);
         break;
     case SUPERVISOR_HURRY:
         s->refill.is_asked = true;

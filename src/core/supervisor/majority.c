@@ -15,6 +15,18 @@ bool majority_misses(const struct supervised_host *host)
            host_states_is_eligible(host);
 }
 
+void majority_record(struct supervisor *s, const struct supervisor_event *event)
+{
+    struct census *census = &s->next.census;
+    if (event->type == SUPERVISOR_SPLIT) {
+        *census = (struct census){.has_found_orphans = true, .until_s = s->now_s + stragglers_s};
+        return;
+    }
+    census->orphans = event->count;
+    census->has_found_orphans |= event->count > 0;
+    census->is_taken = true;
+}
+
 bool majority_await(struct supervisor *s)
 {
     struct census *census = &s->next.census;

@@ -157,6 +157,7 @@ enum supervisor_event_type {
     SUPERVISOR_TICK,
     SUPERVISOR_WANT,    /* count: the workers and spares that are wanted from now on */
     SUPERVISOR_INHERIT, /* Before the first tick: go on for a lost launcher. count: used restarts */
+    SUPERVISOR_SPLIT,   /* The launcher before was outnumbered, so the network may be returning. */
     SUPERVISOR_ORPHANS, /* count: the keepers that are alive, and miss their launcher */
     SUPERVISOR_HURRY,   /* An operator waits for the missing members. */
     SUPERVISOR_HOST_LISTED,    /* host, count: its slots, flag: local. A new index adds it. */

@@ -31,7 +31,7 @@ void keeper_beat(struct keeper *keeper)
     if (clock_now_s() < keeper->beat_s)
         return;
     keeper->beat_s = clock_now_s() + keeper->detect_s / KEEPER_BEATS_PER_DETECTION;
-    if (channel_flush(&keeper->channel) == 0)
+    if (!keeper->channel.is_closed && channel_flush(&keeper->channel) == 0)
         channel_send(&keeper->channel, json_object());
 }
 

@@ -112,9 +112,7 @@ static bool take_host(struct supervision *s, const json_t *entry, bool has_moved
                                                 .count = (uint32_t)slots,
                                                 .flag = place->is_local});
     host_changes_set_standing(s, place, (enum host_standing)standing);
-    bool has_live_host = s->settings->succession.errand == ELECTION_SAVE ||
-                         json_is_true(json_object_get(s->leadership.inherited, "outnumbered"));
-    bool is_doubtful = share == 0 || (has_led && !has_live_host);
+    bool is_doubtful = share == 0 || (has_led && s->settings->succession.errand != ELECTION_SAVE);
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_INHERITED,
                                                 .host = host,
                                                 .count = (uint32_t)share,
@@ -136,6 +134,8 @@ static void take_counts(struct supervision *s, const json_t *root)
     supervise_tell(
         s, (struct supervisor_event){.type = SUPERVISOR_INHERIT,
                                      .count = (uint32_t)event_number(root, "used_restarts")});
+    if (json_is_true(json_object_get(root, "outnumbered")))
+        supervise_tell_type(s, SUPERVISOR_SPLIT);
     if (rundir_read_status(s->settings->rundir, &status, NULL) != ONWARD_OK)
         return;
     s->starts.best_step = status.step;

@@ -44,18 +44,24 @@ static void renew_until_end(const struct supervision *s, int socket)
     _exit(0);
 }
 
-static int start_renewer(struct supervision *s, struct error *error)
+/* Starts the renewer unless it runs. If no process can be had, the launcher renews meanwhile. */
+static void keep_renewing(struct supervision *s)
 {
     struct child *renewer = &s->leadership.renewer;
     int socket;
+    if (renewer->pid > 0 && !child_await(renewer, 0))
+        return;
+    if (renewer->pid > 0)
+        close(renewer->input);
     pid_t pid = child_fork(&socket);
     if (pid == 0)
         renew_until_end(s, socket);
-    if (pid < 0)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "no process can renew the lease");
-    *renewer = (struct child){.pid = pid, .input = socket, .output = -1, .error_output = -1};
-    child_spare(pid);
-    return ONWARD_OK;
+    *renewer = (struct child){
+        .pid = pid, .input = pid > 0 ? socket : -1, .output = -1, .error_output = -1};
+    if (pid > 0)
+        child_spare(pid);
+    else
+        lease_renew(rundir_path(s->settings->rundir), &s->leadership.lease);
 }
 
 /* A launcher that the user starts begins a new lineage, which ends the orphans of the last one. */
@@ -89,7 +95,8 @@ int leadership_open(struct supervision *s, struct error *error)
     s->leadership.lease = lease;
     snprintf(s->places->lease, sizeof s->places->lease, "%" PRId64 " %" PRId64 " %" PRIu64,
              lease.lineage, lease.term, number);
-    return start_renewer(s, error);
+    keep_renewing(s);
+    return ONWARD_OK;
 }
 
 static void publish(struct leadership *leadership, enum lease_state state)
@@ -159,10 +166,7 @@ void leadership_look(struct supervision *s)
     leadership->look_s = clock_now_s() + look_every_s;
     if (leadership_holds(s))
         inheritance_store(s);
-    if (child_await(&leadership->renewer, 0)) {
-        child_close(&leadership->renewer);
-        start_renewer(s, NULL); /* The next look tries again. */
-    }
+    keep_renewing(s);
 }
 
 void leadership_send_charters(struct supervision *s)
