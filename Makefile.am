@@ -184,6 +184,7 @@ tests_sim_transcript_SOURCES = tests/sim/transcript.c tests/sim/show.c tests/sim
 include tests/mpi/files.mk
 include tests/lab/files.mk
 include tests/slurm/files.mk
+include tests/gpu/files.mk
 include tests/packages/files.mk
 include tests/systems/files.mk
 # What some scenarios load before the C library, into programs of others as well: those have no

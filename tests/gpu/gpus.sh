@@ -10,7 +10,7 @@ export PYTHONPATH PYTHONDONTWRITEBYTECODE=1 CUBLAS_WORKSPACE_CONFIG=:4096:8
 use_double() {
     command -v g++ >/dev/null || { echo "skipped: the double of CUDA needs g++"; exit 77; }
     variables=$("$srcdir/tests/gpu/with-double" "$python" sh -c 'export -p') || fail "the double cannot be built"
-    eval "$(echo "$variables" | grep -E '^export (GPU_DOUBLE_|TORCH_DISABLE_|PYTHONPATH=|LD_LIBRARY_PATH=|OMP_NUM)')"
+    eval "$(echo "$variables" | grep -E '^export (GPU_DOUBLE_|TORCH_DISABLE_|USE_HUB_|PYTHONPATH=|LD_LIBRARY_PATH=|OMP_NUM)')"
     mkdir -p "$work/sockets"
     export GPU_DOUBLE_DEVICES="$1" GPU_DOUBLE_SOCKETS="$work/sockets"
 }

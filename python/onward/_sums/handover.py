@@ -43,6 +43,7 @@ def hand_over(state: State, connection: Connection, lacks: List[bool], wait: Cal
         return wait()
 
     if not takers and connection.rank not in givers:
+        wait()  # The others need this worker until all have connected.
         return
     rest, tensors = state.give(connection.device) if takers else (memoryview(b""), [])
     size = torch.tensor(len(rest), device="cpu")

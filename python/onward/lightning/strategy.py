@@ -125,6 +125,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
             items = getattr(self._trainer.fit_loop._data_source.instance, "batch_size", None)
             self._session = Session.open(self._parts, self.ranks, items if type(items) is int else None,
                                          self._settings)
+            if self.root_device.type == "cpu":
+                self._session.task.step_loop.prepare_join([self.lightning_module])
 
     def _set_up_shards(self, is_fit: bool) -> None:
         """Takes the place of the inherited setup(), which would move and convert the sharded parameters."""

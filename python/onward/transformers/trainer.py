@@ -90,6 +90,7 @@ class _Shared(private.Trainer):
 
     def _use(self, session: Session) -> None:
         self._session = session
+        session.task.step_loop.prepare_join([self.model])
         self.callback_handler.call_event = Events(self.callback_handler, session)
 
     # ---- training --------------------------------------------------------------------------------

@@ -13,11 +13,14 @@
 #include "runtime/worker/sums.h"
 #include "runtime/member/fault.h"
 
+#include <errno.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/process.h"
 #include "mpi/sum_exchange.h"
 #include "runtime/controller/control.h"
 #include "runtime/state/slots.h"
@@ -50,6 +53,15 @@ static int lose(struct onward *ow, const char *call)
                      onward_error_message(ONWARD_ERR_LOST));
 }
 
+/* The other programs may still wait for this one on a connection of their own, and then never come
+ * to the sum. */
+static bool has_lost_program(const struct onward *ow)
+{
+    pid_t program = ow->occupant.pid;
+    return ow->kept && ow->kept->is_summing && program > 0 &&
+           ((kill(program, 0) != 0 && errno == ESRCH) || process_killed_status(program) != 0);
+}
+
 /* Tells the controller where this worker waits for the others. */
 static void tell_wait(void *context)
 {
@@ -57,7 +69,9 @@ static void tell_wait(void *context)
     struct message message = {.kind = MESSAGE_WAITS, .wait = ow->worker->sums.wait};
     if (!ow->worker->sums.stands_by)
         worker_send(ow, &message);
-    if (ow->control) /* a controller must receive the other workers' messages while it waits */
+    if (has_lost_program(ow))
+        transport_interrupt(ow->transport);
+    else if (ow->control) /* a controller must receive the other workers' messages while it waits */
         worker_poll(ow);
     else if (transport_is_called_off(ow->transport))
         transport_interrupt(ow->transport);

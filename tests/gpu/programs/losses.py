@@ -31,7 +31,13 @@ def break_gpu():
     kill()
 
 
-HARMS = {"kill": kill, "stop": lambda: os.kill(os.getpid(), signal.SIGSTOP), "break": break_gpu,
+def die_behind_sum():
+    """As a worker that has ended its calls, while its last bytes have not left the host."""
+    nccl.Nccl.exchange = lambda *_: None
+    threading.Timer(1.5, kill).start()
+
+
+HARMS = {"behind": die_behind_sum, "kill": kill, "stop": lambda: os.kill(os.getpid(), signal.SIGSTOP), "break": break_gpu,
          "late": lambda: (time.sleep(1.5), kill()),  # The other workers wait in NCCL by then.
          "ecc": lambda: double.fail(), "hang": lambda: double.stall(10 ** 6)}
 
@@ -101,16 +107,16 @@ for _ in task.epochs(10 ** 6):
             loss = nn.functional.binary_cross_entropy(model(x), (x[:, :1] > 0).float())
             loss.backward()
             task.metric("loss", loss)
-            if has("stuck"):
+            if has("stuck") and task.workers == 3:
                 time.sleep(0.05)
-                torch.empty(30 << 20, dtype=torch.uint8)
+                torch.empty(3 << 20, dtype=torch.uint8)
                 torch.cuda.empty_cache()  # waits for NCCL's kernels
         nn.utils.clip_grad_norm_(model.parameters(), 1)
         optimizer.step()
         optimizer.zero_grad()
         least = torch.minimum(least, task.once(lambda: torch.rand(())))
         if FAULTS and task.workers < 3 or (NOTES / "hold").exists():
-            time.sleep(0.7)  # Each step is done again for the comparison.
+            time.sleep(1)  # Each step is done again for the comparison.
     if task.step + 1 >= number(10) and task.once(lambda: (not FAULTS or is_calm)
                                                  and not (NOTES / "hold").exists()):
         break

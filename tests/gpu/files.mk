@@ -1,0 +1,46 @@
+# Scenarios on GPUs (README.md). `make check' runs gpu_tests, and `make check-gpu' all of them.
+gpu_tests = \
+	tests/gpu/losses.mpi \
+	tests/gpu/peers.mpi \
+	tests/gpu/memory.mpi \
+	tests/gpu/lineups.mpi \
+	tests/gpu/ddp.mpi
+gpu_more_tests = \
+	tests/gpu/sharded.mpi \
+	tests/gpu/sick.mpi \
+	tests/gpu/trainers.mpi \
+	tests/gpu/doctor.mpi
+mpi_tests += $(gpu_tests)
+lab_tests += tests/gpu/hosts.lab
+
+check-gpu: LAB_LIMIT_S = 1800
+check-gpu: scenario_logs = $(gpu_tests:.mpi=.log) $(gpu_more_tests:.mpi=.log) tests/gpu/lora.log tests/gpu/doctor_job.log
+check-gpu: all
+	@$(run_scenarios)
+.PHONY: check-gpu
+
+EXTRA_DIST += $(gpu_more_tests) \
+	tests/gpu/lora.lab \
+	tests/gpu/doctor_job.slurm \
+	tests/gpu/README.md \
+	tests/gpu/double/device.h \
+	tests/gpu/double/double.mk \
+	tests/gpu/double/gpu_double.py \
+	tests/gpu/double/nccl.cpp \
+	tests/gpu/double/operators.cpp \
+	tests/gpu/double/runtime.cpp \
+	tests/gpu/double/sitecustomize.py \
+	tests/gpu/gpus.sh \
+	tests/gpu/lib.sh \
+	tests/gpu/lora.sh \
+	tests/gpu/programs/common.py \
+	tests/gpu/programs/control_device.py \
+	tests/gpu/programs/ddp.py \
+	tests/gpu/programs/lightning_fit.py \
+	tests/gpu/programs/lora.py \
+	tests/gpu/programs/losses.py \
+	tests/gpu/programs/memory.py \
+	tests/gpu/programs/peers.py \
+	tests/gpu/requirements-older.txt \
+	tests/gpu/requirements.txt \
+	tests/gpu/with-double
