@@ -19,11 +19,25 @@
 #pragma weak XXH3_64bits_withSeed_dispatch
 #pragma weak XXH3_128bits_dispatch
 #pragma weak XXH3_128bits_update_dispatch
-#define HASH_FASTEST(name) (name##_dispatch ? name##_dispatch : name)
-#define XXH3_64bits HASH_FASTEST(XXH3_64bits)
-#define XXH3_64bits_withSeed HASH_FASTEST(XXH3_64bits_withSeed)
-#define XXH3_128bits HASH_FASTEST(XXH3_128bits)
-#define XXH3_128bits_update HASH_FASTEST(XXH3_128bits_update)
+
+/* The dispatching functions may leave the upper halves of the vector registers in use. On some
+ * processors the program's own SSE code then runs at half its speed, for good. */
+__attribute__((target("avx"), noinline, unused)) static void hash_clear_vectors(void)
+{
+    __builtin_ia32_vzeroupper();
+}
+
+#define HASH_FASTEST(name, ...)                                                                    \
+    __extension__({                                                                                \
+        __auto_type hash_result = (name##_dispatch ? name##_dispatch : name)(__VA_ARGS__);         \
+        if (__builtin_cpu_supports("avx"))                                                         \
+            hash_clear_vectors();                                                                  \
+        hash_result;                                                                               \
+    })
+#define XXH3_64bits(...) HASH_FASTEST(XXH3_64bits, __VA_ARGS__)
+#define XXH3_64bits_withSeed(...) HASH_FASTEST(XXH3_64bits_withSeed, __VA_ARGS__)
+#define XXH3_128bits(...) HASH_FASTEST(XXH3_128bits, __VA_ARGS__)
+#define XXH3_128bits_update(...) HASH_FASTEST(XXH3_128bits_update, __VA_ARGS__)
 #endif
 
 enum { HASH_TEXT_BYTES = 33 };

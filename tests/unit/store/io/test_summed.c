@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "run_suite.h"
+#include "store/io/hash.h"
 #include "store/io/image.h"
 #include "store/io/summed_file.h"
 
@@ -271,6 +272,36 @@ START_TEST(help_ends_with_the_sums)
 }
 END_TEST
 
+#ifdef HASH_FASTEST
+#include <cpuid.h>
+
+/* A processor that cannot tell counts as using them. */
+static bool uses_upper_halves(void)
+{
+    unsigned a, b, c, d;
+    if (!__get_cpuid_count(0xd, 1, &a, &b, &c, &d) || !(a & 4))
+        return true;
+    __asm__ volatile("xgetbv" : "=a"(a), "=d"(d) : "c"(1) : "memory");
+    return a & 0x44; /* of AVX and of AVX-512 */
+}
+
+START_TEST(a_checksum_leaves_the_vector_registers_clear)
+{
+    static unsigned char input[4096];
+    if (!__builtin_cpu_supports("avx"))
+        return;
+    bool can_tell = true, is_used = true;
+    for (int attempt = 0; attempt < 10; attempt++) { /* The kernel may use the registers too. */
+        hash_clear_vectors();
+        can_tell &= !uses_upper_halves();
+        input[0] = (unsigned char)XXH3_64bits(input, sizeof input);
+        is_used &= uses_upper_halves();
+    }
+    ck_assert(!can_tell || !is_used);
+}
+END_TEST
+#endif
+
 int main(void)
 {
     Suite *suite = suite_create("store blocks");
@@ -286,6 +317,9 @@ int main(void)
     tcase_add_test(tests, large_images_have_the_checksums_of_small_pieces);
     tcase_add_loop_test(tests, help_changes_no_sum, 0, 5);
     tcase_add_test(tests, help_ends_with_the_sums);
+#ifdef HASH_FASTEST
+    tcase_add_test(tests, a_checksum_leaves_the_vector_registers_clear);
+#endif
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
