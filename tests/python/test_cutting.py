@@ -18,14 +18,18 @@ def train(base, folder, loss_of, collate=lambda rows: {"x": torch.stack(rows)}):
 
         def compute_loss(self, model, inputs, **_):
             self.batches += 1
-            return loss_of(model(inputs["x"]) * self.batches + loose)
+            model(inputs["x"])
+            return loss_of(self.outputs.pop() * self.batches + loose)
 
     torch.manual_seed(0)
     model, loose = nn.Linear(2, 2), nn.Parameter(torch.ones(2))
     args = tf.TrainingArguments(str(folder), use_cpu=True, report_to="none", disable_tqdm=True, max_steps=3,
                                 save_strategy="no", remove_unused_columns=False, max_grad_norm=0)
     optimizer = torch.optim.SGD([*model.parameters(), loose], 0.01)
-    Own(model, args, collate, ROWS, optimizers=(optimizer, None)).train()
+    trainer = Own(model, args, collate, ROWS, optimizers=(optimizer, None))
+    trainer.outputs = outputs = []
+    model.register_forward_hook(lambda _module, _inputs, output: outputs.append(output))
+    trainer.train()
     return [*model.weight.flatten().tolist(), *loose.tolist()]
 
 
@@ -37,7 +41,9 @@ def doubts(task):
     (lambda y: y.square().sum() / 9,),
     (lambda y: torch.sub(*y.chunk(2)).sigmoid().mean(),
      lambda rows: {"x": torch.stack(rows + [-each for each in rows])}),
-    (lambda y: y.square().mean(), lambda rows: {"x": torch.cat(rows)[None]})], ids=["sum", "pairs", "flat"])
+    (lambda y: y.square().mean(), lambda rows: {"x": torch.cat(rows)[None]}),
+    (lambda y: y.square().mean(), lambda rows: {"x": torch.stack(rows).view(8, 5, 2)})],
+    ids=["sum", "pairs", "flat", "full batches"])
 def test_the_trainer_finds_a_way(start, tmp_path, case):
     task = start()
     result = train(shared.Trainer, tmp_path, *case)

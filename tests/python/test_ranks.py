@@ -88,6 +88,17 @@ def test_a_value_that_differs_in_each_pass_settles():
     assert results == [results[0]] * 3 and len(set(results[0])) == 3 and passes == 2
 
 
+def test_a_counter_in_a_layer_counts_steps():
+    class Counting(torch.nn.Linear):
+        def count(self, _rank):
+            self.calls += 1
+            return self.calls
+
+    model = Counting(1, 1)
+    model.calls = 0
+    assert run_step(model.count, model) == ([2, 2, 2], 1)
+
+
 def test_what_has_no_result_is_refused():
     frozen = torch.nn.Linear(1, 1).requires_grad_(False)
     for text, *step in (("missing on rank 0, and all_reduce on rank 1",
@@ -117,7 +128,8 @@ def test_deferred_metrics_are_right_or_ask_for_passes(use, expected):
     records = []
     for own in torch.tensor([[1.0], [3.0]]):
         tape = Tape()
-        result, record = pickle.loads(pickle.dumps((use(tape.gather(own, own.repeat(2))), tape.dump())))
+        deferred = use(tape.gather(own, lambda each: each.repeat(2)))
+        result, record = pickle.loads(pickle.dumps((deferred, tape.dump())))
         records.append(record)
     gathered = Gathered(records, torch.cat)
     assert (gathered.resolve(result) if gathered.is_valid() else None) == expected

@@ -31,10 +31,11 @@ class Tape:
     def __init__(self) -> None:
         self._record: Dict[str, Any] = {"sent": [], "branches": [], "is_spoiled": False}
 
-    def gather(self, tensor: Any, guess: Any) -> "Deferred":
-        """Stands for the tensors of all ranks, joined."""
-        self._record["sent"].append(tensor.detach().clone())
-        return Deferred(self._record, Formula("gather", len(self._record["sent"]) - 1), guess)
+    def gather(self, tensor: Any, guess: Callable[[Any], Any]) -> "Deferred":
+        """Stands for the tensors of all ranks, joined. Formulas run on the host, and wait for no GPU."""
+        self._record["sent"].append(own := tensor.detach().to("cpu", copy=True))
+        self._record["device"] = str(tensor.device)
+        return Deferred(self._record, Formula("gather", len(self._record["sent"]) - 1), guess(own))
 
     def dump(self) -> Dict[str, Any]:
         """The record for Gathered."""
@@ -52,7 +53,7 @@ class Deferred:
 
     def _spoil(self) -> Any:
         self._record["is_spoiled"] = True
-        return self._guess
+        return self._guess.to(self._record["device"]) if hasattr(self._guess, "to") else self._guess
 
     def _derive(self, name: str, *operands: Any) -> Any:
         if not all(isinstance(each, (Deferred, int, float)) for each in operands):

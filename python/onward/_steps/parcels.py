@@ -3,7 +3,8 @@
 A part fills its own numbers and leaves the other parts' zero, so the sum changes nothing. Each number holds
 half as many bytes as it has, as a whole number: no rounding and no NaN can touch those.
 """
-from typing import Any
+import sys
+from typing import Any, Callable
 
 from .._runtime import runtime
 from .._values import packing
@@ -11,9 +12,31 @@ from .._values import packing
 _TYPES = {runtime.FLOAT: "<u2", runtime.DOUBLE: "<u4"}
 
 
+def begin_wrap(value: Any) -> Callable[[], bytes]:
+    """Takes the value as it is now. The result gives wrap(value), and only then waits for a GPU."""
+    downloads = []
+
+    def take(room: memoryview, tensor: Any) -> None:
+        if tensor.is_cuda:
+            downloads.append((room, tensor.to("cpu", non_blocking=True),
+                              sys.modules["torch"].cuda.current_stream(tensor.device).record_event()))
+        else:
+            packing.write_tensor(room, tensor)
+
+    def end() -> bytes:
+        for room, tensor, event in reversed(downloads):
+            if not event.query():
+                event.synchronize()
+            packing.write_tensor(room, tensor)
+        return bytes(content)
+
+    content = packing.pack(value, lambda size: memoryview(bytearray(size)), write=take)
+    return end
+
+
 def wrap(value: Any) -> bytes:
     """A nested value with tensors as bytes."""
-    return bytes(packing.pack(value, lambda size: memoryview(bytearray(size))))
+    return begin_wrap(value)()
 
 
 def unwrap(content: bytes) -> Any:

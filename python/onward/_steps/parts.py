@@ -3,7 +3,7 @@ import math
 import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
 
-from .._ranks.exchange import Exchange
+from .._ranks.exchange import Exchange, Sent
 from .._runtime.member import Member, number
 from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
@@ -58,7 +58,7 @@ class Parts:
         self._summand: Optional[Summand] = None
         self._metrics: Dict[str, Any] = {}
         self._skips = False
-        self._parcel = b""
+        self._parcel: Callable[[], bytes] = bytes
 
     def _running(self, call: str) -> Summand:
         if self._summand is None:
@@ -83,7 +83,7 @@ class Parts:
     def collect(self, value: Any) -> None:
         """See Task.collect()."""
         self._running("collect")
-        self._parcel = parcels.wrap(value)
+        self._parcel = parcels.begin_wrap(value)
 
     def _choose_summand(self, like: Any, model: Any) -> Summand:
         if like is not None:
@@ -199,7 +199,8 @@ class Parts:
                             1 if call.weight == "sum" else items)
         if not 0 <= weight < math.inf:
             raise ValueError(f"split: part {part} has the weight {weight}; expected 0 or more")
-        self._metrics, self._skips, self._parcel = {}, False, b""
+        self._metrics, self._skips, self._parcel = {}, False, bytes
+        sent: Sent = []
         summand.begin_part(weight)
         if weight or must_run:
             seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
@@ -207,18 +208,18 @@ class Parts:
             with self._stage.running(part, items) as sent:
                 yield piece
             self._summand = None
-            if sent or self._parcel:
-                self._parcel = len(self._parcel).to_bytes(8, "little") + self._parcel \
-                    + (parcels.wrap(sent) if sent else b"")
         if self._has_ranks:
             items = int(part == 0)  # The items weigh the changes of buffers, and DDP keeps rank 0's.
         if not weight:
-            items, self._metrics, self._skips, self._parcel = 0, {}, False, b""
+            items, self._metrics, self._skips, self._parcel = 0, {}, False, bytes
         fill_numbers = summand.end_part(weight, items)
-        skips, metrics, parcel = self._skips, self._metrics, self._parcel
+        skips, metrics = self._skips, self._metrics
+        halves = self._parcel, parcels.begin_wrap(sent) if sent and weight else bytes
 
         def fill(vector: Vector) -> bool:
             is_finite, means = fill_numbers(vector), {name: number(each) for name, each in metrics.items()}
+            collected, calls = halves[0](), halves[1]()
+            parcel = len(collected).to_bytes(8, "little") + collected + calls if collected or calls else b""
             notes.write(self._notes(vector, summand), part,
                         (weight, items, skips, is_finite, means, call.checks, len(parcel)))
             if steps.position.parcel_bytes:

@@ -80,7 +80,7 @@ def empty_tensor(place: Place, device: str) -> Any:
 
 
 def pack(value: Any, allocate: Callable[[int], memoryview], locate: Optional[Locate] = None,
-         tail_bytes: int = 0) -> memoryview:
+         tail_bytes: int = 0, write: Callable[[memoryview, Any], None] = write_tensor) -> memoryview:
     """Returns `value` as bytes, in the memory that allocate(size) gives. The caller fills the tail."""
     places: List[Place] = []
     inside: List[Tuple[Place, Any]] = []
@@ -107,7 +107,7 @@ def pack(value: Any, allocate: Callable[[int], memoryview], locate: Optional[Loc
     for place, tensor in inside:
         room = content[begin + place["at"]:][:place["bytes"]]
         if room and place["owner"] == "torch":
-            write_tensor(room, tensor)
+            write(room, tensor)
         elif room:
             room[:] = tensor.reshape(-1).view("uint8").data
     return content

@@ -5,6 +5,7 @@ of a batch, and the step itself leaves no trace.
 """
 import contextlib
 import functools
+import operator
 from typing import Any, Callable, Dict, FrozenSet, Iterator, List, Optional, Tuple
 
 import torch
@@ -30,6 +31,8 @@ def reduce_logged(values: List[Any], reduction: Any, shares: List[float]) -> Any
     function: Any = {"sum": sum, "min": min, "max": max}.get(getattr(reduction, "__name__", reduction))
     if function:
         return function(values)
+    if world.size:  # A comparison would wait for the GPU.
+        return sum(each * (share / sum(shares)) for each, share in zip(values, shares))
     is_constant = all(is_same(each, values[0]) for each in values)
     return values[0] if is_constant else merge([each * 1.0 for each in values], shares)
 
@@ -75,10 +78,11 @@ class Effects:
                 raise ValueError(f"self.log({name!r}): expected a metric that is an attribute of the module")
             entry.update(value=None, source=(path, "object"))
         elif isinstance(value, torch.Tensor):
+            matches: Any = operator.is_ if world.size and value.is_cuda else is_same
             entry["value"] = value.detach().squeeze()
             entry["source"] = next(((path, cache) for path, each in self.metrics.items()
                                     for cache in ("_forward_cache", "_computed")
-                                    if each.update_count and is_same(getattr(each, cache), value)), None)
+                                    if each.update_count and matches(getattr(each, cache), value)), None)
         record["logs"].append(entry)
 
     def find_obstacle(self, records: List[Record]) -> Optional[str]:

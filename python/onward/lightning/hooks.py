@@ -91,7 +91,7 @@ class Hooks:
     def _lead(self, module: pl.LightningModule, run: Callable[[], Any]) -> Any:
         """The end of an epoch may gather what each rank has appended or counted."""
         changes, found, log = self._effects.changes, self._effects.metrics.values(), module.log
-        start = changes.snapshot()
+        start = changes.begin()
         states = copies.clone([metrics.dump(each) for each in found]) if changes.ranks_differ else []
 
         def log_of_all(name: str, value: Any, *arguments: Any, **options: Any) -> None:

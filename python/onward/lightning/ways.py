@@ -46,6 +46,11 @@ class Check:
 
     def choose(self, way: str, unloaded: Any, batch: Any, loader: Any) -> str:
         """`way` stays, unless it is wrong and another is right."""
+        generators = [] if unloaded is None else loaders.find_generators(loader.dataset, loader.collate_fn)
+        return trial.attempt(self._session.task, generators,
+                             lambda: self._choose(way, unloaded, batch, loader), way)
+
+    def _choose(self, way: str, unloaded: Any, batch: Any, loader: Any) -> str:
         count = cutting.count_items(batch if unloaded is None else unloaded) or 0
         if way == "whole" or min(count, self._session.task.parts) < 2:
             return way
@@ -55,8 +60,7 @@ class Check:
         else:
             keys = [unloaded.keys_of_items[cutting.span(count, at, groups)]
                     for at in range(min(groups, trial.GROUPS))]
-            loaded = trial.without_draws(loaders.find_generators(loader.dataset, loader.collate_fn), lambda: [
-                list(map(self._transfer, unloaded.load_some(each, 2))) for each in keys])
+            loaded = [list(map(self._transfer, unloaded.load_some(each, 2))) for each in keys]
             wholes = [each[0] for each in loaded]
         if not self._trial.begin([functools.partial(self._run, each, 1) for each in wholes]):
             return way

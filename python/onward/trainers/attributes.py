@@ -35,6 +35,8 @@ def dump(owner: Any, left_out: Container[str] = ()) -> Dict[str, Any]:
 def assign(holder: Dict[Any, Any], key: Any, value: Any) -> None:
     """Lists and dicts stay the objects that they are."""
     old = holder.get(key)
+    if old is value and key in holder:
+        return
     if isinstance(old, list) and isinstance(value, list):
         old[:] = value
     elif isinstance(old, dict) and isinstance(value, dict):

@@ -1,11 +1,11 @@
 """Records what a step does to the attributes of a trainer or a module, so that every worker can do it.
 
-The step itself runs on copies, and leaves no trace. Only attributes of numbers, texts and tensors count. Any
+The step itself is undone, and so leaves no trace. Only attributes of numbers, texts and tensors count. Any
 other object that a step makes is a cache of its worker.
 """
 import contextlib
 import copy
-from typing import Any, Container, Dict, Iterator, List, Mapping, Tuple
+from typing import Any, Callable, Container, Dict, Iterator, List, Mapping, Tuple
 
 import numpy
 import torch
@@ -25,12 +25,12 @@ def _is_small_dict(value: Any) -> bool:
     return type(value) in attributes.DICTS and len(value) <= _SMALL_DICT
 
 
-def _copy(value: Any) -> Any:
+def _copy(value: Any, clones: bool = True) -> Any:
     if _is_small_dict(value):
         same_kind = copy.copy(value)
-        same_kind.update({key: _copy(each) for key, each in value.items()})
+        same_kind.update({key: _copy(each, clones) for key, each in value.items()})
         return same_kind
-    if type(value) is torch.Tensor and value.numel() <= _SMALL_TENSOR and not value.requires_grad:
+    if clones and type(value) is torch.Tensor and value.numel() <= _SMALL_TENSOR and not value.requires_grad:
         return value.clone()
     return list(value) if type(value) is list else value
 
@@ -94,7 +94,9 @@ def paths_of(records: List[Record], kind: str) -> List[Path]:
 class Changes:
     """The attributes of one object. With ranks, the object has rank 0's values, and this has the others'."""
 
-    def __init__(self, owner: Any, left_out: Container[str]) -> None:
+    def __init__(self, owner: Any, left_out: Container[str],
+                 is_cache: Callable[[Any], bool] = lambda _value: False) -> None:
+        self._is_cache = is_cache
         self._owner, self._own, self._left_out = owner, vars(owner), left_out
         self._touched: Dict[Path, None] = {}
         self._of_ranks: Dict[Path, List[Any]] = {}  # where the ranks differ
@@ -120,12 +122,8 @@ class Changes:
                     target.extend(items)
         self._of_ranks = {path: values for path, values in self._of_ranks.items() if path not in reset
                           and not (reset and _is_nothing(values[0]))}
-        return {name: value for name, value in self._own.items()
+        return {name: _copy(value) for name, value in self._own.items()
                 if name not in self._left_out and isinstance(value, _TRACKED)}
-
-    def snapshot(self) -> Dict[str, Any]:
-        """As begin(), for a caller that goes on to change the object."""
-        return {name: _copy(value) for name, value in self.begin().items()}
 
     def _as_rank(self, start: Dict[str, Any], rank: int) -> Dict[str, Any]:
         names = {path[0] for path in self._of_ranks}
@@ -141,17 +139,30 @@ class Changes:
         record: Record = {"appended": {}, "changed": {}}
         own, outer = self._own, dict(self._own)
         start = self._as_rank(start, world.played) if world.played else start
-        own.update({name: _copy(value) for name, value in start.items()})
+        contents = {name: _copy(outer[name], clones=False) for name in start if name in outer}
+        for name, value in start.items():  # in place, since a forward hook may hold the same list
+            attributes.assign(own, name, _copy(value))
         try:
             yield record
         finally:
             for name in [name for name in own if name not in self._left_out]:
                 if own[name] is start.get(name, own[name]) is outer.get(name, _MISSING):
                     continue
-                _compare(start.get(name, _MISSING), own[name], (name,), record)
-                if isinstance(own[name], (list, dict)) or attributes.is_plain(own[name]):
+                if self._note(start.get(name, _MISSING), name, record):
                     del own[name]
-                    own.update({name: outer[name]} if name in outer else {})
+                    if name in outer:
+                        own[name] = outer[name]
+                        attributes.assign(own, name, contents.get(name, outer[name]))
+
+    def _note(self, old: Any, name: str, record: Record) -> bool:
+        """Adds an attribute's change to the record. False: the attribute is a cache."""
+        found: Record = {"appended": {}, "changed": {}}
+        _compare(old, self._own[name], (name,), found)
+        if any(self._is_cache(value) for each in found.values() for value in each.values()):
+            return False
+        for kind, each in found.items():
+            record[kind].update({path: _copy(value, clones=False) for path, value in each.items()})
+        return isinstance(self._own[name], (list, dict)) or attributes.is_plain(self._own[name])
 
     def apply(self, record: Record) -> None:
         """Does what one record says."""
@@ -162,7 +173,7 @@ class Changes:
         self._touched.update(dict.fromkeys([*record["appended"], *record["changed"]]))
 
     def apply_after(self, start: Dict[str, Any], record: Record) -> None:
-        """As apply(), for a batch that began with the snapshot `start`, as those before it did."""
+        """As apply(), for a batch that began with `start`, as those before it did."""
         changed = dict(record["changed"])
         for path, value in changed.items():
             old, now = _get(start, path), _get(self._own, path)

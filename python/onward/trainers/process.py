@@ -127,6 +127,8 @@ def is_first_of_launch() -> bool:
     """As is_first(), but anew after a resume, and for the program that will most likely play rank 0."""
     if os.environ.get("ONWARD_START", "1") != "1" or REPETITION in os.environ:
         return REPETITION in os.environ
+    if os.environ.get("OMPI_COMM_WORLD_RANK", "1") != "1":  # Rank 0 of MPI is the controller.
+        return False
     host, program = os.environ.get("ONWARD_KEPT", "").partition("/")[0], os.environ.get(PROGRAM_VARIABLE)
     first_host = os.environ.get("ONWARD_HOST_NAMES", "").partition("=")[0] or host
     token = [host, program or os.getpid()]

@@ -4,6 +4,8 @@ import os
 import sys
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequence, Set
 
+import torch
+
 from .._data.ranks import RankBatch
 from .._ranks.world import world
 from .._runtime.member import Setting, number
@@ -284,9 +286,15 @@ class Session:
 
     def show(self, metrics: Mapping[str, Any], most: int = _MOST_METRICS) -> None:
         """Gives numbers to `onward top` and the report, as far as the library has room for their names."""
+        on_gpu = {}
         for name, value in metrics.items():
             is_number = isinstance(value, (int, float)) or getattr(value, "shape", None) == ()
             has_room = name in self._shown or len(self._shown) < most
             if is_number and has_room and 0 < len(name.encode()) <= _MOST_NAME_BYTES:
                 self._shown.add(name)
-                self.task.metric(name, number(value))
+                if getattr(value, "is_cuda", False):
+                    on_gpu[name] = value.detach().double()
+                else:
+                    self.task.metric(name, number(value))
+        for each in zip(on_gpu, torch.stack(list(on_gpu.values())).tolist() if on_gpu else ()):  # one wait
+            self.task.metric(*each)

@@ -1,6 +1,6 @@
 """Checks on a few items that the parts of a batch give what the whole gives. Ranks need no check."""
 import math
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, TypeVar
 
 import torch
 
@@ -8,10 +8,12 @@ from .._torch import torch_private
 from .._torch.followers import Followers
 from .._torch.model import Model
 from .._values import seeds
+from ..task import Task
 
 ITEMS, GROUPS = 4, 2  # So many items are computed at once, so many times.
 ADVICE = "`onward run --ranks N' cuts no batch (doc/users/trainers.md)"
 _SAMPLES = 4096  # of each gradient
+Result = TypeVar("Result")
 Run = Callable[[], Any]  # calls backward() for the whole, or for one part with its weight
 
 
@@ -44,14 +46,21 @@ def _sample(parameter: torch.Tensor) -> torch.Tensor:
 
 
 def _distance(one: torch.Tensor, other: torch.Tensor) -> float:
-    return float(((one - other).norm() / other.norm().clamp(min=1e-7)).nan_to_num(0))
+    return float(((one - other).norm() / other.norm().clamp(min=1e-7)).nan_to_num(0, posinf=0))  # as under fp16
 
 
-def without_draws(generators: List[Any], work: Callable[[], Any]) -> Any:
-    """Calls work(), and leaves the generators as they were."""
+def attempt(task: Task, generators: List[Any], choose: Callable[[], Result], usual: Result) -> Result:
+    """Calls choose() on one worker, and leaves those and the kept generators as the other workers have them.
+
+    The check must not end a training, as by its need for memory, or by a collator that wants full batches.
+    """
+    generators = [*generators, *filter(seeds.is_generator, task.step_loop.kept.objects())]
     states = seeds.snapshot(generators)
     try:
-        return work()
+        return choose()
+    except Exception as error:
+        task.runtime.warn(f"the parts of a batch could not be compared with the whole: {error!r}")
+        return usual
     finally:
         seeds.restore(states, generators)
 
@@ -95,17 +104,14 @@ class Trial:
                 each.grad = gradient
 
     def begin(self, wholes: Sequence[Run]) -> bool:
-        """Computes each group of items at once. False: that fails or is random, so nothing can be said."""
+        """Computes each group of items at once. False: that is random, so nothing can be said."""
         for is_thorough in False, True:  # Some modules drop values by a function, if they are in training.
             for each in self._model.modules:
                 if is_thorough or any("Dropout" in kind.__name__ or "BatchNorm" in kind.__name__
                                       for kind in type(each).__mro__):
                     each.training = False
-            try:
-                self._wholes = [self._measure([each]) for each in wholes]
-                again = self._measure(wholes[:1], seed=1)
-            except Exception:  # The check must not end a training, as by its need for memory.
-                return False
+            self._wholes = [self._measure([each]) for each in wholes]
+            again = self._measure(wholes[:1], seed=1)
             if _distance(again.gradient, self._wholes[0].gradient) < self._tolerance / 10:
                 return True
         return False

@@ -19,18 +19,25 @@ from .._values import packing
 from . import process
 
 BARRIER = "a barrier"  # The main process may call it on another line than the others.
+# The beginnings of the functions' names. The last two are of the decorators of Lightning and Accelerate.
+_QUESTIONS = ("is_", "should_", "on_", "compare_rank", "__bool__", "wrapped_fn", "_inner")
 _PAUSE_S = 0.02
 _START_S = 60  # by which the writer may start later than this process
 
 
-def _stores_result(frame: types.FrameType) -> bool:
-    """Whether the frame is at a line such as `is_main = rank == 0', and not in the call of a constructor."""
-    later = [each.opname for each in dis.get_instructions(frame.f_code) if each.offset > frame.f_lasti]
+def _asks_itself(frame: types.FrameType) -> bool:
+    """Whether the script's frame asks for the main process, and not a framework that it has called."""
     inner = sys._getframe(1)
     while inner.f_back and inner.f_back is not frame:
         inner = inner.f_back
-    return bool(later) and later[0].startswith("STORE_") \
-        and inner.f_code.co_name.startswith(("is_", "should_save", "compare_rank"))
+    is_of_accelerate = inner.f_globals.get("__name__") == "accelerate.accelerator"  # as accelerator.save()
+    return inner.f_code.co_name.startswith((*_QUESTIONS, "save") if is_of_accelerate else _QUESTIONS)
+
+
+def _stores_result(frame: types.FrameType) -> bool:
+    """Whether the frame is at a line such as `is_main = rank == 0'."""
+    later = (each.opname for each in dis.get_instructions(frame.f_code) if each.offset > frame.f_lasti)
+    return next(later, "").startswith("STORE_")
 
 
 def _try_lock(file: IO[bytes], kind: int) -> Optional[bool]:
@@ -77,7 +84,8 @@ class Writer:
         if not world.size and self._is_chosen is None:
             return True
         if not self.is_chosen and not self.is_in_trainer and not self.has_skipped_work:
-            self.has_skipped_work = self.has_trained or _stores_result(process.script_frame())
+            frame = process.script_frame()
+            self.has_skipped_work = _asks_itself(frame) and (self.has_trained or _stores_result(frame))
         return self.is_chosen
 
     def _is_gone(self, has_loss: Optional[bool]) -> bool:

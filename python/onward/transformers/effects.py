@@ -7,10 +7,12 @@ import torch
 
 from .._ranks.deferred import Gathered, Tape
 from .._ranks.world import world
-from ..trainers.attributes import replaced
+from .._values.copies import map_leaves
+from ..trainers.attributes import is_plain, replaced
 from ..trainers.changes import Changes, Record
 from . import private
 
+_LARGE = 1 << 18  # elements
 # These gather only for their logs, in every step.
 _DEFERRING = ("trl.trainer.sft_trainer", "trl.trainer.dpo_trainer", "trl.trainer.reward_trainer")
 
@@ -19,19 +21,28 @@ def _join(tensors: List[torch.Tensor]) -> torch.Tensor:
     return torch.cat([torch.atleast_1d(each) for each in tensors])
 
 
+def _is_cache(value: Any) -> bool:
+    """Activations that a hook has stored stay on their worker, and so do objects that are not plain."""
+    leaves: List[Any] = []
+    map_leaves(value, leaves.append)
+    tensors = [each for each in leaves if isinstance(each, torch.Tensor)]
+    return not is_plain(value) or _LARGE < sum(each.numel() for each in tensors if each.is_floating_point()
+                                               and (each.requires_grad or not world.size))
+
+
 class Effects:
     """Lives as long as its Trainer."""
 
     def __init__(self, trainer: Any) -> None:
         self._trainer = trainer
-        self.changes = Changes(trainer, private.own_attributes())
+        self.changes = Changes(trainer, private.own_attributes(), _is_cache)
         self._start: Dict[str, Any] = {}
         self._defers = False
         self.logs: List[Dict[str, float]] = []  # that the running rank has given to log()
 
     def begin(self, defers: bool = True) -> Dict[str, Any]:
         """Is called before the parts of a step. Returns the attributes that each of them begins with."""
-        self._start, self._defers = self.changes.snapshot(), defers
+        self._start, self._defers = self.changes.begin(), defers
         return self._start
 
     @contextlib.contextmanager
@@ -44,7 +55,7 @@ class Effects:
                 if options or not self._defers or not isinstance(arguments[0], torch.Tensor) \
                         or sys._getframe(1).f_globals.get("__name__") not in _DEFERRING:
                     return gather(*arguments, **options)
-                return tape.gather(arguments[0], _join([arguments[0].detach()] * max(world.size, 1)))
+                return tape.gather(arguments[0], lambda own: _join([own] * max(world.size, 1)))
             return method
 
         state = self._trainer.state

@@ -78,7 +78,7 @@ class CutSteps:
         groups = [[first.keys[index] for index in each] for each in spans]
         return list(map(MicroBatch, self._batch.load_some(groups, 1)[0], groups))
 
-    def _try_ways(self, training_step: TrainingStep, ways: List[Way]) -> Way:
+    def _try_ways(self, training_step: TrainingStep, ways: List[Way], unchecked: Way) -> Way:
         trainer, task, groups = self._trainer, self._session.task, self._few_items()
 
         def run(piece: Piece, group: MicroBatch) -> None:
@@ -93,7 +93,7 @@ class CutSteps:
 
         check, found = trial.Trial(task.step_loop.model(), trainer.args.bf16 or trainer.args.fp16), []
         if not check.begin([functools.partial(run, Piece(0, each.inputs, 1.0), each) for each in groups]):
-            return ways[0]
+            return unchecked
         for way in ways:
             difference = check.compare(functools.partial(parts, way))
             if difference is None:
@@ -111,14 +111,15 @@ class CutSteps:
             self._session.warn("the collator gives no dict of tensors, so one worker computes each step. "
                                f"{trial.ADVICE}")
             return Way("whole", "sum")
-        cuts = ["rows"] if not first.keys else ["rows", "items"] if rows >= len(first.keys) else ["items"]
+        cuts = ["rows", "items"][::1 if rows >= len(first.keys) else -1] if first.keys else ["rows"]
         ways = [Way(cut, weight) for weight in ("labels", "items", "sum") for cut in cuts]
-        has_other_rows = bool(first.keys and rows > len(first.keys))
+        unchecked = Way("items" if first.keys and rows != len(first.keys) else "rows", "labels")
         if self._trainer.args.fsdp or len(self._step(self._micro_batches, ways[0]).spans(parts)) \
                 <= len(self._micro_batches):  # One worker alone cannot run shards; or nothing is cut.
-            return ways[has_other_rows and bool(self._trainer.args.fsdp)]
+            return unchecked
         with replaced(model, train=lambda *_: model):
-            return self._try_ways(training_step, ways)
+            return trial.attempt(self._session.task, self.generators(),
+                                 lambda: self._try_ways(training_step, ways, unchecked), unchecked)
 
     # ---- a step ----------------------------------------------------------------------------------
     def _compute(self, training_step: TrainingStep, step: Step, items: range, count: Any) -> None:
@@ -153,8 +154,7 @@ class CutSteps:
         task, training_step = self._session.task, functools.partial(inherited, model)
         start, total = self._effects.begin(), 0.0
         records: List[changes.Record] = []
-        self.way = self.way or self._session.once(
-            lambda: trial.without_draws(self.generators(), lambda: self._choose_way(training_step, model)))
+        self.way = self.way or self._session.once(lambda: self._choose_way(training_step, model))
         step = self._step(self._micro_batches, self.way)
         if self.way.cut != "whole":
             self._session.tell_batch(len(step.items))

@@ -22,7 +22,7 @@ class Place:
     step: int = 0  # in the epoch
     skipped: int = 0  # steps of the epoch that a checkpoint of the user's had done
     steps_per_epoch: int = 1
-    running_loss: float = 0.0  # since the last line of the log
+    running_loss: Any = 0.0  # since the last line of the log; a tensor until the state is asked for
 
 
 class Progress:
@@ -43,6 +43,7 @@ class Progress:
 
     def state_dict(self) -> Dict[str, Any]:
         trainer = self._trainer
+        self.place.running_loss = float(self.place.running_loss)
         return {"place": dataclasses.asdict(self.place), "control": attributes.dump(trainer.control),
                 "state": {name: value for name, value in vars(trainer.state).items()
                           if name not in _OF_PROCESS},

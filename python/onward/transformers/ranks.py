@@ -62,7 +62,7 @@ class RankSteps:
         changes = self._effects.changes
         if world.played is not None or not changes.ranks_differ:
             return log(logs, *arguments, **options)
-        start, first = changes.snapshot(), dict(logs)
+        start, first = changes.begin(), dict(logs)
 
         def rehearse(_rank: int) -> None:
             with changes.recording(start):
@@ -109,10 +109,12 @@ class RankSteps:
 
     def _play(self, training_step: Callable[..., Any], model: Any, batches: List[Any]) -> Any:
         trainer, loss, operations, tokens = self._trainer, 0, 0.0, 0
+        count: Any = self._counts[world.played or 0]
+        count = count.to(trainer.args.device, non_blocking=True) if torch.is_tensor(count) else count
         with self._effects.recording() as record:
             for number, inputs in enumerate(batches, 1):
                 trainer.accelerator.gradient_state._set_sync_gradients(number == len(batches))
-                loss += training_step(model, trainer._prepare_input(inputs), self._counts[world.played or 0])
+                loss += training_step(model, trainer._prepare_input(inputs), count)
                 operations += float(self._count_operations(inputs))
                 tokens += self._count_tokens(inputs)
         self._session.task.metric("loss", loss)

@@ -176,6 +176,7 @@ class _Shared(private.Trainer):
         self._way_in.close()
         if batch is None:
             return [], None
+        device = "cpu" if world.size else device  # The ranks' counts are added on the host.
         batches, count = self._sharing.begin(batch, lambda some: inherited(iter(some), num_batches, device))
         self._unseen = len(batches)
         return batches, count
@@ -197,7 +198,7 @@ class _Shared(private.Trainer):
 
     def _maybe_log_save_evaluate(self, tr_loss: torch.Tensor, *arguments: Any, **options: Any) -> None:
         super()._maybe_log_save_evaluate(tr_loss, *arguments, **options)
-        self._progress.place.running_loss = tr_loss.item()
+        self._progress.place.running_loss = tr_loss.clone()
 
     # ---- validation ------------------------------------------------------------------------------
     evaluate, predict = _on_all("evaluate"), _on_all("predict")
