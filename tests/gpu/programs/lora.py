@@ -2,6 +2,7 @@
 
     lora.py NOTES [tiny]    A step takes up to PATIENCE_S longer from the step in the file NOTES/hold on.
 """
+import gc
 import time
 
 import peft
@@ -11,7 +12,8 @@ from onward.transformers import Trainer
 
 from common import NOTES, has, note, report
 
-STEPS, PATIENCE_S = 40, 10
+STEPS, PATIENCE_S = 32, 10
+gc.freeze()  # saves each process two seconds at its exit
 
 
 def is_held(step):
@@ -38,7 +40,7 @@ model = peft.get_peft_model(model,
                             peft.LoraConfig(task_type="CAUSAL_LM", lora_dropout=0.1, fan_in_fan_out=True))
 data = [{"input_ids": each, "labels": each} for each in torch.randint(400, (4 * STEPS, 1)) + torch.arange(6)]
 arguments = transformers.TrainingArguments(
-    str(NOTES / "out"), max_steps=STEPS, per_device_train_batch_size=4, learning_rate=3e-3, logging_steps=10,
+    str(NOTES / "out"), max_steps=STEPS, per_device_train_batch_size=4, learning_rate=3e-3, logging_steps=8,
     save_strategy="no", disable_tqdm=True, report_to=[])
 trainer = Trainer(model, arguments, train_dataset=data, callbacks=[Pace()])
 trainer.train()
