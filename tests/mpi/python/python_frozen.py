@@ -32,7 +32,7 @@ for step in task.steps(range(int(sys.argv[1]) if sys.argv[1:] else 10 ** 6)):
         hidden = model["top"](model["base"](model["first"](x)))
         (model["head"](hidden) - model["teacher"](hidden)).square().mean().backward()
     optimizer.step()
-    optimizer.zero_grad()
+    optimizer.zero_grad(set_to_none=True)
     model["teacher"].weight.data.lerp_(model["head"].weight.data, 0.1)
     if step >= 7 and not sys.argv[1:] and task.once(lambda: task.workers == 3 or time.sleep(0.5)):
         break
