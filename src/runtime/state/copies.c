@@ -114,6 +114,13 @@ static void tell_want_of_room(struct onward *ow)
     worker_warn(ow, text);
 }
 
+/* A rank's own state has COST_DIVISOR's limit for all of its work. Removing and sending a copy take
+ * about as long as making it. */
+static int64_t cost_of_copy_ns(const struct onward *ow, int64_t write_ns)
+{
+    return own_state_is_used(ow) ? 2 * (own_state_filling_ns(ow) + write_ns) : write_ns;
+}
+
 static void write_copy(struct onward *ow)
 {
     struct copies *copies = &ow->state->copies;
@@ -125,7 +132,7 @@ static void write_copy(struct onward *ow)
                    ? copy_write(&place, &id, ow->arrays, ow->array_count, &copies->bytes, &error)
                    : ONWARD_ERR_NO_SPACE;
     if (code != ONWARD_ERR_NO_SPACE)
-        copies->cost_ns = clock_ns() - begin_ns + own_state_filling_ns(ow);
+        copies->cost_ns = cost_of_copy_ns(ow, clock_ns() - begin_ns);
     else if (copies->cost_ns < NO_ROOM_COST_NS)
         copies->cost_ns = NO_ROOM_COST_NS;
     copies->newest_step = ow->complete_step;
