@@ -9,6 +9,9 @@ from .._runtime import failure, local_rank
 from .._runtime.runtime import Runtime
 from . import torch_private
 
+# Of MPI's processes the first leads the others. It runs the script up to the trainer, but needs no GPU.
+IS_CONTROLLER = os.environ.get("OMPI_COMM_WORLD_RANK") == "0" and "ONWARD_SPAWNED" not in os.environ
+
 
 def _narrow(name: str, number: int) -> str:
     """The entry of a list of visible GPUs. Without a list, all are visible."""
@@ -39,11 +42,9 @@ def _start_again() -> None:
 
 def choose(run_directory: Optional[str]) -> None:
     """`run_directory` is None for a program that runs alone."""
-    # Of MPI's processes the first leads the others. It runs the script up to the trainer, but needs no GPU.
-    is_controller = os.environ.get("OMPI_COMM_WORLD_RANK") == "0" and "ONWARD_SPAWNED" not in os.environ
     count = torch.cuda.device_count()
     if count > 1 or local_rank.is_inherited():
-        number = local_rank.claim(run_directory) if run_directory and not is_controller else 0
+        number = local_rank.claim(run_directory) if run_directory and not IS_CONTROLLER else 0
         show_only(number % count, torch.version.hip is not None)
         # The driver reads the variables once, and torch.cuda.is_available() is enough for that.
         can_start_again = count > 1 and run_directory and not Runtime.has_opened

@@ -12,6 +12,7 @@ import transformers
 from .._ranks import distributed
 from .._ranks.world import choose_size, world
 from .._runtime.member import Setting
+from .._torch.gpu_choice import IS_CONTROLLER
 from ..trainers import finished, process, sharding
 from ..trainers.attributes import replaced
 from ..trainers.gathering import once_whole
@@ -74,8 +75,10 @@ class _Shared(private.Trainer):
             if args is not None:
                 _refuse_unsupported(args)
                 args.output_dir = process.agree_on_folder("output_dir", args.output_dir)
-            if args is not None and args.fsdp:
+            is_sharded = args is not None and args.fsdp
+            if is_sharded:
                 stack.enter_context(replaced(args, fsdp=None, fsdp_plugin_args=None))
+            if IS_CONTROLLER or is_sharded:
                 stack.enter_context(replaced(self, _move_model_to_device=lambda *_: None))
             super().__init__(*arguments, **options)
         if self.args.fsdp and self.optimizer is not None:

@@ -2,7 +2,6 @@
 
     lora.py NOTES [tiny]    A step takes up to PATIENCE_S longer from the step in the file NOTES/hold on.
 """
-import gc
 import time
 
 import peft
@@ -13,7 +12,6 @@ from onward.transformers import Trainer
 from common import NOTES, has, note, report
 
 STEPS, PATIENCE_S = 32, 10
-gc.freeze()  # saves each process two seconds at its exit
 
 
 def is_held(step):
