@@ -9,6 +9,8 @@ slurm_tests = \
 	tests/slurm/drain.slurm \
 	tests/slurm/give_back.slurm \
 	tests/slurm/gpus.slurm \
+	tests/slurm/grow.slurm \
+	tests/slurm/grow_limit.slurm \
 	tests/slurm/join.slurm \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/preempted.slurm \
@@ -20,3 +22,4 @@ slurm_tests = \
 	tests/slurm/time_limit.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/torchrun.slurm
+EXTRA_DIST += tests/slurm/grow.py tests/slurm/grow.sh

@@ -10,6 +10,7 @@
 #include "base/inject.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
+#include "cli/options/node_range.h"
 #include "core/cadence.h"
 #include "core/rhythm.h"
 #include "launch/hosts/hosts.h"
@@ -50,6 +51,7 @@ enum {
     KEY_REQUEUE,
     KEY_GIVE_BACK,
     KEY_DETACH,
+    KEY_GROW,
     KEY_BY_CPUS
 };
 
@@ -369,6 +371,9 @@ static error_t parse_launch(int key, char *text, struct argp_state *state)
     case KEY_MPIRUN_ARGUMENT:
         add_mpirun_argument(options, text);
         return 0;
+    case KEY_GROW:
+        options->job.nodes = node_range_read("--grow", text);
+        return 0;
     case KEY_DETACH:
         options->job.detaches = true;
         return 0;
@@ -410,6 +415,8 @@ static const struct argp_option table[] = {
      GROUP_STEPS},
     {"end-time", KEY_END_TIME, "TIME", 0,
      "take a checkpoint and stop, resumable, before TIME: RFC 3339, @SECONDS or +SECONDS",
+     GROUP_JOB},
+    {"grow", KEY_GROW, "MIN-MAX", 0, "submit jobs of Slurm that keep the task at MAX nodes",
      GROUP_JOB},
     {"max-restarts", KEY_MAX_RESTARTS, "K", 0, "start mpirun again at most K times (default 3)",
      GROUP_LOSSES},

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "core/supervisor/demand.h"
 #include "launch/hosts/hosts.h"
 
 struct display;
@@ -42,11 +43,12 @@ struct launch_mpirun {
 
 /* These options concern the batch job or session around the launcher. */
 struct launch_job {
-    double end_time_s; /* seconds since 1970; 0: not given */
-    bool requeue;      /* The job is requeued after the task was stopped. */
-    bool give_back;    /* hosts that are drained go back to the system */
-    bool detaches;     /* The launcher leaves the terminal. */
-    bool by_cpus;      /* Slots are counted by the job's CPUs, not by its tasks. */
+    double end_time_s;       /* seconds since 1970; 0: not given */
+    bool requeue;            /* The job is requeued after the task was stopped. */
+    bool give_back;          /* hosts that are drained go back to the system */
+    struct node_range nodes; /* of --grow */
+    bool detaches;           /* The launcher leaves the terminal. */
+    bool by_cpus;            /* Slots are counted by the job's CPUs, not by its tasks. */
 };
 
 struct launch_inputs {

@@ -12,6 +12,7 @@
 #include "base/say.h"
 #include "cli/base/json_output.h"
 #include "cli/start/follower.h"
+#include "cli/start/growing_job.h"
 #include "cli/view/progress.h"
 #include "launch/batch/batch.h"
 #include "launch/supervise/notify.h"
@@ -231,8 +232,13 @@ int ending_leave_job(const struct launch_options *options, const struct successi
     const struct batch_system *batch = batch_now();
     bool requeues = result && options->job.requeue && has_more_to_do(result, exit_code);
     bool is_fenced = rundir_check_fence(rundir, NULL) == ONWARD_ERR_FENCED;
-    if (requeues && batch && batch->deletes_by_signal && result->signal &&
-        result->signal != batch->limit_signal)
+    /* Without progress, each further job would end like this one. */
+    if (options->job.nodes.most > 0 && !is_fenced)
+        growing_job_finish(rundir, succession,
+                           requeues && (result->has_progressed || result->signal),
+                           result && result->signal);
+    else if (requeues && batch && batch->deletes_by_signal && result->signal &&
+             result->signal != batch->limit_signal)
         say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
             portable_signal_name(result->signal), batch_job());
     else if (requeues && batch)
@@ -249,15 +255,19 @@ int ending_leave_job(const struct launch_options *options, const struct successi
 }
 
 int ending_follow(const struct launch_options *options, const struct succession *succession,
-                  struct rundir *rundir, int64_t incarnation)
+                  struct rundir *rundir, const struct supervise_result *result)
 {
     rundir_let_go(rundir);
+    if (result->has_resigned) {
+        say("the task goes on in its other jobs");
+        return EXIT_RESUMABLE;
+    }
     if (succession->won.term > 0)
         return EXIT_RESUMABLE;
     say("another host has taken the task over; this process follows it to its end");
     return follower_run(rundir,
                         (struct follower_settings){
-                            .shown_incarnations = incarnation,
+                            .shown_incarnations = result->incarnation,
                             .is_quiet = options->quiet,
                             .is_silent = json_object_get(succession->charter, "output") != NULL,
                             .has_led = true});

@@ -35,6 +35,6 @@ int ending_leave_job(const struct launch_options *options, const struct successi
 /* Call this when another launcher has taken over. The process that the user started follows the
  * task, and returns its exit status. */
 int ending_follow(const struct launch_options *options, const struct succession *succession,
-                  struct rundir *rundir, int64_t incarnation);
+                  struct rundir *rundir, const struct supervise_result *result);
 
 #endif

@@ -8,6 +8,8 @@ libcli_la_SOURCES += \
 	src/cli/start/farm_environment.h \
 	src/cli/start/follower.c \
 	src/cli/start/follower.h \
+	src/cli/start/growing_job.c \
+	src/cli/start/growing_job.h \
 	src/cli/start/successor.c \
 	src/cli/start/successor.h \
 	src/cli/start/gang_hosts.c \

@@ -70,6 +70,11 @@ void follower_tell_exit(const struct rundir *rundir, int exit_code)
     write_exit(rundir, exit_code, false);
 }
 
+bool follower_knows_exit(const struct rundir *rundir)
+{
+    return read_exit(rundir, "exit_code") >= 0;
+}
+
 bool follower_has_heard(const struct rundir *rundir)
 {
     for (double end_s = clock_now_s() + hearing_s; clock_now_s() < end_s; sleep_ns(LOOK_NS))
@@ -177,7 +182,7 @@ int follower_run(struct rundir *rundir, struct follower_settings settings)
     output_init(&follower.output, &follower.viewer.viewer, STDOUT_FILENO, -1);
     watch_start(&follower.watch, rundir, settings.shown_incarnations + 1);
     for (bool runs = true, has_asked = false; runs;) {
-        runs = read_exit(rundir, "exit_code") < 0 && follower_sees_launcher(rundir, &missed_s);
+        runs = !follower_knows_exit(rundir) && follower_sees_launcher(rundir, &missed_s);
         if (!settings.is_silent)
             show_news(&follower);
         int number = runs ? sigtimedwait(&signals, NULL, &(struct timespec){0, LOOK_NS}) : 0;

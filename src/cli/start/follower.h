@@ -19,6 +19,7 @@ int follower_run(struct rundir *rundir, struct follower_settings settings);
 
 /* Leaves the launcher's exit status for the followers. */
 void follower_tell_exit(const struct rundir *rundir, int exit_code);
+bool follower_knows_exit(const struct rundir *rundir);
 
 /* Waits a moment, and returns whether the task's first launcher has taken that status. */
 bool follower_has_heard(const struct rundir *rundir);

@@ -12,12 +12,14 @@
 #include "cli/start/detach.h"
 #include "cli/start/ending.h"
 #include "cli/start/gang_hosts.h"
+#include "cli/start/growing_job.h"
 #include "cli/start/same_inputs.h"
 #include "cli/start/settings.h"
 #include "cli/start/start_line.h"
 #include "cli/start/successor.h"
 #include "cli/view/task_viewer.h"
 #include "host/keeper/facts.h"
+#include "host/keeper/succession.h"
 #include "host/session.h"
 #include "host/setup/core_sets.h"
 #include "launch/batch/batch.h"
@@ -166,7 +168,8 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.respawns = !strcmp(record->replace, "spawn");
     settings.has_commands = !strcmp(record->program, "farm");
     settings.grace_s = settings_export_grace(record);
-    settings.give_back = options->job.give_back;
+    settings.job.give_back = options->job.give_back || options->job.nodes.most > 0;
+    settings.job.nodes = options->job.nodes;
     settings.relay = *paths->relay ? paths->relay : NULL;
     settings.variables = &paths->line.variables;
     struct plain_settings plain = {.restart_command = record->plain.restart_command,
@@ -180,7 +183,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     display_clear(&viewer.display);
     if (result.has_moved) {
         notify_hand_over(notify);
-        return ending_follow(options, &paths->succession, rundir, result.incarnation);
+        return ending_follow(options, &paths->succession, rundir, &result);
     }
     if (code != ONWARD_OK)
         return ending_leave_job(options, &paths->succession, rundir, NULL,
@@ -358,7 +361,7 @@ static int take_allocation(struct launch_options *options, struct task_record *r
                            struct start_paths *paths, struct error *error)
 {
     const struct batch_system *batch = batch_now();
-    if (batch && options->job.end_time_s <= 0)
+    if (batch && options->job.end_time_s <= 0 && options->job.nodes.most == 0)
         options->job.end_time_s = batch->end_time_s();
     if (*record->hosts || !batch)
         return ONWARD_OK;
@@ -450,10 +453,14 @@ int start_task(const struct launch_options *options, struct task_record *record,
         say("--detach: a farm prints the output of its commands: expected nohup in its place");
         return EXIT_USAGE;
     }
+    int exit_code;
+    if (options->job.nodes.most > 0 && !getenv(SUCCESSOR_VARIABLE) &&
+        !growing_job_leads(options, record, &exit_code))
+        return exit_code;
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;
-    int exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
+    exit_code = found ? start_placed(&here, &placed, again, &paths) : say_error(&error);
     json_decref(paths.succession.charter);
     line_clear(&paths.line);
     free(paths.hosts);

@@ -89,6 +89,9 @@ static void add_options(json_t *list, const struct launch_options *options)
         add(list, "--mpirun-arg");
         add(list, options->mpirun.arguments[i]);
     }
+    char range[32];
+    snprintf(range, sizeof range, "%u-%u", options->job.nodes.least, options->job.nodes.most);
+    add_text(list, "--grow", options->job.nodes.most > 0 ? range : NULL);
     if (options->job.requeue)
         add(list, "--requeue");
     if (options->job.give_back)

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/say.h"
 #include "cli/base/options.h"
@@ -21,8 +20,6 @@
 #include "launch/supervise/joins.h"
 
 static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120;
-/* The hosts leave this long before the job ends, plus the time of two checkpoints. */
-static const double reserve_s = 30;
 
 struct join {
     const struct task_options *task;
@@ -73,12 +70,6 @@ static void take_event(void *context, const json_t *event)
     snprintf(join->reason, sizeof join->reason, "%s", event_text(event, "reason"));
 }
 
-static bool is_nearly_over(const struct join *join)
-{
-    double end_s = batch_now()->end_time_s(), cost_s = join->now.status.interval.cost_s;
-    return end_s > 0 && (double)time(NULL) > end_s - reserve_s - 2 * cost_s;
-}
-
 /* Pauses, and reads the task's new events. Returns false if the task no longer runs. */
 static bool look(struct join *join, struct rundir *rundir, struct watch *watch)
 {
@@ -118,7 +109,8 @@ static int lend(struct join *join, struct rundir *rundir, struct watch *watch)
         printf("job %s: %s joined task %s\n", join->job, join->hosts, join->task->task);
         fflush(stdout);
     }
-    while (runs && join->accepted && !asked_to_leave && !is_nearly_over(join))
+    while (runs && join->accepted && !asked_to_leave && !join->left &&
+           !joins_must_leave(batch_now()->end_time_s(), &join->now.status))
         runs = look(join, rundir, watch);
     joins_withdraw(rundir, join->job);
     deadline_s = clock_now_s() + leave_limit_s;

@@ -16,6 +16,7 @@
 #include "base/process/captured_command.h"
 #include "base/say.h"
 #include "cli/base/options.h"
+#include "cli/options/node_range.h"
 #include "cli/start/start.h"
 #include "cli/verbs/join_check.h"
 #include "cli/verbs/task_options.h"
@@ -31,7 +32,8 @@ static const char *const launching[] = {"train", "run", "farm", "gang", "resume"
 
 struct submit_input {
     const struct batch_system *system;
-    bool prints;
+    bool prints, grows;
+    struct node_range nodes;       /* of -N, if the task grows */
     struct task_options join;      /* the task to be joined, if any */
     char base[PATH_MAX];           /* where its run directory is */
     char used[RUNDIR_HOSTS_BYTES]; /* that task's hosts, or "" if unknown */
@@ -45,6 +47,8 @@ struct submit_input {
  * because all other options must pass through to sbatch. */
 static const struct argp_option option_table[] = {
     {"print", 0, NULL, 0, "print the script, and submit nothing", 0},
+    {"grow", 0, NULL, 0,
+     "with -N MIN-MAX: replace missing, lost and expiring nodes by further jobs", 0},
     {"join", 0, "TASK", 0, "lend the nodes of the job to TASK, which runs in another job", 0},
     {"dir", 0, "DIR", 0, "where its run directory is (default $ONWARD_DIR or ./onward-runs)", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
@@ -74,6 +78,8 @@ static int read_own(int argc, char **argv, struct submit_input *input)
     for (; i < argc; i++)
         if (!strcmp(argv[i], "--print"))
             input->prints = true;
+        else if (!strcmp(argv[i], "--grow"))
+            input->grows = true;
         else if (!strcmp(argv[i], "--join"))
             input->join.task = take_value(argc, argv, &i);
         else if (!strcmp(argv[i], "--dir"))
@@ -83,6 +89,30 @@ static int read_own(int argc, char **argv, struct submit_input *input)
     if (input->join.directory && !input->join.task)
         options_refuse("submit: --dir: expected --join beside it, or behind -- and the verb");
     return i;
+}
+
+/* Further jobs have one node each, and the first job's other options. */
+static void read_growth(struct submit_input *input)
+{
+    static const char *const of_whole_job[] = {
+        "-n", "--ntasks=", "-G", "--gpus=", "-w", "--nodelist", "-a", "--array", NULL};
+    if (input->join.task || !input->system->growing || !strcmp(input->words[0], "farm"))
+        options_refuse("submit: --grow: expected Slurm, and train, run, gang or resume behind --");
+    for (int i = 0; i < input->option_count; i++) {
+        const char *option = input->options[i];
+        if (begins_with_any(option, of_whole_job) || !strcmp(option, "--ntasks") ||
+            !strcmp(option, "--gpus"))
+            options_refuse("submit: --grow with %s: expected options that hold for any one node, "
+                           "such as --ntasks-per-node",
+                           option);
+        if (!strcmp(option, "-N") || !strcmp(option, "--nodes"))
+            input->nodes = node_range_read("submit: -N", input->options[++i]);
+        else if (begins_with(option, "-N") || begins_with(option, "--nodes="))
+            input->nodes = node_range_read("submit: -N",
+                                           option + strlen(option[1] == 'N' ? "-N" : "--nodes="));
+    }
+    if (input->nodes.most == 0)
+        options_refuse("submit: --grow: expected -N MIN-MAX beside it");
 }
 
 static void read_input(int argc, char **argv, struct submit_input *input)
@@ -218,7 +248,10 @@ static void write_command(FILE *script, const struct submit_input *input, const 
         write_word(script, input->join.task);
     } else {
         fprintf(script, " %s --requeue", input->words[0]);
-        if (input->system->script->names_task && strcmp(input->words[0], "resume") != 0)
+        if (input->grows)
+            fprintf(script, " --grow %u-%u", input->nodes.least, input->nodes.most);
+        if ((input->system->script->names_task || input->grows) &&
+            strcmp(input->words[0], "resume") != 0)
             write_task(script, input);
         for (int i = 1; i < input->word_count; i++) {
             putc(' ', script);
@@ -345,6 +378,8 @@ static int submit_main(int argc, char **argv)
         return options_show(&submit_argp, "onward submit");
     input.system = batch_for_submit();
     read_input(argc, argv, &input);
+    if (input.grows)
+        read_growth(&input);
     if (input.join.task && check_join(&input, &error) != ONWARD_OK)
         return say_error(&error);
     const char *onward = own_name(path, sizeof path);

@@ -2,6 +2,8 @@
 libcore_la_SOURCES += \
 	src/core/supervisor/budget.c \
 	src/core/supervisor/budget.h \
+	src/core/supervisor/demand.c \
+	src/core/supervisor/demand.h \
 	src/core/supervisor/election.c \
 	src/core/supervisor/election.h \
 	src/core/supervisor/events.c \

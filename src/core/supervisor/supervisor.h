@@ -114,6 +114,7 @@ struct supervisor_policy {
     bool takes_back;        /* A restart may take a returning host back without a request. */
     bool has_host_file;     /* More hosts may be named while the task waits. */
     bool by_batch;          /* Each attempt to reach a host costs the batch system a job step. */
+    bool grows;             /* A new job goes on with a task that has too few hosts. */
     bool has_lease;         /* Keepers outlast their launcher, and may replace it. */
     bool outlives_hosts;    /* mpirun may go on without a lost host. */
 };

@@ -117,10 +117,11 @@ static enum trigger go_on(struct supervisor *s)
     return s->starts == 0 ? START : ENOUGH;
 }
 
-/* The programs that a launcher has taken over hold steps that no checkpoint has. */
+/* Resident programs hold steps that no checkpoint has, and that a later start can use. */
 static enum trigger save_or_end(struct supervisor *s, enum task_ending ending)
 {
-    if (!s->next.is_takeover || !s->policy.is_resident || supervisor_fitting_members(s) == 0)
+    if (!(s->next.is_takeover || (s->policy.grows && s->starts > 0)) || !s->policy.is_resident ||
+        supervisor_fitting_members(s) == 0)
         return end(s, ending);
     s->policy.min_workers = 1;
     s->stop.is_asked = s->stop.lacks_hosts = true;

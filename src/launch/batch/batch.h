@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 
+#include "core/supervisor/demand.h"
 #include "launch/batch/job_file.h"
 #include "launch/hosts/places.h"
 #include "store/rundir/rundir.h"
@@ -32,6 +33,30 @@ struct batch_listener {
 struct batch_lending {
     int (*add)(const struct hosts *hosts, const char *job, struct error *error);
     int (*drop)(const char *job, struct error *error);
+};
+
+/* Set in a job that a growing task has submitted only to get another node. */
+#define BATCH_EXTRA_JOB "EXTRA_JOB_OF_ONWARD"
+
+/* The jobs of a growing task. They share a name, and all run the script of the first. */
+struct batch_family {
+    const struct rundir *rundir;
+    const json_t *variables; /* the user's ONWARD_ variables, encoded as for a keeper */
+};
+
+/* These calls block, and return false with a reason in `error`. */
+struct batch_growing {
+    /* Makes the current job a member of the family, and stores its script. */
+    bool (*enrol)(const struct batch_family *family, struct error *error);
+    bool (*list)(const struct batch_family *family, struct demand_queue *queue,
+                 struct error *error);
+    /* Submits a job of one node that is none of NAME,... */
+    bool (*add_node)(const struct batch_family *family, const char *excluded, struct error *error);
+    bool (*cancel)(uint64_t job, struct error *error);
+    /* Cancels the pending jobs. If the task goes on, submits a job that follows the running ones.
+     */
+    bool (*finish)(const struct batch_family *family, bool goes_on, bool was_signalled,
+                   struct error *error);
 };
 
 /* How `onward submit' writes a job script, and hands it over. */
@@ -82,6 +107,7 @@ struct batch_system {
 
     const struct batch_listener *listener;
     const struct batch_lending *lending;
+    const struct batch_growing *growing;
     const struct batch_script *script;
 };
 

@@ -28,6 +28,7 @@ struct place {
     char job[PLACES_JOB_BYTES];      /* the Slurm job that lent the host; "" if it is not lent */
     bool is_offered;                 /* That job still waits for the launcher's answer. */
     bool is_local;
+    bool is_shunned; /* The host was drained, so no new job should get it. */
 
     /* The next command of mpirun is built from these three (allot.h). */
     bool usable;

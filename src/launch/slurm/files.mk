@@ -8,6 +8,7 @@ liblaunch_la_SOURCES += \
 	src/launch/slurm/slurm_ask.h \
 	src/launch/slurm/slurm_batch.c \
 	src/launch/slurm/slurm_give.c \
+	src/launch/slurm/slurm_grow.c \
 	src/launch/slurm/slurm_joined.c \
 	src/launch/slurm/slurm_joined.h \
 	src/launch/slurm/slurm_news.c \

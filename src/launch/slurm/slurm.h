@@ -45,4 +45,6 @@ int slurm_give_host(const struct places *places, const char *host, struct error 
  * Returns only if srun cannot be started. */
 int slurm_reach(int argc, char **argv);
 
+extern const struct batch_growing slurm_growing;
+
 #endif

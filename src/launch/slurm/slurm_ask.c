@@ -144,6 +144,9 @@ void slurm_end_job(bool is_complete)
 {
     char *const command[] = {(char *)"scancel", (char *)"--state=RUNNING", (char *)slurm_job_name(),
                              NULL};
+    const char *state = slurm_ask_state();
+    if (state && strcmp(state, "RUNNING") != 0)
+        return;
     if (is_complete)
         slurm_requeue();
     if (!slurm_ask(command, requeue_limit_s, &result))

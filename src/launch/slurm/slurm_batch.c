@@ -71,4 +71,5 @@ const struct batch_system slurm_batch = {.name = "Slurm",
                                          .run_helper = run_helper,
                                          .listener = &slurm_listener,
                                          .lending = &lending,
+                                         .growing = &slurm_growing,
                                          .script = &script};

@@ -78,8 +78,11 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
         return;
     if (place->job[0])
         joins_release(s, place);
-    else if (s->settings->give_back)
+    else if (s->settings->job.give_back && !s->growth.is_job_ending &&
+             (is_confirmed || s->settings->job.nodes.most == 0))
         give_back(s, place->host.name);
+    if (place->is_local)
+        leadership_resign(s);
 }
 
 static void go_on_without(struct supervision *s, const struct place *place)

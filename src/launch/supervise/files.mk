@@ -6,6 +6,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/cause.h \
 	src/launch/supervise/disk_full.c \
 	src/launch/supervise/disk_full.h \
+	src/launch/supervise/growth.c \
+	src/launch/supervise/growth.h \
 	src/launch/supervise/host_changes.c \
 	src/launch/supervise/host_changes.h \
 	src/launch/supervise/inheritance.c \

@@ -319,10 +319,11 @@ static void drain(struct supervision *s, struct place *place)
         let_go(s, place);
     if (standing_of(s, place) == STANDING_LISTED)
         host_changes_set_standing(s, place, STANDING_DRAINED);
-    if (s->settings->give_back && place->is_local)
+    place->is_shunned = true;
+    if (s->settings->job.give_back && place->is_local && !place->job[0])
         supervise_warn(s, "the job's script runs on the host that is drained: it is not given "
                           "back before the job ends");
-    else if (s->settings->give_back)
+    else if (s->settings->job.give_back)
         host_changes_set_standing(s, place, STANDING_LEAVING);
 }
 

@@ -24,11 +24,14 @@ static json_t *describe(const struct supervision *s)
     for (uint32_t i = 0; i < s->places->count; i++) {
         const struct place *place = &s->places->list[i];
         const struct supervised_host *host = &supervisor->hosts[i];
-        json_array_append_new(
-            hosts, json_pack("{s:s, s:i, s:i, s:i, s:s, s:b}", "name", place->host.name, "slots",
-                             (int)place->host.slots, "share", (int)host->share, "standing",
-                             (int)(place->is_offered ? STANDING_RETIRED : host->standing), "job",
-                             place->is_offered ? "" : place->job, "local", place->is_local));
+        bool is_gone = place->is_offered ||
+                       (host->standing == STANDING_LEAVING && host->state == HOST_RELEASED);
+        json_array_append_new(hosts, json_pack("{s:s, s:i, s:i, s:i, s:s, s:b, s:b}", "name",
+                                               place->host.name, "slots", (int)place->host.slots,
+                                               "share", (int)host->share, "standing",
+                                               (int)(is_gone ? STANDING_RETIRED : host->standing),
+                                               "job", place->is_offered ? "" : place->job, "local",
+                                               place->is_local, "shunned", place->is_shunned));
     }
     return json_pack("{s:s, s:o, s:o*, s:i, s:I, s:i, s:i, s:i, s:b, s:b}", "launcher", own,
                      "hosts", hosts, "host_file", json_string(s->host_watch.path), "members",
@@ -106,6 +109,7 @@ static bool take_host(struct supervision *s, const json_t *entry, bool has_moved
     if (has_led && s->settings->succession.errand == ELECTION_LEAD_IF_CRASHED)
         s->leadership.suspect = host + 1;
     place->host.slots = place->listed_slots = (uint32_t)slots;
+    place->is_shunned = json_is_true(json_object_get(entry, "shunned"));
     places_refuse(place, "does not answer");
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_LISTED,
                                                 .host = host,

@@ -17,7 +17,7 @@
 static const char directory_name[] = "joins", suffix[] = ".json";
 static const double look_s = 2;
 
-enum { MAX_JOBS = 64 };
+enum { MAX_JOBS = DEMAND_MAX_JOBS };
 
 static int path_of(const struct rundir *rundir, const char *job, char *path, struct error *error)
 {
@@ -49,6 +49,15 @@ void joins_withdraw(const struct rundir *rundir, const char *job)
     char path[PATH_MAX];
     if (path_of(rundir, job, path, NULL) == ONWARD_OK)
         unlink(path);
+}
+
+bool joins_must_leave(double end_s, const struct run_status *status)
+{
+    static const double reserve_s = 30, checkpoints = 2, steps = 4;
+    double step_s = status->pace.steps_per_s > 0 ? 1 / status->pace.steps_per_s : 0;
+    return end_s > 0 && clock_since_1970_s() > end_s - reserve_s -
+                                                   checkpoints * status->interval.cost_s -
+                                                   steps * step_s;
 }
 
 static void tell(struct supervision *s, const char *verb, const char *job, const char *hosts,
@@ -84,6 +93,7 @@ void joins_release(struct supervision *s, struct place *place)
     host_changes_set_standing(s, place, STANDING_RETIRED);
     if (has_place(s->places, job))
         return;
+    joins_withdraw(s->settings->rundir, job);
     lending()->drop(job, NULL);
     tell(s, "leave", job, "", NULL);
 }
@@ -198,7 +208,7 @@ static void take(struct supervision *s, const char *job)
     json_decref(root);
 }
 
-static void leave(struct supervision *s, const struct place *place)
+void joins_let_go(struct supervision *s, const struct place *place)
 {
     const struct allotment *allotment = s->settings->allotment;
     uint32_t least = allotment->min_workers > 1 ? allotment->min_workers : 1;
@@ -257,7 +267,7 @@ void joins_look(struct supervision *s, bool now)
         return;
     for (uint32_t i = 0; i < places->count; i++)
         if (places->list[i].job[0] && !is_among(jobs, count, places->list[i].job))
-            leave(s, &places->list[i]);
+            joins_let_go(s, &places->list[i]);
     for (uint32_t i = 0; !now && i < count; i++)
         if (!has_place(places, jobs[i]))
             take(s, jobs[i]);

@@ -15,6 +15,12 @@ struct supervision;
 int joins_put(const struct rundir *rundir, const char *job, const char *hosts, struct error *error);
 void joins_withdraw(const struct rundir *rundir, const char *job);
 
+/* Whether the hosts of a job that ends at end_s, in seconds since 1970, must leave the task now. */
+bool joins_must_leave(double end_s, const struct run_status *status);
+
+/* Lets a host leave the task after the current step, and wants no other in its place. */
+void joins_let_go(struct supervision *s, const struct place *place);
+
 /* Adds the hosts of new jobs, and marks those of withdrawn jobs as leaving. The check runs every
  * two seconds. With `now` it runs at once, but handles only withdrawals. */
 void joins_look(struct supervision *s, bool now);

@@ -130,6 +130,13 @@ bool leadership_holds(struct supervision *s)
     return !leadership->has_left;
 }
 
+void leadership_resign(struct supervision *s)
+{
+    inheritance_store(s);
+    if (s->leadership.stored)
+        s->leadership.has_left = s->result->has_resigned = true;
+}
+
 /* The first count only removes old signs. Each count spans several looks of every orphan. */
 static void take_census(struct supervision *s)
 {

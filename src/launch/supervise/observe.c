@@ -139,9 +139,9 @@ static void notify_of_slow(struct supervision *s, const json_t *event)
     const char *what = event_text(event, "what");
     bool is_news = !strcmp(what, "replaced") || !strcmp(what, "left_out") ||
                    json_is_false(json_object_get(event, "again"));
-    if (!is_news || clock_now_s() < s->slow_quiet_s)
+    if (!is_news || clock_now_s() < s->chores.slow_quiet_s)
         return;
-    s->slow_quiet_s = clock_now_s() + apart_s;
+    s->chores.slow_quiet_s = clock_now_s() + apart_s;
     notify_tell(s->settings->notify, &(struct notification){.event = "slow",
                                                             .text = event_text(event, "text"),
                                                             .step = event_number(event, "step"),
@@ -171,6 +171,7 @@ static void take_event(void *context, const json_t *logged)
 void observe_files(struct supervision *s)
 {
     watch_look(&s->watch, take_event, s);
+    s->result->has_progressed |= s->watch.stepped_at_s > 0;
     if (s->requests.yield.is_told) /* The file has the launcher's own status by now. */
         s->watch.status = s->requests.yield.status;
 }
@@ -364,6 +365,7 @@ void observe(struct supervision *s)
     mpirun_pump(&s->standby);
     requests_look_at_batch(s);
     leadership_look(s);
+    growth_look(s);
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
         supervise_tell_type(s, SUPERVISOR_STANDBY_FAILED);
     /* mpirun takes up to a second from its report of a lost host to its end. */

@@ -268,7 +268,7 @@ void requests_listen(struct supervision *s)
         (s->requests.is_listening && !memcmp(hosts, s->requests.heard_on, sizeof hosts)))
         return;
     requests_stop_listening(s);
-    listener->start(s->places, s->settings->give_back, s->leadership.lease.term == 0);
+    listener->start(s->places, s->settings->job.give_back, s->leadership.lease.term == 0);
     memcpy(s->requests.heard_on, hosts, sizeof hosts);
     s->requests.is_listening = true;
 }

@@ -108,6 +108,7 @@ static void open_supervisor(struct supervision *s)
         .takes_back = !settings->has_commands,
         .has_host_file = settings->hostfile != NULL,
         .by_batch = batch_reaches(s->places->agent),
+        .grows = settings->job.nodes.most > 0,
         .has_lease = s->leadership.lease.term > 0,
         .outlives_hosts = command_may_outlive_hosts(&settings->allotment->command)};
     supervisor_init(&s->supervisor, &policy, now_s);
@@ -190,6 +191,7 @@ static void decide(struct supervision *s, struct supervisor_actions *actions)
 static void close_parts(struct supervision *s)
 {
     requests_stop_listening(s);
+    growth_close(&s->growth);
     if (s->leadership.has_left)
         keepers_leave(&s->keepers);
     keepers_close(&s->keepers);

@@ -3,6 +3,7 @@
 #ifndef LAUNCH_SUPERVISE_H
 #define LAUNCH_SUPERVISE_H
 
+#include "core/supervisor/demand.h"
 #include "core/supervisor/election.h"
 #include "launch/follow/viewer.h"
 #include "launch/hosts/allot.h"
@@ -39,8 +40,11 @@ struct supervise_settings {
     bool respawns;           /* Lost members are replaced. */
     bool has_commands;       /* A restart loses running commands, so refills need a request. */
     bool waits_for_members;  /* The task does no work while members are missing. */
-    bool give_back;          /* hosts that are drained go back to Slurm */
-    const char *relay;       /* the path of onward-relay if the program is resident, or NULL */
+    struct {
+        bool give_back;          /* hosts that are drained go back to Slurm */
+        struct node_range nodes; /* of --grow */
+    } job;
+    const char *relay; /* the path of onward-relay if the program is resident, or NULL */
     const struct word_list *variables;  /* NAME=VALUE from -x, for resident programs */
     const struct plain_settings *plain; /* NULL if the program uses libonward */
     const struct viewer *viewer;
@@ -56,9 +60,11 @@ struct supervise_result {
     int64_t incarnation;      /* the last incarnation */
     int signal;               /* the signal that asked for a stop, or 0 */
     bool follows_kill;        /* The launcher before was killed, so its job script is alive. */
-    bool has_moved;           /* The task goes on under another launcher. No other field counts. */
-    bool was_asked_to_stop;   /* An operator requested the stop. */
-    double seconds;           /* since the first start */
+    bool has_resigned;   /* The task has moved because this launcher's job gives its hosts back. */
+    bool has_progressed; /* A step was completed under this launcher. */
+    bool has_moved;      /* The task goes on under another launcher. */
+    bool was_asked_to_stop; /* An operator requested the stop. */
+    double seconds;         /* since the first start */
     int restarts;
     uint32_t hosts_lost; /* A host that returns and fails again counts twice. */
 };

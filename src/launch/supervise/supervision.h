@@ -15,6 +15,7 @@
 #include "launch/hosts/keepers.h"
 #include "launch/supervise/cause.h"
 #include "launch/supervise/disk_full.h"
+#include "launch/supervise/growth.h"
 #include "launch/supervise/leadership.h"
 #include "launch/supervise/mpirun.h"
 #include "launch/supervise/opening.h"
@@ -28,6 +29,7 @@
 /* When the launcher next does each of its periodic jobs. */
 struct chores {
     double look_s, metrics_s, joins_s;
+    double slow_quiet_s; /* until then --notify is not told of slow workers */
 };
 
 /* What the keepers are told when they part. */
@@ -55,7 +57,7 @@ struct supervision {
     struct host_watch host_watch;
     struct requests requests;
     struct loss_streak losses;
-    double slow_quiet_s; /* until then --notify is not told of slow workers */
+    struct growth growth;
     struct timing timing;
     struct signals signals;
     struct chores chores;
