@@ -42,7 +42,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/spawn.md \
 	doc/developers/sum.md \
 	doc/developers/supervisor-states.svg \
-	doc/developers/supervisor.md \
+	doc/developers/supervisor.md doc/developers/takeover.md \
 	doc/developers/world.md \
 	doc/users/adopt.md \
 	doc/users/bench.md \
@@ -167,10 +167,12 @@ tests_unit_store_checkpoint_write_checkpoint_CPPFLAGS = $(store_test_cppflags)
 tests_unit_store_checkpoint_write_checkpoint_LDADD = libstore.la libcore.la libbase.la
 
 # sim_tests: the seeded simulator and the golden transcripts, on libcore alone.
-sim_tests = tests/sim/sim tests/sim/pace tests/sim/transcript tests/sim/supervisor/sim
+sim_tests = tests/sim/sim tests/sim/pace tests/sim/transcript tests/sim/supervisor/sim tests/sim/launchers
 tests_sim_sim_LDADD = libcore.la
 tests_sim_sim_SOURCES = tests/sim/sim.c tests/sim/world.c tests/sim/rounds.c tests/sim/passes.c tests/sim/relays.c \
 	tests/sim/judge.c tests/sim/show.c tests/sim/show.h tests/sim/world.h
+tests_sim_launchers_LDADD = libcore.la
+tests_sim_launchers_SOURCES = tests/sim/launchers.c
 tests_sim_pace_LDADD = libcore.la
 tests_sim_pace_SOURCES = tests/sim/pace.c
 tests_sim_supervisor_sim_LDADD = libcore.la
@@ -306,10 +308,11 @@ check-slurm check-slurm-quick: all trial heat
 # The simulators at full length. The controller runs through many schedules of up to 64 members, and
 # some of 10,000. The supervisor must take each of its transitions.
 SCHEDULES = 100000
-simulate: tests/sim/sim tests/sim/pace tests/sim/supervisor/sim
+simulate: tests/sim/sim tests/sim/launchers tests/sim/pace tests/sim/supervisor/sim
 	tests/sim/sim --schedules $(SCHEDULES)
 	tests/sim/sim --schedules 20 --members 10000
 	tests/sim/pace 5000
+	tests/sim/launchers $(SCHEDULES)
 	tests/sim/supervisor/sim --schedules $(SCHEDULES) --cover
 
 cppcheck:

@@ -22,6 +22,7 @@ lab_more_tests = \
 	tests/lab/agent.lab \
 	tests/lab/as_mpirun.lab \
 	tests/lab/below_min.lab \
+	tests/lab/cached.lab \
 	tests/lab/changed_copy.lab \
 	tests/lab/crash.lab \
 	tests/lab/doctor.lab \
@@ -65,6 +66,7 @@ lab_more_tests = \
 	tests/lab/respawn.lab \
 	tests/lab/returns.lab \
 	tests/lab/ridge.lab \
+	tests/lab/routed.lab \
 	tests/lab/run_plain.lab \
 	tests/lab/run_program.lab \
 	tests/lab/scalapack.lab \
@@ -74,4 +76,4 @@ lab_more_tests = \
 	tests/lab/undrain.lab \
 	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab
-EXTRA_DIST += tests/lab/takeover.sh
+EXTRA_DIST += tests/lab/takeover.sh tests/lab/cached_mount.py

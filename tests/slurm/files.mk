@@ -15,6 +15,7 @@ slurm_tests = \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/preempted.slurm \
 	tests/slurm/resident.slurm \
+	tests/slurm/step_options.slurm \
 	tests/slurm/stops.slurm \
 	tests/slurm/streams.slurm \
 	tests/slurm/submit.slurm \

@@ -10,5 +10,5 @@ unit_tests += \
 	tests/unit/core/test_shards \
 	tests/unit/core/test_sumplan \
 	tests/unit/core/test_verdict
-unit_tests += tests/unit/core/supervisor/test_budget tests/unit/core/supervisor/test_refill
+unit_tests += tests/unit/core/supervisor/test_budget tests/unit/core/supervisor/test_refill tests/unit/core/supervisor/test_demand
 unit_tests += tests/unit/core/supervisor/test_figure tests/unit/core/supervisor/test_supervisor

@@ -24,6 +24,7 @@
 #include "host/setup/core_sets.h"
 #include "launch/batch/batch.h"
 #include "launch/hosts/allot.h"
+#include "launch/hosts/link.h"
 #include "launch/hosts/mpi_probe.h"
 #include "launch/hosts/network.h"
 #include "launch/programs/find.h"
@@ -111,6 +112,7 @@ static int open_allotment(const struct launch_options *options, const struct tas
         command_keepalive_prefix(paths->mpirun, allotment->keepalive, sizeof allotment->keepalive);
     int code = start_open_places(&allotment->places, record, base, paths->keeper, error);
     allotment->places.program = paths->helper;
+    allotment->places.reaches_own_host = getenv(LINK_STEP_OPTIONS) && batch_reaches(record->agent);
     return code;
 }
 

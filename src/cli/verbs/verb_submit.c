@@ -268,6 +268,9 @@ static void write_script(FILE *script, const struct submit_input *input, const c
     make_name(input, name, sizeof name);
     fprintf(script, "#!/bin/sh\n%s %s%s\n%s", form->directive, form->name_option, name,
             input->join.task ? form->lending : form->settings);
+    /* The warning may come a minute early, and would stop a task that can move to other jobs. */
+    if (form->warning && !input->grows)
+        fputs(form->warning, script);
     if (input->used[0]) {
         fprintf(script, "%s %s", form->directive, form->exclude);
         write_option(script, form, input->used);

@@ -41,7 +41,7 @@ static enum election_verdict find_errand(const struct election *election)
     if (watch->seen.state == LEASE_OUTNUMBERED &&
         watch->in_state_s > election->detect_s / 2 + turn_s)
         return ELECTION_LEAD;
-    if (watch->unrenewed_s < larger(least_unrenewed_s, election->detect_s / 2) + turn_s)
+    if (watch->unrenewed_s < larger(least_unrenewed_s, election->detect_s / 3) + turn_s)
         return ELECTION_WAIT;
     if (!election->was_hung_up || watch->seen.term != election->term)
         return ELECTION_LEAD;

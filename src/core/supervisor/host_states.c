@@ -38,6 +38,8 @@ const uint32_t host_transition_count = sizeof host_transitions / sizeof *host_tr
  * within patient_s. Answers of other hosts extend the limit up to MOST_LIMITS times, because many
  * agents share the launcher's cores. */
 static const double urgent_s = 5, patient_s = 15;
+/* A batch system may grant a user only a few job steps a second. */
+static const double step_s = 2;
 enum { MOST_LIMITS = 4, REACHED_AT_ONCE = 256 };
 /* The pause between attempts to reach a lost host doubles from first_retry_s. A host that fails
  * within steady_s of its return doubles the pause further, so that it cannot hold the task up. */
@@ -209,7 +211,8 @@ static bool is_overdue(const struct supervisor *s, const struct supervised_host 
     switch (host->state) {
     case HOST_REACHING:
     case HOST_PARTING:
-        return spent_s > MOST_LIMITS * limit_s ||
+        return spent_s >
+                   MOST_LIMITS * limit_s + (s->policy.by_batch ? s->host_count * step_s : 0) ||
                s->now_s - later(host->since_s, later(host->heard_s, s->answered_s)) > limit_s;
     case HOST_SWEEPING:
         return spent_s > MOST_LIMITS * limit_s || s->now_s - host->heard_s > silent_s;

@@ -20,6 +20,7 @@
 #include "base/spawned.h"
 #include "host/programs/programs_internal.h"
 #include "host/programs/waiting.h"
+#include "host/setup/container.h"
 #include "host/setup/core_sets.h"
 #include "host/setup/stored_input.h"
 
@@ -169,7 +170,11 @@ static int launch(const struct programs *programs, struct slot *slot, const int 
                               .input = path ? input : CHILD_NULL,
                               .output = streams[0],
                               .error_output = streams[1]};
+    char **contained = container_environment(plan.arguments, plan.environment);
+    if (contained)
+        plan.environment = contained;
     int code = launch_bound(programs, slot, &plan, error);
+    free(contained);
     added[0] = added[1] = added[2] = NULL;
     wire_close(&input);
     return code;

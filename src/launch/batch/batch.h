@@ -68,6 +68,7 @@ struct batch_script {
     const char *name_option;   /* "--job-name=" */
     const char *settings;      /* script lines that let a task outlive its hosts */
     const char *lending; /* script lines for a job that lends its hosts; NULL if unsupported */
+    const char *warning; /* a line that asks for a signal before the time limit, or NULL */
     const char *exclude; /* the option that keeps hosts out of the job */
     const char *begin;   /* shell lines that run before the command */
     bool has_escapes;    /* In a directive a backslash escapes, even within quotes. */

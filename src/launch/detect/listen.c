@@ -14,6 +14,8 @@
 
 enum { QUEUE_BYTES = 4 << 20 };
 
+static const char ports_variable[] = "ONWARD_UDP_PORTS";
+
 static int open_loopback(struct listener *listener)
 {
     struct sockaddr_in loopback = {.sin_family = AF_INET};
@@ -26,10 +28,10 @@ static int open_loopback(struct listener *listener)
 
 /* Binds to all IPv6 and IPv4 addresses, or to IPv4 alone if that fails. Returns the family, or -1
  * with errno. */
-static int open_everywhere(struct listener *listener)
+static int open_everywhere(struct listener *listener, uint16_t port)
 {
-    struct sockaddr_in6 any6 = {.sin6_family = AF_INET6};
-    struct sockaddr_in any4 = {.sin_family = AF_INET};
+    struct sockaddr_in6 any6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+    struct sockaddr_in any4 = {.sin_family = AF_INET, .sin_port = htons(port)};
     int off = 0, type = SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
     listener->fd = socket(AF_INET6, type, 0);
     if (listener->fd >= 0 &&
@@ -103,6 +105,17 @@ static int fill_target(const struct listener *listener, int family, bool is_loca
     return 0;
 }
 
+/* Leaves both ports unchanged if the user names none. */
+static bool read_ports(long *first, long *last)
+{
+    char *end = getenv(ports_variable);
+    if (!end || !*end)
+        return true;
+    *first = strtol(end, &end, 10);
+    *last = *end == '-' ? strtol(end + 1, &end, 10) : *first;
+    return !*end && *first >= 1 && *first <= *last && *last <= UINT16_MAX;
+}
+
 int listen_open(struct listener *listener, bool is_local, struct error *error)
 {
     char text[BEAT_TARGET_BYTES];
@@ -111,8 +124,16 @@ int listen_open(struct listener *listener, bool is_local, struct error *error)
     listener->fd = -1;
     ssize_t got = getrandom(&listener->token, sizeof listener->token, 0);
     int family = -1;
-    if (got == (ssize_t)sizeof listener->token)
-        family = is_local ? open_loopback(listener) : open_everywhere(listener);
+    long port = 0, last = 0;
+    if (!read_ports(&port, &last))
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "%s=%.40s: expected PORT or FIRST-LAST, from 1 to 65535", ports_variable,
+                         getenv(ports_variable));
+    for (; got == (ssize_t)sizeof listener->token && family < 0 && port <= last; port++) {
+        if (listener->fd >= 0)
+            close(listener->fd);
+        family = is_local ? open_loopback(listener) : open_everywhere(listener, (uint16_t)port);
+    }
     if (family < 0 || fill_target(listener, family, is_local, &target) != 0) {
         int problem = errno;
         listen_close(listener);

@@ -91,10 +91,13 @@ static int build(struct allotment *allotment, const struct hosts *hosts, int64_t
      * by TCP even there. */
     if (hosts->count > 1)
         places_subnets(places, subnets, sizeof subnets);
+    char private_subnets[PLACES_SUBNETS_BYTES];
+    places_private_subnets(places, private_subnets, sizeof private_subnets);
     struct command_hosts over = {.hosts = hosts,
                                  .agent = allotment->daemon_agent ? allotment->daemon_agent
                                                                   : places->agent,
                                  .subnets = subnets,
+                                 .private_subnets = private_subnets,
                                  .task = places->task,
                                  .base = places->base,
                                  .incarnation = incarnation,

@@ -192,6 +192,19 @@ static void add_interfaces(struct list *list, const char *interfaces)
         add_default(list, "--mca", "btl_tcp_if_include", interfaces);
 }
 
+/* Hosts behind routers share no network. Open MPI would then try a container bridge too, and hang.
+ */
+static void exclude_interfaces(struct list *list, const struct command_hosts *over)
+{
+    char text[TEXT_BYTES / 8];
+    if (*over->subnets || !over->private_subnets || !*over->private_subnets ||
+        has_argument(list->settings, "btl_tcp_if_include") ||
+        getenv("OMPI_MCA_btl_tcp_if_include") || getenv("OMPI_MCA_btl_tcp_if_exclude"))
+        return;
+    snprintf(text, sizeof text, "lo,%s", over->private_subnets);
+    add_default(list, "--mca", "btl_tcp_if_exclude", text);
+}
+
 /* mpirun binds no rank by default once it may oversubscribe, so slots are given by --host. */
 static void add_mapping(struct list *list, const struct command_settings *settings)
 {
@@ -220,6 +233,7 @@ static void add_place(struct list *list, const struct command_settings *settings
     add_interfaces(list, over ? over->subnets : "lo");
     if (!over)
         return;
+    exclude_interfaces(list, over);
     /* Open MPI looks a peer's address up at the first message to it, and hangs if the peer has died
      * on another host. With this parameter MPI_Init looks up all addresses. */
     if (command_recovers_in_place(settings))

@@ -24,8 +24,9 @@ enum binding {
 struct command_hosts {
     const struct hosts *hosts; /* The slot counts exclude the controller. */
     const char *agent;
-    const char *subnets; /* ADDRESS/BITS,... that join the hosts; "": Open MPI chooses */
-    const char *task;    /* task, base and incarnation mark the daemons (leftovers.h). */
+    const char *subnets;         /* ADDRESS/BITS,... that join the hosts; "": Open MPI chooses */
+    const char *private_subnets; /* Open MPI must not choose these; may be NULL */
+    const char *task;            /* task, base and incarnation mark the daemons (leftovers.h). */
     const char *base;
     int64_t incarnation;
     double detect_s;       /* A host counts as lost after this much silence. */

@@ -39,8 +39,16 @@ void keepers_drop(struct keepers *keepers, uint32_t host, bool has_parted)
 /* The local keeper is its own agent. An srun that stayed would end its job step with this job. */
 void keepers_leave(struct keepers *keepers)
 {
+    static const double passing_s = 0.2; /* in which an agent passes the end of its input on */
     for (uint32_t i = 0; i < keepers->places->count; i++) {
-        link_destroy(keepers->links[i], !keepers->places->list[i].is_local);
+        struct link *link = keepers->links[i];
+        if (link && link->agent.input >= 0 && close(link->agent.input) == 0)
+            link->agent.input = -1;
+    }
+    sleep_s(passing_s);
+    for (uint32_t i = 0; i < keepers->places->count; i++) {
+        link_destroy(keepers->links[i],
+                     !keepers->places->list[i].is_local || keepers->places->reaches_own_host);
         keepers->links[i] = NULL;
     }
 }

@@ -136,9 +136,10 @@ bool link_start(struct link *link, const struct places *places, struct place *pl
                             detect,
                             place->is_local ? "local" : NULL,
                             NULL};
-    int code = place->is_local ? launch(link, (char *const *)keeper, &error)
-                               : launch_agent(link, places->agent, place->host.name,
-                                              (char *const *)keeper, &error);
+    int code =
+        place->is_local && !places->reaches_own_host
+            ? launch(link, (char *const *)keeper, &error)
+            : launch_agent(link, places->agent, place->host.name, (char *const *)keeper, &error);
     if (code != ONWARD_OK) {
         places_refuse(place, "cannot be reached: %.120s", error.text);
         return child_may_start_later(&error);

@@ -9,6 +9,9 @@
 /* The agent of a batch system asks whether the job still has the host if this variable is set. */
 #define LINK_CHECKS_JOB "ONWARD_CHECKS_JOB"
 
+/* The user's options for the job steps of the keepers. */
+#define LINK_STEP_OPTIONS "ONWARD_SRUN_OPTIONS"
+
 struct link {
     struct child agent;        /* pid 0: this machine has had no process for it yet */
     struct channel channel;    /* the agent's standard input and output */

@@ -163,7 +163,20 @@ static bool is_shared(const struct places *places, const struct place *first,
     return true;
 }
 
-void places_subnets(const struct places *places, char *text, size_t text_bytes)
+static bool is_private(const struct places *places, const struct place *first,
+                       struct place_address network)
+{
+    for (const struct place *place = first + 1; place < places->list + places->count; place++)
+        if (place->usable && is_in(place, network, true) && !is_in(place, network, false))
+            return true;
+    return false;
+}
+
+/* Lists those networks of the first usable host that are meant. */
+static void list_subnets(const struct places *places,
+                         bool (*is_meant)(const struct places *, const struct place *,
+                                          struct place_address),
+                         char *text, size_t text_bytes)
 {
     const struct place *first = NULL;
     size_t used = 0;
@@ -175,10 +188,29 @@ void places_subnets(const struct places *places, char *text, size_t text_bytes)
         struct place_address network = first->addresses[i];
         char name[INET_ADDRSTRLEN];
         struct in_addr address = {htonl(network.address & network.mask)};
-        if (!is_shared(places, first, network) || used + INET_ADDRSTRLEN + 4 >= text_bytes)
+        if (!is_meant(places, first, network) || used + INET_ADDRSTRLEN + 4 >= text_bytes)
             continue;
         inet_ntop(AF_INET, &address, name, sizeof name);
         used += (size_t)snprintf(text + used, text_bytes - used, "%s%s/%d", used ? "," : "", name,
                                  __builtin_popcount(network.mask));
     }
+}
+
+void places_subnets(const struct places *places, char *text, size_t text_bytes)
+{
+    list_subnets(places, is_shared, text, text_bytes);
+}
+
+static bool is_own(const struct places *places, const struct place *first,
+                   struct place_address network)
+{
+    return !is_private(places, first, network);
+}
+
+/* One machine that is listed under two names has no other networks, and must keep these. */
+void places_private_subnets(const struct places *places, char *text, size_t text_bytes)
+{
+    list_subnets(places, is_own, text, text_bytes);
+    if (*text)
+        list_subnets(places, is_private, text, text_bytes);
 }

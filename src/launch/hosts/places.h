@@ -48,9 +48,10 @@ struct places {
     const char *agent;
     const char *program, *keeper; /* the paths of onward-host and onward-keeper */
     const char *task, *base, *local_directory;
-    json_t *environment; /* NAME=VALUE for the keepers of other hosts, or NULL */
-    char lease[72];      /* the value of LEASE_VARIABLE for the keepers, or "" */
-    bool is_alone;       /* No hosts were named, and the only place is this machine. */
+    json_t *environment;   /* NAME=VALUE for the keepers of other hosts, or NULL */
+    char lease[72];        /* the value of LEASE_VARIABLE for the keepers, or "" */
+    bool reaches_own_host; /* Even the launcher's host gets its keeper through the agent. */
+    bool is_alone;         /* No hosts were named, and the only place is this machine. */
     struct place *list;
     uint32_t count;
     struct place_index index; /* of list, by both names */
@@ -113,6 +114,9 @@ void places_reasons(const struct places *places, char *text, size_t text_bytes);
 
 /* The networks that all usable hosts share, as ADDRESS/BITS,...; "" where that is not known. */
 void places_subnets(const struct places *places, char *text, size_t text_bytes);
+
+/* Lists the networks in which two hosts have the same address, as on a container bridge. */
+void places_private_subnets(const struct places *places, char *text, size_t text_bytes);
 
 /* Returns whether the name refers to this machine. */
 bool places_is_local(const char *host);

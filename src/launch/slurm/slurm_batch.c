@@ -52,8 +52,9 @@ static const struct batch_script script = {
     .name_option = "--job-name=",
     .settings = NO_KILL
     "#SBATCH --requeue              # nor does the loss of the one this script runs on\n"
-    "#SBATCH --open-mode=append     # one log for all starts\n" SIGNAL,
-    .lending = NO_KILL SIGNAL,
+    "#SBATCH --open-mode=append     # one log for all starts\n",
+    .warning = SIGNAL,
+    .lending = NO_KILL,
     .exclude = "--exclude=",
     .begin = "",
     .has_escapes = true};

@@ -10,10 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <wordexp.h>
 
 #include "base/match.h"
 #include "base/quote.h"
 #include "base/say.h"
+#include "launch/hosts/link.h"
 #include "launch/slurm/slurm.h"
 #include "launch/slurm/slurm_joined.h"
 
@@ -67,8 +69,9 @@ static char *write_command(int count, char **words, bool has_variables, bool is_
 static void forget_options(void)
 {
     static const char *const kept[] = {
-        "SLURM_JOB_ID=",   "SLURM_ARRAY_JOB_ID=", "SLURM_ARRAY_TASK_ID=", "SLURM_CONF=",
-        "SLURM_CLUSTERS=", "SLURM_CLUSTER_NAME=", "SLURM_JWT=",           NULL};
+        "SLURM_JOB_ID=",  "SLURM_ARRAY_JOB_ID=", "SLURM_ARRAY_TASK_ID=",
+        "SLURM_CONF=",    "SLURM_CLUSTERS=",     "SLURM_CLUSTER_NAME=",
+        "SLURM_NETWORK=", "SLURM_JWT=",          NULL};
     static const char *const options[] = {"SLURM_", "SRUN_", NULL};
     char name[128];
     for (char **each = environ; *each;) {
@@ -96,6 +99,42 @@ static char *choose_gpus(bool is_helper, bool is_joined, char *text, size_t text
     return text;
 }
 
+/* The user's options come last, so that they win. Returns only after a failure. */
+static int become_srun(const char *host, const char *gpu_option, const char *more,
+                       const char *command)
+{
+    const char *words[MAX_WORDS] = {"srun",
+                                    "--overlap",
+                                    "--no-kill",
+                                    "--nodes=1",
+                                    "--ntasks=1",
+                                    "--mpi=none",
+                                    "--mem=0",
+                                    "--cpu-bind=none",
+                                    "--export=ALL",
+                                    "--unbuffered",
+                                    "--kill-on-bad-exit=0",
+                                    "--nodelist",
+                                    host,
+                                    gpu_option};
+    static wordexp_t given;
+    size_t count = 0;
+    if (more && (wordexp(more, &given, WRDE_NOCMD) != 0 || given.we_wordc > MAX_WORDS / 2)) {
+        say(LINK_STEP_OPTIONS ": expected options of srun, quoted as for a shell");
+        return EXIT_USAGE;
+    }
+    while (words[count])
+        count++;
+    for (size_t i = 0; i < given.we_wordc; i++)
+        words[count++] = given.we_wordv[i];
+    words[count++] = "sh";
+    words[count++] = "-c";
+    words[count] = command;
+    execvp(words[0], (char *const *)words);
+    say("srun: %m: expected Slurm's srun in PATH");
+    return NOT_EXECUTED;
+}
+
 int slurm_reach(int argc, char **argv)
 {
     if (argc < 2 || argc > MAX_WORDS || !slurm_job()) {
@@ -106,24 +145,6 @@ int slurm_reach(int argc, char **argv)
     bool joined = slurm_joined_find(argv[0], job), is_helper = getenv("ONWARD_HELPER") != NULL;
     char *command = write_command(argc - 1, argv + 1, !is_helper, joined);
     char *gpu_option = choose_gpus(is_helper, joined, gpus, sizeof gpus);
-    char *const words[] = {(char *)"srun",
-                           (char *)"--overlap",
-                           (char *)"--no-kill",
-                           (char *)"--nodes=1",
-                           (char *)"--ntasks=1",
-                           (char *)"--mpi=none",
-                           (char *)"--mem=0",
-                           (char *)"--cpu-bind=none",
-                           (char *)"--export=ALL",
-                           (char *)"--unbuffered",
-                           (char *)"--kill-on-bad-exit=0",
-                           (char *)"--nodelist",
-                           argv[0],
-                           gpu_option ? gpu_option : (char *)"sh",
-                           gpu_option ? (char *)"sh" : (char *)"-c",
-                           gpu_option ? (char *)"-c" : command,
-                           gpu_option ? command : NULL,
-                           NULL};
     if (!command) {
         say("onward-host reach: out of memory");
         return 1;
@@ -134,8 +155,10 @@ int slurm_reach(int argc, char **argv)
         unsetenv("SLURM_ARRAY_JOB_ID");
         unsetenv("SLURM_ARRAY_TASK_ID");
     }
-    execvp(words[0], words);
-    say("srun: %m: expected Slurm's srun in PATH");
+    /* One worker without memory must not end the step. An srun before 24.11 lacks the option. */
+    setenv("SLURM_OOM_KILL_STEP", "0", 1);
+    int exit_code =
+        become_srun(argv[0], gpu_option, is_helper ? NULL : getenv(LINK_STEP_OPTIONS), command);
     free(command);
-    return NOT_EXECUTED;
+    return exit_code;
 }

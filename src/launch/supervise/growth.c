@@ -153,8 +153,11 @@ static void take_round(struct supervision *s, const struct round *round)
         /* A job may have started and joined since the list was made. */
         bool is_over = !find_running(&round->queue, job_of(place)) &&
                        supervise_host(s, place)->state == HOST_LOST;
-        if (is_over && is_held(s, place))
-            joins_let_go(s, place);
+        if (!is_over || !is_held(s, place))
+            continue;
+        joins_let_go(s, place);
+        if (!place->job[0]) /* Nothing is left to give back. */
+            host_changes_set_standing(s, place, STANDING_RETIRED);
     }
     growth->queue = round->queue;
     for (const struct demand_job *job = round->queue.jobs;
@@ -195,8 +198,13 @@ void growth_look(struct supervision *s)
         (!has_lineup && s->supervisor.state != TASK_WAITING_FOR_HOSTS))
         return;
     uint32_t working = 0;
-    for (uint32_t i = 0; i < s->places->count; i++)
-        working += s->supervisor.hosts[i].state == HOST_WORKING;
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct supervised_host *host = &s->supervisor.hosts[i];
+        working += host->state == HOST_WORKING;
+        /* A launcher whose own job ends cannot wait for hosts. */
+        if (!has_lineup && host->is_local && host->standing == STANDING_LEAVING)
+            supervise_tell_type(s, SUPERVISOR_STOP);
+    }
     if (working > growth->working)
         growth->debt = fmax(0, growth->debt - (working - growth->working));
     if (working != growth->working)

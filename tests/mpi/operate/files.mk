@@ -1,4 +1,5 @@
 mpi_tests += \
+	tests/mpi/operate/apptainer.mpi \
 	tests/mpi/operate/drain.mpi \
 	tests/mpi/operate/drained_host.mpi \
 	tests/mpi/operate/end_time.mpi \

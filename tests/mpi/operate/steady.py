@@ -37,7 +37,8 @@ def main():
             state["steps"] += 1
             note(".notes", f"step {name} {state['steps']} {time.time()}")
             time.sleep(0.05 * is_endless)
-            if task.once(lambda: os.path.exists(sys.argv[1] + ".end") or sys.argv[2:] == [str(state["steps"])]):
+            is_last = sys.argv[2:] == [str(state["steps"])]
+            if task.once(lambda: is_last or os.path.exists(sys.argv[1] + ".end")):
                 break
         pool.apply_async(time.sleep, [3600])  # Only terminate() ends the pool now.
         time.sleep(0.1)
