@@ -1,6 +1,7 @@
 # shellcheck shell=sh disable=SC2154
 # steady.sh - judges a task of tests/mpi/operate/steady.py, whose FILES are $work/TASK. Also for the lab and Slurm.
-steady=$(cd "$srcdir" && pwd)/tests/mpi/operate/steady.py
+# STEADY may name another program with the same files, such as tests/slurm/grow.py.
+steady=$(cd "$srcdir" && pwd)/${STEADY:-tests/mpi/operate/steady.py}
 
 newest_step() { awk '$1 == "step" && $4 > most { most = $4 } END { print most + 0 }' "$work/$1.notes" 2>/dev/null || echo 0; }
 is_beyond() { [ "$(newest_step "$1")" -gt "$2" ]; }
