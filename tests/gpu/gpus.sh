@@ -16,6 +16,8 @@ use_double() {
 }
 # use_gpus COUNT: real ones if this machine has so many, or else the double's
 use_gpus() { [ "$(nvidia-smi -L 2>/dev/null | grep -c '^GPU')" -ge "$1" ] || use_double "$1"; }
+# has_sharding: onward refuses FSDP2 and ZeRO-1 under PyTorch 2.11
+has_sharding() { "$python" -c 'import importlib.metadata as m; exit(m.version("torch").startswith("2.11."))'; }
 has_double() { [ -n "${GPU_DOUBLE_BUILD:-}" ]; }
 
 # double_is_silent: it has found no race, no freed communicator and no call that it lacks

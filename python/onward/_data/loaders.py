@@ -133,8 +133,9 @@ _persistent: "weakref.WeakKeyDictionary[Any, DataLoader[Any]]" = weakref.WeakKey
 
 def _with_processes(loader: "DataLoader[Any]", requests: Any, **changed: Any) -> "DataLoader[Any]":
     fetcher: Any = _Fetcher(loader.dataset, loader.collate_fn)
+    generator = torch.Generator(torch.empty(0).device)  # A DataLoader draws its seed on the default device.
     return DataLoader(fetcher, batch_size=None, sampler=requests, collate_fn=_unchanged,
-                      generator=torch.Generator(), **{**process_options(loader), **changed})
+                      generator=generator, **{**process_options(loader), **changed})
 
 
 def _fetch_now(loader: "DataLoader[Any]", request: _Request) -> Dict[Optional[int], Any]:

@@ -39,9 +39,8 @@ def accumulate(room: torch.Tensor, value: Optional[torch.Tensor], factor: float,
     """Adds what write() would put there, in bounded pieces. A fused multiply-add would give other bits."""
     if value is None:
         room.add_(0)  # makes -0 a 0
-    elif math.frexp(factor)[0] == 0.5 and factor >= 1 and value.layout == room.layout and \
-            (value.dtype, value.device) == (room.dtype, room.device):
-        room.add_(value, alpha=factor)  # The product with a power of two needs no rounding.
+    elif factor == 1 and (value.layout, value.dtype, value.device) == (room.layout, room.dtype, room.device):
+        room.add_(value)
     else:
         for target, source in zip(pieces(room, most_numbers), pieces(_real(value.to_dense()), most_numbers)):
             write(product := torch.empty_like(target), source, factor)

@@ -26,6 +26,7 @@ from .store import Store
 Job = Callable[[], Any]
 CLOSE_S = 60
 _NAP_S, _EXIT_S = 0.0001, 2
+_LOOKS_BEFORE_MISMATCH = 20  # That search reads the names of all calls of the round.
 
 
 @functools.lru_cache(maxsize=None)
@@ -47,6 +48,7 @@ class Connection:
         self._held: List[Any] = []  # jobs and tensors that the stream may still use
         self._is_idle = threading.Event()
         self._compared: List[Tuple[str, torch.Tensor]] = []
+        self._looks_in_jobs = 0
         with torch.inference_mode(False):  # The thread is not in that mode, and writes these.
             self._stage = torch.empty(0, dtype=torch.uint8, device=device)
             self._names = torch.empty(size, dtype=torch.int64, device=device)
@@ -145,7 +147,9 @@ class Connection:
     def is_waiting(self) -> bool:
         """Whether the GPU is in a job, and so depends on other workers. Aborts a job that cannot end."""
         is_in_job = bool(self._is_in_job)
-        if is_in_job:
+        self._looks_in_jobs = self._looks_in_jobs + 1 if is_in_job else 0
+        if self._looks_in_jobs > _LOOKS_BEFORE_MISMATCH:
+            self._looks_in_jobs = 0
             self._find_mismatch()
         return is_in_job
 

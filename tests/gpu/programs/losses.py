@@ -1,7 +1,8 @@
 """A loop on GPUs that suffers one fault after the other, each when all three workers are there.
 
-    losses.py NOTES [fsdp|zero] [inexact] [STEPS] [HOW:PLACE ...]
+    losses.py NOTES [fsdp|zero] [inexact] [stuck] [uneven] [STEPS] [HOW:PLACE ...]
 
+With `stuck' each part waits in CUDA for NCCL, and with `uneven' one worker makes other calls.
 HOW is a key of HARMS, and PLACE an argument of strike(). The loop does not end while NOTES/hold exists.
 """
 import os
@@ -103,6 +104,8 @@ for _ in task.epochs(10 ** 6):
             if double:
                 double.stall(0.002)  # The GPU runs behind the host.
             x = x.cuda(non_blocking=True)
+            if has("uneven") and task.rank == 1 and task.step == 1:
+                model(x)
             # This loss asserts that its input is no rubbish.
             loss = nn.functional.binary_cross_entropy(model(x), (x[:, :1] > 0).float())
             loss.backward()
