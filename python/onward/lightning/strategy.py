@@ -93,7 +93,6 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         super().setup_environment()
         if is_overridden("configure_model", self.lightning_module):
             self.lightning_module._device_mesh = fsdp.make_mesh(self.root_device)
-        self._on_sigterm = signal.getsignal(signal.SIGTERM)
         writing.prepare(trainer)
         if self.ranks:
             self._sharding = rank_loaders.Sharding(trainer, self._installed)
@@ -109,6 +108,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
             self.lightning_module._device_mesh = None
             super().setup(trainer)
             self._open_session(is_fit)
+        self._on_sigterm = signal.getsignal(signal.SIGTERM)  # the task's handler, or the program's own
         if is_fit:
             refusals.check_optimizers(trainer)
         self._installed.enter_context(self._session.in_trainer())

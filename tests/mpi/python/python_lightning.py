@@ -7,6 +7,7 @@ SHARDS may name what is sharded: model or optimizer.
 import glob
 import hashlib
 import os
+import signal
 import sys
 import time
 
@@ -29,6 +30,8 @@ class Net(pl.LightningModule):
         self.f1 = torchmetrics.F1Score("multiclass", num_classes=3, average="macro")
 
     def training_step(self, batch):
+        if "KEEPER_OF_ONWARD" in os.environ:
+            assert signal.getsignal(signal.SIGTERM) != signal.SIG_DFL, "a preemption would lose the state"
         loss = nn.functional.cross_entropy(self.net(batch[0]), batch[1])
         self.log("train_loss", loss, on_epoch=True)
         return loss
