@@ -23,6 +23,7 @@ lab_more_tests = \
 	tests/lab/as_mpirun.lab \
 	tests/lab/below_min.lab \
 	tests/lab/cached.lab \
+	tests/lab/catch_up.lab \
 	tests/lab/changed_copy.lab \
 	tests/lab/crash.lab \
 	tests/lab/doctor.lab \
