@@ -73,6 +73,7 @@ static void exchange_halos(void)
     static double edge[HALO], halo[HALO];
     int sides[] = {role.rank > 0 ? role.rank - 1 : MPI_PROC_NULL,
                    role.rank + 1 < role.size ? role.rank + 1 : MPI_PROC_NULL};
+    MPI_Barrier(role.comm); /* After a loss the sends then meet a revoked communicator. */
     for (int i = 0; i < 2; i++)
         MPI_Sendrecv(edge, HALO, MPI_DOUBLE, sides[1 - i], i, halo, HALO, MPI_DOUBLE, sides[i], i,
                      role.comm, MPI_STATUS_IGNORE);
