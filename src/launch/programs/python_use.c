@@ -54,10 +54,12 @@ static bool look_at_module(const char *module, struct python_signs *signs,
     return false;
 }
 
+/* Only -x declares that. In the environment the pair has always meant the default. */
+static bool is_told_resident;
+
 static bool is_declared(void)
 {
-    const char *relay = getenv("ONWARD_RELAY");
-    return getenv(PYTHON_RANKS) || (relay && strcmp(relay, "yes") == 0);
+    return is_told_resident || getenv(PYTHON_RANKS);
 }
 
 void python_take_variables(char *const *pairs, uint32_t count)
@@ -66,7 +68,7 @@ void python_take_variables(char *const *pairs, uint32_t count)
         if (begins_with(pairs[i], PYTHON_RANKS "="))
             setenv(PYTHON_RANKS, pairs[i] + sizeof PYTHON_RANKS, 1);
         else if (strcmp(pairs[i], PYTHON_IS_RESIDENT) == 0)
-            setenv("ONWARD_RELAY", "yes", 1);
+            is_told_resident = true;
 }
 
 static const char *find_script(char *const *words, uint32_t count, struct python_signs *signs,

@@ -10,7 +10,7 @@
 #define PYTHON_RANKS "ONWARD_RANKS"
 #define PYTHON_IS_RESIDENT "ONWARD_RELAY=yes"
 
-/* Sets those two variables if they are among the pairs NAME=VALUE. Either one declares that the
+/* Notes those two variables if they are among the pairs of -x. Either one declares that the
  * command uses the module, whatever its files show. */
 void python_take_variables(char *const *pairs, uint32_t count);
 
