@@ -46,7 +46,7 @@ def _sample(parameter: torch.Tensor) -> torch.Tensor:
 
 
 def _distance(one: torch.Tensor, other: torch.Tensor) -> float:
-    return float(((one - other).norm() / other.norm().clamp(min=1e-7)).nan_to_num(0, posinf=0))  # as under fp16
+    return float(((one - other).norm() / other.norm().clamp(min=1e-7)).nan_to_num(0, posinf=0))  # for fp16
 
 
 def attempt(task: Task, generators: List[Any], choose: Callable[[], Result], usual: Result) -> Result:
