@@ -74,8 +74,10 @@ enum task_ending conclusion_of_outcome(const struct supervisor *s)
         return conclusion_of_kill(s);
     if (outcome == OUTCOME_GONE && after->is_unrecorded)
         return ENDING_UNRECORDED;
+    /* A batch system's signal may reach a host so late that it ends the next mpirun too. */
+    int more_restarts = s->policy.by_batch && s->policy.has_lease;
     /* Workers that were stuck would get stuck again before they saved anything. */
-    if (s->stop.is_asked && (after->were_stuck || s->stop.restarts > 0))
+    if (s->stop.is_asked && (after->were_stuck || s->stop.restarts > more_restarts))
         return ENDING_STOPPED_UNSAVED;
     return ENDING_NONE;
 }

@@ -126,6 +126,9 @@ static int run(struct relay *relay)
     bool is_first = !start || strcmp(start, "1") == 0;
     sigaction(SIGUSR1, &passing, NULL);
     sigaction(SIGUSR2, &passing, NULL);
+    /* Slurm signals the hosts one by one. The launcher then ends all relays at once. */
+    if (getenv("SLURM_JOB_ID"))
+        signal(SIGTERM, SIG_IGN);
     relay->rank = meeting_begin();
     keeper_greet(relay);
     learn_declaration(relay, is_first && relay->rank > 0);

@@ -273,13 +273,26 @@ void requests_listen(struct supervision *s)
     s->requests.is_listening = true;
 }
 
+/* Such a signal ends mpirun's daemons. Until mpirun noticed that, the workers of the launcher's
+ * host would train on alone, and leave the other programs and their shards behind. */
+static void take_signal_of_steps(struct supervision *s, int number)
+{
+    const struct supervisor *supervisor = &s->supervisor;
+    signals_take(s, number);
+    if (!supervisor->policy.is_resident || s->places->count == 1 || supervisor->stop.restarts > 0 ||
+        !supervisor_is_running(supervisor) || !supervisor->run.progress.has_lineup)
+        return;
+    snprintf(s->cause.cut_off, sizeof s->cause.cut_off, "the job's steps were signalled");
+    supervise_tell_outcome(s, OUTCOME_CUT_OFF);
+}
+
 void requests_look_at_batch(struct supervision *s)
 {
     const struct batch_listener *listener = find_listener();
     struct batch_news item;
     while (listener && listener->take(&item))
         if (item.signal)
-            signals_take(s, item.signal);
+            take_signal_of_steps(s, item.signal);
         else
             requests_put_host(s, item.drains ? "drain" : "undrain", item.host, batch_now()->name);
 }
