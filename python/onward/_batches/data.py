@@ -223,7 +223,7 @@ class _Loader(Source):
             has_new = given.num_workers and not given.persistent_workers
             count = self._per_epoch - steps.start % self._per_epoch if has_new else len(steps)
             schedule: Any = self._schedule(steps[:count], groups, shares)
-            generator = None if steps.start == first_step else torch.Generator()
+            generator = None if steps.start == first_step else torch.Generator(torch.empty(0).device)
             for batch in DataLoader(dataset, batch_sampler=schedule, collate_fn=given.collate_fn,
                                     generator=generator, **loaders.process_options(given)):
                 yield Piece(batch, shares.popleft())

@@ -94,6 +94,11 @@ def _train_by_ddp(backend: str) -> None:
     torch.distributed.destroy_process_group()
 
 
+def first_checkpoint(folder: pathlib.Path) -> int:
+    """The step of the oldest checkpoint, or 0."""
+    return min((int(path.stem.partition("-")[2]) for path in folder.glob("faults/ckpt/step-*.h5")), default=0)
+
+
 def _struck() -> int:
     return len(list(_FOLDER.glob("struck.*")))
 
@@ -111,7 +116,9 @@ def _train(backend: str, name: str) -> None:
             training.report("calm", step)
         struck = 0
         if not steps and step > CALM_STEPS:
-            is_whole, struck = task.once(lambda: (task.workers == workers, _struck()))
+            # A loss would cancel the checkpoint from which the task is resumed later.
+            is_whole, struck = task.once(lambda: (task.workers == workers and first_checkpoint(_FOLDER) > 0,
+                                                  _struck()))
             whole_steps = whole_steps + 1 if is_whole else 0
             time.sleep(0 if is_whole else _PAUSE_S)  # The resumed task repeats each step, so few are done.
         for part, in task.split(list(range(workers))):

@@ -59,7 +59,7 @@ class Trials:
         """Comes first."""
         every = str(training.CALM_STEPS)
         self._hurt = self._run("faults", "run", "--task", "faults", "--detect", "5", "--checkpoint", every,
-                               "--keep-every", every, *self._program, "faults")
+                               "--keep", "100", *self._program, "faults")
         self._calm = training.results(self.folder, "calm")
         events = (self.folder / "faults" / "events.jsonl").read_text().splitlines()
         lost = sum(json.loads(line).get("steps_lost", 0) for line in events if line)
@@ -75,7 +75,8 @@ class Trials:
 
     def resume(self) -> str:
         """The steps with the faults are done again, undisturbed."""
-        resumed = self._run("resumed", "resume", "--from", str(training.CALM_STEPS), "faults")
+        resumed = self._run("resumed", "resume", "--from", str(training.first_checkpoint(self.folder)),
+                            "faults")
         self._hurt += resumed
         bits = self._hurt[0]["bits"]
         if resumed[0]["bits"] != bits:

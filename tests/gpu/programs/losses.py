@@ -38,7 +38,8 @@ def die_behind_sum():
     threading.Timer(1.5, kill).start()
 
 
-HARMS = {"behind": die_behind_sum, "kill": kill, "stop": lambda: os.kill(os.getpid(), signal.SIGSTOP), "break": break_gpu,
+HARMS = {"behind": die_behind_sum, "kill": kill, "stop": lambda: os.kill(os.getpid(), signal.SIGSTOP),
+         "break": break_gpu,
          "late": lambda: (time.sleep(1.5), kill()),  # The other workers wait in NCCL by then.
          "ecc": lambda: double.fail(), "hang": lambda: double.stall(10 ** 6)}
 
