@@ -81,7 +81,7 @@ class Group:
         return not (self.is_broken and "nccl" in self.backend)
 
     def close(self) -> None:
-        """Forgets the group. Its destructor waits for its calls, so those are ended first."""
+        """Ends the group's calls, for which its destructor would wait, and forgets the group."""
         if self._watch:
             self._watch.stop()
         if self._works:

@@ -80,7 +80,7 @@ class Connection:
         return self._is_idle
 
     def submit(self, job: Job) -> None:
-        """Queues a job, which sees all that the caller has computed. Its tensors live until finish()."""
+        """Queues a job, which sees all that the caller has computed. The job lives until finish()."""
         self._held.append(job)
         self._queue(job)
 

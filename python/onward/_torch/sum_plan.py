@@ -74,7 +74,7 @@ class _Group(NamedTuple):
     def rows(self) -> float:
         """The most that a worker receives up to this group, in lengths of the vector."""
         if not self.subgroups:
-            return len(self.nodes) - 1  # Its own nodes but one may have to come from the host.
+            return len(self.nodes) - 1  # All own nodes but one may have to come from the host.
         return sum(len(each.nodes) for each in self.subgroups) / len(self.ranks) \
             + max(each.rows() for each in self.subgroups)
 
