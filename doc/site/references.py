@@ -69,7 +69,7 @@ def c_page(header: pathlib.Path) -> str:
 
 def find_definition(module: pathlib.Path, name: str) -> Optional[Tuple[pathlib.Path, Definition]]:
     """Follows relative imports. Nothing is imported, so the site needs neither PyTorch nor a build."""
-    for node in ast.parse(module.read_text()).body:
+    for node in ast.walk(ast.parse(module.read_text())):  # The top level comes first.
         if isinstance(node, (ast.ClassDef, ast.FunctionDef)) and node.name == name:
             return module, node
         if isinstance(node, ast.ImportFrom) and node.level and name in [each.name for each in node.names]:

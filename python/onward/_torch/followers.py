@@ -32,7 +32,7 @@ class Followers:
         self._has_ever_moved = self._takes_samples = False
 
     def _look(self) -> _Signs:
-        rows = [each.detach().reshape(-1)[::each.numel() // _SAMPLES | 1]
+        rows = [each.detach().reshape(-1)[::each.numel() // _SAMPLES | 1].clone()  # reshape() may copy all.
                 for each in self._weights if self._takes_samples]
         kinds = dict.fromkeys((each.device, each.dtype) for each in rows)
         return ([number for each in self._weights for number in (id(each), torch_private.version(each))],

@@ -16,8 +16,12 @@ def __getattr__(name: str) -> Any:
     """Under --ranks this module is imported before transformers has made its own Seq2SeqTrainer."""
     if name != "Seq2SeqTrainer":
         raise AttributeError(name)
-    globals()[name] = type(name, (Trainer, transformers.Seq2SeqTrainer), {"__doc__": Trainer.__doc__})
-    return globals()[name]
+
+    class Seq2SeqTrainer(Trainer, transformers.Seq2SeqTrainer):
+        """transformers.Seq2SeqTrainer, with the further arguments of onward's Trainer."""
+
+    Seq2SeqTrainer.__qualname__ = name
+    return globals().setdefault(name, Seq2SeqTrainer)
 
 
 process.prepare()

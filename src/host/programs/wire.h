@@ -1,7 +1,8 @@
 /* wire.h - the messages between a keeper, its resident programs and their relays.
  *
  * All three run on one host, and use Unix sockets that keep the bounds of messages. A message is a
- * head, optional bytes, and optional descriptors. python/onward/_runtime/wire.py has the same numbers.
+ * head, optional bytes, and optional descriptors. python/onward/_runtime/wire.py has the same
+ * numbers.
  *
  * The exchange is memory that a program shares with its relays, for contributions and totals.
  *
