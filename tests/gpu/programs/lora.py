@@ -36,7 +36,8 @@ else:
     model = transformers.AutoModelForCausalLM.from_pretrained("distilbert/distilgpt2")
 model = peft.get_peft_model(model,
                             peft.LoraConfig(task_type="CAUSAL_LM", lora_dropout=0.1, fan_in_fan_out=True))
-data = [{"input_ids": each, "labels": each} for each in torch.randint(400, (4 * STEPS, 1)) + torch.arange(6)]
+first_tokens = torch.randint(4 if has("tiny") else 400, (4 * STEPS, 1))  # A random model learns only a few.
+data = [{"input_ids": each, "labels": each} for each in first_tokens + torch.arange(6)]
 arguments = transformers.TrainingArguments(
     str(NOTES / "out"), max_steps=STEPS, per_device_train_batch_size=4, learning_rate=3e-3, logging_steps=8,
     save_strategy="no", disable_tqdm=True, report_to=[])
