@@ -156,4 +156,4 @@ def first_workers() -> int:
         return 1
     with open(os.path.join(folder, "task.yaml"), errors="replace") as file:
         found = re.search(r"^workers: (\d+)$", file.read(), re.MULTILINE)
-    return max(int(found[1]), 1) if found else 1
+    return int(found[1] if found else 0) or int(os.environ.get("ONWARD_FIRST_WORKERS", "1"))

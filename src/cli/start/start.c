@@ -97,6 +97,10 @@ static int open_allotment(const struct launch_options *options, const struct tas
                           const char *base, const struct start_paths *paths,
                           struct allotment *allotment, struct error *error)
 {
+    char workers[16]; /* task.yaml has no number if the hosts' slots decide it. */
+    snprintf(workers, sizeof workers, "%u", record->workers);
+    if (*record->hosts && setenv("ONWARD_FIRST_WORKERS", workers, 1) != 0)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory for the programs' environment");
     *allotment = (struct allotment){
         .command = paths->command,
         .member_count = record->workers + record->spares,
