@@ -121,8 +121,8 @@ for _ in task.epochs(10 ** 6):
         least = torch.minimum(least, task.once(lambda: torch.rand(())))
         if FAULTS and task.workers < 3 or (NOTES / "hold").exists():
             time.sleep(1)  # Each step is done again for the comparison.
-    if task.step + 1 >= number(10) and task.once(lambda: (not FAULTS or is_calm)
-                                                 and not (NOTES / "hold").exists()):
+    is_over = not FAULTS or is_calm and task.workers == 3  # The last fault may have struck in this very step.
+    if task.step + 1 >= number(10) and task.once(lambda: is_over and not (NOTES / "hold").exists()):
         break
 report(model, steps=task.step + 1, loss=task.means["loss"], is_pinned=is_pinned,
        groups=sum(each.name == "onward-nccl" for each in threading.enumerate()))
