@@ -32,6 +32,8 @@ def _install() -> None:
         sys.meta_path.insert(0, _Refusal(error))
 
 
-if "ONWARD_RANKS" in os.environ:
-    _install()
-_run_hidden_module()
+try:
+    _run_hidden_module()
+finally:  # onward's import hook has to stand before any of that module, which need not ask further hooks.
+    if "ONWARD_RANKS" in os.environ:
+        _install()
