@@ -16,6 +16,7 @@ from typing import Any, Callable, Iterator, List, Optional
 import torch
 import torch.distributed as dist
 
+from .._runtime import failure
 from .._runtime.loss_watch import LossWatch
 from .._runtime.member import Member
 from .._sums.watched_group import WatchedGroup
@@ -104,6 +105,8 @@ class Group:
     def wait(self) -> None:
         """Waits until all calls that were begun have ended, or the group is broken."""
         if self._of_gpus and not self._of_gpus.finish():
+            if self._task.runtime.ok():  # A warning of the library would be lost with the discarded step.
+                failure.tell(f"onward: nccl failed: {self._of_gpus.connection.error}\n")
             self.give_up()
         while self._works and not self.is_broken:
             try:

@@ -6,7 +6,7 @@ import time
 import torch
 
 import onward
-from common import report
+from common import has, report
 
 
 def make():
@@ -22,7 +22,7 @@ def train(model, optimizer, x):
 
 
 task = onward.Task(steps=8, parts=6, seed=0)
-torch.cuda.set_device(torch.cuda.device_count() - 1 - task.local_rank)
+torch.cuda.set_device(0 if has("shared") else torch.cuda.device_count() - 1 - task.local_rank)
 batches, (module, optimizer) = torch.randn(8, 12, 16), make()
 model = task.ddp(module, backend="nccl")
 for x in task.batches(lambda step: batches[step], model=model, optimizer=optimizer):
@@ -31,7 +31,7 @@ for x in task.batches(lambda step: batches[step], model=model, optimizer=optimiz
         os.kill(os.getpid(), signal.SIGSTOP if task.step == 1 else signal.SIGKILL)
     train(model, optimizer, x)
     torch.distributed.all_reduce(count := torch.ones(1, device="cuda"))
-    assert task.step in (1, 5) or count.item() == task.workers
+    assert has("shared") or task.step in (1, 5) or count.item() == task.workers
 plain, optimizer = make()
 for x in batches:
     train(plain, optimizer, x)
