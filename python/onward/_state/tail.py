@@ -9,7 +9,7 @@ import torch
 
 from .._torch import torch_private
 from .._torch.model import Model
-from .._values import packing, seeds
+from .._values import cutting, packing, seeds
 from .._values.tensor_pieces import pieces
 
 LEAST_MODEL_BYTES = 4 << 20  # One worker writes a smaller model in no time.
@@ -46,8 +46,8 @@ class Tail:
 
     def write(self, room: memoryview, rank: int, size: int) -> None:
         """Fills the share of one of `size` workers. The other pages stay untouched, and so take no memory."""
-        each, larger = divmod(self._rows, size)
-        begin, end = ((i * each + min(i, larger)) * _ROW_BYTES for i in (rank, rank + 1))
+        rows = cutting.span(self._rows, rank, size)
+        begin, end = rows.start * _ROW_BYTES, rows.stop * _ROW_BYTES
         for at, tensor in self._tensors.values():
             for piece in pieces(tensor, _PIECE_NUMBERS):
                 target = room[at:at + piece.numel() * piece.element_size()]

@@ -7,6 +7,8 @@ import functools
 import itertools
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
+from .._values import cutting
+
 _SUBGROUPS = 8
 UNIT = 4  # Slices begin at multiples of so many numbers, since NCCL copies 16 aligned bytes at once.
 
@@ -39,8 +41,7 @@ def fold(nodes: Sequence[Node], parts: int, add: Optional[Callable[[Any, Any], A
 @functools.lru_cache(maxsize=None)
 def most_nodes(parts: int, workers: int) -> int:
     """The most nodes that any worker holds at once, if all have even shares."""
-    each, larger = divmod(parts, workers)
-    firsts, most = {rank * each + min(rank, larger) for rank in range(workers)}, 1
+    firsts, most = {cutting.span(parts, rank, workers).start for rank in range(workers)}, 1
     stack: List[Node] = []
     for part in range(parts):
         stack = fold([*(() if part in firsts else stack), Node(part, part + 1, None)], parts)

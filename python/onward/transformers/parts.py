@@ -124,7 +124,7 @@ class CutSteps:
     # ---- a step ----------------------------------------------------------------------------------
     def _compute(self, training_step: TrainingStep, step: Step, items: range, count: Any) -> None:
         task, loss, records = self._session.task, 0, []
-        is_whole = self.way and self.way.cut == "whole"  # Its micro-batches may build on each other.
+        is_whole = self.way and self.way.cut == "whole"  # The micro-batches may build on each other.
         for pieces in [list(step.pieces(items))] if is_whole else ([each] for each in step.pieces(items)):
             with self._effects.recording() as record:
                 for piece in pieces:

@@ -1,4 +1,4 @@
-/* restore_drill.c - runs the program undisturbed, and then with restores in its middle. Those come
+/* restore_drill.c - runs the program undisturbed, and then with restores in its middle,
  * at two steps in a row, because a variable that alternates has its first value at one of them. */
 #include "cli/drill/restore_drill.h"
 

@@ -24,7 +24,7 @@ static const double least_takeover_s = 5, hearing_s = 3;
 struct follower {
     struct rundir *rundir;
     struct task_viewer viewer;
-    struct watch watch; /* Its incarnation is the one whose log is shown. */
+    struct watch watch; /* of the incarnation whose log is shown */
     struct output output;
     off_t log_offset;
 };

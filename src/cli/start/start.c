@@ -251,7 +251,7 @@ static int open_task(const struct launch_options *options, struct task_record *r
                      struct start_paths *paths, const char *base, bool again,
                      struct rundir **rundir, struct error *error)
 {
-    if (paths->succession.won.term > 0) /* Its programs have read their inputs long ago. */
+    if (paths->succession.won.term > 0) /* The programs have read their inputs long ago. */
         return successor_open_task(&paths->succession, base, record->task, rundir, error);
     int code = same_inputs_collect(&paths->same, options, base, record, &again, error);
     if (code != ONWARD_OK)

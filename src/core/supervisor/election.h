@@ -46,7 +46,7 @@ struct election {
     int64_t term, lineage;   /* of the launcher that the keeper served last */
     uint32_t rank;           /* Lower ranks run for a term sooner. */
     bool is_launcher_listed; /* That launcher ran on a host of the task. */
-    bool was_hung_up;        /* Its connection closed, which a loss of power does not cause. */
+    bool was_hung_up;        /* The connection closed, which a loss of power does not cause. */
     bool holds_state;        /* Resident programs are ready on this host. */
     bool has_led;            /* The keeper has won a term since mpirun last started. */
     struct election_watch {

@@ -244,7 +244,7 @@ struct supervised_host {
     bool has_copies;             /* The host was used, so it may hold copies of the state. */
     bool is_wanted;              /* The operator waits for this host. */
     bool is_unknown;             /* The agent could not resolve the host's name. */
-    bool may_be_orphan;          /* Its keeper fell silent, or served the launcher before. */
+    bool may_be_orphan;          /* The keeper fell silent, or served the launcher before. */
     bool is_awaited;             /* A launcher that takes over waits for this host's answer. */
     bool has_answer, has_failed; /* news for the next tick */
     double since_s, heard_s;     /* when the state began, and when the keeper last spoke */

@@ -146,7 +146,7 @@ static bool find_site(char *folder, size_t folder_bytes)
            access(folder, X_OK) == 0;
 }
 
-/* A script may replace PYTHONPATH. Its trainer then finds torchrun's variables, and fails with the
+/* A script may replace PYTHONPATH. The trainer then finds torchrun's variables, and fails with the
  * text in the port. Otherwise each process would train alone. */
 int python_prepare_ranks(struct error *error)
 {

@@ -12,7 +12,7 @@ struct supervision;
 
 struct leadership {
     struct lease lease;   /* term 0: this launcher has none */
-    struct child renewer; /* Its `input` is a socket that takes each new state. */
+    struct child renewer; /* `renewer.input` is a socket that takes each new state. */
     double look_s, census_s;
     bool has_left; /* Another launcher leads, or will: this one must change nothing more. */
     bool has_told_split;
