@@ -57,7 +57,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/ladder.svg \
 	doc/users/monitor.md \
 	doc/users/mpirun.md \
-	doc/users/python-batches.md \
+	doc/users/older.md \
 	doc/users/python.md \
 	doc/users/recovery.md \
 	doc/users/report.png \

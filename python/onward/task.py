@@ -221,7 +221,7 @@ class Task(Member):
         else:
             super()._finish()
 
-    # ---- loops that repeat a step after a loss (doc/users/python-batches.md) -----------------------------
+    # ---- loops that repeat a step after a loss (doc/users/older.md) -----------------------------
     def batches(self, source: Any, **state: Any) -> Iterator[Any]:
         """The parts of this worker, for a body that runs once for each part. Prefer steps() and split().
 
