@@ -11,7 +11,7 @@ gpu_more_tests = \
 	tests/gpu/trainers.mpi \
 	tests/gpu/doctor.mpi
 mpi_tests += $(gpu_tests)
-lab_tests += tests/gpu/hosts.lab
+lab_more_tests += tests/gpu/hosts.lab
 
 check-gpu: LAB_LIMIT_S = 1800
 check-gpu: scenario_logs = $(gpu_tests:.mpi=.log) $(gpu_more_tests:.mpi=.log) tests/gpu/lora.log tests/gpu/doctor_job.log

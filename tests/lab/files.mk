@@ -2,7 +2,6 @@
 # tests/lab/NAME.lab, run by `make check-lab'. They need root, and skip where the lab cannot run.
 # `make check-lab-quick' leaves out the second list, the longer stories. The first list begins with its longest.
 lab_tests = \
-	tests/lab/trainers.lab \
 	tests/lab/resident.lab \
 	tests/lab/forward.lab \
 	tests/lab/controller_host.lab \
@@ -18,6 +17,7 @@ lab_tests = \
 	tests/lab/train.lab \
 	tests/lab/two_hosts.lab
 lab_more_tests = \
+	tests/lab/trainers.lab \
 	tests/lab/added_host.lab \
 	tests/lab/agent.lab \
 	tests/lab/as_mpirun.lab \

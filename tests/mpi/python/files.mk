@@ -17,7 +17,8 @@ mpi_tests += \
 	tests/mpi/python/python_steps.mpi \
 	tests/mpi/python/python_successors.mpi \
 	tests/mpi/python/python_transformers.mpi \
-	tests/mpi/python/python_units.mpi
+	tests/mpi/python/python_units.mpi \
+	tests/mpi/python/python_units_older.mpi
 EXTRA_DIST += \
 	tests/mpi/python/python_ddp.py \
 	tests/mpi/python/python_ddp_waits.py \
