@@ -97,19 +97,30 @@ def signature(name: str, function: ast.FunctionDef) -> str:
     return fenced(f"{name}({arguments})" + ("" if returns == "None" else f" -> {returns}"), "python")
 
 
+def docstring(text: str) -> str:
+    """The sections Args, Returns, Yields and Raises become lists."""
+    head, *sections = re.split(r"^(Args|Returns|Yields|Raises):\n", text, flags=re.M)
+    page = [prose(head)]
+    for title, body in zip(sections[::2], sections[1::2]):
+        entries = re.sub(r"\n {8}", " ", body).strip().splitlines()
+        page += [f"**{title}**\n",
+                 "".join("- " + prose(re.sub(r"^ *(\w+):", r"`\1`:", each)) for each in entries)]
+    return "\n".join(page)
+
+
 def python_entry(module: pathlib.Path, node: Definition) -> Iterator[str]:
     yield f"## {node.name}\n"
     if isinstance(node, ast.FunctionDef):
-        yield from (signature(node.name, node), prose(ast.get_docstring(node) or ""))
+        yield from (signature(node.name, node), docstring(ast.get_docstring(node) or ""))
         return
     members = methods(module, node)
     yield from (signature(node.name, each) for each in members if each.name == "__init__")
-    yield prose(ast.get_docstring(node) or "")
+    yield docstring(ast.get_docstring(node) or "")
     if module.parent.name != "onward":  # A trainer's methods are hooks that only its framework calls.
         return
     for each in members:
         if not each.name.startswith("_") and (text := ast.get_docstring(each)):
-            yield from (f"### {node.name}.{each.name}\n", signature(each.name, each), prose(text))
+            yield from (f"### {node.name}.{each.name}\n", signature(each.name, each), docstring(text))
 
 
 def python_page(title: str, package: pathlib.Path) -> str:

@@ -134,11 +134,21 @@ class ShardFile:
 
 def load(task: str, step: Optional[int] = None, *, directory: Optional[str] = None,
          pickled: bool = False, keys: Optional[Iterable[str]] = None) -> Checkpoint:
-    """The newest whole checkpoint of a task, or that of `step`.
+    """Reads a checkpoint, with h5py and without MPI.
 
-    `keys` names the parts to read, such as "model" or "model/0.weight". The result has only those.
-    Tensors are PyTorch's where it is installed, else NumPy arrays. `pickled` allows what the program
-    stored as pickled Python objects, which can run any code: only for checkpoints that you trust.
+    Args:
+        task: The name of a task, or the path of its run directory.
+        step: That of the checkpoint. The default is the newest whole one.
+        directory: The folder of the run directories. The default is ONWARD_DIR, or onward-runs.
+        pickled: Allows pickled Python objects, which can run any code: only for checkpoints that you trust.
+        keys: The only entries to read, such as "model" or "model/0.weight".
+
+    Returns:
+        The state by name. Tensors are PyTorch's where it is installed, and otherwise NumPy arrays.
+
+    Raises:
+        FileNotFoundError: There is no such task or checkpoint.
+        KeyError: The checkpoint lacks one of `keys`.
     """
     import h5py
     run = run_directory(task, directory)
@@ -268,9 +278,17 @@ def _take(arrays: Dict[str, "numpy.ndarray[Any, Any]"], place: List[Any]) -> Any
 
 
 def metrics(task: str, *, directory: Optional[str] = None) -> Dict[str, "numpy.ndarray[Any, Any]"]:
-    """The numbers of task.metric(), as arrays of equal length: "step", and one for each name.
+    """Reads the numbers of task.metric(). If a step was repeated, its last number counts.
 
-    A step without a number of that name has NaN. If a step was repeated, its last number counts.
+    Args:
+        task: The name of a task, or the path of its run directory.
+        directory: The folder of the run directories. The default is ONWARD_DIR, or onward-runs.
+
+    Returns:
+        Arrays of equal length: "step", and one for each name. A step without such a number has NaN.
+
+    Raises:
+        FileNotFoundError: There is no such task, or it has no metrics.
     """
     import numpy
     rows: Dict[int, Dict[str, float]] = {}

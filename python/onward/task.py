@@ -4,8 +4,8 @@ import functools
 import os
 import sys
 import time
-from typing import (Any, Callable, ContextManager, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple,
-                    TypeVar)
+from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterable, Iterator, List, Optional,
+                    Sequence, SupportsFloat, Tuple, TypeVar, Union)
 
 from ._ranks.world import choose_size, without_torchrun, world
 from ._runtime import library
@@ -18,6 +18,12 @@ from ._steps.steps import Loop, Steps
 from ._values import seeds
 from ._values.kept import Values
 
+if TYPE_CHECKING:
+    from torch.distributed.device_mesh import DeviceMesh
+    from torch.nn import Module
+
+Batch = TypeVar("Batch")
+Item = TypeVar("Item")
 Result = TypeVar("Result")
 _DISCOVERY_S = 120  # NFS may hide a new file for a minute.
 _LAUNCH_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "ONWARD_INCARNATION")
@@ -62,19 +68,26 @@ def _calls() -> library.Calls:
 
 
 class Task(Member):
-    """A training whose batches are each cut into `parts` parts.
+    """A training whose steps each consist of parts, which the workers share out.
 
-    The parts are shared out over the workers, so no more than `parts` workers can work at once. The
-    result depends on `parts`, never on how many workers there are. `steps` limits the number of steps.
-    `seed` seeds the random generators of the modules that are imported by now. `settings` are the fields
-    of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2. The setting `backend`
-    names what sums the gradients of split(): "mpi", "gloo" or "nccl". By default that is NCCL for
-    parameters on a GPU, and otherwise MPI. With shard_optimizer=True each worker has only a shard of the
-    state of the kept optimizers (ZeRO-1). With exact=False NCCL or gloo sums by its own all-reduce. No step
-    is lost then either, but the last bits depend on the workers.
+    The result depends on the number of parts, and never on the number of workers.
 
-    With `ranks`, or under `onward run --ranks', no batch is cut. A part is then the whole batch of one of so
-    many ranks of torchrun, and the gradient is their mean, as under DistributedDataParallel.
+    Args:
+        steps: The most steps. By default the task ends with the program.
+        parts: Each batch is cut into so many, and no more workers can work at once.
+        seed: Seeds the random generators of the modules that are imported by now.
+        ranks: Replaces `parts`, as `onward run --ranks` does. No batch is cut: a part is the whole batch of
+            one of so many ranks of torchrun, and the gradient is their mean.
+        backend: Sums the gradients of split(): "mpi", "gloo" or "nccl". By default that is NCCL for
+            parameters on a GPU, and otherwise MPI.
+        shard_optimizer: If true, each worker has only a shard of the kept optimizers' state (ZeRO-1).
+        exact: If false, NCCL or gloo sums by its own all-reduce. No step is lost then either, but the last
+            bits depend on the workers.
+        settings: The fields of struct onward_options in onward.h, such as checkpoint="30s" or min_workers=2.
+
+    Raises:
+        ValueError: `ranks`, `backend` or `exact` has no such value.
+        Error: The library refuses a setting, or torchrun has started the program.
     """
 
     def __init__(self, steps: Optional[int] = None, parts: int = 8, *, seed: Optional[int] = None,
@@ -104,32 +117,48 @@ class Task(Member):
         shared = self.once(lambda: [value])
         return shared[0] if shared else value
 
-    def keep(self, **named: Any) -> Values:
-        """Names what changes from step to step: objects with state_dict(), dicts, arrays, plain values.
+    def keep(self, **named: object) -> Values:
+        """Names what changes from step to step.
 
-        With `keep(best=best)` onward reads and restores the caller's variable `best`. Each value is an
-        attribute of the result, too.
+        Args:
+            named: Objects with state_dict(), dicts, arrays or plain values. With `keep(best=best)` onward
+                reads and restores the caller's variable `best`.
+
+        Returns:
+            An object that has each value as an attribute.
         """
         return self.step_loop.kept.add(named, sys._getframe(1))
 
     @property
-    def mesh(self) -> Any:
+    def mesh(self) -> "DeviceMesh":
         """The DeviceMesh for fully_shard(module, mesh=task.mesh). It is on a GPU if there is one.
 
         The model is cut into shards when the first step begins, and again when the lineup has changed.
         """
         return self.step_loop.shard().make_mesh()
 
-    def initialize(self, model: Any, function: Callable[[Any], Any]) -> None:
-        """For a sharded model on the meta device: function(model) will fill its parameters and buffers.
+    def initialize(self, model: "Module", function: Callable[["Module"], object]) -> None:
+        """Says how to fill a sharded model on the meta device, in place of reset_parameters().
 
-        The function sees whole parameters, but only those in use have memory. It may be called more than
-        once. Without it, reset_parameters() of each module is called.
+        Args:
+            model: The module that is sharded on `task.mesh`.
+            function: Gets the model, and fills its parameters and buffers. It sees whole parameters, but only
+                those in use have memory. It may be called more than once.
         """
         self.step_loop.shard().initialize(model, function)
 
-    def epochs(self, count: Any) -> Iterable[int]:
-        """range(count), or the given range. A worker that joins later begins in the epoch of the others."""
+    def epochs(self, count: Union[int, range]) -> Iterable[int]:
+        """Replaces range() in the loop over epochs.
+
+        Args:
+            count: The number of epochs, or their range.
+
+        Yields:
+            The number of each epoch. A worker that joins later begins in the epoch of the others.
+
+        Raises:
+            ValueError: A resumed task is in an epoch outside of the range.
+        """
         numbers = count if isinstance(count, range) else range(count)
         return Loop(self.step_loop.epochs(numbers), numbers)
 
@@ -143,25 +172,61 @@ class Task(Member):
         with contextlib.closing(steps):
             yield from map(loader.wrap, steps)
 
-    def steps(self, data: Iterable[Any]) -> Iterable[Any]:
-        """The batches of a DataLoader or any other iterable. Each is a step, and the batch of all workers."""
+    def steps(self, data: Iterable[Batch]) -> Iterable[Batch]:
+        """The loop over the steps of an epoch.
+
+        Args:
+            data: A DataLoader or any other iterable, with the same batches on every worker.
+
+        Yields:
+            One batch for each step: the batch of all workers.
+
+        Raises:
+            RuntimeError: Another loop over steps runs within this one.
+        """
         return Loop(self._batches(data), data, self.step_loop.warn_of_counter)
 
-    def enumerate(self, data: Iterable[Any]) -> Iterable[Tuple[int, Any]]:
-        """enumerate(task.steps(data)), with the right numbers on a worker that joins in mid-epoch."""
+    def enumerate(self, data: Iterable[Batch]) -> Iterable[Tuple[int, Batch]]:
+        """enumerate(task.steps(data)), with the right numbers on a worker that joins in mid-epoch.
+
+        Args:
+            data: A DataLoader or any other iterable, with the same batches on every worker.
+
+        Yields:
+            The number of a batch from 0, and the batch.
+
+        Raises:
+            RuntimeError: Another loop over steps runs within this one.
+        """
         return Loop(((self.step_loop.index, batch) for batch in self._batches(data)), data)
 
-    def split(self, batch: Any, weight: Weight = "items", *, like: Any = None) -> Iterator[Any]:
-        """This worker's parts of a batch. Afterwards each .grad has the gradient of the whole batch.
+    def split(self, batch: Batch, weight: Weight = "items", *, like: object = None) -> Iterator[Batch]:
+        """Shares out a batch. After the loop each .grad has the gradient of the whole batch added.
 
-        `weight` says what the loss of a part is: a mean over its "items", a "sum", or a mean over
-        weight(part) things, such as tokens. With `like`, a pytree of JAX, the gradient of each part is
-        given to add(), and that of the batch is `task.gradient`.
+        Args:
+            batch: Tensors, arrays or lists with one entry for each item, also within tuples and dicts.
+            weight: Says what the loss of a part is: a mean over its "items", a "sum", or a mean over
+                weight(part) things, such as tokens.
+            like: A pytree of JAX or NumPy. The gradient of each part is then given to add(), and that of the
+                batch is `task.gradient`.
+
+        Yields:
+            This worker's parts, in the form of the batch. After a failure a part may come twice.
+
+        Raises:
+            RuntimeError: No parameters are kept, or an earlier loop was left by `break`.
         """
         return self.step_parts.split(batch, weight, like)
 
-    def add(self, gradient: Any) -> None:
-        """Inside split(..., like=parameters): the gradient of this part, as a pytree."""
+    def add(self, gradient: object) -> None:
+        """Inside split(..., like=parameters): hands over the gradient of this part.
+
+        Args:
+            gradient: A pytree with the form of `like`.
+
+        Raises:
+            RuntimeError: The call is outside of split().
+        """
         self.step_parts.add(gradient)
 
     @property
@@ -170,7 +235,11 @@ class Task(Member):
         return self.step_parts.gradient
 
     def skip(self) -> None:
-        """Inside split(): drops the batch on all workers. No .grad is left, and `skipped` is true."""
+        """Inside split(): drops the batch on all workers. No .grad is left, and `skipped` is true.
+
+        Raises:
+            RuntimeError: The call is outside of split().
+        """
         self.step_parts.skip()
 
     @property
@@ -183,8 +252,15 @@ class Task(Member):
         """After split(): each metric() of the parts for the whole batch, the same on all workers."""
         return self.step_parts.means
 
-    def collect(self, value: Any) -> None:
-        """Inside split(): sends a value of this part, such as its predictions, to all. See `collected`."""
+    def collect(self, value: object) -> None:
+        """Inside split(): sends a value of this part, such as its predictions, to all. See `collected`.
+
+        Args:
+            value: Tensors, arrays or plain values, also nested.
+
+        Raises:
+            RuntimeError: The call is outside of split().
+        """
         self.step_parts.collect(value)
 
     @property
@@ -192,20 +268,47 @@ class Task(Member):
         """After split(): the values of collect(), in the order of the parts."""
         return self.step_parts.collected
 
-    def map(self, work: Callable[[Any], Result], items: Sequence[Any]) -> List[Result]:
-        """[work(item) for item in items], shared out over the workers. `work` must change nothing."""
+    def map(self, work: Callable[[Item], Result], items: Sequence[Item]) -> List[Result]:
+        """Shares out work that changes nothing, such as a validation.
+
+        Args:
+            work: Is called with each item, on some worker. After a failure it may get an item twice.
+            items: The same on every worker.
+
+        Returns:
+            `[work(item) for item in items]`, on every worker.
+
+        Raises:
+            RuntimeError: The call is inside split() or once().
+        """
         return shared_map(self, self.step_loop, work, items)
 
-    def metric(self, name: str, value: Any) -> None:
+    def metric(self, name: str, value: SupportsFloat) -> None:
         """Notes a number, such as the loss, for the lines of progress and for onward.metrics().
 
         Inside split() the parts' numbers are combined as their gradients are; see `means`.
+
+        Args:
+            name: At most 31 bytes.
+            value: A number, or a tensor of one element.
         """
         if not self.step_parts.note(name, value):
             super().metric(name, value)
 
     def once(self, work: Callable[[], Result], busy_s: float = 3600) -> Result:
-        """Lets one worker call `work`, or the next if that one is lost. Every worker gets the result."""
+        """Lets one worker do some work, or the next if that one is lost. All workers must call it.
+
+        Args:
+            work: Is called without arguments.
+            busy_s: For so many seconds the worker is not taken for one that hangs.
+
+        Returns:
+            The result of `work`, on every worker.
+
+        Raises:
+            TypeError: The result cannot be pickled.
+            ValueError: The result has more than 65 kB.
+        """
         result: Result = self.step_loop.once(work, busy_s)
         return result
 
@@ -222,12 +325,18 @@ class Task(Member):
             super()._finish()
 
     # ---- loops that repeat a step after a loss (doc/users/older.md) -----------------------------
-    def batches(self, source: Any, **state: Any) -> Iterator[Any]:
-        """The parts of this worker, for a body that runs once for each part. Prefer steps() and split().
+    def batches(self, source: Union[Iterable[Any], Callable[..., Any]], **state: object) -> Iterator[Any]:
+        """The older loop, whose body runs once for each part. Prefer steps() and split().
 
-        `source` is a DataLoader, or load(step), which gives the whole batch of a step, or
-        load(step, part). `state` names all that changes from step to step. The optimizer steps once
-        a step, with the mean gradient of all parts.
+        Args:
+            source: A DataLoader; or load(step), which gives the whole batch of a step; or load(step, part).
+            state: All that changes from step to step.
+
+        Yields:
+            This worker's parts. The optimizer steps once a step, with the mean gradient of all parts.
+
+        Raises:
+            RuntimeError: The task has ranks, or a loop has begun already.
         """
         if self.runtime.phase != "start":
             raise RuntimeError("task.batches() runs all steps of the task, and can be called once; for "
@@ -240,12 +349,20 @@ class Task(Member):
         from ._batches import loop
         return loop.summed(self, source, state)
 
-    def ddp(self, model: Any, *, backend: str = "gloo", timeout_s: float = 1800, **options: Any) -> Any:
-        """Wraps `model` as DistributedDataParallel(model) does, for a loop over batches().
+    def ddp(self, model: "Module", *, backend: str = "gloo", timeout_s: float = 1800,
+            **options: object) -> "Module":
+        """Wraps a model as DistributedDataParallel does, for a loop over batches().
 
-        `backend` and `timeout_s` are those of the process group that all such models share, `options`
-        those of DistributedDataParallel. The body of the loop runs once a step, with all items that
-        are this worker's. The result then depends on the number of workers in its last bits.
+        The body then runs once a step, with all items of this worker. The last bits depend on the workers.
+
+        Args:
+            model: The module to train.
+            backend: "gloo" or "nccl", for the process group that all such models share.
+            timeout_s: The time limit of that group.
+            options: Those of DistributedDataParallel.
+
+        Returns:
+            The module to call in place of `model`.
         """
         from ._batches import ddp
         self._models = self._models or ddp.Models(self, backend, timeout_s)

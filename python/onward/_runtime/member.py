@@ -13,7 +13,8 @@ import os
 import signal
 import sys
 import types
-from typing import TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Type, Union
+from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Type,
+                    Union)
 
 from . import failure, library, local_rank
 from .metrics import Metrics
@@ -21,6 +22,8 @@ from .runtime import Runtime
 
 if TYPE_CHECKING:
     import numpy
+    from mpi4py import MPI
+    from numpy.typing import ArrayLike, DTypeLike
 
 Setting = Union[str, int, float, bool]
 _TYPES = {"float32": library.FLOAT, "float64": library.DOUBLE, "int32": library.INT32,
@@ -120,7 +123,7 @@ class Member:
         return self.runtime.directory
 
     @property
-    def comm(self) -> Any:
+    def comm(self) -> "MPI.Intracomm":
         """The workers as an mpi4py communicator. Ask for it again in each step."""
         return self.runtime.communicator()
 
@@ -168,10 +171,19 @@ class Member:
             self.step_metrics.report()
 
     # ---- NumPy -----------------------------------------------------------------------------------
-    def array(self, name: str, shape: Any, dtype: Any = "float64") -> "numpy.ndarray[Any, Any]":
+    def array(self, name: str, shape: Union[int, Sequence[int]],
+              dtype: "DTypeLike" = "float64") -> "numpy.ndarray[Any, Any]":
         """An array of zeros that is part of the state: every worker has it, and a step may change it.
 
         All workers have to leave the same numbers in it. Fill it before the loop begins.
+
+        Args:
+            name: Its name in checkpoints.
+            shape: As for numpy.zeros().
+            dtype: As for numpy.zeros().
+
+        Returns:
+            The array. Change it in place.
         """
         import numpy
         array = numpy.zeros(shape, dtype)
@@ -182,11 +194,21 @@ class Member:
         self.runtime.protect(name, array, kind, extents)
         return array
 
-    def sum(self, contribution: Callable[[int], Any]) -> "numpy.ndarray[Any, Any]":
+    def sum(self, contribution: Callable[[int], "ArrayLike"]) -> "numpy.ndarray[Any, Any]":
         """The sum of contribution(part) over all parts, with the same bits for any number of workers.
 
         All workers have to call it. If one was lost meanwhile, `lost` is true, and the result has the
         right shape but no meaning.
+
+        Args:
+            contribution: Gets the number of a part, and returns an array or a number.
+
+        Returns:
+            An array of float32 for contributions of that type, and otherwise of float64.
+
+        Raises:
+            ValueError: The parts have different shapes.
+            RuntimeError: The program uses task.steps().
         """
         if self.runtime.is_summing or self.runtime.phase == "forward":
             raise RuntimeError("task.sum() cannot be called while gradients are summed, or with "
@@ -218,9 +240,13 @@ class Member:
         return result
 
     def attempt(self, work: Callable[[], Any]) -> bool:
-        """Calls `work`, which communicates with the other workers by `comm` or by a library of its own.
+        """Communicates with the other workers, and suppresses the exception that a loss causes.
 
-        False: a worker was lost, so leave the step. An exception that this caused is suppressed.
+        Args:
+            work: Uses `comm`, or a library of the program's own.
+
+        Returns:
+            False if a worker was lost. Leave the step then.
         """
         try:
             work()
