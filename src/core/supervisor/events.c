@@ -58,6 +58,9 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
         host->has_failed = true;
         host->is_unknown = event->flag;
         break;
+    case SUPERVISOR_DAEMON_LOST:
+        host->daemon_lost_s = s->now_s;
+        break;
     case SUPERVISOR_HOST_PROGRAMS:
         host->ready = event->count;
         host->relays = event->relays;
@@ -158,6 +161,7 @@ static void record(struct supervisor *s, const struct supervisor_event *event)
     case SUPERVISOR_HOST_HEARD:
     case SUPERVISOR_HOST_ANSWERED:
     case SUPERVISOR_HOST_FAILED:
+    case SUPERVISOR_DAEMON_LOST:
     case SUPERVISOR_HOST_PROGRAMS:
         if (event->host < SUPERVISOR_MAX_HOSTS && event->host <= s->host_count)
             record_of_host(s, event);

@@ -47,6 +47,7 @@ static const double first_retry_s = 1, usual_retry_s = 10, batch_retry_s = 60;
 static const double steady_s = 30, longest_retry_s = 640;
 /* A restart waits so long for hosts that an earlier incarnation had lost. */
 static const double lost_hosts_s = 0.5;
+static const double confirmation_s = 0.25;
 
 const char *supervisor_host_state_name(enum host_state state)
 {
@@ -202,6 +203,14 @@ void host_states_part(struct supervisor *s)
             part(s, host);
 }
 
+/* srun keeps the connection to a crashed host open. But mpirun names that host, and a living keeper
+ * confirms a sweep at once. A signal to the job also ends daemons, on hosts that are busy then. */
+static bool has_crashed(const struct supervisor *s, const struct supervised_host *host)
+{
+    return s->policy.by_batch && !s->stop.is_asked && host->daemon_lost_s > host->heard_s &&
+           s->ticked_s - host->daemon_lost_s > confirmation_s;
+}
+
 static bool is_overdue(const struct supervisor *s, const struct supervised_host *host)
 {
     bool is_patient = s->state == TASK_REACHING || supervisor_is_running(s);
@@ -215,7 +224,8 @@ static bool is_overdue(const struct supervisor *s, const struct supervised_host 
                    MOST_LIMITS * limit_s + (s->policy.by_batch ? s->host_count * step_s : 0) ||
                s->now_s - later(host->since_s, later(host->heard_s, s->answered_s)) > limit_s;
     case HOST_SWEEPING:
-        return spent_s > MOST_LIMITS * limit_s || s->now_s - host->heard_s > silent_s;
+        return spent_s > MOST_LIMITS * limit_s || s->now_s - host->heard_s > silent_s ||
+               has_crashed(s, host);
     case HOST_IDLE:
     case HOST_WORKING:
         return s->now_s - host->heard_s > silent_s;
@@ -304,8 +314,8 @@ static bool seeks_hosts(const struct supervisor *s)
 
 static bool is_due(const struct supervisor *s, const struct supervised_host *host, bool seeks)
 {
-    if (s->state == TASK_REACHING) /* Each host gets one attempt. */
-        return host->retry_s == 0;
+    if (s->state == TASK_REACHING) /* Each host gets one attempt, and three once it has answered. */
+        return host->retry_s <= (host->reached_s > 0 ? 2 * first_retry_s : 0);
     if (s->state == TASK_GATHERING && s->next.is_takeover && host->retry_s == 0)
         return true;
     if (s->state == TASK_GATHERING && s->next.census.is_wanted && majority_misses(host))

@@ -168,6 +168,7 @@ enum supervisor_event_type {
     SUPERVISOR_HOST_HEARD,     /* host: its keeper is alive */
     SUPERVISOR_HOST_ANSWERED,  /* host: the newest order is done. count: its programs */
     SUPERVISOR_HOST_FAILED,    /* host: its link is closed, or it is unfit. flag: unknown name */
+    SUPERVISOR_DAEMON_LOST,    /* host: mpirun has lost its daemon there, and a sweep is ordered */
     SUPERVISOR_HOST_PROGRAMS,  /* host, count: its ready programs, relays: the standby's relays */
     SUPERVISOR_PROGRESS,       /* progress */
     SUPERVISOR_OUTCOME,        /* outcome; linger_s: how long news of a signal may still take */
@@ -248,6 +249,7 @@ struct supervised_host {
     bool is_awaited;             /* A launcher that takes over waits for this host's answer. */
     bool has_answer, has_failed; /* news for the next tick */
     double since_s, heard_s;     /* when the state began, and when the keeper last spoke */
+    double daemon_lost_s;        /* the time of SUPERVISOR_DAEMON_LOST */
     double reached_s;            /* when the keeper first answered */
     double retry_at_s, retry_s;  /* when to reach a lost host again, and the pause after that */
 };

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "launch/hosts/daemon_calls.h"
 
-enum { FDS_PER_LINK = 3, FDS_PER_HOST = 5, OTHER_FDS = 256, RETRY_MS = 10 };
+enum { FDS_PER_LINK = 3, FDS_PER_HOST = 5, OTHER_FDS = 256, RETRY_MS = 10, MOST_REPEATS = 3 };
 
 static const double kill_limit_s = 5, exit_limit_s = 1;
 
@@ -123,6 +123,9 @@ static void ask(struct keepers *keepers, uint32_t host, json_t *order, int64_t i
     json_object_set_new(order, "serial", json_integer(++link->serial));
     if (is_new && keepers->places->environment && !keepers->places->list[host].is_local)
         json_object_set(order, "variables", keepers->places->environment);
+    bool is_repeatable = is_new || link->is_parting;
+    json_decref(link->repeatable);
+    link->repeatable = is_repeatable ? json_incref(order) : NULL;
     link_send(link, order);
     if (is_new)
         start(keepers, host);
@@ -170,6 +173,10 @@ static void take_message(struct keepers *keepers, uint32_t host, const json_t *m
     const json_t *answer = json_object_get(message, "answer");
     if (answer && json_integer_value(answer) != keepers->links[host]->serial)
         return;
+    if (answer) {
+        json_decref(keepers->links[host]->repeatable);
+        keepers->links[host]->repeatable = NULL;
+    }
     if (answer && is_fit(keepers, host, message)) {
         listener->answered(listener->context, host);
     } else if (answer) {
@@ -182,6 +189,24 @@ static void take_message(struct keepers *keepers, uint32_t host, const json_t *m
     } else if (json_object_size(message) > 0 && listener->message) {
         listener->message(listener->context, host, message);
     }
+}
+
+/* A keeper that is killed over its first or last order held nothing that the task needs, and says
+ * nothing about its host. So the next turn starts another one, with the same order. */
+static bool repeat(struct keepers *keepers, uint32_t host)
+{
+    struct link *old = keepers->links[host], *link;
+    if (!old->repeatable || old->repeats == MOST_REPEATS || !link_was_killed(old) ||
+        !(link = link_create(old->incarnation, old->checks_job)))
+        return false;
+    link->serial = old->serial;
+    link->is_parting = old->is_parting;
+    link->repeats = old->repeats + 1;
+    link->repeatable = json_incref(old->repeatable);
+    link_send(link, json_incref(link->repeatable));
+    keepers_drop(keepers, host, false);
+    keepers->links[host] = link;
+    return true;
 }
 
 static void read_link(struct keepers *keepers, uint32_t host)
@@ -206,9 +231,10 @@ static void read_link(struct keepers *keepers, uint32_t host)
         keepers->listener.heard(keepers->listener.context, host);
     if (link->has_failed || !link->channel.is_closed)
         return;
-    if (!link->is_parting)
+    if (!link->is_parting || link->repeatable)
         link_explain(link, &keepers->places->list[host]);
-    fail(keepers, host);
+    if (!repeat(keepers, host))
+        fail(keepers, host);
 }
 
 /* Shows the keepers that the launcher is alive, and starts the agents that had to wait. Returns
@@ -288,7 +314,7 @@ bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid)
 {
     struct link *link = keepers->links[host];
     double deadline_s = clock_now_s() + kill_limit_s;
-    if (!link || !link->has_spoken || link->has_failed)
+    if (!link || !link->has_spoken || link->has_failed || link->repeatable)
         return false;
     keepers->killed_pid = 0;
     link_send(link, json_pack("{s:s, s:i}", "order", "kill", "pid", (int)pid));

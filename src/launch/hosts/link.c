@@ -13,7 +13,7 @@
 #include "host/keeper/succession.h"
 #include "host/leftovers.h"
 
-enum { MAX_AGENT_WORDS = 64, NOT_EXECUTED = 127, VARIABLE_BYTES = 4200 };
+enum { MAX_AGENT_WORDS = 64, NOT_EXECUTED = 127, SSH_FAILED = 255, VARIABLE_BYTES = 4200 };
 
 /* An agent closes its output just before it exits. */
 static const double exit_s = 0.05;
@@ -48,6 +48,7 @@ void link_destroy(struct link *link, bool kills_agent)
     channel_close(&link->channel);
     channel_close(&link->complaints);
     json_decref(link->unsent);
+    json_decref(link->repeatable);
     free(link);
 }
 
@@ -177,10 +178,22 @@ void link_explain(struct link *link, struct place *place)
         WEXITSTATUS(link->agent.status) == NOT_EXECUTED)
         places_refuse(place, "%s: expected onward to be installed there as it is here",
                       *line ? line : "onward-keeper was not found");
+    else if (link->agent.ended && WIFSIGNALED(link->agent.status) && !link->has_spoken && !*line)
+        places_refuse(place, "cannot be reached: its keeper or agent was killed by signal %d",
+                      WTERMSIG(link->agent.status));
     else if (*line)
         places_refuse(place, "cannot be reached: %s", line);
     else
         places_refuse(place, link->has_spoken
                                  ? "its connection has closed"
                                  : "cannot be reached: the agent failed and said nothing");
+}
+
+/* srun and shells pass a kill on as an exit status. ssh exits with 255, and says nothing. */
+bool link_was_killed(const struct link *link)
+{
+    int status = link->agent.status;
+    if (!link->agent.ended || WEXITSTATUS(status) == SSH_FAILED)
+        return !link->last_line[0];
+    return WIFSIGNALED(status) || WEXITSTATUS(status) == 128 + SIGKILL;
 }

@@ -19,6 +19,8 @@ struct link {
     char last_line[96];        /* the newest line of either that was no message */
     char token[24];            /* unique to this keeper */
     json_t *unsent;            /* the order that waits for the agent to start */
+    json_t *repeatable;        /* the unanswered order, if a new keeper could take it; or NULL */
+    int repeats;               /* keepers that were killed over that order */
     json_int_t serial;         /* of the newest sweep or parting */
     int64_t incarnation;       /* marks the keeper, for later ones to find it */
     uint32_t programs;         /* the resident programs that ran at the newest sweep */
@@ -38,6 +40,9 @@ void link_send(struct link *link, json_t *message);
 
 /* Sets the place's reason from the last words of a link that has closed. */
 void link_explain(struct link *link, struct place *place);
+
+/* After link_explain: returns whether the keeper or its agent was killed, rather than refused. */
+bool link_was_killed(const struct link *link);
 
 /* Writes NAME=VALUE for the variable that marks the keeper and its programs (host/leftovers.h). */
 void link_mark(const struct link *link, const struct place *place, char *text, size_t text_bytes);

@@ -116,7 +116,9 @@ void cause_describe_with_hosts(const struct supervision *s, char *text, size_t t
 static bool may_be_accident(const struct supervision *s, enum outcome outcome,
                             const struct process_exit *culprit)
 {
-    return !s->places->is_alone || s->mpirun.was_killed || WIFSIGNALED(s->mpirun.child.status) ||
+    return !s->places->is_alone || has_lost_host(s) || s->mpirun.was_killed ||
+           (!culprit && mpirun_exited_with(&s->mpirun, 128 + SIGKILL)) ||
+           WIFSIGNALED(s->mpirun.child.status) ||
            (culprit && (culprit->notice.signal || outcome == OUTCOME_CUT_OFF));
 }
 

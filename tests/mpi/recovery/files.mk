@@ -5,6 +5,7 @@ mpi_tests += \
 	tests/mpi/recovery/kill_phase.mpi \
 	tests/mpi/recovery/kill_several.mpi \
 	tests/mpi/recovery/kill_worker.mpi \
+	tests/mpi/recovery/killed_early.mpi \
 	tests/mpi/recovery/long_step.mpi \
 	tests/mpi/recovery/lost_host.mpi \
 	tests/mpi/recovery/mpirun_crash.mpi \
