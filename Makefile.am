@@ -173,6 +173,9 @@ tests_sim_sim_SOURCES = tests/sim/sim.c tests/sim/world.c tests/sim/rounds.c tes
 	tests/sim/judge.c tests/sim/show.c tests/sim/show.h tests/sim/world.h
 tests_sim_launchers_LDADD = libcore.la
 tests_sim_launchers_SOURCES = tests/sim/launchers.c
+sim_tests += tests/sim/slots
+tests_sim_slots_LDADD = libcore.la
+tests_sim_slots_SOURCES = tests/sim/slots.c
 tests_sim_pace_LDADD = libcore.la
 tests_sim_pace_SOURCES = tests/sim/pace.c
 tests_sim_supervisor_sim_LDADD = libcore.la
@@ -308,10 +311,11 @@ check-slurm check-slurm-quick: all trial heat
 # The simulators at full length. The controller runs through many schedules of up to 64 members, and
 # some of 10,000. The supervisor must take each of its transitions.
 SCHEDULES = 100000
-simulate: tests/sim/sim tests/sim/launchers tests/sim/pace tests/sim/supervisor/sim
+simulate: $(sim_tests)
 	tests/sim/sim --schedules $(SCHEDULES)
 	tests/sim/sim --schedules 20 --members 10000
 	tests/sim/pace 5000
+	tests/sim/slots $(SCHEDULES)
 	tests/sim/launchers $(SCHEDULES)
 	tests/sim/supervisor/sim --schedules $(SCHEDULES) --cover
 

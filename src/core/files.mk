@@ -42,5 +42,6 @@ libcore_la_SOURCES = \
 	src/core/sumtree.h \
 	src/core/verdict.c \
 	src/core/verdict.h
+include src/core/slots/files.mk
 include src/core/supervisor/files.mk
 include src/core/pace/files.mk

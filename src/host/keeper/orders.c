@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/background.h"
 #include "base/clock.h"
 #include "base/match.h"
 #include "base/process/child.h"
@@ -19,7 +20,7 @@
 enum { NOT_EXECUTED = 127 };
 
 /* A kill goes on in slices, between which the keeper shows that it is alive. */
-static const double kill_limit_s = 3, slice_s = 0.05;
+static const double kill_limit_s = 3, slice_s = 0.05, facts_look_s = 0.0005;
 /* The search for unused files reads the mappings of all processes, so it waits until the next
  * mpirun has started. */
 static const double tidy_after_s = 1;
@@ -39,7 +40,8 @@ struct sparing {
 static bool is_spared(void *context, pid_t child)
 {
     const struct sparing *sparing = context;
-    return (sparing->keeper->programs && programs_owns(sparing->keeper->programs, child)) ||
+    return (sparing->keeper->programs &&
+            programs_owns(sparing->keeper->programs, child, sparing->incarnation)) ||
            (sparing->incarnation && leftovers_incarnation(child) == sparing->incarnation);
 }
 
@@ -74,12 +76,40 @@ static void answer(struct keeper *keeper, const json_t *order, json_t *facts, bo
     channel_send(&keeper->channel, facts);
 }
 
+static void send_accusation(void *context, const char *text)
+{
+    struct keeper *keeper = context;
+    channel_send(&keeper->channel, json_pack("{s:s}", "unhealthy", text));
+}
+
+static void *gather_facts(void *run_directory)
+{
+    return facts_gather(run_directory);
+}
+
+/* All hosts probe the run directory at once, which takes a busy file server long. The heartbeats go
+ * on meanwhile, and the launcher bounds the wait. */
+static json_t *await_facts(struct keeper *keeper)
+{
+    pthread_t thread;
+    void *facts = NULL;
+    if (background_start(&thread, gather_facts, keeper->run_directory, NULL) != ONWARD_OK)
+        return facts_gather(keeper->run_directory);
+    for (; pthread_tryjoin_np(thread, &facts) != 0; sleep_s(facts_look_s))
+        keeper_beat(keeper);
+    return facts;
+}
+
 static void sweep(struct keeper *keeper, const json_t *order)
 {
     int64_t before = number(order, "before");
     bool spares = json_is_true(json_object_get(order, "standby"));
+    keeper->beat_s = 0; /* The launcher may suspect that this host has crashed. */
+    keeper_beat(keeper);
     bool is_clean = kill_all(keeper, spares ? before : 0, !keeper->has_swept, before);
-    memset(keeper->daemons, 0, sizeof keeper->daemons);
+    for (int i = 0; i < KEEPER_DAEMONS; i++) /* The standby's daemon may have been spared. */
+        if (keeper->daemons[i].pid > 0 && kill(keeper->daemons[i].pid, 0) != 0)
+            keeper->daemons[i].pid = 0;
     keeper->tidy_s = clock_now_s() + tidy_after_s;
     if (!keeper->has_swept) {
         orders_tidy(keeper);
@@ -87,7 +117,7 @@ static void sweep(struct keeper *keeper, const json_t *order)
     }
     keeper->has_swept = true;
     /* A launcher that has adopted this keeper knows neither its token nor its programs. */
-    json_t *facts = facts_gather(keeper->run_directory);
+    json_t *facts = await_facts(keeper);
     const char *token = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
     if (token)
         json_object_set_new(facts, "token", json_string(token + 1));
@@ -223,8 +253,11 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
     struct child child;
     json_int_t caller = number(order, "caller");
     if (command && environment && child_launch(&child, &plan, &error) == ONWARD_OK) {
-        keeper->daemons[caller % KEEPER_DAEMONS].pid = child.pid;
-        keeper->daemons[caller % KEEPER_DAEMONS].caller = caller;
+        int entry = 0;
+        while (entry < KEEPER_DAEMONS - 1 && keeper->daemons[entry].pid > 0)
+            entry++;
+        keeper->daemons[entry].pid = child.pid;
+        keeper->daemons[entry].caller = caller;
     } else {
         dprintf(keeper->daemon_output[1], "onward-keeper: %s\n", error.text);
         tell_daemon_end(keeper, caller, NOT_EXECUTED);
@@ -268,7 +301,8 @@ static void open_programs(struct keeper *keeper, const json_t *order)
                                              json_string_value(json_object_get(order, "address")),
                                          .context = keeper,
                                          .output = keeper_send_output,
-                                         .warn = send_warning};
+                                         .warn = send_warning,
+                                         .accuse = send_accusation};
     struct error error = {.text = "the programs cannot be started: out of memory"};
     if (arguments && arguments[0] && environment && settings.address &&
         programs_open(&settings, &keeper->programs, &error) == ONWARD_OK)

@@ -1,5 +1,7 @@
 # src/host/programs: the keeper's part that runs resident programs, and pairs them with relays.
 libhost_la_SOURCES += \
+	src/host/programs/health_check.c \
+	src/host/programs/health_check.h \
 	src/host/programs/pairing.c \
 	src/host/programs/programs.c \
 	src/host/programs/programs.h \

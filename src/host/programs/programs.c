@@ -24,10 +24,9 @@
 #include "host/setup/core_sets.h"
 #include "host/setup/stored_input.h"
 
-enum { MAX_FAILURES = 5, ADDED_VARIABLES = 3, NOT_EXECUTED = 127 << 8, CLOSE_LOOK_MS = 2 };
-enum { WRAPPER_LOOKS = 2 };
+enum { ADDED_VARIABLES = 3, NOT_EXECUTED = 127 << 8, CLOSE_LOOK_MS = 2 };
 
-static const double first_pause_s = 0.25, proving_s = 30, look_pause_s = 0.25, kill_limit_s = 5;
+static const double look_pause_s = 0.25, kill_limit_s = 5;
 
 void programs_warn(struct programs *programs, const char *format, ...)
 {
@@ -48,11 +47,6 @@ static const char *variable(const struct programs *programs, const char *name, c
     return absent;
 }
 
-bool programs_are_first(const struct programs *programs)
-{
-    return programs->start <= 1 && strtoll(variable(programs, "ONWARD_START", "1"), NULL, 10) <= 1;
-}
-
 /* If epoll has no room for the descriptor, the keeper's regular turns still serve it. */
 void programs_watch(const struct programs *programs, int fd)
 {
@@ -64,12 +58,13 @@ void programs_unwatch(const struct programs *programs, int fd)
     epoll_ctl(programs->epoll, EPOLL_CTL_DEL, fd, NULL);
 }
 
-void slot_kill(const struct slot *slot)
+static void slot_kill(const struct slot *slot)
 {
-    if (slot->pid > 0)
+    if (slot && slot->pid > 0)
         kill(-slot->group, SIGKILL);
-    if (slot->link && slot->python > 0) /* A wrapper may have given it another process group. */
-        kill(slot->python, SIGKILL);
+    if (slot && slot->link &&
+        slot->link->pid > 0) /* A wrapper may have given it another process group. */
+        kill(slot->link->pid, SIGKILL);
 }
 
 static void close_stream(struct programs *programs, struct stream *stream)
@@ -80,53 +75,30 @@ static void close_stream(struct programs *programs, struct stream *stream)
 
 /* ---- the life of a program ------------------------------------------------------------------ */
 
-/* A relay reports the loss of its program itself. */
-static void plan_successor(struct programs *programs, struct slot *slot, int status, bool had_relay)
+static void free_slot(struct programs *programs, struct slot *slot)
 {
-    char end[64];
-    bool is_ready = slot->state == SLOT_READY;
-    bool is_proven = slot->is_proven || (is_ready && clock_now_s() - slot->since_s > proving_s);
-    bool is_first = programs_are_first(programs) && slot->is_initial && slot->rank == 0;
-    bool is_wanted = (is_ready || slot->state == SLOT_STARTING) && !programs->needs_mpi;
-    slot->state = SLOT_EMPTY;
-    if (!is_wanted || is_first)
-        return;
-    child_describe(&(struct child){.ended = true, .status = status}, end, sizeof end);
-    if (!is_ready)
-        programs_warn(programs, "%s (process %d) ended with %s before it was ready",
-                      slot->is_successor ? "the successor of a lost program" : "a new program",
-                      slot->pid, end);
-    else if (!had_relay)
-        programs_warn(programs, "a program (process %d) was lost while it waited for mpirun",
-                      slot->python);
-    slot->failures = is_proven ? 0 : slot->failures + 1;
-    if (strcmp(variable(programs, "ONWARD_REPLACE", "spawn"), "spawn") != 0)
-        return;
-    if (slot->failures == MAX_FAILURES) {
-        programs_warn(programs,
-                      "%d programs in a row ended before they completed a step, the last with %s; "
-                      "no other is started in their place",
-                      MAX_FAILURES, end);
-        return;
-    }
-    slot->state = SLOT_PAUSING;
-    slot->since_s = clock_now_s() + (is_proven ? 0 : first_pause_s * (1 << (slot->failures - 1)));
-    slot->is_successor = true;
-    slot->is_initial = false;
+    if (slot->link)
+        slot->link->slot = NULL;
+    programs->slots[slot->index] = NULL;
+    wire_close(&slot->cores);
+    wire_close(&slot->exchange);
+    free(slot->declared.bytes);
+    free(slot);
 }
 
-static void end_program(struct programs *programs, struct slot *slot, int status)
+static void end_program(struct programs *programs, uint32_t index, int status)
 {
+    struct slot *slot = programs->slots[index];
     slot_kill(slot); /* what the program left behind, such as the processes of a DataLoader */
-    if (slot->state == SLOT_STARTING && WIFEXITED(status) && WEXITSTATUS(status) == EXIT_NEEDS_MPI)
-        programs->needs_mpi = true;
-    close_stream(programs, &slot->streams[0]);
-    close_stream(programs, &slot->streams[1]);
-    wire_close(&slot->cores);
-    bool had_relay = slot->relay != NULL;
-    pairing_end(programs, slot, status);
-    plan_successor(programs, slot, status, had_relay);
-    slot->pid = 0;
+    for (int i = 0; slot && i < 2; i++)
+        close_stream(programs, &slot->streams[i]);
+    if (programs->core.list[index].state == SLOT_STARTING && WIFEXITED(status) &&
+        WEXITSTATUS(status) == EXIT_NEEDS_MPI)
+        programs_tell(programs, (struct slots_event){.type = SLOTS_NEEDS_MPI});
+    programs_tell(programs,
+                  (struct slots_event){.type = SLOTS_EXITED, .slot = index, .status = status});
+    if (slot)
+        free_slot(programs, slot);
 }
 
 /* A child inherits the cores of the keeper, which therefore moves to them for a moment. */
@@ -152,18 +124,19 @@ static int launch(const struct programs *programs, struct slot *slot, const int 
                   struct error *error)
 {
     char keeper[32 + WIRE_ADDRESS_BYTES], number[64], spawned[] = SPAWNED_VARIABLE "=1";
+    const struct program_slot *life = &programs->core.list[slot->index];
     char **added = (char **)programs->settings.environment;
     const char *path = variable(programs, INPUT_VARIABLE, NULL);
     int input = path ? stored_input_open(path) : -1;
     if (path && input < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     snprintf(keeper, sizeof keeper, KEEPER_VARIABLE "=%s", programs->address);
-    snprintf(number, sizeof number, PROGRAM_VARIABLE "=%lld", (long long)slot->number);
+    snprintf(number, sizeof number, PROGRAM_VARIABLE "=%lld", (long long)life->number);
     while (*added)
         added++;
     added[0] = keeper;
     added[1] = number;
-    added[2] = slot->is_successor && programs->declared.bytes ? spawned : NULL;
+    added[2] = life->is_successor && programs->declared.bytes ? spawned : NULL;
     struct child_plan plan = {.arguments = programs->settings.arguments,
                               .environment = programs->settings.environment,
                               .directory = programs->settings.directory,
@@ -180,14 +153,17 @@ static int launch(const struct programs *programs, struct slot *slot, const int 
     return code;
 }
 
-static void start_program(struct programs *programs, struct slot *slot)
+/* The next turn ends a slot that has got no process. */
+static void start_program(struct programs *programs, uint32_t index)
 {
     struct error error;
+    struct slot *slot = programs->slots[index] = malloc(sizeof *slot);
+    if (!slot) {
+        programs_warn(programs, "no memory to start a program");
+        return;
+    }
+    *slot = (struct slot){.index = index, .exchange = -1, .cores = -1};
     int streams[] = {stream_open(&slot->streams[0], 1), stream_open(&slot->streams[1], 2)};
-    slot->state = SLOT_STARTING;
-    slot->number = ++programs->last_number;
-    slot->rank = slot->python = slot->stopped_looks = slot->unlinked_looks = 0;
-    slot->is_proven = false;
     int code = streams[0] < 0 || streams[1] < 0
                    ? error_set_errno(&error, ONWARD_ERR_IO, errno, "no pipe for its output")
                    : launch(programs, slot, streams, &error);
@@ -198,7 +174,47 @@ static void start_program(struct programs *programs, struct slot *slot)
     if (code == ONWARD_OK)
         return;
     programs_warn(programs, "the program could not be started: %.600s", error.text);
-    end_program(programs, slot, NOT_EXECUTED);
+    slot->pid = 0;
+}
+
+static void warn_of_end(struct programs *programs, const struct slots_action *action)
+{
+    char end[64];
+    const struct slot *slot = programs->slots[action->slot];
+    child_describe(&(struct child){.ended = true, .status = action->status}, end, sizeof end);
+    if (action->type == SLOTS_WARN_UNPAIRED)
+        programs_warn(programs, "a program (process %d) was lost while it waited for mpirun",
+                      programs->core.list[action->slot].pid);
+    else if (action->type == SLOTS_WARN_GIVEN_UP)
+        programs_warn(programs,
+                      "%d programs in a row ended before they completed a step, the last with %s; "
+                      "no other is started in their place",
+                      SLOTS_MAX_FAILURES, end);
+    else
+        programs_warn(programs, "%s (process %d) ended with %s before it was ready",
+                      action->type == SLOTS_WARN_NEW ? "a new program"
+                                                     : "the successor of a lost program",
+                      slot ? slot->pid : 0, end);
+}
+
+void programs_tell(struct programs *programs, struct slots_event event)
+{
+    event.now_s = clock_now_s();
+    slots_step(&programs->core, &event);
+    for (uint32_t i = 0; i < programs->core.action_count; i++) {
+        const struct slots_action *action = &programs->core.actions[i];
+        if (action->relay)
+            pairing_carry_out(programs, action);
+        else if (action->type == SLOTS_DO_CHECK)
+            health_check_start(&programs->check, variable(programs, HEALTH_CHECK_VARIABLE, ""),
+                               programs->settings.environment, programs->settings.directory);
+        else if (action->type == SLOTS_DO_START)
+            start_program(programs, action->slot);
+        else if (action->type == SLOTS_DO_KILL)
+            slot_kill(programs->slots[action->slot]);
+        else
+            warn_of_end(programs, action);
+    }
 }
 
 /* Kills a program that stays stopped. The launcher does that for a program that has a relay.
@@ -207,27 +223,30 @@ static void start_program(struct programs *programs, struct slot *slot)
 static void end_if_stopped(struct programs *programs, struct slot *slot)
 {
     double limit_s = 2 * strtod(variable(programs, "ONWARD_DETECT_S", "0"), NULL);
-    pid_t pid = slot->link ? slot->python : slot->pid;
+    pid_t pid = slot->link ? slot->link->pid : slot->pid;
     uint64_t mark = process_stop_mark(pid);
     slot->stopped_looks = mark == 0 ? 0 : mark == slot->stop_mark ? slot->stopped_looks + 1 : 1;
     slot->stop_mark = mark;
     if (limit_s <= 0 || slot->stopped_looks * look_pause_s <= limit_s)
         return;
     programs_warn(programs, "process %d was stopped for %g s, and was killed", pid, limit_s);
-    slot_kill(slot);
+    programs_tell(programs, (struct slots_event){.type = SLOTS_STUCK, .slot = slot->index});
 }
 
-/* Kills a wrapper that has outlived its program, so that a successor can start. */
-static void end_if_unlinked(struct slot *slot)
+static void look_at_check(struct programs *programs)
 {
-    if (slot->state == SLOT_READY && !slot->link && ++slot->unlinked_looks > WRAPPER_LOOKS)
-        slot_kill(slot);
+    const char *failure = programs->check.failure;
+    if (!programs->core.is_checking || !health_check_is_over(&programs->check))
+        return;
+    if (*failure)
+        programs->settings.accuse(programs->settings.context, failure);
+    programs_tell(programs, (struct slots_event){.type = SLOTS_CHECKED, .flag = !*failure});
 }
 
 static void start_waiting(struct programs *programs)
 {
     programs->waiting = waiting_start(programs->address, programs->settings.environment);
-    programs->waiting_start = programs->start;
+    programs->waiting_start = programs->core.start;
 }
 
 void programs_turn(struct programs *programs)
@@ -236,20 +255,25 @@ void programs_turn(struct programs *programs)
     bool looks = now_s >= programs->look_s;
     if (looks)
         programs->look_s = now_s + look_pause_s;
-    pairing_turn(programs);
+    pairing_listen(programs);
+    look_at_check(programs);
+    programs_tell(programs, (struct slots_event){.type = SLOTS_TICK});
     /* A waiting process that has died is replaced at most once for each mpirun. */
-    if (programs->waiting == 0 && programs->start > programs->waiting_start)
+    if (programs->waiting == 0 && programs->core.start > programs->waiting_start)
         start_waiting(programs);
-    for (struct slot *slot = programs->slots; slot; slot = slot->next) {
+    for (uint32_t index = 0; index < programs->core.count; index++) {
+        struct slot *slot = programs->slots[index];
+        if (programs->core.list[index].state < SLOT_STARTING)
+            continue;
+        if (!slot || slot->pid == 0) {
+            end_program(programs, index, NOT_EXECUTED);
+            continue;
+        }
         for (int i = 0; i < 2; i++)
             if (slot->streams[i].fd >= 0 && !stream_turn(&slot->streams[i], &programs->settings))
                 close_stream(programs, &slot->streams[i]);
-        if (slot->pid > 0 && !slot->relay && looks) {
+        if (!programs->core.list[index].relay && looks)
             end_if_stopped(programs, slot);
-            end_if_unlinked(slot);
-        }
-        if (slot->state == SLOT_PAUSING && now_s >= slot->since_s)
-            start_program(programs, slot);
     }
 }
 
@@ -257,7 +281,7 @@ void programs_turn(struct programs *programs)
  * state. The keeper has adopted the program or its next wrapper, and watches that from now on. */
 static bool outlives_wrapper(struct slot *slot, int status)
 {
-    struct process heir = {.parent = slot->python};
+    struct process heir = {.parent = slot->link ? slot->link->pid : 0};
     int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
     if (!slot->link || (number != SIGTERM && number != SIGUSR1 && number != SIGUSR2))
         return false;
@@ -270,94 +294,61 @@ static bool outlives_wrapper(struct slot *slot, int status)
 
 bool programs_take_exit(struct programs *programs, pid_t pid, int wait_status)
 {
-    struct slot *slot = programs->slots;
-    while (slot && slot->pid != pid)
-        slot = slot->next;
     if (pid == programs->waiting) {
         programs->waiting = 0;
         return true;
     }
-    if (!slot || pid <= 0)
-        return false;
-    pairing_turn(programs); /* The relay's last messages decide whether a successor comes. */
-    if (!outlives_wrapper(slot, wait_status))
-        end_program(programs, slot, wait_status);
-    pairing_turn(programs);
-    return true;
+    if (pid == programs->check.child.pid) {
+        programs->check.child.ended = true;
+        programs->check.child.status = wait_status;
+        return true;
+    }
+    for (uint32_t i = 0; i < programs->core.count; i++) {
+        if (!programs->slots[i] || programs->slots[i]->pid != pid)
+            continue;
+        pairing_listen(programs); /* The relay's last messages decide whether a successor comes. */
+        if (!outlives_wrapper(programs->slots[i], wait_status))
+            end_program(programs, i, wait_status);
+        return true;
+    }
+    return false;
 }
 
-bool programs_owns(const struct programs *programs, pid_t pid)
+/* A forked relay becomes the keeper's child if the waiting process dies. /proc then shows the
+ * incarnation of that process, and not the relay's. */
+bool programs_owns(const struct programs *programs, pid_t pid, int64_t spared_incarnation)
 {
     pid_t group = getpgid(pid);
-    for (const struct slot *slot = programs->slots; slot; slot = slot->next)
-        if (slot->pid > 0 && (slot->pid == pid || slot->group == group))
+    for (uint32_t i = 0; i < programs->core.count; i++) {
+        const struct slot *slot = programs->slots[i];
+        if (slot && slot->pid > 0 && (slot->pid == pid || slot->group == group))
             return true;
-    return pid == programs->waiting;
+    }
+    for (const struct peer *peer = programs->peers; peer; peer = peer->next)
+        if (peer->relay && peer->pid == pid && peer->incarnation == spared_incarnation)
+            return true;
+    return pid == programs->waiting || pid == programs->check.child.pid;
 }
 
 /* ---- the number of programs ----------------------------------------------------------------- */
 
-bool slot_is_in_use(const struct slot *slot)
-{
-    return slot->state == SLOT_PAUSING || slot->state == SLOT_STARTING || slot->state == SLOT_READY;
-}
-
-static uint32_t count_in_use(const struct programs *programs)
-{
-    uint32_t count = 0;
-    for (const struct slot *slot = programs->slots; slot; slot = slot->next)
-        count += slot_is_in_use(slot);
-    return count;
-}
-
-void programs_fill(struct programs *programs, uint32_t count)
-{
-    uint32_t there = count_in_use(programs);
-    bool is_initial = programs->last_number == 0;
-    struct slot **link = &programs->slots;
-    for (; there < count && !programs->needs_mpi; there++, link = &(*link)->next) {
-        while (*link && (*link)->state != SLOT_EMPTY)
-            link = &(*link)->next;
-        if (!*link && !(*link = calloc(1, sizeof **link))) {
-            programs_warn(programs, "no memory to start a program");
-            return;
-        }
-        **link = (struct slot){
-            .next = (*link)->next, .is_initial = is_initial, .exchange = -1, .cores = -1};
-        start_program(programs, *link);
-    }
-}
-
-static int worth(const struct slot *slot)
-{
-    return (int)slot->state + (slot->relay != NULL);
-}
-
 void programs_want(struct programs *programs, uint32_t count)
 {
-    programs_fill(programs, count);
-    while (count_in_use(programs) > count) {
-        struct slot *least = NULL;
-        for (struct slot *slot = programs->slots; slot; slot = slot->next)
-            if (slot_is_in_use(slot) && (!least || worth(slot) <= worth(least)))
-                least = slot;
-        if (!least)
-            return;
-        slot_kill(least);
-        least->state = least->pid > 0 ? SLOT_SURPLUS : SLOT_EMPTY;
-    }
+    pairing_listen(programs); /* The news decides which programs are missing or worth least. */
+    programs_tell(programs, (struct slots_event){.type = SLOTS_WANT, .count = count});
 }
 
 struct programs_count programs_count(const struct programs *programs)
 {
-    struct programs_count count = {.start = programs->start, .needs_mpi = programs->needs_mpi};
-    for (const struct slot *slot = programs->slots; slot; slot = slot->next) {
-        count.running += slot->pid > 0 && slot->state != SLOT_SURPLUS;
-        count.ready += slot->state == SLOT_READY;
-        count.pausing += slot->state == SLOT_PAUSING;
+    const struct program_slots *core = &programs->core;
+    struct programs_count count = {.start = core->start, .needs_mpi = core->needs_mpi};
+    for (uint32_t i = 0; i < core->count; i++) {
+        count.running +=
+            core->list[i].state >= SLOT_STARTING && core->list[i].state != SLOT_SURPLUS;
+        count.ready += core->list[i].state == SLOT_READY;
     }
-    for (const struct peer *peer = programs->peers; peer; peer = peer->next)
-        count.relays += peer->start > 0 && peer->start == programs->start;
+    for (uint32_t i = 0; i < core->relay_count; i++)
+        count.relays += core->relays[i].start == core->start;
     return count;
 }
 
@@ -394,12 +385,15 @@ int programs_open(const struct programs_settings *settings, struct programs **re
     copy->arguments = copy_words(settings->arguments, none, 0);
     copy->environment = copy_words(settings->environment, own, ADDED_VARIABLES);
     copy->directory = settings->directory ? strdup(settings->directory) : NULL;
-    programs->initial = programs->failed_status = -1;
+    programs->initial = -1;
     programs->epoll = epoll_create1(EPOLL_CLOEXEC);
     snprintf(programs->address, sizeof programs->address, "%s", settings->address);
     programs->listener = wire_listen(programs->address);
     if (copy->arguments && copy->environment && (copy->directory || !settings->directory) &&
         programs->epoll >= 0 && programs->listener >= 0) {
+        programs->core.replaces = !strcmp(variable(programs, "ONWARD_REPLACE", "spawn"), "spawn");
+        programs->core.checks = *variable(programs, HEALTH_CHECK_VARIABLE, "") != '\0';
+        programs->core.is_first = strtoll(variable(programs, "ONWARD_START", "1"), NULL, 10) <= 1;
         programs_watch(programs, programs->listener);
         start_waiting(programs);
         return ONWARD_OK;
@@ -419,15 +413,13 @@ int programs_fd(const struct programs *programs)
 static bool end_some(struct programs *programs, bool spares_knowing)
 {
     bool is_left = false;
-    for (struct slot *slot = programs->slots; slot; slot = slot->next) {
+    programs_tell(programs, (struct slots_event){.type = SLOTS_CLOSE, .flag = spares_knowing});
+    for (uint32_t i = 0; i < programs->core.count; i++) {
+        const struct slot *slot = programs->slots[i];
         int status = SIGKILL;
-        if (slot->state != SLOT_OVER || !spares_knowing) {
-            slot_kill(slot);
-            slot->state = slot->pid > 0 ? SLOT_SURPLUS : SLOT_EMPTY;
-        }
-        if (slot->pid > 0 && waitpid(slot->pid, &status, WNOHANG) != 0)
-            end_program(programs, slot, status);
-        is_left |= slot->pid > 0;
+        if (slot && slot->pid > 0 && waitpid(slot->pid, &status, WNOHANG) != 0)
+            end_program(programs, i, status);
+        is_left |= programs->slots[i] != NULL;
     }
     return is_left;
 }
@@ -437,7 +429,7 @@ void programs_close(struct programs *programs, double grace_s)
     if (!programs)
         return;
     double end_s = clock_now_s() + grace_s;
-    pairing_turn(programs);
+    pairing_listen(programs);
     while (end_some(programs, clock_now_s() < end_s) && clock_now_s() < end_s + kill_limit_s) {
         poll(&(struct pollfd){programs->epoll, POLLIN, 0}, 1, CLOSE_LOOK_MS);
         programs_turn(programs);
@@ -445,13 +437,11 @@ void programs_close(struct programs *programs, double grace_s)
     pairing_close(programs);
     if (programs->waiting > 0 && kill(programs->waiting, SIGKILL) == 0)
         child_await(&(struct child){.pid = programs->waiting}, kill_limit_s);
-    while (programs->slots) {
-        struct slot *slot = programs->slots;
-        if (slot->pid > 0)
-            end_program(programs, slot, SIGKILL);
-        programs->slots = slot->next;
-        free(slot);
-    }
+    for (uint32_t i = 0; i < programs->core.count; i++)
+        if (programs->slots[i])
+            end_program(programs, i, SIGKILL);
+    programs->check.until_s = 0;
+    health_check_is_over(&programs->check);
     wire_close(&programs->epoll);
     free((void *)programs->settings.arguments);
     free((void *)programs->settings.environment);

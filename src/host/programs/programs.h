@@ -26,15 +26,15 @@ struct programs_settings {
     const char *address; /* an abstract name of a Unix socket, of at most 60 bytes */
     void *context;
     void (*output)(void *context, int stream /* 1 or 2 */, const char *bytes, size_t size);
-    void (*warn)(void *context, const char *text); /* for the event log */
+    void (*warn)(void *context, const char *text);   /* for the event log */
+    void (*accuse)(void *context, const char *text); /* The host has failed its health check. */
 };
 
 struct programs_count {
     uint32_t running, ready;
-    uint32_t pausing; /* successors that will start after a pause */
-    int64_t start;    /* the newest ONWARD_START of a relay; 0: none yet */
-    uint32_t relays;  /* the connected relays of that start, the controller too */
-    bool needs_mpi;   /* A program has to be an MPI process after all, and waits to be killed. */
+    int64_t start;   /* the newest ONWARD_START of a relay; 0: none yet */
+    uint32_t relays; /* the connected relays of that start, the controller too */
+    bool needs_mpi;  /* A program has to be an MPI process after all, and waits to be killed. */
 };
 
 struct programs;
@@ -42,7 +42,7 @@ struct programs;
 int programs_open(const struct programs_settings *settings, struct programs **programs,
                   struct error *error);
 
-/* Starts programs until `count` are there, or kills the surplus, first those without a relay. */
+/* Starts programs until `count` are there, or kills the surplus, first those without the state. */
 void programs_want(struct programs *programs, uint32_t count);
 
 /* Call programs_turn when this descriptor is readable, and at least every 50 ms. */
@@ -54,7 +54,7 @@ void programs_turn(struct programs *programs);
 bool programs_take_exit(struct programs *programs, pid_t pid, int wait_status);
 
 /* Returns whether the whole tree of this direct child must survive the end of an mpirun. */
-bool programs_owns(const struct programs *programs, pid_t pid);
+bool programs_owns(const struct programs *programs, pid_t pid, int64_t spared_incarnation);
 
 struct programs_count programs_count(const struct programs *programs);
 

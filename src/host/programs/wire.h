@@ -29,8 +29,8 @@ enum wire_kind {
     /* From a relay to the keeper. */
     WIRE_HELLO,  /* code: WIRE_VERSION; a: ONWARD_START; b: its rank; c: ONWARD_INCARNATION */
     WIRE_WANT,   /* It takes a program now, and a successor after each WIRE_ENDED. */
-    WIRE_PROVEN, /* Its program has completed a step. */
-    WIRE_DROP,   /* Its program is of no use any more; the reason, if the relay knows one. */
+    WIRE_PROVEN, /* a: the process ID of its program, which has completed a step */
+    WIRE_DROP,   /* a: that of its program, which is of no use any more; the reason, if known */
     WIRE_OVER,   /* Its program learns that its work is over, and needs no successor. */
     /* From the keeper to a relay. */
     WIRE_DECLARATION, /* of the first program of this host; the initial values */

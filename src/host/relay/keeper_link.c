@@ -31,8 +31,8 @@ void relay_end_as(int wait_status)
 void keeper_tell(const struct relay *relay, enum wire_kind kind, const char *text)
 {
     /* The next keeper_listen notices a keeper that is gone. */
-    wire_send(relay->keeper, (struct wire_head){.kind = (int32_t)kind}, text, strlen(text), NULL,
-              0);
+    wire_send(relay->keeper, (struct wire_head){.kind = (int32_t)kind, .a = relay->program.pid},
+              text, strlen(text), NULL, 0);
 }
 
 void program_release(struct relay *relay)

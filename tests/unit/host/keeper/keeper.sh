@@ -66,6 +66,17 @@ order '{"order":"kill","pid":'"$pick}" "\"killed\":$pick,\"clean\":true"; dead "
 order '{"order":"kill","pid":'"$other}" "\"killed\":$other,"; lives "$other"
 order '{"order":"daemon","caller":99,"command":"printf \"caf\\303\\251\" >&2"}' '"output":"cafÃ©","stream":2'
 
+# The heartbeats go on while the run directory hangs.
+mkfifo "$work/t/lock"
+lines=$(($(wc -l <"$work/out") + 4))
+echo '{"order":"sweep","serial":1000,"before":2}' >&7
+for _ in $(seq 600); do [ "$(wc -l <"$work/out")" -gt $lines ] || sleep 0.05; done
+[ "$(wc -l <"$work/out")" -gt $lines ] || fail "the keeper is silent in a slow sweep"
+: >"$work/t/lock"; heard '"answer":1000,'; rm "$work/t/lock"
+# The exit of a standby's daemon is reported after a sweep has spared it.
+order '{"order":"daemon","caller":98,"command":"echo '"'spared'"' ONWARD_INCARNATION=3; until [ -e '"$work"'/go ]; do sleep 0.05; done"}' spared
+ask sweep '"before":3,"standby":true'; touch "$work/go"; heard '"daemon":98,"status":0'
+
 daemon 2; running=$pid
 daemon 3; standby=$pid
 ask sweep '"before":3,"standby":true'; dead "$running"; lives "$standby"
