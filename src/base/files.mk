@@ -34,6 +34,7 @@ libbase_la_SOURCES = \
 	src/base/resident.h \
 	src/base/say.c \
 	src/base/say.h \
+	src/base/shield.h \
 	src/base/spawned.c \
 	src/base/spawned.h \
 	src/base/told.h \

@@ -35,7 +35,8 @@ struct child_plan {
     bool same_group;                 /* or stays in ours, and can then use the terminal. */
     bool outlives_parent;            /* Otherwise SIGKILL follows the end of the calling thread. */
     bool keeps_ignored_signals;      /* as under nohup, except SIGPIPE. Otherwise all are reset. */
-    const char *file;                /* the program, if arguments[0] does not name it */
+    bool blocks_sigterm;
+    const char *file; /* the program, if arguments[0] does not name it */
 };
 
 /* Makes this process a subreaper. Descendants that exist at the first call are never killed. */
@@ -44,8 +45,8 @@ int child_adopt_orphans(struct error *error);
 /* Exempts this child and its descendants from child_kill_all. */
 void child_spare(pid_t pid);
 
-/* Starts a program, with no signal blocked. A failed exec is returned as ONWARD_ERR_NOT_FOUND.
- * After any failure the child has the pid 0 and no pipes. */
+/* Starts a program, by default with no signal blocked. A failed exec is returned as
+ * ONWARD_ERR_NOT_FOUND. After any failure the child has the pid 0 and no pipes. */
 int child_launch(struct child *child, const struct child_plan *plan, struct error *error);
 /* As child_launch, with input from /dev/null, two pipes for output, and ignored signals kept. */
 int child_start(struct child *child, char *const *command, struct error *error);

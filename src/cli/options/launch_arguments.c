@@ -48,6 +48,7 @@ enum {
     KEY_LOCAL_DIRECTORY,
     KEY_REPLACE,
     KEY_WAIT,
+    KEY_HEALTH_CHECK,
     KEY_REQUEUE,
     KEY_GIVE_BACK,
     KEY_DETACH,
@@ -227,6 +228,9 @@ static bool parse_place(int key, const char *text, struct launch_options *option
         return true;
     case KEY_HOST_FAILURES:
         options->copies.host_failures = check_host_failures(text);
+        return true;
+    case KEY_HEALTH_CHECK:
+        options->hosts.health_check = text;
         return true;
     case KEY_WAIT:
         options->hosts.wait_s =
@@ -439,6 +443,8 @@ static const struct argp_option table[] = {
      "sharded state loses no step if N hosts fail at once (default auto: 1 where that is cheap)",
      GROUP_LOSSES},
     {"wait", KEY_WAIT, "SECONDS", 0, "wait so long for hosts when there are too few (default 0)",
+     GROUP_LOSSES},
+    {"health-check", KEY_HEALTH_CHECK, "CMD", 0, "test a host with CMD before it is used again",
      GROUP_LOSSES},
     {"hang", KEY_HANG, "SECONDS", 0,
      "kill a worker whose step the others wait for so long; 0: never (default 60, or 20 steps)",

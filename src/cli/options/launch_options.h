@@ -32,6 +32,7 @@ struct launch_hosts {
     char *file;         /* the absolute path of the host file, or NULL */
     const char *option; /* --hosts, --host or --hostfile, whichever was given, or NULL */
     const char *agent;
+    const char *health_check;
     double wait_s; /* -1: not given */
 };
 

@@ -3,12 +3,18 @@
 #include "cli/start/settings.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/shield.h"
 #include "cli/start/farm_environment.h"
 #include "cli/start/start.h"
+#include "host/programs/health_check.h"
+#include "launch/batch/batch.h"
+#include "launch/programs/find.h"
+#include "launch/programs/library_use.h"
 
 static void export_number(const char *name, int64_t number, bool is_set)
 {
@@ -35,6 +41,14 @@ static void export_real(const char *name, double number)
     setenv(name, text, 1);
 }
 
+static bool needs_shield(const struct task_record *record)
+{
+    char path[PATH_MAX];
+    return batch_now() && !strcmp(record->program, "run") && record->argument_count > 0 &&
+           find_program(record->arguments[0], path, sizeof path, NULL) == ONWARD_OK &&
+           library_keep_is_used(path);
+}
+
 void settings_export(const struct launch_options *options, const char *base,
                      const struct task_record *record)
 {
@@ -53,6 +67,8 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_INJECTED", NULL);
     export_text("ONWARD_REPLACE", record->replace);
     export_text("ONWARD_VERIFY", record->verify);
+    export_text(HEALTH_CHECK_VARIABLE, record->health_check);
+    export_number(SHIELD_VARIABLE, 1, needs_shield(record));
     export_text("ONWARD_HOST_FAILURES", record->copies.host_failures);
     export_text("ONWARD_LOCAL_DIR", record->copies.directory);
     export_real("ONWARD_DETECT_S", options->detect_s);

@@ -70,6 +70,7 @@ static void add_record(json_t *list, const struct task_record *record)
     add_text(list, "--checkpoint", record->checkpoint);
     add_text(list, "--hosts", record->hosts);
     add_text(list, "--local-dir", record->copies.directory);
+    add_text(list, "--health-check", record->health_check);
     add_text(list, "--host-failures", record->copies.host_failures);
     add_text(list, "--replace", record->replace);
     add_text(list, "--recovery", record->recovery);

@@ -220,6 +220,7 @@ static bool is_overdue(const struct supervisor *s, const struct supervised_host 
     switch (host->state) {
     case HOST_REACHING:
     case HOST_PARTING:
+        spent_s -= host->state == HOST_REACHING ? s->policy.health_check_s : 0;
         return spent_s >
                    MOST_LIMITS * limit_s + (s->policy.by_batch ? s->host_count * step_s : 0) ||
                s->now_s - later(host->since_s, later(host->heard_s, s->answered_s)) > limit_s;

@@ -104,6 +104,7 @@ struct supervisor_policy {
     double settle_s;        /* the limit for mpirun to exit after the task has ended */
     double grace_s;         /* Extends settle_s so that the members' children can exit. */
     double disk_s;          /* how long a claim waits for a run directory that cannot be written */
+    double health_check_s;  /* how much longer a keeper may take for its first answer */
     double job_end_s;       /* when the batch job ends, on the clock of the events; 0: unknown */
     bool is_new;            /* The task has never run. */
     bool is_plain;          /* The program does not use libonward. */

@@ -13,6 +13,7 @@
 #include "host/clean.h"
 #include "host/keeper/facts.h"
 #include "host/keeper/keeper.h"
+#include "host/programs/health_check.h"
 #include "host/segments.h"
 #include "host/session.h"
 #include "store/copies/local_strays.h"
@@ -100,6 +101,27 @@ static json_t *await_facts(struct keeper *keeper)
     return facts;
 }
 
+/* The launcher uses the host only after the sweep's answer, and has the accusation by then. */
+static void check_health(struct keeper *keeper, const json_t *order)
+{
+    struct health_check check;
+    char *command = channel_decode(json_object_get(order, "check"), NULL);
+    if (!command)
+        return;
+    char *directory = channel_decode(json_object_get(order, "directory"), NULL);
+    for (health_check_start(&check, command, NULL, directory); !health_check_is_over(&check);
+         sleep_s(slice_s)) {
+        keeper_beat(keeper);
+        channel_receive(&keeper->channel);
+        if (keeper->channel.is_closed)
+            check.until_s = 0;
+    }
+    if (*check.failure)
+        send_accusation(keeper, check.failure);
+    free(directory);
+    free(command);
+}
+
 static void sweep(struct keeper *keeper, const json_t *order)
 {
     int64_t before = number(order, "before");
@@ -116,6 +138,7 @@ static void sweep(struct keeper *keeper, const json_t *order)
         local_remove_strays(keeper->local_directory);
     }
     keeper->has_swept = true;
+    check_health(keeper, order);
     /* A launcher that has adopted this keeper knows neither its token nor its programs. */
     json_t *facts = await_facts(keeper);
     const char *token = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
@@ -248,7 +271,8 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
                               .input = CHILD_NULL,
                               .output = keeper->daemon_output[1],
                               .error_output = CHILD_TO_OUTPUT,
-                              .own_session = true};
+                              .own_session = true,
+                              .blocks_sigterm = json_is_true(json_object_get(order, "shield"))};
     struct error error = {.text = "out of memory"};
     struct child child;
     json_int_t caller = number(order, "caller");

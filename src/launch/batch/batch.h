@@ -97,6 +97,8 @@ struct batch_system {
     int (*give_host)(const struct places *places, const char *host, struct error *error);
     /* Requeues the job, and prints the result or the reason for a failure. */
     void (*requeue)(void);
+    /* Keeps the requeued job off these hosts, a list with commas. May be NULL. */
+    void (*avoid_hosts)(const char *hosts);
     /* Ends a job that has outlived the host of its script. NULL if no job does. */
     void (*end_job)(bool is_complete);
     /* Deleting a job sends it an ordinary signal, so a signalled job must not be requeued. */

@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "base/process/captured_command.h"
+#include "base/shield.h"
 #include "base/words.h"
 #include "host/rank/rank_report.h"
 
@@ -180,8 +181,10 @@ static void add_daemon(struct list *list, const struct command_settings *setting
             words_add(&words, " %s", quick_start[i].pair);
     add(list, list->dialect->parameter);
     add(list, list->dialect->daemon_command);
-    add_text(list, "env ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s", over->task,
-             base, (long long)over->incarnation, quick, list->dialect->daemon);
+    /* A shell would unblock SIGTERM for its child. */
+    add_text(list, "%senv ONWARD_TASK=%s 'ONWARD_DIR=%s' ONWARD_INCARNATION=%lld%s %s",
+             getenv(SHIELD_VARIABLE) ? "exec " : "", over->task, base, (long long)over->incarnation,
+             quick, list->dialect->daemon);
 }
 
 /* Open MPI refuses a choice of interfaces beside the user's exclusion. */

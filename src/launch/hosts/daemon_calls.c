@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/shield.h"
 #include "host/keeper/daemon_agent.h"
 
 enum { MAX_CALLERS = 2 * HOSTS_MAX, NO_HOST = HOSTS_MAX };
@@ -74,8 +75,9 @@ static bool forward(struct keepers *keepers, struct daemon_caller *caller)
     caller->host = host;
     caller->number = ++keepers->calls;
     link_send(keepers->links[host],
-              json_pack("{s:s, s:I, s:o, s:o}", "order", "daemon", "caller", caller->number,
-                        "environment", channel_list_variables(), "command",
+              json_pack("{s:s, s:b, s:I, s:o, s:o}", "order", "daemon", "shield",
+                        getenv(SHIELD_VARIABLE) != NULL, "caller", caller->number, "environment",
+                        channel_list_variables(), "command",
                         channel_encode(request + name_bytes, (size_t)got - name_bytes)));
     return true;
 }

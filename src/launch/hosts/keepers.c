@@ -1,7 +1,9 @@
 /* keepers.c - see keepers.h. */
 #include "launch/hosts/keepers.h"
 
+#include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -131,14 +133,18 @@ static void ask(struct keepers *keepers, uint32_t host, json_t *order, int64_t i
         start(keepers, host);
 }
 
-void keepers_sweep(struct keepers *keepers, uint32_t host, int64_t before, bool spares_standby,
-                   bool checks_job)
+void keepers_sweep(struct keepers *keepers, uint32_t host, struct keepers_sweep sweep)
 {
-    daemon_calls_forget(keepers, host, spares_standby);
-    ask(keepers, host,
-        json_pack("{s:s, s:I, s:b}", "order", "sweep", "before", (json_int_t)before, "standby",
-                  spares_standby),
-        before, checks_job);
+    char directory[PATH_MAX];
+    json_t *order = json_pack("{s:s, s:I, s:b}", "order", "sweep", "before",
+                              (json_int_t)sweep.before, "standby", sweep.spares_standby);
+    if (sweep.health_check)
+        json_object_set_new(order, "check",
+                            channel_encode(sweep.health_check, strlen(sweep.health_check)));
+    if (sweep.health_check && getcwd(directory, sizeof directory))
+        json_object_set_new(order, "directory", channel_encode(directory, strlen(directory)));
+    daemon_calls_forget(keepers, host, sweep.spares_standby);
+    ask(keepers, host, order, sweep.before, sweep.checks_job);
 }
 
 void keepers_part(struct keepers *keepers, uint32_t host, int64_t before, bool removes_copies)
@@ -374,7 +380,7 @@ int keepers_visit(struct places *places, bool parts, double limit_s, struct erro
         if (parts)
             keepers_part(&visit.keepers, i, 0, true);
         else
-            keepers_sweep(&visit.keepers, i, 1, false, false);
+            keepers_sweep(&visit.keepers, i, (struct keepers_sweep){.before = 1});
     }
     while (code == ONWARD_OK && visit.left > 0 && clock_now_s() < deadline_s)
         keepers_wait(&visit.keepers, NULL, 0, RETRY_MS);

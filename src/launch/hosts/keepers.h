@@ -60,11 +60,17 @@ void keepers_leave(struct keepers *keepers);
 /* Lets mpirun start its daemons through the keepers, with the agent in keepers->daemon_agent. */
 int keepers_serve_daemons(struct keepers *keepers, struct error *error);
 
+struct keepers_sweep {
+    int64_t before;
+    bool spares_standby;
+    bool checks_job;          /* The agent first asks the batch system about the host. */
+    const char *health_check; /* a command that the keeper runs before it answers, or NULL */
+};
+
 /* Each of these two starts a keeper unless the host has one. keepers_sweep kills the processes of
  * the incarnations below `before`, and all other descendants of the keeper except its programs and
- * the standby mpirun. With checks_job the agent first asks the batch system about the host. */
-void keepers_sweep(struct keepers *keepers, uint32_t host, int64_t before, bool spares_standby,
-                   bool checks_job);
+ * the standby mpirun. */
+void keepers_sweep(struct keepers *keepers, uint32_t host, struct keepers_sweep sweep);
 /* The keeper kills all its descendants and exits. It also kills the task's other processes, those
  * of all incarnations if `before` is 0. */
 void keepers_part(struct keepers *keepers, uint32_t host, int64_t before, bool removes_copies);

@@ -72,3 +72,8 @@ bool library_of_world_is_used(const char *path)
 {
     return uses(path, "libonward-world.so");
 }
+
+bool library_keep_is_used(const char *path)
+{
+    return uses(path, "onward_keep");
+}

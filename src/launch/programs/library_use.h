@@ -9,5 +9,7 @@
 bool library_is_used(const char *path);
 /* The same for libonward-world. */
 bool library_of_world_is_used(const char *path);
+/* The same for the name onward_keep. */
+bool library_keep_is_used(const char *path);
 
 #endif

@@ -5,6 +5,7 @@
 #include "launch/slurm/slurm_ask.h"
 
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -138,6 +139,25 @@ void slurm_requeue(void)
         sleep_s(pause_s);
         pause_s = 2 * pause_s < longest_pause_s ? 2 * pause_s : longest_pause_s;
     }
+}
+
+void slurm_avoid_hosts(const char *hosts)
+{
+    char job[128], *nodes = NULL;
+    const char *before = ask_field("%x");
+    snprintf(job, sizeof job, "JobId=%s", slurm_job_name());
+    if (!before || asprintf(&nodes, "ExcNodeList=%s%s%s", before, *before ? "," : "", hosts) < 0) {
+        say("warning: job %s may get %s again: squeue: %s", slurm_job_name(), hosts,
+            result.error_line);
+        return;
+    }
+    if (slurm_ask((char *const[]){(char *)"scontrol", (char *)"update", job, nodes, NULL},
+                  query_limit_s, &result))
+        say("job %s excludes %s from now on", slurm_job_name(), hosts);
+    else
+        say("warning: job %s may get %s again: scontrol: %s", slurm_job_name(), hosts,
+            result.error_line);
+    free(nodes);
 }
 
 void slurm_end_job(bool is_complete)

@@ -27,6 +27,8 @@ int slurm_ask_hosts(struct hosts *hosts, struct error *error);
 /* Requeues the job, which must be running, and prints the result. If Slurm's controller does not
  * answer, the request is repeated while the job exists, for at most a day. */
 void slurm_requeue(void);
+/* Adds these hosts to the excluded nodes of the job. Slurm allows that only after the requeue. */
+void slurm_avoid_hosts(const char *hosts);
 
 /* Ends a job that has lost its script. Only a script can give a job the state COMPLETED. So the job
  * of a complete task is requeued, and its script then finds nothing to do. Others are cancelled. */

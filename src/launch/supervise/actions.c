@@ -2,10 +2,12 @@
 #include "launch/supervise/actions.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 
 #include "base/say.h"
+#include "host/programs/health_check.h"
 #include "launch/supervise/inheritance.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/notify.h"
@@ -176,13 +178,25 @@ static void kill_mpirun(struct supervision *s)
         s, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = cause_weigh(s)});
 }
 
+/* The hosts that a new launcher adopts have been working, and need no health check. */
+static void sweep(struct supervision *s, const struct supervisor_action *action)
+{
+    bool is_reach = action->type == DO_REACH;
+    bool returns =
+        is_reach && s->supervisor.starts > 0 && !s->supervisor.hosts[action->host].is_awaited;
+    struct keepers_sweep order = {.before = first_to_spare(s),
+                                  .spares_standby = !is_reach && action->flag,
+                                  .checks_job = is_reach && action->flag &&
+                                                !s->places->list[action->host].job[0],
+                                  .health_check = returns ? getenv(HEALTH_CHECK_VARIABLE) : NULL};
+    keepers_sweep(&s->keepers, action->host, order);
+}
+
 static void carry_out_on_host(struct supervision *s, const struct supervisor_action *action)
 {
     struct place *place = &s->places->list[action->host];
     if (action->type == DO_REACH || action->type == DO_SWEEP)
-        keepers_sweep(&s->keepers, action->host, first_to_spare(s),
-                      action->type == DO_SWEEP && action->flag,
-                      action->type == DO_REACH && action->flag && !place->job[0]);
+        sweep(s, action);
     else if (action->type == DO_DROP)
         drop(s, place, action->flag);
     else if (action->type == DO_PROGRAMS)

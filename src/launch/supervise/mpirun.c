@@ -4,12 +4,14 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/process.h"
 #include "base/say.h"
+#include "base/shield.h"
 #include "host/leftovers.h"
 #include "store/io/file.h"
 
@@ -41,7 +43,13 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struc
     mpirun->begun_s = clock_now_s();
     mpirun->rank_count = allotment->rank_count;
     mpirun->session = allotment->session;
-    int code = child_start(&mpirun->child, allotment->argv, error);
+    struct child_plan plan = {.arguments = allotment->argv,
+                              .input = CHILD_NULL,
+                              .output = CHILD_PIPE,
+                              .error_output = CHILD_PIPE,
+                              .keeps_ignored_signals = true,
+                              .blocks_sigterm = getenv(SHIELD_VARIABLE) != NULL};
+    int code = child_launch(&mpirun->child, &plan, error);
     allotment->session.path[0] = '\0'; /* only now, because the command points to it */
     return code;
 }

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "host/leftovers.h"
+#include "host/programs/health_check.h"
 #include "host/programs/programs.h"
 #include "launch/follow/prometheus.h"
 #include "launch/supervise/actions.h"
@@ -99,6 +100,7 @@ static void open_supervisor(struct supervision *s)
         .settle_s = settings->settle_s,
         .grace_s = settings->grace_s,
         .disk_s = settings->wait_s > 0 ? settings->wait_s : default_disk_s,
+        .health_check_s = getenv(HEALTH_CHECK_VARIABLE) ? HEALTH_CHECK_LIMIT_S : 0,
         .job_end_s = settings->end_time_s > 0 ? now_s + left_s : 0,
         .is_new = settings->incarnation <= 1,
         .is_plain = settings->plain != NULL,

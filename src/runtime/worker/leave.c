@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/shield.h"
 #include "runtime/controller/control.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/watchdog.h"
@@ -46,8 +47,25 @@ static void at_exit(int status, void *context)
     kill(member, SIGKILL);
 }
 
+static void outlive_warning(int number)
+{
+    (void)number;
+}
+
+/* The program's children would inherit SIG_IGN. A handler of the program stays. */
+static void shield(int number)
+{
+    struct sigaction action;
+    if (getenv(SHIELD_VARIABLE) && sigaction(number, NULL, &action) == 0 &&
+        action.sa_handler == SIG_DFL)
+        sigaction(number,
+                  &(struct sigaction){.sa_handler = outlive_warning, .sa_flags = SA_RESTART}, NULL);
+}
+
 void leave_guard(struct onward *ow)
 {
+    shield(SIGTERM);
+    shield(SIGUSR1);
     member = getpid();
     handle = ow;
     thread = pthread_self();

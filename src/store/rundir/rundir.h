@@ -76,10 +76,11 @@ struct task_record {
     char *hosts; /* NAME[:SLOTS],...; unset means this machine */
     char *agent; /* the command that reaches another host, such as ssh */
     struct task_copies copies;
-    char *replace;  /* none, spare or spawn */
-    char *recovery; /* in-place (the default) or restart */
-    char *verify;   /* auto (the default), off or N */
-    double wait_s;  /* how long to wait for hosts when there are too few */
+    char *replace;      /* none, spare or spawn */
+    char *recovery;     /* in-place (the default) or restart */
+    char *verify;       /* auto (the default), off or N */
+    double wait_s;      /* how long to wait for hosts when there are too few */
+    char *health_check; /* the command that tests a host; unset means none */
     struct task_plain plain;
     struct task_mpirun mpirun;
     char *created; /* RFC 3339 */

@@ -34,6 +34,7 @@ static const struct record_field task_fields[] = {
     {"recovery", RECORD_TEXT, AT(recovery)},
     {"verify", RECORD_TEXT, AT(verify)},
     {"host_failures", RECORD_TEXT, AT(copies.host_failures), .is_new = true},
+    {"health_check", RECORD_TEXT, AT(health_check), .is_new = true},
     {"wait_s", RECORD_NUMBER, AT(wait_s)},
     {"restart_command", RECORD_TEXT, AT(plain.restart_command)},
     {"restart_file", RECORD_TEXT, AT(plain.restart_file)},
