@@ -15,7 +15,6 @@ enum {
     HEAD_BYTES = 29, /* the length of the first line */
     BUFFER_BYTES = 1 << 18,
     EVERY = 64, /* the index has one offset for so many subtasks */
-    MAX_COMMANDS = 1 << 28,
     PER_DIRECTORY = 1000
 };
 
@@ -50,8 +49,8 @@ int commands_add(struct commands_writer *writer, const char *command, size_t len
         return error_set(error, ONWARD_ERR_INPUT,
                          "a command of %zu bytes: expected at most %d, which is what can be run",
                          length, COMMANDS_MAX_BYTES - 1);
-    if (writer->count == MAX_COMMANDS)
-        return error_set(error, ONWARD_ERR_INPUT, "more than %d commands", MAX_COMMANDS);
+    if (writer->count == COMMANDS_MAX_COUNT)
+        return error_set(error, ONWARD_ERR_INPUT, "more than %d commands", COMMANDS_MAX_COUNT);
     if (fwrite(command, 1, length, writer->file) != length || putc('\0', writer->file) == EOF)
         return fail_write(error);
     writer->count++;

@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 
+enum { COMMANDS_MAX_COUNT = 1 << 28 };
 enum { COMMANDS_MAX_BYTES = 131071 }; /* includes the NUL; the limit of execve(2) */
 
 /* A writer fills an anonymous file first, so that bad input leaves nothing behind. */

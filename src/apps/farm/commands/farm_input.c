@@ -160,6 +160,22 @@ static int take_names(struct group *groups, uint32_t count, struct farm_rows *ro
     return farm_rows_add(rows, names, count, "--header", error);
 }
 
+/* Listing too many combinations would take minutes, and fill the disk. */
+static int check_combinations(const struct group *groups, uint32_t count, struct error *error)
+{
+    double combinations = 1;
+    for (uint32_t i = 0; i < count;) {
+        uint32_t shortest = groups[i++].length;
+        for (; i < count && groups[i].is_linked; i++)
+            shortest = groups[i].length < shortest ? groups[i].length : shortest;
+        combinations *= shortest;
+    }
+    if (combinations > COMMANDS_MAX_COUNT)
+        return error_set(error, ONWARD_ERR_INPUT, "::: %.15g combinations, expected at most %d",
+                         combinations, COMMANDS_MAX_COUNT);
+    return ONWARD_OK;
+}
+
 static int combine(const struct farm_input *input, struct group *groups, uint32_t count,
                    struct farm_rows *rows, struct error *error)
 {
@@ -175,6 +191,8 @@ static int combine(const struct farm_input *input, struct group *groups, uint32_
         longest = groups[i].count > longest ? groups[i].count : longest;
     for (uint32_t i = 0; i < count; i++)
         groups[i].length = input->is_linked ? longest : groups[i].count;
+    if (code == ONWARD_OK)
+        code = check_combinations(groups, count, error);
     do {
         for (uint32_t i = 0; i < count; i++)
             row[i] = groups[i].values[groups[i].at % groups[i].count];

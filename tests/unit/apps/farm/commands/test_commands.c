@@ -280,6 +280,13 @@ START_TEST(bad_input_names_file_and_line)
     char *const missing[] = {(char *)"a", (char *)":::", NULL};
     input = (struct farm_input){.template = "f", .values = missing, .value_count = 2};
     ck_assert_str_eq(expand(&input), "::: expected values behind it");
+    char *pairs[99];
+    for (int i = 0; i < 99; i++)
+        pairs[i] = (char *)(i % 3 ? "a" : ":::");
+    input = (struct farm_input){.template = "f", .values = pairs, .value_count = 99};
+    ck_assert_str_eq(expand(&input), "::: 8589934592 combinations, expected at most 268435456");
+    input.is_linked = true;
+    ck_assert_ptr_null(strstr(expand(&input), "combinations"));
 }
 END_TEST
 
