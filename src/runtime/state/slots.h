@@ -18,6 +18,7 @@ struct slots {
     bool lost_initial;    /* the program's memory holds neither that state nor the initial values */
     int64_t step;         /* of the newest commit */
     bool has_step_before; /* the commit before was that of the step before */
+    int watched_steps;    /* in which arrays that take turns were looked for */
     int64_t check_ns;     /* when to check next whether the file was removed */
 };
 

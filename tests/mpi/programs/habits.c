@@ -147,7 +147,8 @@ static const struct {
              {"halos", exchange_halos}, {"iterates", iterate},     {"checks", iterate},
              {"world", ask_world},      {"real-world", ask_world}, {"prologue", use_seed},
              {"own", keep_own},         {"swaps", swap},           {"fixed", keep_rank},
-             {"abort", go_wrong},       {"stop", go_wrong},        {"truncate", go_wrong}};
+             {"abort", go_wrong},       {"stop", go_wrong},        {"truncate", go_wrong},
+             {"swaps-unseen", swap}};
 
 int main(int argc, char **argv)
 {
@@ -168,8 +169,12 @@ int main(int argc, char **argv)
         return fprintf(stderr, "%s\n", onward_text(NULL)), 1;
     if (is("real-world"))
         MPI_Comm_rank(MPI_COMM_WORLD, &rank);
-    onward_protect(ow, "state", &state, ONWARD_DOUBLE, 1, (uint64_t[]){1},
-                   ONWARD_REPLICATED | ONWARD_BY_POINTER);
+    for (int i = 0; i < 2 && is("swaps-unseen"); i++)
+        onward_protect(ow, i ? "odd" : "even", &buffers[i], ONWARD_DOUBLE, 1, (uint64_t[]){1},
+                       ONWARD_REPLICATED);
+    if (!is("swaps-unseen"))
+        onward_protect(ow, "state", &state, ONWARD_DOUBLE, 1, (uint64_t[]){1},
+                       ONWARD_REPLICATED | ONWARD_BY_POINTER);
     while ((verdict = onward_next(ow, &role)) > ONWARD_DONE) {
         for (size_t i = 0; verdict == ONWARD_STEP && i < sizeof cases / sizeof *cases; i++)
             if (is(cases[i].name))
