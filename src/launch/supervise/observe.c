@@ -76,6 +76,15 @@ static void note_programs(struct supervision *s, uint32_t host, const json_t *me
         supervise_tell_outcome(s, OUTCOME_NEEDS_MPI);
 }
 
+/* After a complete training, a wrapper script may still convert or upload the model. */
+static void note_ending(struct supervision *s)
+{
+    static const double limit_s = 3600;
+    double now_s = clock_now_s();
+    if (s->watch.complete && now_s < s->supervisor.since_s + limit_s)
+        s->timing.leaves_until_s = now_s + s->settings->settle_s;
+}
+
 static void take_message(void *context, uint32_t host, const json_t *message)
 {
     struct supervision *s = context;
@@ -89,6 +98,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         supervise_warn(s, warning);
     else if (json_object_get(message, "ready"))
         note_programs(s, host, message);
+    else if (json_object_get(message, "ending"))
+        note_ending(s);
     free(output);
     free(warning);
 }
