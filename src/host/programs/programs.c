@@ -340,21 +340,13 @@ void programs_want(struct programs *programs, uint32_t count)
 
 struct programs_count programs_count(const struct programs *programs)
 {
-<<<<<<< Updated upstream
     const struct program_slots *core = &programs->core;
     struct programs_count count = {.start = core->start, .needs_mpi = core->needs_mpi};
     for (uint32_t i = 0; i < core->count; i++) {
         count.running +=
             core->list[i].state >= SLOT_STARTING && core->list[i].state != SLOT_SURPLUS;
         count.ready += core->list[i].state == SLOT_READY;
-=======
-    struct programs_count count = {.start = programs->start, .needs_mpi = programs->needs_mpi};
-    for (const struct slot *slot = programs->slots; slot; slot = slot->next) {
-        count.running += slot->pid > 0 && slot->state != SLOT_SURPLUS;
-        count.ready += slot->state == SLOT_READY;
-        count.ending += slot->state == SLOT_OVER;
-        count.pausing += slot->state == SLOT_PAUSING;
->>>>>>> Stashed changes
+        count.ending += core->list[i].state == SLOT_OVER;
     }
     for (uint32_t i = 0; i < core->relay_count; i++)
         count.relays += core->relays[i].start == core->start;

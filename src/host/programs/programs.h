@@ -32,17 +32,10 @@ struct programs_settings {
 
 struct programs_count {
     uint32_t running, ready;
-<<<<<<< Updated upstream
+    uint32_t ending; /* programs or their wrappers that still run after the task */
     int64_t start;   /* the newest ONWARD_START of a relay; 0: none yet */
     uint32_t relays; /* the connected relays of that start, the controller too */
     bool needs_mpi;  /* A program has to be an MPI process after all, and waits to be killed. */
-=======
-    uint32_t pausing; /* successors that will start after a pause */
-    uint32_t ending;  /* programs or their wrappers that still run after the task */
-    int64_t start;    /* the newest ONWARD_START of a relay; 0: none yet */
-    uint32_t relays;  /* the connected relays of that start, the controller too */
-    bool needs_mpi;   /* A program has to be an MPI process after all, and waits to be killed. */
->>>>>>> Stashed changes
 };
 
 struct programs;
