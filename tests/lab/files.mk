@@ -40,6 +40,7 @@ lab_more_tests = \
 	tests/lab/gang_nodes.lab \
 	tests/lab/grow.lab \
 	tests/lab/in_place.lab \
+	tests/lab/in_place_resident.lab \
 	tests/lab/kept_shards.lab \
 	tests/lab/kill.lab \
 	tests/lab/last_save.lab \

@@ -86,6 +86,14 @@ start_lab() {
     fail "the lab does not start"
 }
 
+# need_prrte_5: skips unless mpirun can outlive a host. Comes before start_lab.
+need_prrte_5() {
+    ! mpirun --version | grep -q 'Open MPI) [6-9]' || return 0
+    export OMPI_PRTERUN="${OMPI_PRTERUN:-$builddir/prrte/bin/prterun}"
+    [ -x "$OMPI_PRTERUN" ] || { echo "$name: cannot run here: no PRRTE 5 (scripts/setup --prrte build/prrte)"; exit 77; }
+    LAB_SHARE=$LAB_SHARE:${OMPI_PRTERUN%/bin/*}
+}
+
 on() { "$lab" sh "$@"; } # HOST CMD...: at the console
 processes() { "$lab" status | awk -v host="$1" '$1 == host { print $4 }'; } # on a host; "-": it is down
 is_empty() { case $(processes "$1") in 0 | -) ;; *) return 1 ;; esac }

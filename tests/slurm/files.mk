@@ -6,6 +6,7 @@ slurm_tests = \
 	tests/slurm/allocation.slurm \
 	tests/slurm/as_mpirun.slurm \
 	tests/slurm/batch_host.slurm \
+	tests/slurm/crash.slurm \
 	tests/slurm/drain.slurm \
 	tests/slurm/give_back.slurm \
 	tests/slurm/gpus.slurm \

@@ -11,10 +11,22 @@
 
 #include "base/match.h"
 
-static const char *const block_words[] = {
-    "prterun",   "mpirun",  "PRTE",  "PRRTE",   "PMIx",  "PMIX",         "Open MPI",
-    "MPI_ABORT", "MPI job", "prted", "orterun", "orted", "Primary job ", "selected 'topo' module",
-    NULL};
+static const char *const block_words[] = {"prterun",
+                                          "mpirun",
+                                          "PRTE",
+                                          "PRRTE",
+                                          "PMIx",
+                                          "PMIX",
+                                          "Open MPI",
+                                          "MPI_ABORT",
+                                          "MPI job",
+                                          "prted",
+                                          "orterun",
+                                          "orted",
+                                          "Primary job ",
+                                          "selected 'topo' module",
+                                          "variable: schizo_proxy",
+                                          NULL};
 static const char *const line_words[] = {"PRTE",
                                          "PMIX",
                                          "PMIx",

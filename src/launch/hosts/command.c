@@ -244,7 +244,9 @@ static void add_place(struct list *list, const struct command_settings *settings
     add_parameter(list, "plm", list->dialect->ssh);
     add_parameter(list, list->dialect->agent, over->agent);
     add_parameter(list, list->dialect->no_tree, "1");
-    add_keepalive(list, over);
+    /* Relays must not go on without silent hosts before the supervisor has counted them. */
+    if (!settings->has_relays || !command_may_outlive_hosts(settings))
+        add_keepalive(list, over);
     add_daemon(list, settings);
 }
 
@@ -351,7 +353,8 @@ int command_build(const struct command_settings *settings, char ***command, stru
 void command_keepalive_prefix(const char *mpirun, char *prefix, size_t prefix_bytes)
 {
     static const char script[] =
-        "info=${0%/*}/prte_info; [ -x \"$info\" ] || info=prte_info\n"
+        "info=${OMPI_PRTERUN:-$0}; info=${info%/*}/prte_info\n"
+        "[ -x \"$info\" ] || info=prte_info\n"
         "\"$info\" -a 2>/dev/null | grep -o '\"[a-z_]*_keepalive_time\"' | head -n 1";
     static struct captured_result result;
     char *const command[] = {(char *)"sh", (char *)"-c", (char *)script, (char *)mpirun, NULL};

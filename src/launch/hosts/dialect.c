@@ -6,6 +6,7 @@
 
 #include "base/process/captured_command.h"
 
+enum { MOST_ATTEMPTS = 3 };
 static const double version_limit_s = 5;
 
 const struct dialect dialect_prrte = {
@@ -34,13 +35,14 @@ static const struct dialect orte = {
 
 static const struct dialect hydra = {.name = "MPICH", .is_hydra = true};
 
-/* Open MPI 6 takes the options of Open MPI 5. */
-static const struct dialect *newer_prrte(void)
+/* PRRTE 5, which Open MPI 6 brings along, takes the options of its predecessors. */
+static const struct dialect *newer_prrte(bool is_open_mpi_6)
 {
     static struct dialect newer;
     newer = dialect_prrte;
-    newer.name = "Open MPI 6";
-    newer.may_outlive_hosts = newer.may_fail_to_spawn = true;
+    newer.name = is_open_mpi_6 ? "Open MPI 6" : "Open MPI 5 with PRRTE 5";
+    newer.may_outlive_hosts = true;
+    newer.may_fail_to_spawn = is_open_mpi_6;
     return &newer;
 }
 
@@ -50,16 +52,31 @@ static long major_version(const char *output, const char *label)
     return found ? strtol(found + strlen(label), NULL, 10) : 0;
 }
 
-const struct dialect *dialect_ask(const char *path)
+/* Returns "" if the program does not run. A program that is killed is asked again. */
+static const char *ask_version(const char *path)
 {
     static struct captured_result result;
     char *const command[] = {(char *)path, (char *)"--version", NULL};
-    if (captured_run(command, version_limit_s, &result, NULL) != ONWARD_OK)
-        return &dialect_prrte;
-    long major = major_version(result.output, "(Open MPI) ");
-    if (major >= 6)
-        return newer_prrte();
-    if (major == 4 || major_version(result.output, "(OpenRTE) ") == 4)
+    for (int attempt = 0; attempt < MOST_ATTEMPTS; attempt++) {
+        if (captured_run(command, version_limit_s, &result, NULL) != ONWARD_OK)
+            return "";
+        if (result.exit_status >= 0 || result.timed_out)
+            break;
+    }
+    return result.output;
+}
+
+/* The mpirun of Open MPI 5 executes the prterun that OMPI_PRTERUN names, but tells its own version.
+ */
+const struct dialect *dialect_ask(const char *path)
+{
+    const char *output = ask_version(path), *prterun = getenv("OMPI_PRTERUN");
+    long major = major_version(output, "(Open MPI) ");
+    if (major == 4 || major_version(output, "(OpenRTE) ") == 4)
         return &orte;
-    return strstr(result.output, "HYDRA") ? &hydra : &dialect_prrte;
+    if (strstr(output, "HYDRA"))
+        return &hydra;
+    if (major >= 6 || (prterun && major_version(ask_version(prterun), "(PRRTE) ") >= 5))
+        return newer_prrte(major >= 6);
+    return &dialect_prrte;
 }
