@@ -3,6 +3,7 @@
  *     launchers [SCHEDULES [FIRST_SEED]]
  *
  * Each schedule has one fault, and some lose the successor too. The hosts' clocks differ in rate.
+ * Taking a term and claiming an incarnation take time, so rivals race for both.
  */
 #define _GNU_SOURCE
 #include <stdio.h>
@@ -12,7 +13,9 @@
 #include "core/supervisor/supervisor.h"
 
 enum { MAX_HOSTS = 7, TICKS_PER_S = 8, DETECT_S = 5, FAULT_S = 5, END_S = 150 };
-enum fault { POWER_CUT, TWO_POWER_CUTS, KILL, SPLIT, OUTAGE, FAULT_COUNT };
+enum fault { POWER_CUT, TWO_POWER_CUTS, KILL, SPLIT, OUTAGE, PAUSE, FAULT_COUNT };
+/* What a launcher does next for a restart. Its host may pause before each. */
+enum stage { NO_CLAIM, READ_CLAIM, WRITE_CLAIM, READ_LEASE, START };
 
 struct host {
     bool is_dead, has_ended_programs, has_missed_steps, shows_itself;
@@ -22,6 +25,11 @@ struct host {
     struct lease lease; /* of the launcher on this host; term 0: none runs */
     bool links[MAX_HOSTS];
     int census_ticks;
+    enum stage stage;
+    int incarnation, running; /* the newest that it has claimed, and started */
+    int paused_until;
+    enum election_verdict errand; /* for which the keeper is about to take wanted_term */
+    int64_t wanted_term;
 };
 
 static struct cluster {
@@ -29,6 +37,9 @@ static struct cluster {
     enum fault fault;
     uint32_t count, starts;
     int tick;
+    int claimed;      /* the incarnation in the run directory */
+    uint64_t started; /* one bit for each incarnation that has had an mpirun */
+    enum stage pause_at;
     bool is_split, hides_files, has_saved;
     struct lease lease;
     struct host hosts[MAX_HOSTS];
@@ -46,13 +57,15 @@ static void require(bool holds, const char *text)
 
 static bool reaches(uint32_t from, uint32_t to)
 {
-    return !c.hosts[to].is_dead && (!c.is_split || c.hosts[from].side == c.hosts[to].side);
+    return !c.hosts[to].is_dead && c.tick >= c.hosts[to].paused_until &&
+           (!c.is_split || c.hosts[from].side == c.hosts[to].side);
 }
 
 /* The file server is on side 0. A process that cannot reach it hangs. */
 static bool runs(const struct host *host)
 {
-    return !host->is_dead && !(c.is_split && c.hides_files && host->side != 0);
+    return !host->is_dead && c.tick >= host->paused_until &&
+           !(c.is_split && c.hides_files && host->side != 0);
 }
 
 static struct supervisor_actions actions;
@@ -94,6 +107,8 @@ static void start_launcher(uint32_t at, enum election_verdict errand)
         tell(at, (struct supervisor_event){.type = SUPERVISOR_STOP, .flag = true});
     host->lease = c.lease = (struct lease){.term = c.lease.term + 1, .lineage = 1};
     host->census_ticks = 0;
+    host->incarnation = c.lease.term == 1;
+    host->stage = NO_CLAIM;
     host->election.has_led = true;
     former = at;
 }
@@ -127,7 +142,7 @@ static void carry_out(uint32_t at, struct supervisor_action action)
         tell(at, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH,
                                            .aftermath = {.step = c.tick, .may_be_accident = true}});
     if (action.type == DO_CLAIM)
-        tell(at, (struct supervisor_event){.type = SUPERVISOR_CLAIMED});
+        host->stage = READ_CLAIM;
     if (action.type == DO_START)
         start_mpirun(at);
     c.has_saved |= action.type == DO_ASK_STOP;
@@ -145,11 +160,41 @@ static void count_orphans(uint32_t at)
         tell(at, (struct supervisor_event){.type = SUPERVISOR_ORPHANS, .count = count});
 }
 
+/* A claim is read and written without a lock, as by rundir_claim after a lost lock. */
+static void go_on_claiming(uint32_t at)
+{
+    struct host *host = &c.hosts[at];
+    if (host->stage == c.pause_at) {
+        c.pause_at = NO_CLAIM;
+        host->paused_until = c.tick + (int)(3 * DETECT_S * TICKS_PER_S * drand48());
+        return;
+    }
+    enum stage stage = host->stage;
+    host->stage = stage == START ? NO_CLAIM : stage + 1;
+    if (stage == READ_CLAIM) {
+        if (host->incarnation > 0 && c.claimed > host->incarnation)
+            host->stage = NO_CLAIM;
+        else
+            host->incarnation = (c.claimed > host->incarnation ? c.claimed : host->incarnation) + 1;
+    } else if (stage == WRITE_CLAIM) {
+        c.claimed = host->incarnation;
+    } else if (stage == READ_LEASE && host->lease.term != c.lease.term) {
+        host->stage = NO_CLAIM;
+    } else if (stage == START) {
+        require(!(c.started >> host->incarnation & 1), "two launchers start one incarnation");
+        host->running = host->incarnation;
+        c.started |= UINT64_C(1) << host->incarnation;
+        tell(at, (struct supervisor_event){.type = SUPERVISOR_CLAIMED});
+    }
+}
+
 static void turn_launcher(uint32_t at)
 {
     struct host *host = &c.hosts[at];
     const struct census *census = &supervisors[at].next.census;
-    if (host->lease.term != c.lease.term || c.lease.state == LEASE_KILLED)
+    while (host->stage != NO_CLAIM && runs(host) && drand48() < 0.8)
+        go_on_claiming(at);
+    if (!runs(host) || host->lease.term != c.lease.term || c.lease.state == LEASE_KILLED)
         return;
     for (uint32_t i = 0; i < c.count; i++) {
         if (!host->links[i] || !reaches(at, i))
@@ -172,6 +217,11 @@ static void turn_launcher(uint32_t at)
 static void turn_keeper(uint32_t at)
 {
     struct host *host = &c.hosts[at];
+    if (host->wanted_term && drand48() < 0.5)
+        return;
+    if (host->wanted_term == c.lease.term + 1) /* The file of a term is created exclusively. */
+        start_launcher(at, host->errand);
+    host->wanted_term = 0;
     if (host->silent_s <= DETECT_S || host->has_ended_programs) {
         host->election.watch = (struct election_watch){.outage_s = 0};
         return;
@@ -180,8 +230,8 @@ static void turn_keeper(uint32_t at)
     enum election_verdict verdict =
         election_step(&host->election, &c.lease, host->rate / TICKS_PER_S);
     host->has_ended_programs = verdict == ELECTION_EXPIRED || verdict == ELECTION_GIVE_UP;
-    if (verdict >= ELECTION_LEAD)
-        start_launcher(at, verdict);
+    host->errand = verdict;
+    host->wanted_term = verdict >= ELECTION_LEAD ? c.lease.term + 1 : 0;
 }
 
 static void strike(int heal_tick)
@@ -193,6 +243,10 @@ static void strike(int heal_tick)
         c.hosts[i].is_dead |= cuts_power && c.hosts[i].lease.term == c.lease.term;
     if (is_first && c.fault == KILL)
         c.lease.state = LEASE_KILLED;
+    if (is_first && c.fault == PAUSE) {
+        c.pause_at = (enum stage)(READ_CLAIM + lrand48() % START);
+        tell(0, (struct supervisor_event){.type = SUPERVISOR_OUTCOME, .outcome = OUTCOME_GONE});
+    }
     c.is_split = c.tick >= FAULT_S * TICKS_PER_S &&
                  (c.fault == SPLIT || (c.fault == OUTAGE && c.tick < heal_tick));
 }
@@ -200,7 +254,7 @@ static void strike(int heal_tick)
 static void play(long seed)
 {
     srand48(seed);
-    c = (struct cluster){.seed = seed, .fault = (enum fault)(seed % FAULT_COUNT)};
+    c = (struct cluster){.seed = seed, .claimed = 1, .fault = (enum fault)(seed % FAULT_COUNT)};
     c.count = 3 + (uint32_t)lrand48() % (MAX_HOSTS - 2);
     c.hides_files = drand48() < 0.5;
     uint32_t minority = 1 + (uint32_t)lrand48() % ((c.count - 1) / 2), leaders = 0;
@@ -227,7 +281,11 @@ static void play(long seed)
         bool is_healthy = !host->is_dead && (c.fault != SPLIT || host->side == 0);
         leaders += is_healthy && host->lease.term == c.lease.term &&
                    supervisor_is_running(&supervisors[i]);
-        require(!is_healthy || !(host->has_ended_programs || host->has_missed_steps),
+        bool may_commit = host->running >= c.claimed;
+        require(!c.started || may_commit == (host->lease.term == c.lease.term),
+                "the leader is fenced, or another launcher is not");
+        require(!is_healthy || host->paused_until ||
+                    !(host->has_ended_programs || host->has_missed_steps),
                 "a healthy host has lost its programs");
     }
     require(leaders == 1, "no launcher runs the task");

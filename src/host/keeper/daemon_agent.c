@@ -1,6 +1,7 @@
 /* daemon_agent.c - see daemon_agent.h. */
 #include "host/keeper/daemon_agent.h"
 
+#include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/say.h"
+#include "base/shield.h"
 #include "base/words.h"
 
 socklen_t daemon_agent_address(const char *name, struct sockaddr_un *address)
@@ -31,6 +33,10 @@ int daemon_agent_run(int count, char **words)
         say("onward-keeper %s: expected a host and a command, from the mpirun of a task",
             DAEMON_AGENT_OPTION);
         return EXIT_USAGE;
+    }
+    if (getenv(SHIELD_VARIABLE)) { /* mpirun takes the end of its agent for that of the daemon. */
+        signal(SIGTERM, SIG_IGN);
+        signal(SIGUSR1, SIG_IGN);
     }
     request[strlen(words[0])] = '\0';
     int fd = socket(AF_UNIX, SOCK_SEQPACKET, 0);
