@@ -15,6 +15,8 @@ slurm_tests = \
 	tests/slurm/join.slurm \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/preempted.slurm \
+	tests/slurm/preempted_torch.slurm \
+	tests/slurm/pyxis.slurm \
 	tests/slurm/resident.slurm \
 	tests/slurm/step_options.slurm \
 	tests/slurm/stops.slurm \
@@ -24,4 +26,4 @@ slurm_tests = \
 	tests/slurm/time_limit.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/torchrun.slurm
-EXTRA_DIST += tests/slurm/grow.py tests/slurm/grow.sh
+EXTRA_DIST += tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh

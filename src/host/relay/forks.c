@@ -79,6 +79,16 @@ static bool has_same_libraries(void)
     return !folders || dl_iterate_phdr(finds_other, folders) == 0;
 }
 
+/* A keeper in a container does not see the files of an mpirun outside. */
+static bool has_same_mounts(pid_t asker)
+{
+    char path[64];
+    struct stat own, other;
+    snprintf(path, sizeof path, "/proc/%d/ns/mnt", asker);
+    return stat("/proc/self/ns/mnt", &own) == 0 && stat(path, &other) == 0 &&
+           own.st_ino == other.st_ino;
+}
+
 /* The kernel kills this process as the peer closes the connection, however the peer ends. */
 static bool tie_to(int connection)
 {
@@ -103,7 +113,7 @@ static bool take_over(int connection, pid_t asker, struct wire_message *request)
     if (!environment || !loads_alike(environment, environ) || !loads_alike(environ, environment))
         return false;
     environ = environment;
-    if (!has_same_libraries())
+    if (!has_same_libraries() || !has_same_mounts(asker))
         return false;
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
         if (dup2(request->fds[fd], fd) < 0)
