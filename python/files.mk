@@ -25,6 +25,7 @@ python_files = \
 	python/onward/_ranks/world.py \
 	python/onward/_runtime/__init__.py \
 	python/onward/_runtime/alone.py \
+	python/onward/_runtime/detour.py \
 	python/onward/_runtime/failure.py \
 	python/onward/_runtime/library.py \
 	python/onward/_runtime/local_rank.py \

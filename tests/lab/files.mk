@@ -79,3 +79,4 @@ lab_more_tests = \
 	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab
 EXTRA_DIST += tests/lab/takeover.sh tests/lab/cached_mount.py
+EXTRA_DIST += tests/lab/catch_up.py

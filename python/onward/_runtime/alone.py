@@ -26,8 +26,9 @@ class Alone(library.Calls):
 
     is_launched, incarnation = False, "0"
 
-    def __init__(self) -> None:
-        self._parts = self._step_count = self._kind = self._sum_bytes = 0
+    def __init__(self, parts: int = 0) -> None:
+        self._parts = parts
+        self._step_count = self._kind = self._sum_bytes = 0
         self._step = -1
         self._arrays: List[Any] = []
         self._stack: List[Tuple[int, Any]] = []  # partial sums, each with its number of parts

@@ -286,6 +286,14 @@ class Calls:
         """Forgets a round that the program has left. False: other workers are in it, so that cannot be."""
         return False
 
+    def allow_rejoin(self, allows: bool) -> bool:
+        """Lets the next calls return if this worker is outdated. Returns whether it is."""
+        return False
+
+    def rejoin(self, role: Role) -> Tuple[int, Arrival]:
+        """join() for an outdated worker."""
+        raise NotImplementedError
+
     def lend(self, size: int) -> Any:
         """A buffer into which sum_end() writes without a copy. None: any memory is as good."""
         return None

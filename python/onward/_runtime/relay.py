@@ -313,6 +313,14 @@ class Relay(library.Calls):
         self._place, self._save = wire.Place.from_address(window.address), save
         self._shared.kept_place = window.place
         self._shared.total_place = self._stage.place  # until the first total
+        return self.rejoin(role)
+
+    def allow_rejoin(self, allows: bool) -> bool:
+        self._place.rejoins = allows
+        return self._place.round == 0 and not self._end
+
+    def rejoin(self, role: library.Role) -> Tuple[int, library.Arrival]:
+        self._place.step_round = self._place.result_lineup = self._shared.queued = 0
         while not self._end:
             self._place.round = 0  # A dead relay may have had the state for this program.
             answer = self._ask_some_relay(wire.KEEP)
@@ -386,6 +394,8 @@ class Relay(library.Calls):
                 self._take_role(answer, role)
             if answer:
                 return self._code_of(answer)
+            if self._place.round == 0 and self._place.rejoins:
+                return library.ERR_LOST
             if self._place.round > begun:
                 self._place.has_turn = 0
                 return library.OK

@@ -13,6 +13,7 @@ import time
 from typing import Any, Callable, Dict, List, NoReturn, Optional, Sequence, Tuple, cast
 
 from . import failure, library, wire
+from .detour import Detour
 from .library import BYTE, DOUBLE, FINISH, FLOAT, INT32, INT64, STEP, UINT64, WIDTHS, Arrival, Error, Offer
 
 __all__ = ["BUSY_S", "BYTE", "DOUBLE", "FINISH", "FLOAT", "INT32", "INT64", "MOST_RESULT_BYTES", "STEP",
@@ -86,6 +87,8 @@ class Runtime:
         self._array_bytes: Dict[int, int] = {}
         self._saved: Optional[wire.Memory] = None
         self._save_error: Optional[Exception] = None
+        self.may_detour: Callable[[], bool] = bool  # whether the running round could be done alone
+        self._settings = settings
         Runtime.has_opened = True
         calls.open(settings, self._handle)
         if calls.is_controller(self._handle):
@@ -293,6 +296,19 @@ class Runtime:
         self.is_joining = arrival.content is not None and not arrival.is_stored
         return arrival
 
+    @property
+    def is_behind(self) -> bool:
+        """Whether this worker ends its step alone, and has to rejoin() then."""
+        return isinstance(cast(object, self._calls), Detour)
+
+    def rejoin(self) -> Arrival:
+        """Waits for the state of the workers that have gone ahead."""
+        self._calls, self.is_joining = cast(Detour, self._calls).calls, True
+        verdict, arrival = self._calls.rejoin(self.role)
+        if self._settle(verdict) != STEP:
+            self.leave()
+        return arrival
+
     def keep_shards(self, shards: library.Shards) -> None:
         """Lets checkpoints ask `shards` for the state that no worker holds whole."""
         self._calls.keep_shards(self._handle, shards)
@@ -311,8 +327,13 @@ class Runtime:
 
     def total(self, kind: int, length: int, is_piecewise: bool = False) -> Optional[Vector]:
         """The total of a round. None: this worker has to add() its `own_parts`, and to ask again."""
+        self._calls.allow_rejoin(self.may_detour())
         gather = self._calls.gather_pieces if is_piecewise else self._calls.gather
         code, address = gather(self._handle, kind, length, self.role)
+        if not self.is_behind and self._calls.allow_rejoin(False):
+            detour = Detour(self._calls, int(self._settings["subtask_count"]), self.drop_out)
+            self._calls = cast(library.Calls, detour)
+            return self.total(kind, length)
         self._kind, self._length = kind, length
         return _view(address, kind, length) if self._settle(code) == library.OK else None
 

@@ -67,7 +67,7 @@ class Place(C.Structure):
     _fields_ = [*((name, C.c_int64) for name in ("round", "step", "step_round", "is_finished", "has_turn",
                                                  "lineup", "result_lineup", "result_bytes")),
                 ("result", C.c_ubyte * 65000), ("has_shards", C.c_int64), ("least_workers", C.c_int64),
-                *((name, C.c_int64) for name in ("shares_saving", "saver_rank", "saver_count"))]
+                *((name, C.c_int64) for name in ("shares_saving", "saver_rank", "saver_count", "rejoins"))]
 
 
 class Link:

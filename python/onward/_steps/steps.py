@@ -18,6 +18,8 @@ from .._runtime.member import Member
 from .._values import packing, seeds, tree
 from .._values.kept import Kept
 
+_MOST_WAITING = 8
+
 
 @dataclasses.dataclass
 class Position:
@@ -81,6 +83,7 @@ class Steps:
         limit = os.environ.get("ONWARD_STEPS") if self._runtime.is_launched else None
         self._limit = int(limit) if limit else member.step_count
         self.lacks_tensors = False  # They will come over the process group; see handover.py.
+        self.catches_up = True  # False: the program cannot take a state in the middle of its loop.
         self._saver: Any = None
         self._meetings: Any = None
         self.sharded: Any = None  # a sharded.state.ShardedState
@@ -95,7 +98,9 @@ class Steps:
             raise RuntimeError("task.steps(), task.epochs() and task.once() do not mix with task.batches() "
                                "or task.array(); expected one kind of loop")
         self.prepare_join(self.kept.objects())
-        arrival = self._runtime.join(self._save)
+        self._expect(self._runtime.join(self._save))
+
+    def _expect(self, arrival: runtime.Arrival) -> None:
         if arrival.content is not None:
             packed = packing.Packed.of(arrival.content)
             self._arrival = _Arrival(packed, arrival.is_stored)
@@ -353,6 +358,7 @@ class Steps:
         elif self.position.seed is None:
             self._share_generators()
         source = self._open(data)
+        self._runtime.may_detour = lambda: self._may_detour(data)
         try:
             for batch in source.batches(mark, self._runtime.busy):
                 if self._arrival:
@@ -365,14 +371,30 @@ class Steps:
                 if self.source is not source:
                     raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
                                        "one at a time, as in task.steps(zip(first, second))")
-                if self._is_over():
+                if self._is_over() or self._runtime.is_behind:
                     break
         finally:
             self._onces = 0
             if self.source is source:
-                self.source = None
+                self.source, self._runtime.may_detour = None, bool
             if self._runtime.phase == "forward":
                 self._runtime.busy()
+        if self._runtime.is_behind:
+            yield from self._catch_up(data)
+
+    def _may_detour(self, data: Any) -> bool:
+        """The others wait while this worker computes all parts, so they must be few."""
+        return (self.catches_up and self.open_call == "split" and not (self._meetings or self.sharded)
+                and self._runtime.role.size <= _MOST_WAITING and not hasattr(data, "__next__"))
+
+    def _catch_up(self, data: Iterable[Any]) -> Iterator[Any]:
+        """Begins this loop again, as a newcomer. The code behind the loop must not run on an old state."""
+        self._expect(self._runtime.rejoin())
+        if not self._arrival or self._goal.step_loops != self.position.step_loops:
+            self._runtime.drop_out("it has fallen behind, and the others are in another loop over steps")
+        self.position.step_loops -= 1
+        self._has_begun = False
+        yield from self.batches(data)
 
     def _arrive(self) -> None:
         assert self._arrival

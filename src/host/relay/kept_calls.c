@@ -174,7 +174,10 @@ void kept_calls_take(struct relay *relay)
     int64_t step = kept_step(relay->ow);
     int code = carry_out(relay, &call, &role);
     unmap_saved(relay);
-    if (program->pid != pid || (step >= 0 && kept_step(relay->ow) < 0))
+    bool is_outdated = program->pid == pid && step >= 0 && kept_step(relay->ow) < 0;
+    if (is_outdated && relay->ow->kept->place->rejoins)
+        answer(relay, call.kind, ONWARD_ERR_LOST, &role);
+    if (program->pid != pid || is_outdated)
         return;
     bool is_misuse = code == ONWARD_ERR_ARGUMENT || code == ONWARD_ERR_ORDER;
     if (relay->ow->end.is_known || (code < 0 && !is_misuse)) {

@@ -143,18 +143,19 @@ static void agree(struct onward *ow, const struct roll *roll, bool has_all)
 }
 
 /* The program stands in the middle of a step that the others have left behind, and cannot skip
- * ahead from there. Its successor joins as a newcomer. */
+ * ahead from there. It ends that step alone and joins as a newcomer, or else its successor does. */
 static void retire(struct onward *ow, const struct roll *roll)
 {
     char text[WARNING_BYTES];
     snprintf(text, sizeof text,
-             "worker %u is still in step %lld, and the others in step %lld: its program is ended",
+             "worker %u is still in step %lld, and the others in step %lld: its program %s",
              roll->rank, (long long)ow->kept->place->step,
-             (long long)roll->answers[roll->verdict.leader].step);
+             (long long)roll->answers[roll->verdict.leader].step,
+             ow->kept->place->rejoins ? "catches up" : "is ended");
     worker_note_warning(ow, text);
     ow->kept->place->round = 0;
     pid_t program = ow->occupant.is_relay ? ow->occupant.pid : getpid();
-    if (program > 0)
+    if (program > 0 && !ow->kept->place->rejoins)
         kill(program, SIGKILL);
 }
 
