@@ -69,8 +69,8 @@ int farm_start(struct launch_options *options, struct task_record *record, bool 
     struct farm farm = {.record = record};
     const int64_t start_us = (int64_t)(1e6 * clock_since_1970_s());
     char room[32], start[32];
-    snprintf(room, sizeof room, "%.0f", record->wait_s);
-    if (record->wait_s >= 1) /* the farm waits as long for disk space as for hosts */
+    snprintf(room, sizeof room, "%.0f", record->lost_hosts.wait_s);
+    if (record->lost_hosts.wait_s >= 1) /* the farm waits as long for disk space as for hosts */
         setenv("ONWARD_ROOM_S", room, 1);
     else
         unsetenv("ONWARD_ROOM_S");

@@ -67,7 +67,7 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_INJECTED", NULL);
     export_text("ONWARD_REPLACE", record->replace);
     export_text("ONWARD_VERIFY", record->verify);
-    export_text(HEALTH_CHECK_VARIABLE, record->health_check);
+    export_text(HEALTH_CHECK_VARIABLE, record->lost_hosts.health_check);
     export_number(SHIELD_VARIABLE, 1, needs_shield(record));
     export_text("ONWARD_HOST_FAILURES", record->copies.host_failures);
     export_text("ONWARD_LOCAL_DIR", record->copies.directory);

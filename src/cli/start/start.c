@@ -163,7 +163,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     supervise_defaults(&settings);
     settings.waits_for_members = viewer.is_gang;
     settings.detect_s = options->detect_s;
-    settings.wait_s = record->wait_s;
+    settings.wait_s = record->lost_hosts.wait_s;
     settings.hang_s = options->hang_s;
     settings.end_time_s = options->job.end_time_s;
     settings.hostfile = options->hosts.file;

@@ -63,7 +63,7 @@ void start_override(const struct launch_options *options, struct task_record *re
     override_text(&record->hosts, options->hosts.list, "");
     override_text(&record->agent, options->hosts.agent, "ssh");
     override_text(&record->copies.directory, options->copies.directory, "/dev/shm");
-    override_text(&record->health_check, options->hosts.health_check, "");
+    override_text(&record->lost_hosts.health_check, options->hosts.health_check, "");
     override_text(&record->replace, options->replace, "spawn");
     override_text(&record->recovery, options->recovery, "in-place");
     override_text(&record->verify, options->verify, "auto");
@@ -73,7 +73,7 @@ void start_override(const struct launch_options *options, struct task_record *re
     override_text(&record->plain.done_file, NULL, "");
     override_text(&record->plain.final_statuses, NULL, "");
     if (options->hosts.wait_s >= 0)
-        record->wait_s = options->hosts.wait_s;
+        record->lost_hosts.wait_s = options->hosts.wait_s;
 }
 
 bool start_is_world(const struct task_record *record)

@@ -65,12 +65,12 @@ static void add_record(json_t *list, const struct task_record *record)
     add_number(list, "--spares=", record->spares, 0);
     add_number(list, "--keep=", record->keep.newest, 1);
     add_number(list, "--keep-every=", (double)record->keep.every, 0);
-    add_number(list, "--wait=", record->wait_s, 0);
+    add_number(list, "--wait=", record->lost_hosts.wait_s, 0);
     add_text(list, "--keep-best", record->keep.best);
     add_text(list, "--checkpoint", record->checkpoint);
     add_text(list, "--hosts", record->hosts);
     add_text(list, "--local-dir", record->copies.directory);
-    add_text(list, "--health-check", record->health_check);
+    add_text(list, "--health-check", record->lost_hosts.health_check);
     add_text(list, "--host-failures", record->copies.host_failures);
     add_text(list, "--replace", record->replace);
     add_text(list, "--recovery", record->recovery);

@@ -47,6 +47,11 @@ struct task_copies {
     char *host_failures; /* auto or N; unset means auto */
 };
 
+struct task_lost_hosts {
+    double wait_s;      /* how long to wait for hosts when there are too few */
+    char *health_check; /* the command that tests a host; unset means none */
+};
+
 /* The options for a "plain" program, which does not use libonward. */
 struct task_plain {
     char *restart_command, *restart_file, *done_file;
@@ -76,11 +81,10 @@ struct task_record {
     char *hosts; /* NAME[:SLOTS],...; unset means this machine */
     char *agent; /* the command that reaches another host, such as ssh */
     struct task_copies copies;
-    char *replace;      /* none, spare or spawn */
-    char *recovery;     /* in-place (the default) or restart */
-    char *verify;       /* auto (the default), off or N */
-    double wait_s;      /* how long to wait for hosts when there are too few */
-    char *health_check; /* the command that tests a host; unset means none */
+    char *replace;  /* none, spare or spawn */
+    char *recovery; /* in-place (the default) or restart */
+    char *verify;   /* auto (the default), off or N */
+    struct task_lost_hosts lost_hosts;
     struct task_plain plain;
     struct task_mpirun mpirun;
     char *created; /* RFC 3339 */

@@ -94,14 +94,14 @@ START_TEST(keeps_words_that_mean_something_in_yaml)
     struct rundir *rundir;
     given.arguments = words;
     given.argument_count = sizeof words / sizeof *words;
-    given.wait_s = 0.1;
+    given.lost_hosts.wait_s = 0.1;
     given.keep.every = INT64_MAX;
     ck_assert_int_eq(rundir_open(base, "t", &given, &rundir, &error), ONWARD_OK);
     ck_assert_int_eq(rundir_read_task(rundir, &record, &error), ONWARD_OK);
     ck_assert_uint_eq(record.argument_count, given.argument_count);
     for (uint32_t i = 0; i < given.argument_count; i++)
         ck_assert_str_eq(record.arguments[i], words[i]);
-    ck_assert_double_eq(record.wait_s, 0.1);
+    ck_assert_double_eq(record.lost_hosts.wait_s, 0.1);
     ck_assert_int_eq(record.keep.every, INT64_MAX);
     task_record_clear(&record);
     rundir_close(rundir);
