@@ -39,6 +39,20 @@ def _change_models(module: Any) -> None:
             lambda *arguments, **options: world.write(lambda: save(*arguments, **options)))
 
 
+def _change_hydra(module: Any) -> None:
+    """Hydra's folder has the time in its name, and may be the base of all paths of the script."""
+    run = module.run_job
+
+    @functools.wraps(run)
+    def run_in_folder(task_function: Any, config: Any, job_dir_key: str, *more: Any, **named: Any) -> Any:
+        folder = process.agree_on_folder("hydra", str(module.OmegaConf.select(config, job_dir_key)))
+        with module.read_write(config.hydra):
+            module.OmegaConf.update(config, job_dir_key, folder)
+        return run(task_function, config, job_dir_key, *more, **named)
+
+    module.run_job = run_in_folder
+
+
 def _call(module: str, function: str, _imported: Any) -> None:
     getattr(importlib.import_module(module, __package__), function)()
 
@@ -56,6 +70,7 @@ def install() -> None:
                       RANK="0" if writer.writer.is_chosen else "1")
     after_import("torch", _change_torch)
     after_import("transformers.modeling_utils", _change_models)
+    after_import("hydra.core.utils", _change_hydra)
     for name, module, function in (("accelerate", ".trainers.accelerate_state", "install"),
                                    ("transformers.training_args", ".trainers.accelerate_state", "set_mode"),
                                    ("transformers.trainer", ".transformers.trainer", "take_place"),

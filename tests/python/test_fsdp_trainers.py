@@ -130,6 +130,15 @@ def test_lora(like_plain, tmp_path):
                                  for side in ("sharded", "plain")))
 
 
+def test_a_second_stage_of_a_sharded_model(tmp_path):
+    def stages(kind, **options):
+        tf.set_seed(0)
+        model = hf.gpt()
+        return [hf.train(kind, tmp_path, lambda: model, max_steps=2, **options) for _ in range(2)][1]
+
+    assert stages(hf.shared.Trainer, fsdp=True) == pytest.approx(stages(tf.Trainer), abs=2e-5)
+
+
 def test_generation(like_plain):
     t5 = tf.T5Config(vocab_size=32, d_model=8, d_kv=4, d_ff=8, num_layers=1, num_heads=2, dropout_rate=0,
                      decoder_start_token_id=0)

@@ -35,6 +35,23 @@ def test_private_names_of_torch_are_in_one_file():
             if pattern.search(path.read_text())] == ["torch_private"]
 
 
+@pytest.mark.parametrize("room", ["lightning", "transformers"])
+def test_private_names_of_a_trainer_are_in_its_table(room):
+    """These are attributes of other objects, names in texts, and the keywords of replaced()."""
+    used, source = set(), "".join(path.read_text() for path in PACKAGE.glob(f"{room}/*.py"))
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Attribute) and ast.unparse(node.value) not in ("self", "sys"):
+            used.add(node.attr)
+        elif isinstance(node, ast.Constant):
+            used.add(str(node.value))
+        elif isinstance(node, ast.Call) and ast.unparse(node.func) == "replaced":
+            used.update(str(each.arg) for each in node.keywords)
+    listed = re.findall(r"\w+", (PACKAGE / room / "private.py").read_text())
+    # These are of tuples, of onward itself, and the ends of longer names.
+    others = "_replace", "_Shared", "_session", "_runtime", "_per_second", "_time", "_step", "_batch_end"
+    assert {each for each in used if re.fullmatch(r"_(?!_|onward)\w+", each)} - {*listed, *others} == set()
+
+
 def test_import_needs_no_framework():
     code = "import sys, onward; print({'torch', 'numpy', 'jax', 'mpi4py'} & set(sys.modules))"
     assert subprocess.check_output([sys.executable, "-c", code], text=True) == "set()\n"

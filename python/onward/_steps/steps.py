@@ -117,6 +117,11 @@ class Steps:
         """Whether this is a newcomer that has not reached the others' step."""
         return self._arrival is not None
 
+    @property
+    def skips_next_epochs(self) -> bool:
+        """Whether the other workers have ended the loop over epochs that this newcomer begins next."""
+        return any(epoch is None for epoch, _ in self._goal.epoch_loops[len(self.position.epoch_loops):][:1])
+
     def begin_round(self, call: str) -> None:
         """All workers have to come here at the same point of the program."""
         if self.open_call and not self._runtime.abandon_round():

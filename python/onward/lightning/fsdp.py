@@ -100,8 +100,11 @@ class Shards:
             metric.to(module.device)
         if self._is_cut:
             return
-        self._is_cut = is_fit
-        if not is_fit:
+        self._is_cut = is_fit and not self.session.is_past_next_training
+        if not self._is_cut and not has_units(module):  # A newcomer loads the result of that fit().
+            if not is_fit:
+                module.to(module.device)
+        elif not self._is_cut:
             refusals.refuse({"a module on the meta device before fit()": sharding.is_on_meta(module)},
                             "fit() first, or a module with values")
             task.keep(model=module)

@@ -2,6 +2,8 @@
 import importlib
 from typing import TYPE_CHECKING, Any
 
+import torchmetrics
+
 from ..trainers import private_names
 
 _IS_OLD_NAME = ".pytorch_lightning." in __name__
@@ -23,14 +25,14 @@ OF_TRAINER = {
     "fit_loop.epoch_loop": "run _results _batches_that_stepped",
     "fit_loop.epoch_loop.val_loop": "_is_sequential _combined_loader _seen_batches_per_dataloader _has_run",
     "lightning_module": "_on_before_batch_transfer _device_mesh _example_input_array "
-                        "_param_requires_grad_state",
+                        "_param_requires_grad_state _current_fx_name _hparams",
     "strategy": "_optimizers _root_device"}
 OF_PACKAGE = {
     "callbacks.ModelCheckpoint": "file_exists _link_checkpoint _last_time_checked",
     "loggers.CSVLogger": "_version _experiment _fs _root_dir _save_dir",
     "loggers.TensorBoardLogger": "_version _root_dir",
-    "loggers.MLFlowLogger": "_run_id",
-    "loggers.WandbLogger": "_wandb_init",
+    "loggers.MLFlowLogger": "_run_id _tracking_uri _mlflow_client _initialized",
+    "loggers.WandbLogger": "_wandb_init _id _save_dir",
     "strategies.FSDPStrategy": "_activation_checkpointing_kwargs",
     "strategies.ModelParallelStrategy": "_tensor_parallel_size",
     "trainer.call": "_call_lightning_module_hook _call_lightning_datamodule_hook _call_callback_hooks",
@@ -38,7 +40,11 @@ OF_PACKAGE = {
     "trainer.connectors.data_connector": "_get_distributed_sampler _update_dataloader _set_sampler_epoch "
                                          "_is_dataloader_shuffled",
     "trainer.connectors.logger_connector.result._ResultMetric": "cumulated_batch_size has_reset",
+    "utilities.parsing.save_hyperparameters": "_hparams_initial _hparams_name",
     "utilities.data": "_extract_batch_size"}
+OF_FABRIC = {"utilities.device_dtype_mixin": "_update_properties"}
+OF_METRICS = {"Metric": "_defaults _reductions _update_count _forward_cache _computed"}
+OF_SOME_RELEASES = "_val_check_time_interval"
 
 is_overridden = pl.utilities.model_helpers.is_overridden
 is_param_in_hook_signature = pl.utilities.signature_utils.is_param_in_hook_signature
@@ -54,3 +60,5 @@ def check(trainer: pl.Trainer) -> None:
     """Raises an error that names what is missing."""
     private_names.check(pl, pl, OF_PACKAGE)
     private_names.check(pl, trainer, OF_TRAINER)
+    private_names.check(pl, fabric, OF_FABRIC)
+    private_names.check(torchmetrics, torchmetrics, OF_METRICS)

@@ -42,11 +42,10 @@ def check_optimizers(trainer: pl.Trainer) -> None:
            "automatic optimization")
 
 
-def check_sharded(module: pl.LightningModule, is_fit: bool, has_trained: bool, is_empty: bool) -> None:
+def check_sharded(module: pl.LightningModule, is_fit: bool, is_empty: bool) -> None:
     """Is called before a module is sharded. `is_empty`: its tensors have memory, but no values."""
     refuse({"manual optimization of a sharded module": is_fit and not module.automatic_optimization},
            "automatic optimization")
-    refuse({"a second fit() of a sharded module": is_fit and has_trained}, "one training in a task")
     refuse({"init_module(empty_init=True) of a sharded module by default": is_empty},
            "OnwardStrategy(sharding_strategy=\"FULL_SHARD\"), which makes it on the meta device")
 

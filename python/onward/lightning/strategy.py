@@ -30,11 +30,16 @@ def _is_called_by_lightning() -> bool:
 
 
 class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
-    """With `ranks`, it trains as DDPStrategy on so many devices would, on any number of workers.
+    """Takes the place of DDPStrategy or FSDPStrategy.
 
-    Without, the batch of the training loader is the batch of all workers. `parts` is the number of parts that
-    it is cut into. `weight` says what the loss is a mean over, as for Task.split().
-    `settings` are the other settings of onward.Task, and the arguments of FSDPStrategy.
+    Args:
+        parts: Without ranks, a batch is that of all workers, and is cut into so many.
+        weight: Without ranks, says what the loss is a mean over, as for Task.split().
+        ranks: Trains as DDPStrategy on so many devices would, on any number of workers.
+        settings: The other settings of onward.Task, and the arguments of FSDPStrategy.
+
+    Raises:
+        ValueError: An argument asks for something that onward does not support.
     """
 
     strategy_name = "onward"
@@ -127,18 +132,21 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
                                          self._settings)
             if self.root_device.type == "cpu":
                 self._session.task.step_loop.prepare_join([self.lightning_module])
+        if is_fit:
+            self._session.close_training(keeps_shards=False)
 
     def _set_up_shards(self, is_fit: bool) -> None:
         """Takes the place of the inherited setup(), which would move and convert the sharded parameters."""
         trainer, module, shards = self._trainer, self.lightning_module, self._shards
-        refusals.check_sharded(module, is_fit, bool(shards and shards.session.trainings),
-                               self._has_empty_module)
+        refusals.check_sharded(module, is_fit, self._has_empty_module)
         self.accelerator.setup(trainer)
         if not shards:
             self._open_session(is_fit)
             self.precision_plugin.convert_module(module)
             shards = fsdp.Shards(module, self._session, self.root_device)
         self._session = shards.session
+        if is_fit:
+            self._session.close_training(keeps_shards=True)
         shards.prepare(self._fsdp_options, is_fit)
         checkpoint = trainer._checkpoint_connector._loaded_checkpoint
         if checkpoint and not (is_fit and self._session.is_arriving):
@@ -168,7 +176,7 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def _begin_fit(self) -> None:
         session, loop, module = self._session, self._trainer.fit_loop, self.lightning_module
         progress, run = Progress(self._trainer, self._writing, self._steps), loop.run
-        epochs = session.begin_training("fit()", progress)
+        epochs = session.begin_training(progress)
 
         def fit() -> None:
             if epochs is None:

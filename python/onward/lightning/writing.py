@@ -4,6 +4,7 @@ import csv
 import fcntl
 import functools
 import os
+import sys
 import tempfile
 import weakref
 from typing import Any, Callable, Dict, Iterator, Optional
@@ -15,7 +16,6 @@ from ..trainers.session import Session
 from .private import pl, rank_zero_only
 
 _rows: "weakref.WeakKeyDictionary[Any, int]" = weakref.WeakKeyDictionary()  # that each logger has got
-_names: "weakref.WeakKeyDictionary[Any, str]" = weakref.WeakKeyDictionary()  # for process.agree()
 
 
 def _agree_on_folder(owner: Any, *names: str) -> None:
@@ -24,14 +24,31 @@ def _agree_on_folder(owner: Any, *names: str) -> None:
             vars(owner)[name] = process.agree_on_folder(name, vars(owner)[name])
 
 
-def _continue_run(logger: Any, name: str) -> None:
-    """A new writer goes on with the run of the first one."""
+@contextlib.contextmanager
+def _in_turn(name: str) -> Iterator[None]:
+    with contextlib.ExitStack() as stack:
+        if process.directory():
+            lock = stack.enter_context(open(process.path(f"{name}.lock"), "w"))
+            with contextlib.suppress(OSError):  # a file system without locks
+                fcntl.lockf(lock, fcntl.LOCK_EX)
+        yield
+
+
+def _agree_on_run(logger: Any, name: str) -> None:
+    """Any worker may become the writer, and the folder of the checkpoints has the run in its name."""
     if isinstance(logger, pl.loggers.MLFlowLogger):
-        logger._run_id = logger._run_id or process.agree(name, None)
-        process.agree(name, logger.run_id)
+        if not logger._tracking_uri.startswith("file://") and logger.save_dir and not logger._initialized:
+            logger._tracking_uri = "file:" + process.agree_on_folder("mlflow", logger.save_dir)
+            logger._mlflow_client = type(logger._mlflow_client)(logger._tracking_uri)
+        with _in_turn(name), replaced(rank_zero_only, rank=0):
+            logger._run_id = process.agree(name, None) or logger._run_id
+            process.agree(name, logger.run_id)
     elif isinstance(logger, pl.loggers.WandbLogger):
-        logger._wandb_init["id"] = logger._wandb_init["id"] or process.agree(name, None)
-        process.agree(name, logger.experiment.id)
+        _agree_on_folder(logger, "_save_dir")
+        running = getattr(sys.modules.get("wandb"), "run", None)
+        own = running.id if running else logger._id or os.environ.get("WANDB_RUN_ID") or os.urandom(6).hex()
+        logger._id = process.agree(name, own)
+        logger._wandb_init.update(id=logger._id, dir=logger._save_dir)
 
 
 def prepare(trainer: pl.Trainer) -> None:
@@ -46,18 +63,14 @@ def prepare(trainer: pl.Trainer) -> None:
         if logger not in _rows and isinstance(logger, (pl.loggers.CSVLogger, pl.loggers.TensorBoardLogger)):
             _agree_on_folder(logger, "_root_dir", "_save_dir")
             logger._version = process.agree(f"logger{next(process.LOGGER_NUMBERS)}", logger.version)
+        elif logger not in _rows and process.directory():
+            _agree_on_run(logger, f"run.{process.count_call(__name__)}")
         _rows.setdefault(logger, 0)
-        _names.setdefault(logger, f"run.{process.count_call(__name__)}")
 
 
 def prepare_data_in_turn(prepare: Callable[[], None]) -> None:
     """One worker downloads, and the others then find the files. Afterwards no logger opens by itself."""
-    with contextlib.ExitStack() as stack:
-        stack.enter_context(replaced(world, is_writer=lambda: True))
-        if process.directory():
-            lock = stack.enter_context(open(process.path("prepare_data.lock"), "w"))
-            with contextlib.suppress(OSError):  # a file system without locks
-                fcntl.lockf(lock, fcntl.LOCK_EX)
+    with _in_turn("prepare_data"), replaced(world, is_writer=lambda: True):
         rank_zero_only.rank = 0
         prepare()
     rank_zero_only.rank = 1
@@ -124,7 +137,6 @@ class Writing:
         rank_zero_only.rank = 0 if is_writer else 1
         if is_writer and not self._was_writer:
             for logger in self._trainer.loggers:
-                _continue_run(logger, _names[logger])
                 if isinstance(logger, pl.loggers.CSVLogger):
                     _take_over_csv(logger, _rows[logger])
         self._was_writer = is_writer

@@ -16,6 +16,7 @@ _NAMES = [("torch", "Tensor._make_wrapper_subclass"), ("torch.utils", "swap_tens
           ("torch.distributed.tensor", "DTensor._local_tensor"),
           ("torch.distributed.tensor", "DTensor._spec"),
           ("torch.distributed.device_mesh", "DeviceMesh.__init__", "_init_backend", "_rank"),
+          ("torch.distributed.fsdp.wrap", "ModuleWrapPolicy._run_policy"),
           (_FSDP + "_fsdp_common", "FSDPMeshInfo", "shard_mesh_dim"),
           (_FSDP + "_fsdp_param", "FSDPParam._init_sharded_param", "shard_placement_fn", "mesh_info"),
           (_FSDP + "_fsdp_param", "FSDPParam._setattr_on_modules"),

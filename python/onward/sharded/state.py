@@ -63,7 +63,7 @@ class ShardedState:
         self._initializers: Dict[torch.nn.Module, first_values.Initialize] = {}
         self._on_meta: List[torch.nn.Module] = []
         self._sum: Any = None
-        self._is_cutting = False
+        self._is_cutting = self._is_released = False
         self._least_workers = 1
         self.collectives.meetings.shard = 0
         member.runtime.keep_shards(self)
@@ -121,6 +121,21 @@ class ShardedState:
         device = torch.empty(0, device=place["device"]).device
         return ShardedTensor(Cell(self, place["shape"], getattr(torch, place["type"]), device, None))
 
+    def release(self) -> None:
+        """Makes way for the state of another training. This one's tensors cannot be used any more."""
+        meetings = self.collectives.meetings
+        meetings.shard, meetings.least_workers, meetings.after_meeting = None, 1, lambda: None
+        if self._least_workers > 1:
+            self.member.runtime.need_workers(1)
+        self.journal.clear()
+        self.position.cut, self._is_released = [], True
+        self.units, self._modules, self._on_meta, self._initializers, self._sum = [], [], [], {}, None
+
+    def _check_present(self) -> None:
+        if self._is_released:
+            raise RuntimeError("the sharded model of an earlier training is used after another model's "
+                               "training has begun; expected that it is saved before, and loaded again")
+
     # ---- the kept tensors ------------------------------------------------------------------------
     def reshard(self) -> None:
         """After forward() alone, a module may still have its whole parameters."""
@@ -162,6 +177,8 @@ class ShardedState:
 
     def check_use(self, cells: List[Cell], what: str) -> None:
         """Refuses an operation that a partner could not repeat."""
+        for each in cells:
+            each.state._check_present()
         if self.running_sum or self._steps.open_call in ("once", "map"):
             self._refuse_call(f"{what}() of a sharded tensor")
         if any(each.generation != self.generation for each in cells):
@@ -170,6 +187,7 @@ class ShardedState:
 
     def check_forward(self) -> None:
         """With one shard FSDP2 would allow what has to fail with more."""
+        self._check_present()
         if self._steps.open_call in ("once", "map") and self.cut is not _WHOLE:
             self._refuse_call("a sharded model")
 

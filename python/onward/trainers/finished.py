@@ -7,7 +7,7 @@ import os
 import pathlib
 import subprocess
 import sys
-from typing import Any
+from typing import Any, Dict, Tuple
 
 import torch
 
@@ -17,21 +17,26 @@ from .._values import packing, seeds
 from . import process
 
 _OF_WORKER = ("ONWARD_INCARNATION", PROGRAM_VARIABLE, "ONWARD_INJECT", "OMPI_COMM_WORLD_", "SLURM_STEP_NUM_")
+Result = Tuple[Dict[str, Any], torch.Tensor]  # the weights, and all else as bytes
 
 
 def _path(number: int) -> str:
     return process.path(f"training{number}.pt")
 
 
-def save(number: int, model: torch.nn.Module, rest: Any) -> None:
+def collect(model: torch.nn.Module, rest: Any) -> Result:
     """The base of an adapter is left out, since the script loads it again."""
     frozen = {name for name, each in model.named_parameters(remove_duplicate=False)
               if not each.requires_grad} if hasattr(model, "peft_config") else set()
     weights = {name: each for name, each in model.state_dict().items() if name not in frozen}
-    packed = torch.frombuffer(bytearray(parcels.wrap((rest, seeds.snapshot()))), dtype=torch.uint8)
+    return weights, torch.frombuffer(bytearray(parcels.wrap((rest, seeds.snapshot()))), dtype=torch.uint8)
+
+
+def save(number: int, result: Result) -> None:
+    """Writes a result of collect(), whose tensors are whole."""
     partial = pathlib.Path(_path(number) + ".partial")
     try:
-        torch.save((weights, packed), partial)
+        torch.save(result, partial)
         partial.replace(_path(number))
     finally:
         partial.unlink(missing_ok=True)
@@ -54,7 +59,8 @@ def load(number: int, model: torch.nn.Module, like: Any) -> Any:
         raise RuntimeError(f"the task is past training {number} of this script, and its result is not kept; "
                            f"expected trainer/training{number}.pt in the run directory")
     weights, packed = torch.load(_path(number), map_location="cpu", weights_only=True)
-    model.load_state_dict(weights, strict=not hasattr(model, "peft_config"))
+    is_empty = any(each.is_meta for each in model.parameters())
+    model.load_state_dict(weights, not hasattr(model, "peft_config"), **{"assign": True} if is_empty else {})
     rest, generators = packing.unpack(packed.numpy().data, process.allowed_classes(like), True)
     seeds.restore(generators)
     return rest

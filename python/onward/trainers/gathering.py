@@ -8,11 +8,12 @@ import contextlib
 import copy
 import mmap
 import tempfile
-from typing import IO, Any, Callable, Dict, List, Optional, Tuple
+from typing import IO, TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple
 
 import torch
 
-from .session import Session
+if TYPE_CHECKING:
+    from .session import Session
 
 _ALIGNMENT = 64
 
@@ -49,7 +50,7 @@ class _Scratch:
                 for cell, offset in self._offsets.items()}
 
 
-def once_whole(session: Session, state: Any, write: Callable[[Any], Any]) -> Any:
+def once_whole(session: "Session", state: Any, write: Callable[[Any], Any]) -> Any:
     """As session.once(lambda: write(state)), with whole tensors in place of the sharded ones."""
     if session.is_arriving:
         return None

@@ -19,12 +19,12 @@ def _used_by(method: Any) -> Any:
 
 
 def check(package: Any, roots: Any, table: Mapping[str, str]) -> None:
-    """The table has names by the path of their owner in `roots`. An owner may be an object or a class."""
+    """The table has names by the path of their owner in `roots`. An owner is an object, class or function."""
     for path, names in table.items():
         owner = operator.attrgetter(path)(roots)
         family = package.__name__.partition(".")[0].rpartition("_")[2]  # as "lightning" of lightning_fabric
         known = _names_in(owner if isinstance(owner, type) else type(owner), family)
         for name in names.split():
-            if name not in known and not hasattr(owner, name):
+            if name not in (*known, *_used_by(owner)) and not hasattr(owner, name):
                 raise RuntimeError(f"{package.__name__} {package.__version__} has no {path}.{name}, which "
                                    "onward needs; expected a release that doc/users/trainers.md names")

@@ -14,6 +14,7 @@ from .._values import copies, seeds
 from ..task import Task
 from . import finished, process
 from .attributes import replaced
+from .gathering import once_whole
 from .writer import BARRIER, writer
 
 _LEAST_PARTS = 4
@@ -58,6 +59,7 @@ class Session:
         self.on_role: Callable[[], None] = lambda: None  # is called when is_writer may have changed
         self.trainings = 0  # that have begun
         self._epochs: Any = None
+        self._unsaved: Optional[finished.Result] = None  # Gathering shards pays only if a training follows.
         self._has_told = False
         self._shown: Set[str] = {"loss"}
 
@@ -89,17 +91,30 @@ class Session:
         return self.task.own_parts if self.is_arriving else self.task.step_loop.dealt_parts()
 
     # ---- trainings -------------------------------------------------------------------------------
-    def begin_training(self, call: str, progress: Any) -> Optional[Iterator[int]]:
+    def close_training(self, keeps_shards: bool) -> None:
+        """Is called before the next training shards or keeps anything. Its model may be the sharded one."""
+        if self._epochs is None:
+            return
+        if self._unsaved:
+            once_whole(self, self._unsaved, self._save_result)
+        self._epochs.close()
+        self._epochs = self._unsaved = None
+        steps = self.task.step_loop
+        steps.kept.clear()
+        if steps.sharded and not keeps_shards and (steps.sharded.units or not self.task.shard_optimizer):
+            steps.sharded.release()
+            steps.sharded = None
+
+    @property
+    def is_past_next_training(self) -> bool:
+        """Whether the other workers have finished it, so that this one will only load its result."""
+        return process.REPETITION in os.environ or self.is_arriving and self.task.step_loop.skips_next_epochs
+
+    def begin_training(self, progress: Any) -> Optional[Iterator[int]]:
         """Keeps `progress`, begins the first epoch, and returns the others. None: the training is finished.
 
         A newcomer has the kept values afterwards.
         """
-        if self.trainings and self.has_shards:
-            raise RuntimeError(f"{call} was called a second time; expected one training in a task with "
-                               "sharded state")
-        if self._epochs is not None:
-            self._epochs.close()
-            self.task.step_loop.kept.clear()
         self.trainings += 1
         self._has_told = False
         if process.REPETITION in os.environ:
@@ -115,15 +130,17 @@ class Session:
 
     def end_training(self, model: Any, describe: Callable[[], Any]) -> None:
         """Keeps the model and describe() for finished.load()."""
-        def save() -> None:
-            try:
-                finished.save(self.trainings, model, describe())
-            except (OSError, RuntimeError) as error:  # PyTorch reports a full disk as a RuntimeError.
-                self.task.runtime.warn(f"the result of training {self.trainings} is not kept: {error}")
-
         writer.has_trained = True
-        if process.directory() and not self.has_shards:
-            self.once(save)
+        if process.directory() and self.has_shards:
+            self._unsaved = finished.collect(model, describe())
+        elif process.directory():
+            self.once(lambda: self._save_result(finished.collect(model, describe())))
+
+    def _save_result(self, result: finished.Result) -> None:
+        try:
+            finished.save(self.trainings, result)
+        except (OSError, RuntimeError) as error:  # PyTorch reports a full disk as a RuntimeError.
+            self.task.runtime.warn(f"the result of training {self.trainings} is not kept: {error}")
 
     def _end_script(self) -> None:
         def complete() -> Optional[str]:

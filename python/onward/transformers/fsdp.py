@@ -60,8 +60,8 @@ def shard(task: Task, model: Any, args: Any) -> Any:
     """Returns the same model."""
     from torch.distributed.fsdp import FSDPModule, register_fsdp_forward_method
     if isinstance(model, FSDPModule):
-        raise RuntimeError("train() was called with a model that is sharded already; expected one training, "
-                           "of a model without fully_shard()")
+        raise RuntimeError("train() was called with a model that is sharded already; expected "
+                           "a model without fully_shard()")
     config, dtype = args.fsdp_config, torch.bfloat16 if args.bf16 else torch.float16 if args.fp16 else None
     for each in model.parameters() if dtype else ():
         if each.requires_grad:

@@ -17,6 +17,9 @@ NAMES = {"Trainer": "_move_model_to_device _load_rng_state _load_from_checkpoint
 OF_ACCELERATE = {"state.GradientState": "_add_dataloader _remove_dataloader _set_sync_gradients",
                  "Accelerator": "_dataloaders",
                  "data_loader.DataLoaderDispatcher": "base_dataloader slice_fn split_batches _drop_last"}
+OF_MODELS = {"PreTrainedModel": "_get_name _no_split_modules"}
+# A module's mark, and a function of PEFT. Where a release lacks one, onward has nothing to undo.
+OF_SOME_RELEASES = "_is_hf_initialized _reshard_dtensor_values_for_load"
 # The last two are of newer releases.
 COUNTERS = ("_total_loss_scalar", "_globalstep_last_logged", "current_flos", "_initial_global_step",
             "_initial_num_input_tokens_seen")
@@ -27,6 +30,7 @@ def check() -> None:
     private_names.check(transformers, types.SimpleNamespace(
         Trainer=Trainer, CallbackHandler=transformers.trainer_callback.CallbackHandler), NAMES)
     private_names.check(accelerate, accelerate, OF_ACCELERATE)
+    private_names.check(transformers, transformers, OF_MODELS)
 
 
 def own_attributes() -> FrozenSet[str]:

@@ -35,7 +35,7 @@ class Progress:
         self.carried_loss = 0.0  # the running loss, which a newcomer has yet to give to its loop
         self._steps: Any = None
         self._epoch_iterator: Any = None
-        self._epochs: Any = session.begin_training("train()", self)
+        self._epochs: Any = session.begin_training(self)
         self.is_finished = self._epochs is None  # by the other workers
 
     def _callbacks(self) -> List[Any]:

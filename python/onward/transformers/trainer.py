@@ -23,6 +23,8 @@ from .effects import Effects
 from .progress import Progress
 from .ranks import Evaluation, RankSteps
 
+_SESSION_OF_SHARDS = "_onward_session"  # an attribute of a model that a training has sharded
+
 
 def _refuse_unsupported(args: Any) -> None:
     optimizer = str(getattr(args.optim, "value", args.optim))
@@ -102,8 +104,12 @@ class _Shared(private.Trainer):
         if trial is not None:
             raise ValueError("onward's Trainer does not support hyperparameter_search(); expected one "
                              "training in a task, and `onward farm' for many")
-        if self._session.trainings:
-            self._use(self._open_session())
+        of_shards = None if self.model_init else vars(self.model).get(_SESSION_OF_SHARDS)
+        if of_shards and not self.args.fsdp:
+            raise ValueError("an earlier training has sharded the model; expected fsdp in this one, too")
+        if of_shards or self._session.trainings:
+            self._use(of_shards or self._open_session())
+        self._session.close_training(keeps_shards=bool(of_shards))
         share_log_directory(self.args, self.callback_handler.callbacks)
         if self.args.fsdp:
             sharding.find_mesh(self._session.task, self.args.device)
@@ -154,8 +160,9 @@ class _Shared(private.Trainer):
         if self.model_init:
             stack.enter_context(replaced(
                 self, call_model_init=lambda *trial: fsdp.shard(task, make(*trial), self.args)))
-        else:
+        elif _SESSION_OF_SHARDS not in vars(self.model):
             fsdp.shard(task, self.model, self.args)
+        stack.callback(lambda: setattr(self.model, _SESSION_OF_SHARDS, self._session))
 
     def _load_optimizer_and_scheduler(self, checkpoint: Optional[str]) -> None:
         with contextlib.ExitStack() as stack:
@@ -269,10 +276,17 @@ class _Shared(private.Trainer):
 
 
 class Trainer(_Shared):
-    """With `ranks`, it trains as so many processes of torchrun would, on any number of workers.
+    """transformers.Trainer, with these further arguments.
 
-    Without, per_device_train_batch_size is the batch of all workers, and the items of a step are cut into
-    `parts`. `onward_settings` are the other settings of onward.Task.
+    Args:
+        ranks: Trains as so many processes of torchrun would, on any number of workers. Without ranks,
+            per_device_train_batch_size is the batch of all workers.
+        parts: Without ranks, the items of a step are cut into so many.
+        onward_settings: The other settings of onward.Task.
+
+    Raises:
+        ValueError: The TrainingArguments ask for something that onward does not support.
+        RuntimeError: This release of transformers lacks a private name that onward needs.
     """
 
 

@@ -18,7 +18,8 @@ mpi_tests += \
 	tests/mpi/python/python_successors.mpi \
 	tests/mpi/python/python_transformers.mpi \
 	tests/mpi/python/python_units.mpi \
-	tests/mpi/python/python_units_older.mpi
+	tests/mpi/python/python_units_older.mpi \
+	tests/mpi/python/python_trackers.mpi
 EXTRA_DIST += \
 	tests/mpi/python/python_ddp.py \
 	tests/mpi/python/python_ddp_waits.py \
@@ -35,12 +36,14 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ranks_transformers.py \
 	tests/mpi/python/python_resident.py \
 	tests/mpi/python/python_starts.py \
+	tests/mpi/python/python_trackers.py \
 	tests/mpi/python/python_steps.py \
 	tests/mpi/python/python_train.py \
 	tests/mpi/python/python_transformers.py
 EXTRA_DIST += \
 	tests/python/conftest.py \
 	tests/python/requirements-older.txt \
+	tests/python/requirements-trackers.txt \
 	tests/python/requirements.txt \
 	tests/python/test_batches.py \
 	tests/python/test_data.py \

@@ -1,4 +1,5 @@
-EXTRA_DIST += tests/mpi/sharded/kept_shards.py tests/mpi/sharded/python_fsdp.py tests/mpi/sharded/python_fsdp_trainers.py
+EXTRA_DIST += tests/mpi/sharded/kept_shards.py tests/mpi/sharded/python_fsdp.py tests/mpi/sharded/python_fsdp_trainers.py \
+	tests/mpi/sharded/python_stages.py
 mpi_tests += \
 	tests/mpi/sharded/kept_checkpoints.mpi \
 	tests/mpi/sharded/kept_lineups.mpi \
@@ -6,6 +7,7 @@ mpi_tests += \
 	tests/mpi/sharded/no_memory.mpi \
 	tests/mpi/sharded/python_fsdp.mpi \
 	tests/mpi/sharded/python_fsdp_trainers.mpi \
+	tests/mpi/sharded/python_stages.mpi \
 	tests/mpi/sharded/stencil.mpi \
 	tests/mpi/sharded/stencil_ends.mpi \
 	tests/mpi/sharded/stencil_flights.mpi \
