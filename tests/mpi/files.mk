@@ -27,6 +27,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/json.sh \
 	tests/mpi/lib/leaks.supp \
 	tests/mpi/lib/lib.sh \
+	tests/mpi/lib/pages.sh \
 	tests/mpi/lib/python.sh \
 	tests/mpi/lib/kept_shards.sh \
 	tests/mpi/lib/python_resident.sh \

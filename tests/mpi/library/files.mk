@@ -1,5 +1,6 @@
 mpi_tests += \
 	tests/mpi/library/docs.mpi \
+	tests/mpi/library/docs_training.mpi \
 	tests/mpi/library/example.mpi \
 	tests/mpi/library/habits.mpi \
 	tests/mpi/library/languages.mpi \
@@ -8,5 +9,6 @@ mpi_tests += \
 	tests/mpi/library/orbits.mpi \
 	tests/mpi/library/plain.mpi \
 	tests/mpi/library/released.mpi \
+	tests/mpi/library/released_3.mpi \
 	tests/mpi/library/scalapack.mpi \
 	tests/mpi/library/workers.mpi
