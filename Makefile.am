@@ -31,6 +31,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/checkpoints.md \
 	doc/developers/copies.md \
 	doc/developers/kept.md \
+	doc/developers/links.md \
 	doc/developers/loss.svg \
 	doc/developers/open-mpi.md \
 	doc/developers/packaging.md \
@@ -238,6 +239,7 @@ if HAVE_CHECK
 check_PROGRAMS += $(unit_tests)
 TESTS += $(unit_tests)
 endif
+include tests/sim/roll_calls/files.mk
 TEST_EXTENSIONS = .mpi .lab .slurm
 MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run
 LAB_LIMIT_S = 420
@@ -311,13 +313,14 @@ check-slurm check-slurm-quick: all trial heat
 # The simulators at full length. The controller runs through many schedules of up to 64 members, and
 # some of 10,000. The supervisor must take each of its transitions.
 SCHEDULES = 100000
-simulate: $(sim_tests)
+simulate: $(sim_tests) tests/sim/roll_calls/sim
 	tests/sim/sim --schedules $(SCHEDULES)
 	tests/sim/sim --schedules 20 --members 10000
 	tests/sim/pace 5000
 	tests/sim/slots $(SCHEDULES)
 	tests/sim/launchers $(SCHEDULES)
 	tests/sim/supervisor/sim --schedules $(SCHEDULES) --cover
+	tests/sim/roll_calls/sim $(SCHEDULES)
 
 cppcheck:
 	cppcheck --quiet --error-exitcode=1 --std=c11 --inline-suppr --suppress=missingIncludeSystem \

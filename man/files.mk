@@ -29,6 +29,7 @@ verb_pages = \
 	man/onward-rm.1 \
 	man/onward-run.1 \
 	man/onward-scale.1 \
+	man/onward-stacks.1 \
 	man/onward-status.1 \
 	man/onward-stop.1 \
 	man/onward-submit.1 \

@@ -35,6 +35,7 @@ python_files = \
 	python/onward/_runtime/relay.py \
 	python/onward/_runtime/runtime.py \
 	python/onward/_runtime/signals.py \
+	python/onward/_runtime/stack_dump.py \
 	python/onward/_runtime/wire.py \
 	python/onward/_site/sitecustomize.py \
 	python/onward/_state/__init__.py \
@@ -55,6 +56,7 @@ python_files = \
 	python/onward/_sums/deferred_sum.py \
 	python/onward/_sums/group_sum.py \
 	python/onward/_sums/handover.py \
+	python/onward/_sums/link_probe.py \
 	python/onward/_sums/partial_sums.py \
 	python/onward/_sums/process_group.py \
 	python/onward/_sums/pytree_sum.py \

@@ -9,7 +9,8 @@
 
 #include "base/portable.h"
 
-enum { MAGIC = 0x4f574254, VERSION = 2, FLAG_ENDS = 1, TOKEN_DIGITS = 16 };
+enum { MAGIC = 0x4f574254, VERSION = 2, TOKEN_DIGITS = 16 };
+enum { FLAG_ENDS = 1, FLAG_HELD_UP = 2, HOLDING_SHIFT = 2 };
 enum { NOTICE_MAGIC = 0x4f574e54, NOTICE_VERSION = 1, FLAG_ENDED = 1, MAX_STATUS = 255 };
 
 static unsigned char *put(unsigned char *at, uint64_t value, int size)
@@ -33,7 +34,10 @@ void beat_encode(const struct beat *beat, unsigned char bytes[BEAT_BYTES])
     unsigned char *at = put(bytes, MAGIC, 4);
     at = put(at, VERSION, 2);
     at = put(at, beat->place, 1);
-    at = put(at, beat->ends ? FLAG_ENDS : 0, 1);
+    at = put(at,
+             (beat->ends ? FLAG_ENDS : 0) | (beat->is_held_up ? FLAG_HELD_UP : 0) |
+                 (unsigned)beat->holding << HOLDING_SHIFT,
+             1);
     at = put(at, beat->token, 8);
     at = put(at, (uint64_t)beat->incarnation, 8);
     at = put(at, beat->sequence, 8);
@@ -89,6 +93,8 @@ bool beat_decode(const void *bytes, size_t size, struct beat *beat)
     struct beat got = {.place = (uint8_t)take(&at, 1)};
     uint64_t flags = take(&at, 1);
     got.ends = flags & FLAG_ENDS;
+    got.is_held_up = flags & FLAG_HELD_UP;
+    got.holding = (uint8_t)(flags >> HOLDING_SHIFT);
     got.token = take(&at, 8);
     got.incarnation = (int64_t)take(&at, 8);
     got.sequence = take(&at, 8);
@@ -101,9 +107,9 @@ bool beat_decode(const void *bytes, size_t size, struct beat *beat)
     got.longest_ms = (uint32_t)take(&at, 4);
     got.tellings = (uint32_t)take(&at, 4);
     got.disk_errno = (int32_t)take(&at, 4);
-    bool good = got.place <= BEAT_FINAL && flags <= FLAG_ENDS && got.incarnation >= 0 &&
-                got.epoch >= 0 && got.complete_step >= -1 && got.pid > 0 && got.rank >= -1 &&
-                got.disk_errno >= 0 && take_host(at, got.host) &&
+    bool good = got.place <= BEAT_FINAL && got.holding <= BEAT_HOLDS_SHARD &&
+                got.incarnation >= 0 && got.epoch >= 0 && got.complete_step >= -1 && got.pid > 0 &&
+                got.rank >= -1 && got.disk_errno >= 0 && take_host(at, got.host) &&
                 (size == BEAT_BYTES || take_program(at + BEAT_HOST_BYTES, &got));
     if (good)
         *beat = got;

@@ -26,6 +26,9 @@ enum beat_place {
     BEAT_FINAL   /* in the program, at its final work */
 };
 
+/* What dies with a worker whose program keeps the state itself. */
+enum beat_holding { BEAT_HOLDS_NOTHING, BEAT_HOLDS_STATE, BEAT_HOLDS_SHARD };
+
 struct beat {
     uint64_t token;        /* identifies the receiving launcher */
     int64_t incarnation;   /* 0 and up */
@@ -40,6 +43,8 @@ struct beat {
     uint32_t tellings;   /* counts the status updates that this member made as controller */
     int32_t disk_errno;  /* errno of writing the status to the run directory, or 0 */
     uint8_t place;       /* enum beat_place */
+    uint8_t holding;     /* enum beat_holding */
+    bool is_held_up;     /* the worker has waited for the same transfer since the previous beat */
     bool ends;           /* the last beat: this process leaves */
     bool is_stopped;     /* a signal has held the program since the previous beat */
     int32_t program;     /* the process that this relay stands in for; 0: none */

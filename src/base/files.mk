@@ -37,6 +37,8 @@ libbase_la_SOURCES = \
 	src/base/shield.h \
 	src/base/spawned.c \
 	src/base/spawned.h \
+	src/base/stack_dump.c \
+	src/base/stack_dump.h \
 	src/base/told.h \
 	src/base/vectors.c \
 	src/base/vectors.h \

@@ -98,6 +98,9 @@ static void read_marks(struct heart *heart)
     look_at_program(heart, program);
     heart->beat.moves = moves;
     heart->beat.place = place;
+    int64_t since_ns = atomic_load_explicit(&marks->waits_since_ns, memory_order_relaxed);
+    heart->beat.is_held_up = since_ns != 0 && clock_ns() - since_ns > duration_ns(max_interval_s);
+    heart->beat.holding = atomic_load_explicit(&marks->holding, memory_order_relaxed);
     heart->beat.epoch = atomic_load_explicit(&marks->epoch, memory_order_relaxed);
     heart->beat.complete_step = atomic_load_explicit(&marks->complete_step, memory_order_relaxed);
     heart->beat.member = atomic_load_explicit(&marks->member, memory_order_relaxed);

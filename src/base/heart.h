@@ -23,7 +23,9 @@ struct heart_marks {
     _Atomic int32_t program;   /* the process that this relay stands in for; 0: none */
     _Atomic uint32_t tellings; /* counts the controller's status updates */
     _Atomic int32_t disk_errno;
-    _Atomic uint8_t place;   /* enum beat_place */
+    _Atomic uint8_t place;          /* enum beat_place */
+    _Atomic uint8_t holding;        /* enum beat_holding */
+    _Atomic int64_t waits_since_ns; /* for one transfer among the workers; 0: for none */
     _Atomic bool is_blocked; /* the controller waits in MPI, under the watchdog's time limit */
     _Atomic int64_t busy_until_ns; /* until then, a main thread without progress is not hung */
 };

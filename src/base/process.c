@@ -1,6 +1,7 @@
 /* process.c - see process.h. */
 #include "base/process.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,4 +73,22 @@ bool process_is_called(pid_t pid, const char *program)
     char name[64];
     return process_read_file(pid, "comm", name, sizeof name) > 0 &&
            strcspn(name, "\n") == strlen(program) && !strncmp(name, program, strlen(program));
+}
+
+void process_list_files(pid_t pid,
+                        void (*take)(void *context, const char *path, const char *target),
+                        void *context)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/proc/%d/fd", (int)pid);
+    DIR *directory = opendir(path);
+    if (!directory)
+        return;
+    for (const struct dirent *entry; (entry = readdir(directory));) {
+        char target[64] = "";
+        snprintf(path, sizeof path, "/proc/%d/fd/%.16s", (int)pid, entry->d_name);
+        if (readlink(path, target, sizeof target - 1) > 0)
+            take(context, path, target);
+    }
+    closedir(directory);
 }

@@ -31,4 +31,10 @@ bool process_is_called(pid_t pid, const char *program);
  * failure. */
 size_t process_read_file(pid_t pid, const char *name, char *bytes, size_t room);
 
+/* Calls `take` for each open file of the process, with its path below /proc and that link's
+ * target, which is cut after 63 bytes. */
+void process_list_files(pid_t pid,
+                        void (*take)(void *context, const char *path, const char *target),
+                        void *context);
+
 #endif

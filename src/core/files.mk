@@ -14,10 +14,14 @@ libcore_la_SOURCES = \
 	src/core/controller_state.h \
 	src/core/copyset.c \
 	src/core/copyset.h \
+	src/core/deadlock.c \
+	src/core/deadlock.h \
 	src/core/interval.c \
 	src/core/interval.h \
 	src/core/lineup.c \
 	src/core/lineup.h \
+	src/core/links.c \
+	src/core/links.h \
 	src/core/place.c \
 	src/core/place.h \
 	src/core/place_index.c \

@@ -1,11 +1,18 @@
 /* roll.c - see roll.h. */
 #include "core/roll.h"
 
+/* Between two steps, or with a result to deliver, a worker has not reached its round yet. */
+static bool is_in_round(const struct roll_answer *answer)
+{
+    return answer->wish != WISH_NEXT && answer->wish != WISH_DELIVER;
+}
+
 /* The exchange of a later sum overwrites the giver's total. That exchange cannot have begun without
- * a worker of the same lineup, but it can without any other. */
+ * a worker of the same lineup, but it can without any other. A former spare may not have asked for
+ * the result yet, and its program would miss it. */
 static bool can_catch_up(const struct roll_answer *answer, const struct roll_answer *giver)
 {
-    return answer->round == giver->round - 1 &&
+    return answer->round == giver->round - 1 && is_in_round(answer) &&
            (giver->result_lineup < 0 || giver->result_lineup == answer->lineup);
 }
 
@@ -19,12 +26,6 @@ enum roll_standing roll_standing(const struct roll_answer *answers,
     return verdict->giver >= 0 && can_catch_up(&answers[rank], &answers[verdict->giver])
                ? ROLL_BEHIND
                : ROLL_OUTDATED;
-}
-
-/* Between two steps, or with a result to deliver, a worker has not reached its round yet. */
-static bool is_in_round(const struct roll_answer *answer)
-{
-    return answer->wish != WISH_NEXT && answer->wish != WISH_DELIVER;
 }
 
 static bool contradicts(const struct roll_answer *one, const struct roll_answer *other)

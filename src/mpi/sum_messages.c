@@ -130,22 +130,26 @@ static void pause_in_crowd(int64_t waited_ns)
 static int test_until_done(const struct sum_messages *messages, MPI_Request *requests, int count)
 {
     int64_t begin_ns = 0, tell_ns = 0;
-    int done = count == 0;
+    int done = count == 0, code = ONWARD_OK;
     for (uint32_t tests = 1; !done; tests++) {
-        if (MPI_Testall(count, requests, &done, MPI_STATUSES_IGNORE) != MPI_SUCCESS)
-            return ONWARD_ERR_LOST;
+        if (MPI_Testall(count, requests, &done, MPI_STATUSES_IGNORE) != MPI_SUCCESS) {
+            code = ONWARD_ERR_LOST;
+            break;
+        }
         if (done || tests % TESTS_PER_LOOK != 0)
             continue;
         int64_t now_ns = clock_ns();
         if (tell_ns != 0 && now_ns >= tell_ns)
-            messages->watcher.waits(messages->watcher.context);
+            messages->watcher.waits(messages->watcher.context, begin_ns);
         if (tell_ns == 0 || now_ns >= tell_ns)
             tell_ns = now_ns + told_after_ns;
         begin_ns = begin_ns == 0 ? now_ns : begin_ns;
         if (messages->is_crowded)
             pause_in_crowd(now_ns - begin_ns);
     }
-    return ONWARD_OK;
+    if (tell_ns > begin_ns + told_after_ns)
+        messages->watcher.waits(messages->watcher.context, 0);
+    return code;
 }
 
 int sum_messages_wait(struct sum_messages *messages)

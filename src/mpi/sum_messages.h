@@ -7,9 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Called by a worker that has waited a second for the others, and again each further second. */
+/* Called by a worker that has waited a second for the others, and again each further second.
+ * since_ns is the beginning of the wait. A last call with 0 tells its end. */
 struct sum_watcher {
-    void (*waits)(void *context);
+    void (*waits)(void *context, int64_t since_ns);
     void *context;
 };
 

@@ -252,6 +252,7 @@ int rounds_end_step(struct onward *ow)
     ow->in_step = false;
     ow->complete_step = place->step;
     mark_complete_step(ow);
+    roll_mark_holding(ow);
     if (is_complete)
         worker_note_complete(ow);
     else

@@ -21,10 +21,12 @@ lab_more_tests = \
 	tests/lab/added_host.lab \
 	tests/lab/agent.lab \
 	tests/lab/as_mpirun.lab \
+	tests/lab/bad_links.lab \
 	tests/lab/below_min.lab \
 	tests/lab/cached.lab \
 	tests/lab/catch_up.lab \
 	tests/lab/changed_copy.lab \
+	tests/lab/common_stall.lab \
 	tests/lab/crash.lab \
 	tests/lab/doctor.lab \
 	tests/lab/drill.lab \
@@ -38,6 +40,7 @@ lab_more_tests = \
 	tests/lab/fsdp_points.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/gang_nodes.lab \
+	tests/lab/group_link.lab \
 	tests/lab/grow.lab \
 	tests/lab/in_place.lab \
 	tests/lab/in_place_resident.lab \
@@ -78,5 +81,5 @@ lab_more_tests = \
 	tests/lab/undrain.lab \
 	tests/lab/world.lab \
 	tests/lab/wrong_bits.lab
-EXTRA_DIST += tests/lab/takeover.sh tests/lab/cached_mount.py
 EXTRA_DIST += tests/lab/catch_up.py
+EXTRA_DIST += tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py

@@ -3,6 +3,7 @@ unit_tests += \
 	tests/unit/core/test_controller \
 	tests/unit/core/test_copyset \
 	tests/unit/core/test_lineup \
+	tests/unit/core/test_links \
 	tests/unit/core/test_parts \
 	tests/unit/apps/farm/schedule/test_queue \
 	tests/unit/core/test_roll \

@@ -12,7 +12,7 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, NoReturn, Optional, Sequence, Tuple, cast
 
-from . import failure, library, wire
+from . import failure, library, stack_dump, wire
 from .detour import Detour
 from .library import BYTE, DOUBLE, FINISH, FLOAT, INT32, INT64, STEP, UINT64, WIDTHS, Arrival, Error, Offer
 
@@ -90,6 +90,8 @@ class Runtime:
         self.may_detour: Callable[[], bool] = bool  # whether the running round could be done alone
         self._settings = settings
         Runtime.has_opened = True
+        if calls.is_launched:
+            stack_dump.offer()
         calls.open(settings, self._handle)
         if calls.is_controller(self._handle):
             calls.control(self._handle)

@@ -23,11 +23,13 @@ from .._torch.connection import Connection, Job
 from .._torch.model import Model
 from .._torch.tree_sum import BackendSum, TreeSum
 from .._values import seeds
+from . import link_probe
 from .handover import State, hand_over
 from .watched_group import WatchedGroup
 
 _LOOK_S, _NOTICE_S = 0.005, 60
 _MOST_FAILURES = 3
+_PATIENCE_S_PER_WORKER, _MOST_DOUBLINGS = 0.05, 5  # The patience doubles after each false alarm.
 
 
 class _Seat(NamedTuple):
@@ -43,6 +45,8 @@ class _Seat(NamedTuple):
     shard: int  # its number from 1, if the worker owns one
     least_workers: int  # on which the sharded state would fit into this worker's memory
     most_workers: int  # in any meeting so far
+    has_failed: int  # Its group has failed, and no worker was lost.
+    has_worked: int  # Some group has carried its transfers.
 
 
 def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
@@ -71,8 +75,9 @@ class Meetings:
         self._share = range(0)
         self.seats: List[_Seat] = []
         self.rank = self._token = self._gpu = self._trained = self._name = 0
-        self._failures = self._handovers = 0
-        self._has_warned = False
+        self._failures = self._handovers = self._alarms = 0
+        self._failed_among: Any = None  # the incarnation and the size of a group that has just failed
+        self._has_warned = self._has_worked = False
         # These are for sharded state:
         self.shard: Optional[int] = None
         self.least_workers = 1
@@ -107,6 +112,9 @@ class Meetings:
         """Within an epoch the size grows once the newcomers have the state."""
         return self._runtime.incarnation, self._runtime.role.epoch, self._runtime.role.size
 
+    def _current_members(self) -> Any:
+        return self._runtime.incarnation, self._runtime.role.size
+
     # ---- meetings --------------------------------------------------------------------------------
     def meet(self) -> None:
         """Returns when all workers have the whole state. They have then begun to connect."""
@@ -127,7 +135,8 @@ class Meetings:
         self._token = self._token or random.SystemRandom().randrange(1, 1 << 52)
         seat = _Seat(self._share.start, len(self._share), self._token, self._gpu, self._trained,
                      self._state.lacks_tensors, zlib.crc32(socket.gethostname().encode()),
-                     0 if self.shard is None else self.shard + 1, self.least_workers, self.most_workers)
+                     0 if self.shard is None else self.shard + 1, self.least_workers, self.most_workers,
+                     self._failed_among == self._current_members(), self._has_worked)
         return [0] * len(seat) * self.rank + list(seat)
 
     def _read_seats(self, numbers: List[int]) -> None:
@@ -140,15 +149,29 @@ class Meetings:
         if len(counts) > 1:
             raise ValueError(f"the workers train {counts[0]} and {counts[-1]} numbers; expected one model")
         name = seeds.mix(*(each.token for each in seats))
-        if name != self._name and len(seats) > 1:
-            self._connect(name, self.rank)
         self.most_workers = max(len(seats), *(each.most_workers for each in seats))
         hosts = [each.host for each in seats]
         dealt = sum_plan.deal_by_hosts([range(each.first, each.first + each.parts) for each in seats], hosts)
+        self._failed_among = None
+        if any(each.has_failed for each in seats) and len(set(hosts)) > 1:
+            return self._probe_links(name, sum_plan.Plan(dealt, hosts), hosts)
+        if name != self._name and len(seats) > 1:
+            self._connect(name, self.rank)
         if self.connection and (not self.summing or dealt != self._dealt):
             self.summing = (TreeSum if self._member.exact else BackendSum)(self.connection,
                                                                            sum_plan.Plan(dealt, hosts))
         self._dealt = dealt
+
+    def _probe_links(self, name: int, plan: sum_plan.Plan, hosts: List[int]) -> None:
+        """The workers then meet again, perhaps without some host."""
+        self._close()
+        self._alarms = min(self._alarms + 1, _MOST_DOUBLINGS)
+        probe = link_probe.LinkProbe(self._runtime, self._choose_backend(self.rank), self.device, name,
+                                     self.rank, hosts, lambda: self._lineup == self._current_lineup())
+        probe.run(plan, any(each.has_worked for each in self.seats))
+        if self._runtime.role.size < len(hosts):
+            self._failures = self._alarms = 0
+        self.seats = []
 
     def _choose_backend(self, rank: int) -> str:
         if self.device.type != "cuda" or self._member.backend == "gloo":
@@ -170,8 +193,11 @@ class Meetings:
     def _connect(self, name: int, rank: int) -> None:
         if self._group:
             self._group.close()
-        self._group = WatchedGroup(self._runtime, self._choose_backend(rank), self.device, name, rank,
-                                   len(self.seats))
+        backend, size = self._choose_backend(rank), len(self.seats)
+        # The keepers find a dead link of gloo by TCP's counters. NCCL mostly goes past the kernel.
+        patience_s = link_probe.detect_s() * (0.6 if backend == "nccl" else 12) + _PATIENCE_S_PER_WORKER * size
+        self._group = WatchedGroup(self._runtime, backend, self.device, name, rank, size,
+                                   patience_s * 2 ** self._alarms)
         self._name, self.summing = name, None
 
     def _hand_over(self) -> None:
@@ -199,24 +225,27 @@ class Meetings:
     def run(self, job: Job) -> bool:
         """See Connection.run(). False: the round is lost, and the connection is closed."""
         assert self._group
-        return self._group.run(job) or self._lose_round(self._group.connection)
+        return self._group.run(job) or self._lose_round(self._group)
 
     def wait(self) -> bool:
         """Waits for the device, and for all jobs. False: the round is lost, and the connection is closed."""
         if self.device.type == "cuda":  # The library counts the time of the own kernels as work.
             torch.cuda.current_stream(self.device).synchronize()
         if self._group and not self._group.finish():
-            return self._lose_round(self._group.connection)
+            return self._lose_round(self._group)
         self._failures = 0
+        self._has_worked |= self._group is not None
         return True
 
-    def _lose_round(self, connection: Connection) -> bool:
+    def _lose_round(self, group: WatchedGroup) -> bool:
+        connection = group.connection
         self._close()
         if connection.mismatch:
             raise RuntimeError(f"this worker came for {connection.mismatch}, and another for something else; "
                                "with sharded state, expected the same modules, gradients and operations on "
                                "all workers and in all parts")
-        if not self._runtime.await_loss():
+        if group.has_stalled or not self._runtime.await_loss():
+            self._failed_among = self._current_members()
             self._interrupt(f"{connection.backend} failed: {connection.error}")
         return False
 

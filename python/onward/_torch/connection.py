@@ -48,11 +48,11 @@ class Connection:
         self._held: List[Any] = []  # jobs and tensors that the stream may still use
         self._is_idle = threading.Event()
         self._compared: List[Tuple[str, torch.Tensor]] = []
-        self._looks_in_jobs = 0
+        self._looks_in_jobs = self._ended_jobs = 0
         with torch.inference_mode(False):  # The thread is not in that mode, and writes these.
             self._stage = torch.empty(0, dtype=torch.uint8, device=device)
             self._names = torch.empty(size, dtype=torch.int64, device=device)
-            self._no, self._yes, self._factor = torch.arange(3, dtype=torch.uint8, device=device)
+            self._no, *self._job_marks, self._factor = torch.arange(64, dtype=torch.uint8, device=device)
             # The stream writes the first flag and reads the second, so the host needs no call of CUDA.
             self._is_in_job, self._is_whole = torch.tensor([0, 1], dtype=torch.uint8, device="cpu",
                                                            pin_memory=self._stream is not None)
@@ -153,6 +153,10 @@ class Connection:
             self._find_mismatch()
         return is_in_job
 
+    def progress(self) -> Tuple[int, int]:
+        """Changes whenever the thread or the GPU comes to another job."""
+        return self._ended_jobs, int(self._is_in_job)
+
     def _find_mismatch(self) -> None:
         what = next((what for what, told in self._compared if len(set(told.tolist())) > 1), None)
         if what and self.error is None:  # An aborted kernel leaves any numbers.
@@ -192,7 +196,7 @@ class Connection:
     # ---- the thread ------------------------------------------------------------------------------
     def _run_on_stream(self, job: Job, ready: Any) -> None:
         self._stream.wait_event(ready)
-        self._is_in_job.copy_(self._yes, non_blocking=True)
+        self._is_in_job.copy_(self._job_marks[self._ended_jobs % len(self._job_marks)], non_blocking=True)
         job()
         self._is_in_job.copy_(self._no, non_blocking=True)
 
@@ -216,6 +220,7 @@ class Connection:
             self.is_connected = True
             while (job := self._jobs.get()) and self.error is None:
                 job()
+                self._ended_jobs += 1
                 del job  # The program's thread must hold the last reference to the tensors.
         except Exception as error:
             self.abort(f"{type(error).__name__}: {error}")

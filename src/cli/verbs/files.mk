@@ -30,6 +30,7 @@ libcli_la_SOURCES += \
 	src/cli/verbs/verb_remove.c \
 	src/cli/verbs/verb_resume.c \
 	src/cli/verbs/verb_run.c \
+	src/cli/verbs/verb_stacks.c \
 	src/cli/verbs/verb_status.c \
 	src/cli/verbs/verb_submit.c \
 	src/cli/verbs/verb_train.c \

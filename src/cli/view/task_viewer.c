@@ -1,11 +1,26 @@
 /* task_viewer.c - see task_viewer.h. */
 #include "cli/view/task_viewer.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "apps/gang/gang_streams.h"
+#include "launch/detect/stacks.h"
 #include "launch/follow/event.h"
+
+static void show_stacks(struct task_viewer *viewer, const json_t *groups)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *file = groups ? open_memstream(&text, &size) : NULL;
+    if (!file)
+        return;
+    stacks_print(groups, file);
+    if (fclose(file) == 0)
+        display_bytes(&viewer->display, STDERR_FILENO, text, size);
+    free(text);
+}
 
 static void show_event(void *context, const json_t *event, bool in_seconds, double restart_s)
 {
@@ -16,6 +31,7 @@ static void show_event(void *context, const json_t *event, bool in_seconds, doub
     viewer->events.restart_s = restart_s;
     if (progress_event(&viewer->events, event, text, sizeof text))
         (is_warning ? display_warning : display_line)(&viewer->display, text);
+    show_stacks(viewer, json_object_get(event, "stacks"));
 }
 
 static void show_status(void *context, const struct run_status *status)

@@ -14,4 +14,7 @@ onward_keeper_SOURCES = \
 	src/host/keeper/keeper.h \
 	src/host/keeper/keeper_main.c \
 	src/host/keeper/orders.c \
-	src/host/keeper/orphan.c
+	src/host/keeper/orphan.c \
+	src/host/keeper/stacks.c \
+	src/host/keeper/traffic.c \
+	src/host/keeper/traffic.h

@@ -12,6 +12,7 @@
 #include "base/process/child.h"
 #include "core/supervisor/election.h"
 #include "host/keeper/channel.h"
+#include "host/keeper/traffic.h"
 #include "host/leftovers.h"
 #include "host/programs/programs.h"
 #include "host/programs/wire.h"
@@ -42,6 +43,7 @@ struct keeper {
     struct orphan orphan;
     bool is_local; /* The launcher runs on this host, so its death closes the channel. */
     struct channel channel;
+    struct traffic traffic;
     struct leftover_choice task; /* the task's processes on this host */
     const char *local_directory;
     char run_directory[PATH_MAX];
@@ -78,6 +80,9 @@ void orders_abandon(struct keeper *keeper);
 char **orders_decode_words(const json_t *list);
 char **orders_merge_environment(const json_t *given);
 void orders_free_words(char **words);
+
+/* Sends the stack of each process that the order names. Takes up to 1.5 s. */
+void stacks_send(struct keeper *keeper, const json_t *order);
 
 /* Hands the launcher over to a keeper that already runs. Returns only if there is none. */
 void adoption_offer(struct keeper *keeper);

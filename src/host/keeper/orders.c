@@ -197,6 +197,13 @@ static void signal_ranks(struct keeper *keeper, const json_t *order)
     leftovers_signal_ranks(&keeper->task, (int)number(order, "number"));
 }
 
+static void survey(struct keeper *keeper, const json_t *order)
+{
+    channel_send(&keeper->channel,
+                 traffic_survey(&keeper->traffic, (pid_t)number(order, "launcher"),
+                                json_is_true(json_object_get(order, "ends"))));
+}
+
 void orders_free_words(char **words)
 {
     for (char **each = words; each && *each; each++)
@@ -371,10 +378,11 @@ void orders_obey(struct keeper *keeper, const json_t *order)
     static const struct {
         const char *name;
         void (*run)(struct keeper *keeper, const json_t *order);
-    } orders[] = {{"sweep", sweep},          {"part", part},
-                  {"kill", kill_one},        {"charter", orphan_take_charter},
-                  {"signal", signal_ranks},  {"daemon", start_daemon},
-                  {"programs", run_programs}};
+    } orders[] = {{"sweep", sweep},           {"part", part},
+                  {"kill", kill_one},         {"charter", orphan_take_charter},
+                  {"signal", signal_ranks},   {"daemon", start_daemon},
+                  {"programs", run_programs}, {"stacks", stacks_send},
+                  {"survey", survey}};
     const char *name = json_string_value(json_object_get(order, "order"));
     take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)

@@ -91,6 +91,16 @@ static struct entry *find(struct beats *beats, const struct beat *beat, bool *is
     return &beats->entries[beats->count - 1];
 }
 
+/* Call this only after a move, or the value might measure a step that hangs. */
+static void take_longest(struct entry *entry, const struct beat *beat)
+{
+    if (entry->is_stalled)
+        entry->stalled_ms = beat->longest_ms;
+    if (entry->stalled_ms == 0 || beat->longest_ms > entry->stalled_ms)
+        entry->longest_ms = beat->longest_ms;
+    entry->is_stalled = false;
+}
+
 void beats_take(struct beats *beats, const struct beat *beat, double now_s)
 {
     bool is_new;
@@ -106,8 +116,9 @@ void beats_take(struct beats *beats, const struct beat *beat, double now_s)
         beats->telling_epoch = beat->epoch;
     }
     if (is_new || beat->moves != entry->beat.moves)
-        /* Without a move, the value might measure a step that hangs. */
-        entry->longest_ms = beat->longest_ms;
+        take_longest(entry, beat);
+    if (is_new || !beat->is_held_up)
+        entry->flowed_s = now_s;
     if (!is_new && beat->moves != entry->beat.moves)
         entry->moved_s = now_s;
     if (!is_new && now_s - entry->beat_s > beats->settings.detect_s / 2)
@@ -189,6 +200,13 @@ uint32_t beats_count(const struct beats *beats)
     return beats->count;
 }
 
+const struct beat *beats_worker(const struct beats *beats, uint32_t index)
+{
+    const struct entry *entry = &beats->entries[index];
+    bool works = !entry->gone && !entry->killed && entry->beat.epoch > 0 && entry->beat.rank >= 0;
+    return works ? &entry->beat : NULL;
+}
+
 int64_t beats_epoch(const struct beats *beats)
 {
     int64_t epoch = -1;
@@ -251,6 +269,7 @@ void beats_excuse(struct beats *beats, double pause_s, double now_s)
         entry->beat_s = earlier(entry->beat_s + excused_s, now_s);
         entry->moved_s = earlier(entry->moved_s + excused_s, now_s);
         entry->runs_s = earlier(entry->runs_s + excused_s, now_s);
+        entry->flowed_s = earlier(entry->flowed_s + excused_s, now_s);
         if (entry->waits_s > 0)
             entry->waits_s = earlier(entry->waits_s + excused_s, now_s);
     }

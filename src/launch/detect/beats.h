@@ -1,12 +1,13 @@
 /* beats.h - finds silent and hanging members from their heartbeats.
  *
- * Four things can be found:
+ * Five things can be found:
  *     silent       a member sent no heartbeat for detect_s, and had not announced its exit
  *     silent host  all members of another host are silent
  *     hang         a member's heartbeats come, but its main thread has been in the program's step
  *                  for hang_s, in which no worker of the lineup moved and some waited for it
  *     stuck        every worker has been in the program for an explicit hang_s, so no single worker
  *                  can be blamed
+ *     standstill   every worker waits for a transfer that does not end
  * A relay beats for a program that is another process. That program is found if it hangs, and as
  * silent if a signal stops it for detect_s. The relay outlives it, and is watched on.
  * The caller handles each finding, then calls beats_forget, beats_defer, beats_missing or
@@ -26,7 +27,14 @@ struct beats_settings {
     const char *host; /* of the launcher; copied */
 };
 
-enum beats_kind { BEATS_NOTHING, BEATS_SILENT, BEATS_SILENT_HOST, BEATS_HANG, BEATS_STUCK };
+enum beats_kind {
+    BEATS_NOTHING,
+    BEATS_SILENT,
+    BEATS_SILENT_HOST,
+    BEATS_HANG,
+    BEATS_STUCK,
+    BEATS_STANDSTILL
+};
 
 struct beats_finding {
     enum beats_kind kind;
@@ -38,8 +46,11 @@ struct beats_finding {
     double limit_s; /* the limit that was exceeded */
     /* beats_find_late sets the time after which the worker is killed; 0 means never. */
     double kill_s;
-    bool is_local; /* on the launcher's host */
-    bool again;    /* The process was already killed or found missing. */
+    uint32_t late_count, worker_count; /* for a hang: the workers in their step, and all */
+    bool is_common;    /* Most workers are late, so the cause is probably none of them. */
+    bool is_last_copy; /* Steps would be lost with the late workers. */
+    bool is_local;     /* on the launcher's host */
+    bool again;        /* The process was already killed or found missing. */
     char host[BEAT_HOST_BYTES];
 };
 
@@ -76,6 +87,12 @@ struct beats_finding beats_find(const struct beats *beats, double now_s);
  * BEATS_HANG means that others wait for it. BEATS_STUCK means that all workers are late, and names
  * the first. BEATS_NOTHING means that no worker is late, or that this step was already reported. */
 struct beats_finding beats_find_late(struct beats *beats, double now_s);
+
+/* Returns how long all workers have waited for transfers that do not end, or 0. */
+double beats_standstill_s(const struct beats *beats, double now_s);
+
+/* Returns the newest heartbeat of a process below beats_count, or NULL unless it is a worker. */
+const struct beat *beats_worker(const struct beats *beats, uint32_t index);
 
 /* Returns true if some worker is in its step and still within the time limit for a step. */
 bool beats_workers_work(const struct beats *beats, double now_s);

@@ -14,9 +14,12 @@ struct entry {
     /* Every beat since this time found the member in the library. The value is 0 outside the
      * library. */
     double waits_s;
+    double flowed_s;       /* when a heartbeat last showed no transfer that holds the worker up */
     double runs_s;         /* when a relay's program was last seen without a stop */
     double missing_s;      /* when the process was first found gone, or 0 */
     uint32_t longest_ms;   /* the main thread's longest finished stay in the program */
+    uint32_t stalled_ms;   /* its longest stay that was a stall, and so sets no limit */
+    bool is_stalled;       /* The running stay has exceeded the usual limit while others waited. */
     uint64_t told_moves;   /* beat.moves when a warning named it as late; 0: none did */
     uint32_t next_of_host; /* index + 1 of the next entry in its chain of hosts; 0: the end */
     bool gone, killed;
@@ -30,6 +33,7 @@ struct beats {
     int64_t incarnation;
     bool hurries;     /* the task is to stop */
     bool has_stepped; /* a worker has completed a step of this incarnation */
+    bool has_told_standstill;
     struct beats_telling telling;
     int64_t telling_epoch; /* the epoch of the member that sent `telling` */
     double unsettled_s;    /* when a silent member last spoke again or was killed */

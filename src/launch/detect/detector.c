@@ -10,13 +10,16 @@
 #include "base/process/descendants.h"
 #include "base/say.h"
 #include "core/place.h"
+#include "launch/detect/finding_text.h"
 #include "launch/detect/unheard.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
-enum { MAX_BEATS_AT_ONCE = 65536, MEMBER_BYTES = 160, WARNING_BYTES = 256 };
+enum { MAX_BEATS_AT_ONCE = 65536, WARNING_BYTES = 256 };
 
 /* A member sends eight heartbeats per detect_s, or at least two if detect_s is very short. */
 static const double unheard_detections = 2;
-static const double told_end_s = 0.2, end_look_s = 0.002;
+static const double told_end_s = 0.2, end_look_s = 0.002, question_look_s = 0.5;
 
 static void take_notice(void *context, const struct notice *notice)
 {
@@ -35,7 +38,10 @@ int detector_open(struct detector *detector, const struct detector_settings *set
     detector->listener.fd = -1;
     detector->beats = beats_create(&(struct beats_settings){
         .detect_s = settings->detect_s, .hang_s = settings->hang_s, .host = host});
-    if (!detector->beats)
+    detector->links = link_watch_create(&(struct link_watch_settings){
+        settings->keepers, detector->beats, rundir_path(settings->rundir), settings->detect_s,
+        settings->accuse, settings->context});
+    if (!detector->beats || !detector->links)
         return error_set(error, ONWARD_ERR_MEMORY, "failure detector: out of memory");
     snprintf(number, sizeof number, "%.6g", settings->detect_s);
     setenv("ONWARD_DETECT_S", number, 1);
@@ -47,6 +53,7 @@ int detector_open(struct detector *detector, const struct detector_settings *set
 void detector_begin(struct detector *detector, int64_t incarnation)
 {
     beats_begin(detector->beats, incarnation);
+    link_watch_begin(detector->links, incarnation);
     exits_begin(&detector->exits, incarnation);
     detector->culprit = (struct process_exit){.ended_s = 0};
     detector->is_stuck = false;
@@ -87,56 +94,40 @@ static enum kill_result kill_found(const struct detector *detector,
     const struct detector_settings *settings = &detector->settings;
     if (finding->is_local)
         return kill_here(finding->pid);
-    return settings->kill_on_host &&
-                   settings->kill_on_host(settings->context, finding->host, finding->pid)
+    const struct places *places = settings->keepers->places;
+    const struct place *place = places_find(places, finding->host);
+    return place && keepers_kill(settings->keepers, (uint32_t)(place - places->list), finding->pid)
                ? KILL_DONE
                : KILL_FAILED;
 }
 
-static void name_worker(const struct beats_finding *finding, char *text, size_t text_bytes)
+/* Releases `extra`. */
+static void log_warning(const struct detector *detector, const struct run_status *status,
+                        json_t *extra)
 {
-    if (finding->rank >= 0)
-        snprintf(text, text_bytes, "worker %d (member %u, process %d on host %s)", finding->rank,
-                 finding->member, finding->pid, finding->host);
-    else if (finding->member == 0)
-        snprintf(text, text_bytes, "a spawned member that had not joined (process %d on host %s)",
-                 finding->pid, finding->host);
-    else
-        snprintf(text, text_bytes, "member %u (process %d on host %s)", finding->member,
-                 finding->pid, finding->host);
-}
-
-static void describe(const struct beats_finding *finding, double hang_s, char *text,
-                     size_t text_bytes)
-{
-    char member[MEMBER_BYTES];
-    name_worker(finding, member, sizeof member);
-    if (finding->kind == BEATS_SILENT_HOST)
-        snprintf(text, text_bytes, "host %s was silent for %g s", finding->host, finding->limit_s);
-    else if (finding->kind == BEATS_SILENT)
-        snprintf(text, text_bytes, "%s was silent for %g s", member, finding->limit_s);
-    else if (finding->kind == BEATS_STUCK)
-        snprintf(text, text_bytes, "no worker has come back from its step for %g s%s",
-                 finding->limit_s, finding->limit_s == hang_s ? " (--hang)" : "");
-    else
-        snprintf(text, text_bytes, "%s did not end its step in %g s, while others waited for it",
-                 member, finding->limit_s);
-}
-
-/* pid is the killed process, whose loss will appear in the log, or 0 if none was killed. */
-static void warn_of(const struct detector *detector, const struct run_status *status,
-                    const char *text, int32_t pid)
-{
-    json_t *extra = json_pack("{s:s}", "text", text);
-    if (pid > 0)
-        json_object_set_new(extra, "pid", json_integer(pid));
     rundir_event(detector->settings.rundir, "warning", status->epoch, status->step, extra, NULL);
     json_decref(extra);
 }
 
 static void warn(const struct detector *detector, const struct run_status *status, const char *text)
 {
-    warn_of(detector, status, text, 0);
+    log_warning(detector, status, json_pack("{s:s}", "text", text));
+}
+
+static json_t *fetch_stacks(struct detector *detector, const struct beats_finding *only)
+{
+    return stacks_fetch(&detector->stacks, detector->settings.keepers, detector->beats, only);
+}
+
+/* The loss of the process will follow in the log. "hang" counts against its host. */
+static void tell_kill(const struct detector *detector, const struct run_status *status,
+                      const struct beats_finding *finding, const char *what, json_t *stacks)
+{
+    stacks_add_sources(stacks);
+    log_warning(detector, status,
+                json_pack("{s:s+, s:i, s:b, s:O*}", "text", what, " and was killed", "pid",
+                          finding->pid, "hang", finding->kind == BEATS_HANG && !finding->is_common,
+                          "stacks", stacks));
 }
 
 /* Returns the member's MPI process, which sends its heartbeats and whose exit is reported. */
@@ -212,15 +203,25 @@ static bool leaves_to_mpi(const struct detector *detector, const struct beats_fi
 static bool deal_with(struct detector *detector, const struct beats_finding *finding,
                       const struct run_status *status, char *cause, size_t cause_bytes)
 {
-    char what[WARNING_BYTES], text[WARNING_BYTES + 32];
-    describe(finding, detector->settings.hang_s, what, sizeof what);
+    char what[WARNING_BYTES];
+    finding_describe(finding, detector->settings.hang_s, what, sizeof what);
     detector->is_stuck = finding->kind == BEATS_STUCK;
-    if (finding->kind == BEATS_SILENT_HOST || detector->is_stuck) {
+    bool is_of_all = detector->is_stuck || finding->kind == BEATS_STANDSTILL;
+    if (is_of_all) {
+        json_t *all = fetch_stacks(detector, NULL);
+        stacks_add_sources(all);
+        log_warning(detector, status, json_pack("{s:s, s:o*}", "text", what, "stacks", all));
+    }
+    if (finding->kind == BEATS_SILENT_HOST || is_of_all) {
         snprintf(cause, cause_bytes, "%s", what);
         return false;
     }
+    json_t *stacks = finding->kind == BEATS_HANG ? fetch_stacks(detector, finding) : NULL;
     enum kill_result result =
         find_end(detector, finding) ? KILL_GONE : kill_found(detector, finding);
+    if (result == KILL_DONE && !finding->again)
+        tell_kill(detector, status, finding, what, stacks);
+    json_decref(stacks);
     if (is_beyond_help(detector, finding, result, what, cause, cause_bytes))
         return false;
     if (result == KILL_GONE && finding->again && !is_member(detector, finding))
@@ -231,10 +232,6 @@ static bool deal_with(struct detector *detector, const struct beats_finding *fin
         beats_missing(detector->beats, finding->index, clock_now_s());
     else
         beats_killed(detector->beats, finding->index, clock_now_s());
-    if (result == KILL_DONE) {
-        snprintf(text, sizeof text, "%s and was killed", what);
-        warn_of(detector, status, text, finding->pid);
-    }
     return true;
 }
 
@@ -355,35 +352,40 @@ static void tell_newcomers(struct detector *detector, const struct run_status *s
 /* A slow step is allowed, but the user gets a warning. */
 static void tell_late(struct detector *detector, const struct run_status *status)
 {
-    char text[WARNING_BYTES + 64], who[MEMBER_BYTES];
+    char text[WARNING_BYTES + 64];
     struct beats_finding late = beats_find_late(detector->beats, clock_now_s());
-    long long step = late.step;
     if (late.kind == BEATS_NOTHING)
         return;
-    name_worker(&late, who, sizeof who);
-    int used = late.kind == BEATS_HANG
-                   ? snprintf(text, sizeof text,
-                              "%s has been in step %lld for %.0f s, and others wait for it", who,
-                              step, late.limit_s)
-                   : snprintf(text, sizeof text,
-                              "no worker has come back from step %lld for %.0f s: do they wait for "
-                              "one another, or for the controller, in MPI calls of the program?",
-                              step, late.limit_s);
-    if (late.kind == BEATS_HANG && late.kill_s > 0)
-        snprintf(text + used, sizeof text - (size_t)used, ": it is killed after %.0f s",
-                 late.kill_s);
-    else if (late.kind == BEATS_STUCK && detector->settings.hang_s < 0)
-        snprintf(text + used, sizeof text - (size_t)used, " --hang starts the task again then");
+    finding_describe_late(&late, detector->settings.hang_s, text, sizeof text);
     warn(detector, status, text);
+}
+
+/* Answers `onward stacks'. The question stays if the answer cannot be written. */
+static void answer_for_stacks(struct detector *detector)
+{
+    char path[PATH_MAX];
+    const char *run = rundir_path(detector->settings.rundir);
+    if (clock_now_s() < detector->question_s)
+        return;
+    detector->question_s = clock_now_s() + question_look_s;
+    if (file_join(path, sizeof path, run, STACKS_QUESTION, NULL) != ONWARD_OK ||
+        access(path, F_OK) != 0)
+        return;
+    json_t *groups = fetch_stacks(detector, NULL);
+    stacks_add_sources(groups);
+    if (run_file_save(run, STACKS_ANSWER, json_pack("{s:o}", "groups", groups), NULL) == ONWARD_OK)
+        unlink(path);
 }
 
 bool detector_look(struct detector *detector, const struct run_status *status, char *cause,
                    size_t cause_bytes)
 {
+    answer_for_stacks(detector);
     hear(detector);
     if (detector->settings.hears_nobody) /* the ranks' ends are judged elsewhere (plain.h) */
         return false;
-    if (is_waited_for(detector, status, cause, cause_bytes))
+    if (is_waited_for(detector, status, cause, cause_bytes) ||
+        link_watch_look(detector->links, cause, cause_bytes))
         return true;
     look_for_unheard(detector, status);
     tell_newcomers(detector, status);
@@ -400,6 +402,14 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
             return true;
     }
     return false;
+}
+
+void detector_take_message(struct detector *detector, uint32_t host, const json_t *message)
+{
+    if (json_object_get(message, "stack"))
+        stacks_take(&detector->stacks, host, message);
+    else if (json_object_get(message, "unanswered"))
+        link_watch_take(detector->links, host, message);
 }
 
 void detector_listen(struct detector *detector)
@@ -446,6 +456,8 @@ void detector_close(struct detector *detector)
 {
     listen_close(&detector->listener);
     exits_clear(&detector->exits);
+    link_watch_destroy(detector->links);
+    detector->links = NULL;
     beats_destroy(detector->beats);
     json_decref(detector->unheard);
     detector->beats = NULL;

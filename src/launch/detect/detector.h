@@ -1,15 +1,17 @@
 /* detector.h - the failure detector. It receives heartbeats (listen.h) and kills silent or hanging
  * members (beats.h). MPI then reports the loss, and the other members continue.
  *
- * Three findings need a restart of mpirun: a process that cannot be killed, a silent host, and a
- * hang of all workers. */
+ * Four findings need a restart of mpirun: a process that cannot be killed, a silent host, a
+ * dead link, and a hang of all workers. */
 #ifndef LAUNCH_DETECTOR_H
 #define LAUNCH_DETECTOR_H
 
 #include "base/process/child.h"
 #include "launch/detect/beats.h"
 #include "launch/detect/exits.h"
+#include "launch/detect/link_watch.h"
 #include "launch/detect/listen.h"
+#include "launch/detect/stacks.h"
 #include "store/rundir/rundir.h"
 
 struct detector_settings {
@@ -18,9 +20,9 @@ struct detector_settings {
     bool hears_nobody; /* the program does not use libonward */
     bool is_local;     /* all members run on this host */
     bool awaits_mpi;   /* MPI may survive a silent host, and gets another detect_s to do so. */
-    /* This optional callback kills a process on another host, and returns false on failure. It
-     * blocks the launcher, so it needs a time limit. */
-    bool (*kill_on_host)(void *context, const char *host, int32_t pid);
+    struct keepers *keepers;
+    /* as in struct link_watch_settings */
+    bool (*accuse)(void *context, const char *host, bool removes, const char *text);
     void *context;
 };
 
@@ -29,6 +31,9 @@ struct detector {
     struct listener listener;
     struct beats *beats;
     struct exits exits;
+    struct link_watch *links;
+    struct stacks stacks;
+    double question_s;           /* when to look for a question of `onward stacks' */
     bool is_stuck;               /* mpirun is taken down since no worker comes back from its step */
     struct process_exit culprit; /* the process whose end took mpirun down; ended_s 0: none */
     double heard_s;              /* when the detector last listened in this incarnation, or 0 */
@@ -53,6 +58,9 @@ bool detector_look(struct detector *detector, const struct run_status *status, c
  * loss of the member that was the first to end with that status. */
 void detector_tell_first_loss(struct detector *detector, const struct run_status *status,
                               int exit_status);
+
+/* Takes a keeper's stack or survey, and ignores any other message. */
+void detector_take_message(struct detector *detector, uint32_t host, const json_t *message);
 
 /* Reads the pending heartbeats and notices. Call this before querying the detector. */
 void detector_listen(struct detector *detector);

@@ -100,6 +100,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         note_programs(s, host, message);
     else if (json_object_get(message, "ending"))
         note_ending(s);
+    else
+        detector_take_message(&s->detector, host, message);
     free(output);
     free(warning);
 }

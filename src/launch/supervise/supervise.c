@@ -12,6 +12,7 @@
 #include "host/programs/programs.h"
 #include "launch/follow/prometheus.h"
 #include "launch/supervise/actions.h"
+#include "launch/supervise/host_changes.h"
 #include "launch/supervise/inheritance.h"
 #include "launch/supervise/observe.h"
 #include "launch/supervise/supervision.h"
@@ -123,11 +124,29 @@ static void open_supervisor(struct supervision *s)
                                                     .flag = s->places->list[i].is_local});
 }
 
-static bool kill_on_host(void *context, const char *host, int32_t pid)
+/* No drain can end over a dead link, so the host's standing changes before the task accepts it. */
+static bool accuse_of_link(void *context, const char *host, bool removes, const char *text)
 {
+    char line[VIEWER_LINE_BYTES];
     struct supervision *s = context;
-    const struct place *place = places_find(s->places, host);
-    return place && keepers_kill(&s->keepers, supervise_index(s, place), pid);
+    struct place *place = removes ? places_find(s->places, host) : NULL;
+    uint32_t slots = 0;
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct supervised_host *other = &s->supervisor.hosts[i];
+        if (&s->places->list[i] != place && other->standing == STANDING_LISTED &&
+            supervisor_host_answers(other))
+            slots += other->slots;
+    }
+    if (!place || slots == 0 || slots < s->supervisor.policy.min_workers) {
+        supervise_warn(s, text);
+        return false;
+    }
+    snprintf(line, sizeof line, "host %.80s is drained, since %.256s", host, text);
+    supervise_warn(s, line);
+    place->is_shunned = true;
+    host_changes_set_standing(s, place, STANDING_DRAINED);
+    requests_put_host(s, "drain", host, "onward, for a bad link");
+    return true;
 }
 
 static int open_detector(struct supervision *s, struct error *error)
@@ -138,7 +157,8 @@ static int open_detector(struct supervision *s, struct error *error)
                                          .hears_nobody = s->settings->plain != NULL,
                                          .is_local = s->places->is_alone,
                                          .awaits_mpi = s->supervisor.policy.outlives_hosts,
-                                         .kill_on_host = kill_on_host,
+                                         .keepers = &s->keepers,
+                                         .accuse = accuse_of_link,
                                          .context = s};
     return detector_open(&s->detector, &settings, error);
 }

@@ -3,35 +3,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "runtime/controller/control.h"
 
-enum { ENOUGH_ROUNDS = 2, WAIT_TEXT_BYTES = 96 };
-
-struct wait {
-    struct wait_point point;
-    uint32_t rounds; /* consecutive reports of this point while no worker reported a new one */
-    uint64_t news;   /* value of waits.news when rounds was last counted */
-};
-
-struct waits {
-    int64_t epoch;
-    uint32_t count;
-    uint64_t news;    /* counts the reports of a changed wait point */
-    uint32_t settled; /* workers that reached ENOUGH_ROUNDS since news last grew */
-    struct wait of[]; /* by rank */
-};
-
-uint64_t waits_number(const struct wait_point *point)
-{
-    uint64_t number = (uint64_t)point->step;
-    const uint64_t parts[] = {point->place, point->sum, point->is_final, point->type,
-                              point->length};
-    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-        number = (number ^ parts[i]) * 0x9e3779b97f4a7c15u + (number >> 29);
-    return number;
-}
+enum { WAIT_TEXT_BYTES = 96 };
 
 void control_forget_waits(struct onward *ow)
 {
@@ -39,28 +14,14 @@ void control_forget_waits(struct onward *ow)
     ow->control->stand_still.waits = NULL;
 }
 
-static struct waits *waits_of_epoch(struct onward *ow)
+static struct deadlock *waits_of_epoch(struct onward *ow)
 {
-    struct waits *waits = ow->control->stand_still.waits;
-    uint32_t count = controller_worker_count(ow->control->core);
-    if (waits && waits->epoch == ow->role.epoch)
-        return waits;
+    struct stand_still *watch = &ow->control->stand_still;
+    if (watch->waits && watch->epoch == ow->role.epoch)
+        return watch->waits;
     control_forget_waits(ow);
-    waits = calloc(1, sizeof *waits + count * sizeof *waits->of);
-    if (waits)
-        *waits = (struct waits){.epoch = ow->role.epoch, .count = count};
-    ow->control->stand_still.waits = waits;
-    return waits;
-}
-
-/* Orders wait points by the program's progress: a sum comes before the end of its step. */
-static int compare(const struct wait_point *a, const struct wait_point *b)
-{
-    if (a->step != b->step)
-        return a->step < b->step ? -1 : 1;
-    if (a->place != b->place)
-        return a->place < b->place ? -1 : 1;
-    return a->sum < b->sum ? -1 : a->sum > b->sum;
+    watch->epoch = ow->role.epoch;
+    return watch->waits = deadlock_create(controller_worker_count(ow->control->core));
 }
 
 static void describe(const struct wait_point *point, char text[WAIT_TEXT_BYTES])
@@ -92,45 +53,21 @@ static void end_task(struct onward *ow, const char *text)
     control_end_in_change(ow, ONWARD_ERR_ORDER, text);
 }
 
-static void end_if_they_differ(struct onward *ow, const struct waits *waits)
-{
-    uint32_t behind = 0, ahead = 0;
-    char first[WAIT_TEXT_BYTES], second[WAIT_TEXT_BYTES], text[WARNING_BYTES];
-    for (uint32_t i = 1; i < waits->count; i++) {
-        behind = compare(&waits->of[i].point, &waits->of[behind].point) < 0 ? i : behind;
-        ahead = compare(&waits->of[i].point, &waits->of[ahead].point) > 0 ? i : ahead;
-    }
-    /* Workers in the same sum may still differ in its length or type. */
-    for (uint32_t i = 0; i < waits->count && behind == ahead; i++)
-        if (waits_number(&waits->of[i].point) != waits_number(&waits->of[ahead].point))
-            behind = i;
-    if (behind == ahead)
-        return;
-    describe(&waits->of[behind].point, first);
-    describe(&waits->of[ahead].point, second);
-    snprintf(text, sizeof text,
-             "worker %u waits in %.70s, worker %u in %.70s: every worker has to do the same sums",
-             behind, first, ahead, second);
-    end_task(ow, text);
-}
-
 void control_take_wait(struct onward *ow, const struct message *message)
 {
+    char first[WAIT_TEXT_BYTES], second[WAIT_TEXT_BYTES], text[WARNING_BYTES];
     const struct core_member *member = controller_find(ow->control->core, message->member);
-    struct waits *waits = waits_of_epoch(ow);
-    if (!waits || message->epoch != waits->epoch || control_ends(ow) || !member ||
-        member->rank < 0 || (uint32_t)member->rank >= waits->count)
+    struct deadlock *waits = waits_of_epoch(ow);
+    struct deadlock_finding found;
+    if (!waits || message->epoch != ow->role.epoch || control_ends(ow) || !member ||
+        member->rank < 0 || !deadlock_take(waits, (uint32_t)member->rank, &message->wait, &found))
         return;
-    struct wait *wait = &waits->of[member->rank];
-    if (memcmp(&wait->point, &message->wait, sizeof wait->point) != 0) {
-        waits->news++;
-        waits->settled = 0;
-        wait->point = message->wait;
-    }
-    wait->rounds = wait->news == waits->news ? wait->rounds + 1 : 1;
-    wait->news = waits->news;
-    if (wait->rounds == ENOUGH_ROUNDS && ++waits->settled == waits->count)
-        end_if_they_differ(ow, waits);
+    describe(&found.points[0], first);
+    describe(&found.points[1], second);
+    snprintf(text, sizeof text,
+             "worker %u waits in %.70s, worker %u in %.70s: every worker has to do the same sums",
+             found.ranks[0], first, found.ranks[1], second);
+    end_task(ow, text);
 }
 
 static const int64_t look_after_ns = 3000000000;

@@ -1,12 +1,17 @@
 /* marks.c - see marks.h. Each mark is a single store, because only the main thread writes marks. */
 #include "runtime/member/marks.h"
 
+#include "base/stack_dump.h"
 #include "runtime/member/handle.h"
 #include "store/copies/local_strays.h"
 
 int marks_begin(struct onward *ow)
 {
-    return heart_start(&ow->marks.now, ow->host, ow->run.incarnation, &ow->marks.heart, &ow->error);
+    int code =
+        heart_start(&ow->marks.now, ow->host, ow->run.incarnation, &ow->marks.heart, &ow->error);
+    if (marks_reach_launcher(ow))
+        stack_dump_offer();
+    return code;
 }
 
 void marks_end(struct onward *ow)
@@ -41,7 +46,7 @@ void marks_ask_launcher(const struct onward *ow, enum notice_request request, in
     sleep_s(answer_s);
 }
 
-void mark_place(struct onward *ow, enum beat_place place)
+static void move(struct onward *ow, enum beat_place place)
 {
     struct heart_marks *marks = &ow->marks.now;
     stopwatch_run(&ow->marks.stopwatch, place == BEAT_STEP);
@@ -53,6 +58,29 @@ void mark_place(struct onward *ow, enum beat_place place)
     atomic_store_explicit(&marks->epoch, ow->role.epoch, memory_order_relaxed);
     mark_complete_step(ow);
     mark_busy(ow, 0);
+}
+
+void mark_place(struct onward *ow, enum beat_place place)
+{
+    move(ow, place);
+    mark_waiting(ow, 0);
+}
+
+void mark_waiting(struct onward *ow, int64_t since_ns)
+{
+    atomic_store_explicit(&ow->marks.now.waits_since_ns, since_ns, memory_order_relaxed);
+}
+
+void mark_still_waiting(struct onward *ow)
+{
+    move(ow, BEAT_INSIDE);
+    if (atomic_load_explicit(&ow->marks.now.waits_since_ns, memory_order_relaxed) == 0)
+        mark_waiting(ow, clock_ns());
+}
+
+void mark_holding(struct onward *ow, enum beat_holding holding)
+{
+    atomic_store_explicit(&ow->marks.now.holding, (uint8_t)holding, memory_order_relaxed);
 }
 
 void mark_without_role(struct onward *ow)

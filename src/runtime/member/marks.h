@@ -34,6 +34,11 @@ void marks_ask_launcher(const struct onward *ow, enum notice_request request, in
 
 /* The main thread is now at `place` (enum beat_place). */
 void mark_place(struct onward *ow, enum beat_place place);
+/* This worker has waited for the same transfer since then; 0: for none. mark_place ends
+ * the wait. mark_still_waiting marks BEAT_INSIDE, and begins a wait or lets it go on. */
+void mark_waiting(struct onward *ow, int64_t since_ns);
+void mark_still_waiting(struct onward *ow);
+void mark_holding(struct onward *ow, enum beat_holding holding);
 /* Shows this worker as a spare, until the next mark_place. */
 void mark_without_role(struct onward *ow);
 /* Record the current step and subtask in the trace. TRACE_NO_SUBTASK means that no subtask runs. */

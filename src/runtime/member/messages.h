@@ -3,6 +3,7 @@
 #define RUNTIME_MESSAGES_H
 
 #include "core/controller.h"
+#include "core/deadlock.h"
 #include "core/pace/pace.h"
 #include "onward.h"
 #include "store/checkpoint/checkpoint.h"
@@ -45,22 +46,6 @@ enum behind {
     BEHIND_STEPS,
     BEHIND_STOP, /* the task stops or workers leave, so no step may begin meanwhile */
     BEHIND_START /* the task stops, and the launcher restarts it at once */
-};
-
-/* Where a worker waits for the others, see waits.h. */
-enum wait_place {
-    WAIT_SUM = 1,  /* in onward_sum_end */
-    WAIT_STEP_END, /* in onward_next, after a step without a sum */
-    WAIT_ROLL,     /* in a roll call; the point has no step, since the workers' steps may differ */
-    WAIT_END       /* in onward_next, with every step done */
-};
-
-struct wait_point {
-    int64_t step;
-    uint64_t length;     /* number of elements in the sum */
-    uint32_t place, sum; /* enum wait_place; number of earlier sums in this step */
-    uint32_t type;       /* element type of the sum */
-    uint32_t is_final;   /* in the final work */
 };
 
 /* The most hyperslabs in one message, and in one shard. */

@@ -63,6 +63,7 @@ struct kept {
     void *own_total;
     size_t own_total_bytes;
     struct kept_arrival arrival;
+    int64_t arrived_step;     /* of the newest state that came from elsewhere */
     struct kept_origin saved; /* an array of the checkpoint that is being written */
     void *lent;               /* a second mapping of the state that is being written, or NULL */
     size_t lent_bytes;

@@ -6,9 +6,8 @@
 
 enum { MAX_BUSY_S = 30 * 24 * 3600 };
 
-static bool poll_at(struct onward *ow, enum beat_place place)
+static bool look_for_news(struct onward *ow)
 {
-    mark_place(ow, place);
     worker_poll(ow);
     fault_at_progress(ow);
     if (ow->end.is_known || transport_loss_seen(ow->transport))
@@ -19,12 +18,14 @@ static bool poll_at(struct onward *ow, enum beat_place place)
 
 bool onward_poll(struct onward *ow)
 {
-    return poll_at(ow, ow->in_step ? BEAT_STEP : BEAT_FINAL);
+    mark_place(ow, ow->in_step ? BEAT_STEP : BEAT_FINAL);
+    return look_for_news(ow);
 }
 
 bool onward_waiting(struct onward *ow)
 {
-    return poll_at(ow, BEAT_INSIDE);
+    mark_still_waiting(ow);
+    return look_for_news(ow);
 }
 
 void onward_mark_wait(struct onward *ow, bool waits)

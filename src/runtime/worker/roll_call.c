@@ -31,6 +31,14 @@ void roll_end_round(struct onward *ow, int64_t result_lineup, size_t result_byte
     place->has_turn = false;
 }
 
+/* A state that has just arrived is in a checkpoint, or may still lack its large tensors. */
+void roll_mark_holding(struct onward *ow)
+{
+    mark_holding(ow, kept_step(ow) <= ow->kept->arrived_step ? BEAT_HOLDS_NOTHING
+                     : kept_has_shards(ow)                   ? BEAT_HOLDS_SHARD
+                                                             : BEAT_HOLDS_STATE);
+}
+
 void roll_take_arrival(struct onward *ow)
 {
     const struct kept_origin *origin = &ow->kept->arrival.origin;
@@ -40,6 +48,8 @@ void roll_take_arrival(struct onward *ow)
     if (ow->kept->arrival.has_shards)
         place->has_shards = true;
     place->round = origin->round;
+    ow->kept->arrived_step = origin->step;
+    roll_mark_holding(ow);
 }
 
 void roll_opened(struct onward *ow)
@@ -48,6 +58,7 @@ void roll_opened(struct onward *ow)
     kept->is_agreed = kept->has_newcomers = kept->is_summing = false;
     if (kept_step(ow) >= 0 && ow->role.rank >= 0)
         ow->complete_step = kept_step(ow);
+    roll_mark_holding(ow);
 }
 
 static enum roll_standing standing_of(const struct roll *roll, uint32_t rank)

@@ -23,6 +23,9 @@ void roll_end_round(struct onward *ow, int64_t result_lineup, size_t result_byte
 /* Makes the program a holder of the state that has arrived. */
 void roll_take_arrival(struct onward *ow);
 
+/* Tells the launcher whether this worker has steps that a kill might lose. */
+void roll_mark_holding(struct onward *ow);
+
 /* Call this when an epoch opens. */
 void roll_opened(struct onward *ow);
 

@@ -63,10 +63,10 @@ static bool has_lost_program(const struct onward *ow)
 }
 
 /* Tells the controller where this worker waits for the others. */
-static void tell_wait(void *context)
+static void tell_wait(struct onward *ow)
 {
-    struct onward *ow = context;
     struct message message = {.kind = MESSAGE_WAITS, .wait = ow->worker->sums.wait};
+    message.wait.exchanges = ow->worker->sums.exchanges;
     if (!ow->worker->sums.stands_by)
         worker_send(ow, &message);
     if (has_lost_program(ow))
@@ -77,11 +77,25 @@ static void tell_wait(void *context)
         transport_interrupt(ow->transport);
 }
 
+static void watch_exchange(void *context, int64_t since_ns)
+{
+    struct onward *ow = context;
+    mark_waiting(ow, ow->worker->sums.stands_by ? 0 : since_ns);
+    if (since_ns != 0)
+        tell_wait(ow);
+}
+
+static void count_exchange(struct sums *sums)
+{
+    sums->exchanges = deadlock_count(sums->exchanges, sums->wait.place);
+}
+
 void sums_tell_end(struct onward *ow)
 {
     struct sums *sums = &ow->worker->sums;
     int64_t now_ns = clock_ns();
-    struct wait_point point = {.step = ow->complete_step, .place = WAIT_END};
+    struct wait_point point = {
+        .step = ow->complete_step, .place = WAIT_END, .is_final = final_work_has_begun(ow)};
     if (memcmp(&sums->wait, &point, sizeof point) != 0) {
         sums->wait = point;
         sums->wait_told_ns = now_ns;
@@ -94,7 +108,7 @@ void sums_tell_end(struct onward *ow)
 
 bool sums_create(struct onward *ow)
 {
-    ow->worker->sums.sum = sum_create((struct sum_watcher){tell_wait, ow});
+    ow->worker->sums.sum = sum_create((struct sum_watcher){watch_exchange, ow});
     return ow->worker->sums.sum != NULL;
 }
 
@@ -122,6 +136,7 @@ void sums_cancel(struct onward *ow)
 void sums_opened(struct onward *ow)
 {
     cpu_set_t cores;
+    ow->worker->sums.exchanges = 0;
     sum_confine(ow->worker->sums.sum, NULL, NULL, 0, 0);
     int here = (int)seats_count_workers(&ow->seats, ow->host);
     sum_expect_crowd(ow->worker->sums.sum,
@@ -162,8 +177,10 @@ bool sums_meet(struct onward *ow)
     struct wait_point point = {.step = ow->complete_step, .place = WAIT_STEP_END};
     ow->worker->sums.wait = point;
     if (pass_gate(ow) == ONWARD_OK && sum_meet(ow->worker->sums.sum, transport_team(ow->transport),
-                                               waits_number(&point)) == ONWARD_OK)
+                                               deadlock_number(&point)) == ONWARD_OK) {
+        count_exchange(&ow->worker->sums);
         return true;
+    }
     transport_note_loss(ow->transport);
     return false;
 }
@@ -181,7 +198,7 @@ void sums_deal(struct onward *ow, const int *ranks, const uint32_t *bounds, uint
 int sums_broadcast(struct onward *ow, void *bytes, size_t size)
 {
     return sum_spread(ow->worker->sums.sum, transport_team(ow->transport),
-                      waits_number(&ow->worker->sums.wait), NULL, (uint32_t)ow->role.size, bytes,
+                      deadlock_number(&ow->worker->sums.wait), NULL, (uint32_t)ow->role.size, bytes,
                       size);
 }
 
@@ -210,8 +227,9 @@ bool sums_collect(struct onward *ow, void *bytes, size_t size, bool is_newcomer)
     int code = transport_loss_seen(ow->transport) ? ONWARD_ERR_LOST : pass_gate(ow);
     if (code == ONWARD_OK)
         code = sum_collect(ow->worker->sums.sum, transport_team(ow->transport),
-                           waits_number(&ow->worker->sums.wait), bytes, size);
+                           deadlock_number(&ow->worker->sums.wait), bytes, size);
     stand_by(ow, false);
+    count_exchange(&ow->worker->sums);
     if (code != ONWARD_OK)
         transport_interrupt(ow->transport);
     return code == ONWARD_OK;
@@ -223,7 +241,7 @@ bool sums_spread(struct onward *ow, const int *ranks, uint32_t count, void *byte
 {
     ow->worker->sums.stands_by = true;
     int code = sum_spread(ow->worker->sums.sum, transport_team(ow->transport),
-                          waits_number(&ow->worker->sums.wait), ranks, count, bytes, size);
+                          deadlock_number(&ow->worker->sums.wait), ranks, count, bytes, size);
     ow->worker->sums.stands_by = false;
     return code == ONWARD_OK;
 }
@@ -367,7 +385,7 @@ int onward_sum_end(struct onward *ow, void *total)
         code = deal_meet(ow);
     if (code == ONWARD_OK)
         code = sum_end(ow->worker->sums.sum, transport_team(ow->transport),
-                       waits_number(&ow->worker->sums.wait), total);
+                       deadlock_number(&ow->worker->sums.wait), total);
     sum_cancel(ow->worker->sums.sum);
     mark_place(ow, ow->in_step ? BEAT_STEP : BEAT_FINAL);
     if (code == ONWARD_ERR_LOST)
@@ -376,6 +394,7 @@ int onward_sum_end(struct onward *ow, void *total)
         ow->worker->sums.is_refused = true;
         return refuse(ow, code, "onward_sum_end: %s", onward_error_message(code));
     }
+    count_exchange(&ow->worker->sums);
     ow->worker->sums.ended++;
     ow->worker->sums.refused[0] = '\0';
     return ONWARD_OK;

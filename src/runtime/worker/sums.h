@@ -20,6 +20,7 @@ struct sums {
     bool is_refused;             /* the newest sum could not begin, or could not end */
     char refused[REFUSED_BYTES]; /* the first error of the current sum; "": none */
     struct wait_point wait;      /* the newest place where this worker waited for the others */
+    uint64_t exchanges;          /* see struct wait_point */
     int64_t wait_told_ns;
     bool stands_by; /* this worker is a newcomer, for which nobody waits */
 };

@@ -1,6 +1,7 @@
 // NCCL over Unix sockets. An operation is a kernel in a stream, and waits for a lost peer until
 // ncclCommAbort. With GPU_DOUBLE_REMOTE=1 a closed peer also gives ncclRemoteError, as over TCP.
 #include "device.h"
+#include <algorithm>
 #include <atomic>
 #include <cstring>
 #include <deque>
@@ -24,6 +25,7 @@ struct ncclComm {
     int rank, size, device;
     bool blocks;
     std::vector<int> sockets[2];
+    std::vector<std::string> hosts;              // by rank; empty without GPU_DOUBLE_LINKS
     std::set<std::tuple<int, bool, bool>> links; // which have been used
     std::atomic<ncclResult_t> state{ncclSuccess}, remote{ncclSuccess};
     std::atomic<bool> is_aborted{false}, is_freed{false};
@@ -81,6 +83,21 @@ bool advance(int fd, Message &message)
     return moved > 0 || (moved < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
+// A transfer over a dead link never ends, and NCCL may or may not report an error.
+bool is_cut(ncclComm_t comm, int peer)
+{
+    if (comm->hosts.empty())
+        return false;
+    auto ends = std::minmax(comm->hosts[comm->rank], comm->hosts[peer]);
+    auto is = [&](std::string how) {
+        return !access((getenv("GPU_DOUBLE_LINKS") + how + ends.first + "." + ends.second).c_str(),
+                       F_OK);
+    };
+    if (is(".failing."))
+        comm->remote = ncclRemoteError;
+    return is(".failing.") || is(".silent.");
+}
+
 bool exchange(ncclComm_t comm, Lane lane, const std::vector<Message> &messages)
 {
     std::vector<std::deque<Message>> queues(2 * comm->size);
@@ -97,7 +114,9 @@ bool exchange(ncclComm_t comm, Lane lane, const std::vector<Message> &messages)
                 continue;
             Message &first = queue[0];
             int fd = comm->sockets[lane][first.peer];
-            if (!advance(fd, first)) {
+            if (lane == KERNEL && is_cut(comm, first.peer)) {
+                fd = -1;
+            } else if (!advance(fd, first)) {
                 fd = -1;
                 if (setting("GPU_DOUBLE_REMOTE", 0))
                     comm->remote = ncclRemoteError;
@@ -154,14 +173,21 @@ ncclResult_t connect_all(ncclComm_t comm)
     std::vector<size_t> gpus(comm->size);
     std::vector<Message> messages;
     size_t own = identity(comm->device);
+    char host[64] = "";
+    std::vector<char> hosts(sizeof host * comm->size);
+    gethostname(host, sizeof host - 1);
     for (int peer = 0; peer < comm->size; peer++) {
         for (Lane lane : {HOST, KERNEL})
             comm->sockets[lane].push_back(peer == comm->rank ? -1 : open_link(comm, peer, lane));
         messages.push_back({peer, true, (char *)&own, sizeof own});
         messages.push_back({peer, false, (char *)&gpus[peer], sizeof own});
+        messages.push_back({peer, true, host, sizeof host});
+        messages.push_back({peer, false, &hosts[peer * sizeof host], sizeof host});
     }
     if (!exchange(comm, HOST, messages))
         return ncclInternalError;
+    for (int peer = 0; peer < comm->size && getenv("GPU_DOUBLE_LINKS"); peer++)
+        comm->hosts.push_back(&hosts[peer * sizeof host]);
     if (std::set(gpus.begin(), gpus.end()).size() == gpus.size())
         return ncclSuccess;
     report("NCCL: two ranks have one GPU");

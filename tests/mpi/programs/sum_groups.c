@@ -104,8 +104,9 @@ static int try_plans(uint32_t rank, uint32_t workers, struct sum_messages *messa
     return 4 * 3 * 2;
 }
 
-static void keep_waiting(void *context)
+static void keep_waiting(void *context, int64_t since_ns)
 {
+    (void)since_ns;
     (void)context;
 }
 

@@ -13,6 +13,7 @@ mpi_tests += \
 	tests/mpi/python/python_places.mpi \
 	tests/mpi/python/python_ranks.mpi \
 	tests/mpi/python/python_resident.mpi \
+	tests/mpi/python/python_stalls.mpi \
 	tests/mpi/python/python_starts.mpi \
 	tests/mpi/python/python_steps.mpi \
 	tests/mpi/python/python_successors.mpi \
@@ -35,6 +36,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ranks_lightning.py \
 	tests/mpi/python/python_ranks_transformers.py \
 	tests/mpi/python/python_resident.py \
+	tests/mpi/python/python_stalls.py \
 	tests/mpi/python/python_starts.py \
 	tests/mpi/python/python_trackers.py \
 	tests/mpi/python/python_steps.py \

@@ -82,7 +82,7 @@ static const struct {
     {0, 'X'},              /* magic */
     {5, 1},                /* version */
     {6, BEAT_FINAL + 1},   /* place */
-    {7, 2},                /* flags */
+    {7, 12},               /* flags */
     {16, 0x80},            /* incarnation below 0 */
     {32, 0x80},            /* epoch below 0 */
     {47, 0xfe},            /* complete step -2 */

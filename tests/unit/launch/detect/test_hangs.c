@@ -339,6 +339,73 @@ START_TEST(waits_for_a_change_of_the_lineup)
 }
 END_TEST
 
+static void speak_with_four(double seconds)
+{
+    for (double end_s = now_s + seconds; now_s < end_s; now_s += 0.5)
+        for (int i = 0; i <= 4; i++)
+            take(i, i <= 2 ? "a" : "b");
+}
+
+START_TEST(waits_longer_when_most_stall_and_learns_no_limit_from_that)
+{
+    for (int i = 1; i <= 3; i++)
+        move(i, BEAT_STEP);
+    speak_with_four(599);
+    expect_nothing();
+    struct beats_finding late = find_late();
+    ck_assert(late.is_common && late.late_count == 3 && late.kill_s == 600);
+    speak_with_four(2);
+    expect(BEATS_HANG, 101, "a");
+    for (int i = 1; i <= 3; i++) {
+        beats_of[i].longest_ms = 601000;
+        move(i, i == 2 ? BEAT_STEP : BEAT_INSIDE);
+    }
+    speak_with_four(61);
+    expect(BEATS_HANG, 102, "a");
+    ck_assert(!beats_find(beats, now_s).is_common);
+}
+END_TEST
+
+/* A worker is late (L), waits (w), or waits without the state (n). */
+static const struct {
+    const char *workers;
+    enum beat_holding holding;
+    double hang_s, limit_s;
+} copies[] = {{"Lnnn", BEAT_HOLDS_STATE, -1, 3600}, {"LLLL", BEAT_HOLDS_STATE, 3, 3600},
+              {"Lwnn", BEAT_HOLDS_STATE, -1, 60},   {"LwLw", BEAT_HOLDS_STATE, 3, 3},
+              {"LwLw", BEAT_HOLDS_SHARD, 3, 3600},  {"LLww", BEAT_HOLDS_SHARD, 3, 3}};
+
+START_TEST(spares_the_last_copy)
+{
+    begin(copies[_i].hang_s);
+    for (int i = 1; i <= 4; i++) {
+        char kind = copies[_i].workers[i - 1];
+        beats_of[i].holding = kind == 'n' ? BEAT_HOLDS_NOTHING : (uint8_t)copies[_i].holding;
+        move(i, kind == 'L' ? BEAT_STEP : BEAT_INSIDE);
+    }
+    speak_with_four(copies[_i].limit_s);
+    expect_nothing();
+    speak_with_four(1);
+    ck_assert_int_eq(beats_find(beats, now_s).pid, 101);
+}
+END_TEST
+
+START_TEST(bounds_a_transfer_that_never_ends)
+{
+    begin(10);
+    beats_of[1].is_held_up = true;
+    speak(100);
+    expect_nothing();
+    beats_of[2].is_held_up = true;
+    speak(29);
+    ck_assert_int_eq(find_late().kind, BEATS_STANDSTILL);
+    ck_assert_int_eq(find_late().kind, BEATS_NOTHING);
+    expect_nothing();
+    speak(1);
+    ck_assert_int_eq(beats_find(beats, now_s).kind, BEATS_STANDSTILL);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("hangs");
@@ -361,6 +428,9 @@ int main(void)
     tcase_add_test(test, waits_for_the_last_of_the_workers_to_come_back);
     tcase_add_test(test, waits_for_who_was_killed_to_be_gone);
     tcase_add_test(test, waits_for_a_change_of_the_lineup);
+    tcase_add_test(test, waits_longer_when_most_stall_and_learns_no_limit_from_that);
+    tcase_add_loop_test(test, spares_the_last_copy, 0, sizeof copies / sizeof *copies);
+    tcase_add_test(test, bounds_a_transfer_that_never_ends);
     suite_add_tcase(suite, test);
     return run_suite(suite);
 }

@@ -1,0 +1,156 @@
+"""After a failure of the process group, finds the pairs of hosts that cannot talk (doc/developers/links.md).
+
+Two workers at a time connect over the group's backend. Rounds of the library keep the pairs in step, and give
+all workers the same results. The launcher then chooses the hosts to leave out.
+"""
+import contextlib
+import functools
+import json
+import os
+import socket
+import threading
+import time
+from typing import Callable, Dict, List, Optional, Sequence, Set, Tuple
+
+import torch
+
+from .._runtime.runtime import Runtime
+from .._torch import sum_plan
+from .._torch.connection import Connection
+
+Pair = Tuple[int, int]  # of ranks, the lower one first
+
+_STANDSTILL, _DEAD_LINKS = "standstill.json", "dead_links.json"  # as in src/launch/detect/link_watch.h
+_PROBE_BYTES, _NAME_BYTES = 1 << 18, 64
+_LOOK_S, _VERDICT_S = 0.02, 90
+_MARGIN = 4  # A probe has failed only if it had so many times as long as the slowest good one.
+
+
+def detect_s() -> float:
+    """The launcher's --detect."""
+    return float(os.environ.get("ONWARD_DETECT_S") or 5)
+
+
+def standstill_s(directory: str) -> float:
+    """How long the launcher has seen all workers wait for transfers."""
+    with contextlib.suppress(OSError, ValueError):
+        if _STANDSTILL in os.listdir(directory):  # The listing makes NFS forget that the file was missing.
+            with open(os.path.join(directory, _STANDSTILL)) as file:
+                return float(json.load(file)["seconds"])
+    return 0
+
+
+def plan_waves(plan: sum_plan.Plan, hosts: Sequence[int]) -> List[List[Pair]]:
+    """The pairs on different hosts that a sum or a ring uses. No rank is twice in a wave."""
+    size = len(hosts)
+    used = {(rank, peer) for rank in range(size) for level in plan.levels(rank, size * size * sum_plan.UNIT)
+            for peer, _ in level.targets} | {(rank, (rank + 1) % size) for rank in range(size)}
+    waves: List[Dict[int, Pair]] = []
+    for pair in sorted({(min(each), max(each)) for each in used if hosts[each[0]] != hosts[each[1]]}):
+        wave = next((each for each in waves if each.keys().isdisjoint(pair)), None)
+        if wave is None:
+            waves.append(wave := {})
+        wave.update(dict.fromkeys(pair, pair))
+    return [sorted(set(wave.values())) for wave in waves]
+
+
+class _LineupChanged(Exception):
+    """All workers raise this after the same round."""
+
+
+class LinkProbe:
+    """`number` is the same on all workers. is_current() tells whether the lineup is still that of `hosts`."""
+
+    def __init__(self, runtime: Runtime, backend: str, device: torch.device, number: int, rank: int,
+                 hosts: Sequence[int], is_current: Callable[[], bool]) -> None:
+        self._runtime, self._backend, self._device, self._number = runtime, backend, device, number
+        self._rank, self._hosts, self._is_current = rank, hosts, is_current
+        self._connection: Optional[Connection] = None
+
+    def run(self, plan: sum_plan.Plan, has_worked: bool) -> None:
+        """All workers call this. If no pair can talk and no group ever could, the settings are at fault."""
+        waves = plan_waves(plan, self._hosts)
+        with contextlib.suppress(_LineupChanged):
+            for attempt in range(3):
+                limit_s = detect_s() / 2 * _MARGIN ** attempt
+                failed, slowest_s = self._try_waves(waves, limit_s)
+                if not failed or attempt and not slowest_s and not has_worked:
+                    return
+                if _MARGIN * slowest_s < limit_s and (slowest_s or attempt):
+                    return self._report(failed)
+
+    def _gather(self, width: int, find: Callable[[], Sequence[float]]) -> List[List[float]]:
+        """One round, which gives up to `width` numbers of each worker."""
+        def numbers() -> List[float]:
+            return [0.0] * (1 + width * self._rank) + list(find()) if self._is_current() else [1]
+
+        has_changed, *found = self._runtime.sum_over_workers(1 + width * len(self._hosts), numbers)
+        if self._connection and not self._connection.close():  # The peer has needed it until now.
+            self._runtime.drop_out(f"{self._backend} did not end a probe")
+        self._connection = None
+        if has_changed:
+            raise _LineupChanged
+        return [found[at:at + width] for at in range(0, len(found), width)]
+
+    def _try_waves(self, waves: List[List[Pair]], limit_s: float) -> Tuple[List[Pair], float]:
+        """Each failure takes the whole limit, so a host that has failed with two others is tried no more."""
+        hosts, slowest_s = self._hosts, 0.0
+        failed: List[Pair] = []
+        unreached: Dict[int, Set[int]] = {host: set() for host in hosts}
+        for wave in waves:
+            pairs = [(a, b) for a, b in wave if hosts[b] not in unreached[hosts[a]]
+                     and max(len(unreached[hosts[a]]), len(unreached[hosts[b]])) < 2]
+            own = next((pair for pair in pairs if self._rank in pair), None)
+            seconds = self._gather(1, lambda: [self._try_pair(own, limit_s)] if own else [])
+            for a, b in pairs:
+                if all(seconds[a] + seconds[b]):
+                    slowest_s = max(slowest_s, *seconds[a], *seconds[b])
+                    continue
+                failed.append((a, b))
+                unreached[hosts[a]].add(hosts[b])
+                unreached[hosts[b]].add(hosts[a])
+        return failed, slowest_s
+
+    def _try_pair(self, pair: Pair, limit_s: float) -> float:
+        """Returns the seconds that the probe took, or 0 after a failure."""
+        began, index = time.monotonic(), pair.index(self._rank)
+        folder = os.path.join(self._runtime.directory, f"torch.{self._number}.{pair[0]}.{pair[1]}.{limit_s}")
+        with torch.inference_mode(False):
+            sent, received = torch.zeros(2, _PROBE_BYTES, dtype=torch.uint8, device=self._device)
+        self._connection = connection = Connection(self._backend, self._device, folder, index, 2)
+        connection.submit(functools.partial(connection.exchange, [(1 - index, sent)],
+                                            [(1 - index, received)]))
+
+        def wait(is_idle: threading.Event) -> bool:
+            while not is_idle.wait(_LOOK_S):
+                if not self._runtime.poll() or time.monotonic() > began + limit_s:
+                    connection.abort("no answer")
+            if connection.error is not None:
+                connection.close()
+            return connection.error is None
+
+        return time.monotonic() - began if connection.finish(wait) else 0
+
+    def _report(self, failed: List[Pair]) -> None:
+        rows = self._gather(_NAME_BYTES, lambda: list(socket.gethostname().encode()[:_NAME_BYTES]))
+        names = [bytes(map(int, row)).rstrip(b"\0").decode(errors="replace") for row in rows]
+
+        def tell() -> List[float]:
+            if self._rank == 0:
+                self._await_launcher([[names[a], names[b]] for a, b in failed])
+            return []
+        self._gather(1, tell)
+
+    def _await_launcher(self, pairs: List[List[str]]) -> None:
+        """The launcher restarts mpirun, or removes the file if no host can go."""
+        runtime, limit = self._runtime, time.monotonic() + _VERDICT_S
+        path = os.path.join(runtime.directory, _DEAD_LINKS)
+        try:
+            with open(path, "w") as file:
+                json.dump(dict(incarnation=int(runtime.incarnation), backend=self._backend, pairs=pairs), file)
+        except OSError as error:
+            runtime.warn(f"{' and '.join(pairs[0])} cannot talk, and the launcher cannot be told: {error}")
+            return
+        while runtime.waiting() and os.path.exists(path) and time.monotonic() < limit:
+            time.sleep(_LOOK_S)
+        runtime.poll()

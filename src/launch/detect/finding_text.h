@@ -1,0 +1,13 @@
+/* finding_text.h - puts the findings of beats.h into words. */
+#ifndef LAUNCH_FINDING_TEXT_H
+#define LAUNCH_FINDING_TEXT_H
+
+#include "launch/detect/beats.h"
+
+/* The first is for beats_find, the second for beats_find_late. hang_s is the user's setting. */
+void finding_describe(const struct beats_finding *finding, double hang_s, char *text,
+                      size_t text_bytes);
+void finding_describe_late(const struct beats_finding *late, double hang_s, char *text,
+                           size_t text_bytes);
+
+#endif

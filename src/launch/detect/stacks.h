@@ -1,0 +1,32 @@
+/* stacks.h - fetches the workers' stacks from their keepers, and groups equal ones.
+ *
+ * A group is {"workers": [{"rank", "host", "pid"}], "frames": [TEXT]}, innermost frame first. */
+#ifndef LAUNCH_STACKS_H
+#define LAUNCH_STACKS_H
+
+#include <stdio.h>
+
+#include "launch/detect/beats.h"
+#include "launch/hosts/keepers.h"
+
+/* `onward stacks' creates the first file in the run directory. The launcher writes {"groups"} into
+ * the second, and then removes the first. */
+#define STACKS_QUESTION "stacks.asked"
+#define STACKS_ANSWER "stacks.json"
+
+struct stacks {
+    json_t *texts; /* {"HOST INDEX/PID": TEXT} during stacks_fetch, else NULL */
+};
+
+/* Waits up to 3 s for the stacks of all workers, or of `only` unless that is NULL. Returns the
+ * groups, the smallest first, since the odd worker is mostly the cause. */
+json_t *stacks_fetch(struct stacks *stacks, struct keepers *keepers, const struct beats *beats,
+                     const struct beats_finding *only);
+/* Takes a keeper's message with a stack. */
+void stacks_take(struct stacks *stacks, uint32_t host, const json_t *message);
+/* Adds functions and source lines to the frames of C, as far as addr2line finds them in a second.
+ */
+void stacks_add_sources(json_t *groups);
+void stacks_print(const json_t *groups, FILE *file);
+
+#endif
