@@ -42,6 +42,7 @@ lab_more_tests = \
 	tests/lab/gang_nodes.lab \
 	tests/lab/group_link.lab \
 	tests/lab/grow.lab \
+	tests/lab/health_check.lab \
 	tests/lab/in_place.lab \
 	tests/lab/in_place_resident.lab \
 	tests/lab/kept_shards.lab \

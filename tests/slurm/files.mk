@@ -25,5 +25,6 @@ slurm_tests = \
 	tests/slurm/templates.slurm \
 	tests/slurm/time_limit.slurm \
 	tests/slurm/trainers.slurm \
+	tests/slurm/unhealthy.slurm \
 	tests/slurm/torchrun.slurm
 EXTRA_DIST += tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh

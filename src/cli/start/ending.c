@@ -225,6 +225,13 @@ static bool has_more_to_do(const struct supervise_result *result, int exit_code)
     return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
 }
 
+static void requeue(const struct batch_system *batch, const struct supervise_result *result)
+{
+    batch->requeue();
+    if (*result->unhealthy_hosts && batch->avoid_hosts)
+        batch->avoid_hosts(result->unhealthy_hosts);
+}
+
 int ending_leave_job(const struct launch_options *options, const struct succession *succession,
                      const struct rundir *rundir, const struct supervise_result *result,
                      int exit_code)
@@ -242,7 +249,7 @@ int ending_leave_job(const struct launch_options *options, const struct successi
         say("SIG%s may mean that job %s is deleted: it does not go back into the queue",
             portable_signal_name(result->signal), batch_job());
     else if (requeues && batch)
-        batch->requeue();
+        requeue(batch, result);
     else if (requeues)
         say("--requeue: this is no job of Slurm, PBS or LSF");
     /* A first launcher that follows ends the job at this news, so the requeue comes before. */

@@ -28,7 +28,8 @@ struct place {
     char job[PLACES_JOB_BYTES];      /* the Slurm job that lent the host; "" if it is not lent */
     bool is_offered;                 /* That job still waits for the launcher's answer. */
     bool is_local;
-    bool is_shunned; /* The host was drained, so no new job should get it. */
+    bool is_unhealthy; /* A requeued job must not get this host again. */
+    bool is_shunned;   /* The host was drained, so no new job should get it. */
 
     /* The next command of mpirun is built from these three (allot.h). */
     bool usable;

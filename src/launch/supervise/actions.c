@@ -209,6 +209,16 @@ static void carry_out_on_host(struct supervision *s, const struct supervisor_act
         go_on_without(s, place);
 }
 
+static void list_unhealthy(struct supervision *s)
+{
+    struct words words = words_start(s->result->unhealthy_hosts, sizeof s->result->unhealthy_hosts);
+    for (uint32_t i = 0; i < s->places->count; i++) {
+        const struct place *place = &s->places->list[i];
+        if (place->is_unhealthy && words.used + strlen(place->host.name) + 1 < words.room)
+            words_add(&words, "%s%s", words.used ? "," : "", place->host.name);
+    }
+}
+
 void actions_carry_out(struct supervision *s, const struct supervisor_action *action)
 {
     switch (action->type) {
@@ -260,6 +270,7 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         kill_mpirun(s);
         break;
     case DO_END:
+        list_unhealthy(s);
         task_end(s);
         break;
     }

@@ -21,6 +21,9 @@ void host_changes_set_members(struct supervision *s, uint32_t count);
 /* Sets the number of workers that an operator wants, and raises --max if that is lower. */
 void host_changes_scale(struct supervision *s, uint32_t workers);
 
+/* Drains a host that is unhealthy, and tells the user why. */
+void host_changes_reject(struct supervision *s, struct place *place, const char *reason);
+
 /* Checks the host file for changes. */
 void host_changes_look(struct supervision *s);
 /* Call the first when the task has accepted a request, and the second when it has a new lineup. */

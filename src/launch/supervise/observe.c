@@ -85,6 +85,14 @@ static void note_ending(struct supervision *s)
         s->timing.leaves_until_s = now_s + s->settings->settle_s;
 }
 
+static void note_failed_check(struct supervision *s, uint32_t host, const json_t *message)
+{
+    char reason[256];
+    snprintf(reason, sizeof reason, "has failed its health check (%.200s)",
+             event_text(message, "unhealthy"));
+    host_changes_reject(s, &s->places->list[host], reason);
+}
+
 static void take_message(void *context, uint32_t host, const json_t *message)
 {
     struct supervision *s = context;
@@ -94,6 +102,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
     bool is_error = event_number(message, "stream") == STDERR_FILENO;
     if (output)
         output_take(is_error ? &s->mpirun.error_output : &s->mpirun.output, output, size);
+    else if (json_object_get(message, "unhealthy"))
+        note_failed_check(s, host, message);
     else if (warning)
         supervise_warn(s, warning);
     else if (json_object_get(message, "ready"))

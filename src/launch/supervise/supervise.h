@@ -66,7 +66,8 @@ struct supervise_result {
     bool was_asked_to_stop; /* An operator requested the stop. */
     double seconds;         /* since the first start */
     int restarts;
-    uint32_t hosts_lost; /* A host that returns and fails again counts twice. */
+    char unhealthy_hosts[1024]; /* with commas */
+    uint32_t hosts_lost;        /* A host that returns and fails again counts twice. */
 };
 
 /* Sets the default time limits. */
