@@ -35,14 +35,15 @@ bool links_hold_up(enum link_grade grade, const struct link_pace *pace)
     return grade != LINK_GOOD && (is_longer || pace->waiting_share > least_gain);
 }
 
-/* Without a calm step to compare, good links are assumed to take as long as the work. */
+/* Without a calm step to compare, good links are assumed to add a quarter to the work. */
 bool links_removal_pays(const struct link_pace *pace, uint32_t removed_workers)
 {
     double good_s =
-        pace->calm_step_s > 0 ? pace->calm_step_s : 2 * (1 - pace->waiting_share) * pace->step_s;
-    return removed_workers > 0 && removed_workers < pace->workers &&
-           good_s * pace->workers / (pace->workers - removed_workers) <
-               (1 - least_gain) * pace->step_s;
+        pace->calm_step_s > 0 ? pace->calm_step_s : 1.25 * (1 - pace->waiting_share) * pace->step_s;
+    if (removed_workers == 0 || removed_workers >= pace->workers)
+        return false;
+    return pace->breaks_mpirun || good_s * pace->workers / (pace->workers - removed_workers) <
+                                      (1 - least_gain) * pace->step_s;
 }
 
 struct price {

@@ -27,11 +27,13 @@ struct link_pace {
     double calm_step_s;   /* of so many workers while all links were good; 0: unknown */
     double waiting_share; /* of the time in which all workers waited at once */
     uint32_t workers;
+    bool breaks_mpirun; /* mpirun has started again while links lose packets */
 };
 
 /* Returns whether the task loses enough time for a link of this grade to be named. */
 bool links_hold_up(enum link_grade grade, const struct link_pace *pace);
-/* Returns whether a step would be a tenth shorter with good links and fewer workers. */
+/* Returns whether a step would be a tenth shorter with good links and fewer workers. Restarts cost
+ * more than any slow step, since their number is limited. */
 bool links_removal_pays(const struct link_pace *pace, uint32_t removed_workers);
 
 struct link_pair {

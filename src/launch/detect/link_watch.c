@@ -17,7 +17,8 @@ enum { SURVEYS_PER_DETECTION = 5, SURVEYS_PER_WINDOW = 15, MOST_PAIRS = 8192, MO
 /* A window is judged so many surveys after its end, since a bad link delays the reports. */
 enum { REPORT_SURVEYS = 2, TEXT_BYTES = 256, EVIDENCE_BYTES = 80 };
 
-static const double least_survey_s = 0.5, most_survey_s = 2, retry_s = 60, remind_s = 600;
+static const double least_survey_s = 0.5, most_survey_s = 2, recent_s = 60, retry_s = 60,
+                    remind_s = 600;
 /* These are fractions of detect_s. */
 static const double dead_share = 0.75, absent_share = 0.5;
 
@@ -43,6 +44,7 @@ struct link_watch {
     double stepped_s, computed_s; /* when a step last ended, and a worker was last in its program */
     double survey_s;              /* when the next survey is due */
     uint64_t surveys;
+    double restarted_s; /* when mpirun last started again, or 0 */
     bool tells_standstill;
     struct step_window {
         double begun_s;
@@ -99,6 +101,7 @@ void link_watch_begin(struct link_watch *watch, int64_t incarnation)
 {
     forget_surveys(watch);
     watch->tells_standstill = true; /* The launcher before may have left the file. */
+    watch->restarted_s = watch->incarnation > 0 ? clock_now_s() : 0;
     watch->incarnation = incarnation;
     watch->stepped_s = watch->computed_s = clock_now_s();
     watch->survey_s = watch->stepped_s + least_survey_s;
@@ -350,6 +353,8 @@ static void judge_traffic(struct link_watch *watch, uint32_t host, double best_b
             snprintf(evidence, sizeof evidence,
                      "is slow: it carries %.2f MB/s, and the best link %.1f MB/s",
                      links_bytes_per_s(&sum) / 1e6, best_bytes_per_s / 1e6);
+        watch->pace.breaks_mpirun |= grade == LINK_LOSSY && watch->restarted_s > 0 &&
+                                     clock_now_s() - watch->restarted_s < recent_s;
         if (links_hold_up(grade, &watch->pace))
             add_finding(&watch->found, pair, evidence);
     }

@@ -125,6 +125,9 @@ bool sums_collect(struct onward *ow, void *bytes, size_t size, bool is_newcomer)
         answers[i].lineup = 1;
         answers[i].result_lineup = answers[i].result_lineup > 0 ? 1 : answers[i].result_lineup;
     }
+    for (uint32_t i = 0; i < count * count && team.fault == FAULT_UNASKED_RESULT; i++)
+        if (answers[i / count].round < answers[i % count].round)
+            answers[i / count].wish = WISH_ONCE;
     return is_whole;
 }
 

@@ -82,6 +82,7 @@ static void start_relay(struct player *player)
                                  .occupant.is_relay = true};
     player->has_lost_relay = player->is_done = false;
     player->news_ms = 0;
+    keepers_pair(player);
     members_call_change();
 }
 
@@ -169,7 +170,7 @@ static void live(void)
         player->is_alive = player->is_killed = false;
         player->place = (struct kept_place){0};
         members_call_change();
-        sleep_until(player, team.now_ms + exchanges_delay_ms());
+        keepers_replace(player);
     }
 }
 
@@ -182,7 +183,7 @@ static void hit(struct player *player, bool kills)
     wake(player, team.now_ms);
 }
 
-/* Kills a program unless it is the only one in the newest round but one, or kills mpirun, or only
+/* Kills a program that has an heir, or kills mpirun, or only
  * changes the lineup. */
 static void strike(void)
 {
@@ -221,6 +222,7 @@ static void start_player(struct player *player)
     player->wake_ms = 0;
     player->is_alive = true;
     player->is_in_change = player->is_done = false;
+    keepers_open(player);
     getcontext(&player->context);
     player->context.uc_stack = (stack_t){.ss_sp = stacks[player - players], .ss_size = STACK_BYTES};
     makecontext(&player->context, live, 0);
@@ -284,7 +286,7 @@ static const char *play(uint64_t seed, enum fault fault)
 
 int main(int argc, char **argv)
 {
-    static const char *const faults[] = {NULL, "uncounted waits", "stale result"};
+    static const char *const faults[] = {NULL, "uncounted waits", "stale result", "unasked result"};
     long count = argc > 1 ? atol(argv[1]) : 2000, first = argc > 2 ? atol(argv[2]) : 1, lineups = 0;
     for (long seed = first; seed < first + count; seed++, lineups += team.lineup)
         if (play((uint64_t)seed, FAULT_NONE)) {

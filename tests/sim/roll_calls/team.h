@@ -20,6 +20,7 @@ enum fault {
     FAULT_NONE,
     FAULT_UNCOUNTED_WAITS, /* workers in different sums count as deadlocked */
     FAULT_STALE_RESULT,    /* a total is offered although a later exchange has overwritten it */
+    FAULT_UNASKED_RESULT,  /* a former spare gets a result between two steps */
     FAULT_COUNT
 };
 
@@ -74,6 +75,11 @@ int64_t exchanges_delay_ms(void);
 void exchanges_reset(void);
 void exchanges_serve_controller(void);
 void exchanges_tell_wait(struct player *player);
+
+void keepers_open(const struct player *player);
+void keepers_pair(const struct player *player);
+/* Returns when the successor of a dead program is ready. */
+void keepers_replace(struct player *player);
 
 void members_call_change(void);
 /* Opens the next lineup if all members have come to the change. */

@@ -90,6 +90,9 @@ START_TEST(removes_only_for_a_shorter_step)
     struct link_pace pace = {.step_s = 1.4, .calm_step_s = 1, .workers = 4};
     ck_assert(links_hold_up(LINK_LOSSY, &pace) && !links_hold_up(LINK_SLOW, &pace));
     ck_assert(!links_removal_pays(&pace, 1));
+    pace.breaks_mpirun = true;
+    ck_assert(links_removal_pays(&pace, 1));
+    pace.breaks_mpirun = false;
     pace.step_s = 1.6;
     ck_assert(links_removal_pays(&pace, 1) && !links_removal_pays(&pace, 2));
     pace.calm_step_s = 0;
