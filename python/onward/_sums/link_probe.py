@@ -145,9 +145,10 @@ class LinkProbe:
         """The launcher restarts mpirun, or removes the file if no host can go."""
         runtime, limit = self._runtime, time.monotonic() + _VERDICT_S
         path = os.path.join(runtime.directory, _DEAD_LINKS)
+        result = dict(incarnation=int(runtime.incarnation), backend=self._backend, pairs=pairs)
         try:
             with open(path, "w") as file:
-                json.dump(dict(incarnation=int(runtime.incarnation), backend=self._backend, pairs=pairs), file)
+                json.dump(result, file)
         except OSError as error:
             runtime.warn(f"{' and '.join(pairs[0])} cannot talk, and the launcher cannot be told: {error}")
             return

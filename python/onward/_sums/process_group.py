@@ -195,9 +195,9 @@ class Meetings:
             self._group.close()
         backend, size = self._choose_backend(rank), len(self.seats)
         # The keepers find a dead link of gloo by TCP's counters. NCCL mostly goes past the kernel.
-        patience_s = link_probe.detect_s() * (0.6 if backend == "nccl" else 12) + _PATIENCE_S_PER_WORKER * size
+        patience_s = link_probe.detect_s() * (0.6 if backend == "nccl" else 12)
         self._group = WatchedGroup(self._runtime, backend, self.device, name, rank, size,
-                                   patience_s * 2 ** self._alarms)
+                                   (patience_s + _PATIENCE_S_PER_WORKER * size) * 2 ** self._alarms)
         self._name, self.summing = name, None
 
     def _hand_over(self) -> None:

@@ -34,7 +34,8 @@ class WatchedGroup:
         self._progress, self._moved, self._looked = connection.progress(), time.monotonic(), 0.0
         self._watch = None
         if backend == "nccl":  # Freeing memory or loading a kernel lets any call of CUDA wait for NCCL.
-            self._watch = LossWatch(runtime, self._is_gpu_waiting, lambda: connection.abort("a worker was lost"))
+            self._watch = LossWatch(runtime, self._is_gpu_waiting,
+                                    lambda: connection.abort("a worker was lost"))
 
     def close(self) -> None:
         """Afterwards no job writes into its tensors."""
