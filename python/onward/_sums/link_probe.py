@@ -47,9 +47,9 @@ def plan_waves(plan: sum_plan.Plan, hosts: Sequence[int]) -> List[List[Pair]]:
             for peer, _ in level.targets} | {(rank, (rank + 1) % size) for rank in range(size)}
     waves: List[Dict[int, Pair]] = []
     for pair in sorted({(min(each), max(each)) for each in used if hosts[each[0]] != hosts[each[1]]}):
-        wave = next((each for each in waves if each.keys().isdisjoint(pair)), None)
-        if wave is None:
-            waves.append(wave := {})
+        wave: Dict[int, Pair] = next((each for each in waves if each.keys().isdisjoint(pair)), {})
+        if not wave:
+            waves.append(wave)
         wave.update(dict.fromkeys(pair, pair))
     return [sorted(set(wave.values())) for wave in waves]
 

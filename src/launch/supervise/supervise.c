@@ -143,7 +143,7 @@ static bool accuse_of_link(void *context, const char *host, bool removes, const 
     }
     snprintf(line, sizeof line, "host %.80s is drained, since %.256s", host, text);
     supervise_warn(s, line);
-    place->is_shunned = true;
+    place->is_shunned = place->is_unhealthy = true;
     host_changes_set_standing(s, place, STANDING_DRAINED);
     requests_put_host(s, "drain", host, "onward, for a bad link");
     return true;

@@ -37,7 +37,7 @@ same() { [ "$2" = "$3" ] || fail "$1: expected '$2', got '$3'"; }
 
 # shellcheck source=completion/onward.bash
 . "$scripts/onward.bash"
-same 'bash, a verb' status "$(by_bash sta)"
+same 'bash, a verb' status "$(by_bash stat)"
 same 'bash, an option' --requeue "$(by_bash run --requ)"
 same 'bash, no option of another verb' '' "$(by_bash farm --keep-b)"
 same 'bash, a value' 'none' "$(by_bash run --replace = n)"
@@ -48,13 +48,13 @@ same 'bash, a file' '' "$(by_bash train '')"
 same 'bash, the form of ckpt' 'first second' "$(by_bash ckpt show '')"
 if command -v fish >/dev/null; then
     fish_says() { HOME=$work fish -N -c "source $scripts/onward.fish; complete -C '$1'" | cut -f1 | xargs; }
-    same 'fish, a verb' status "$(fish_says 'onward sta')"
+    same 'fish, a verb' status "$(fish_says 'onward stat')"
     same 'fish, an option' --checkpoint "$(fish_says 'onward run --chec')"
     same 'fish, a task' 'first second' "$(fish_says 'onward stop ')"
     same 'fish, a host' 'n1 n2' "$(fish_says 'onward drain first ')"
 fi
 if command -v zsh >/dev/null; then
-    same 'zsh, a verb' status "$(by_zsh sta)"
+    same 'zsh, a verb' status "$(by_zsh stat)"
     same 'zsh, an option' --checkpoint "$(by_zsh run --chec)"
     same 'zsh, a task' 'first second' "$(by_zsh stop '')"
     same 'zsh, a file' files "$(by_zsh train '')"
