@@ -7,7 +7,7 @@ builddir=${builddir:-.}
 name=$(basename "$0" .mpi)
 folder=$(cd "$(dirname "$0")" && pwd)
 command -v mpirun >/dev/null || { echo "no mpirun here"; exit 77; }
-mpirun --version | grep -q 'Open MPI) [5-9]' || { echo "Open MPI 5 or later is needed"; exit 77; }
+grep -q '^# any Open MPI:' "$0" || mpirun --version | grep -q 'Open MPI) [5-9]' || { echo "Open MPI 5 or later is needed"; exit 77; }
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
 work=$(mktemp -d "${TMPDIR:-/tmp}/onward-$name.XXXXXX")

@@ -17,7 +17,7 @@ run() { # TASK STATUS ARGUMENT...
     call "$task" "$expected" run --task "$task" --local-dir "$ONWARD_LOCAL_DIR" "$@"
 }
 under_mpirun() {
-    timeout -k 10 "$limit_s" mpirun --allow-run-as-root --bind-to none --mca btl self,sm --mca mpi_yield_when_idle 1 "$@" </dev/null
+    timeout -k 10 "$limit_s" mpirun --allow-run-as-root --bind-to none --mca btl self,vader --mca mpi_yield_when_idle 1 "$@" </dev/null
 }
 
 # These judge the last call. Final work may be done twice.
