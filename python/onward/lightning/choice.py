@@ -3,8 +3,9 @@ import functools
 from typing import Any, Dict, List, Optional
 
 from .._ranks.world import choose_size
+from ..trainers import process
 from . import refusals
-from .private import pl
+from .private import fabric, pl
 from .strategy import OnwardStrategy
 
 _counts: List[Optional[int]] = []  # of the devices that each Trainer of the script has asked for
@@ -77,6 +78,8 @@ def install() -> None:
         initialize(self, *arguments, **options)
 
     connector.__init__ = choosing
+    if process.directory():  # A Trainer for one device would import mpi4py, and so restart the program.
+        fabric.plugins.environments.MPIEnvironment.detect = staticmethod(lambda: False)
     pl.strategies.StrategyRegistry.register("onward", OnwardStrategy, description="outlives its workers")
     _answer_for_ranks("num_nodes", lambda strategy: strategy.told_nodes)
     _answer_for_ranks("num_devices", lambda strategy: strategy.ranks // strategy.told_nodes)
