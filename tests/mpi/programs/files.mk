@@ -18,7 +18,9 @@ ridge_check_LDADD = libtrain.la libstore.la libcore.la libbase.la
 ridge_check_SOURCES = tests/mpi/programs/ridge_check.c
 # Programs of earlier releases, which tests/mpi/library/released.mpi compiles with the header of then.
 dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c \
-	tests/data/released/1/power.h tests/data/released/1/stencil.c
+	tests/data/released/1/power.h tests/data/released/1/stencil.c \
+	tests/data/released/3/onward.h tests/data/released/3/onward_keep.h \
+	tests/data/released/3/power.c tests/data/released/3/power.h
 # Programs that use the library wrongly.
 noinst_PROGRAMS = mistaken
 mistaken_CPPFLAGS = $(trial_CPPFLAGS)
