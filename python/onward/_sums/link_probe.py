@@ -68,13 +68,15 @@ class LinkProbe:
         self._connection: Optional[Connection] = None
 
     def run(self, plan: sum_plan.Plan, has_worked: bool) -> None:
-        """All workers call this. If no pair can talk and no group ever could, the settings are at fault."""
+        """All workers call this. has_worked tells whether any group has ever carried a transfer."""
+        # If no pair can talk, the cause is shared. But two hosts have only one link, and one can go on alone.
+        may_all_fail = has_worked and len(set(self._hosts)) == 2
         waves = plan_waves(plan, self._hosts)
         with contextlib.suppress(_LineupChanged):
             for attempt in range(3):
                 limit_s = detect_s() / 2 * _MARGIN ** attempt
                 failed, slowest_s = self._try_waves(waves, limit_s)
-                if not failed or attempt and not slowest_s and not has_worked:
+                if not failed or attempt and not slowest_s and not may_all_fail:
                     return
                 if _MARGIN * slowest_s < limit_s and (slowest_s or attempt):
                     return self._report(failed)

@@ -37,6 +37,7 @@ struct lineup_view {
     double flowed_s;
     uint32_t late_holders, waiting_holders;
     const char *late_host, *waiting_host; /* of the shards of these workers; "": several hosts */
+    const char *stalled_host;             /* the same for all late workers */
     uint32_t longest_ms;
     double moved_s; /* when a worker last moved, or began to wait for the others */
 };
@@ -57,6 +58,8 @@ static void view_worker(const struct entry *entry, struct lineup_view *view)
         ++*(is_inside ? &view->waiting_holders : &view->late_holders);
     if (entry->beat.holding == BEAT_HOLDS_SHARD)
         note_host(is_inside ? &view->waiting_host : &view->late_host, entry->beat.host);
+    if (!is_inside)
+        note_host(&view->stalled_host, entry->beat.host);
     view->final += entry->beat.place == BEAT_FINAL;
     view->moved_s = fmax(view->moved_s, is_inside ? entry->waits_s : entry->moved_s);
 }
@@ -108,10 +111,11 @@ static bool has_given_limit(const struct beats *beats)
     return beats->settings.hang_s > 0 || beats->hurries;
 }
 
+/* Half of the workers suffice if they are on several hosts. */
 static bool is_common(const struct lineup_view *view)
 {
     uint32_t late = view->count - view->inside;
-    return late > 1 && late > view->inside;
+    return late > 1 && (late > view->inside || (late == view->inside && !*view->stalled_host));
 }
 
 /* A shard has a mirror on another host, or with one host in another worker. A waiting worker that

@@ -371,7 +371,8 @@ static const struct {
     const char *workers;
     enum beat_holding holding;
     double hang_s, limit_s;
-} copies[] = {{"Lnnn", BEAT_HOLDS_STATE, -1, 3600}, {"LLLL", BEAT_HOLDS_STATE, 3, 3600},
+} copies[] = {{"LwLw", BEAT_HOLDS_STATE, -1, 600},  {"LLww", BEAT_HOLDS_STATE, -1, 60},
+              {"Lnnn", BEAT_HOLDS_STATE, -1, 3600}, {"LLLL", BEAT_HOLDS_STATE, 3, 3600},
               {"Lwnn", BEAT_HOLDS_STATE, -1, 60},   {"LwLw", BEAT_HOLDS_STATE, 3, 3},
               {"LwLw", BEAT_HOLDS_SHARD, 3, 3600},  {"LLww", BEAT_HOLDS_SHARD, 3, 3}};
 
