@@ -117,7 +117,7 @@ void beats_take(struct beats *beats, const struct beat *beat, double now_s)
     }
     if (is_new || beat->moves != entry->beat.moves)
         take_longest(entry, beat);
-    if (is_new || !beat->is_held_up)
+    if (is_new || (beat->rank >= 0 && !beat->is_held_up))
         entry->flowed_s = now_s;
     if (!is_new && beat->moves != entry->beat.moves)
         entry->moved_s = now_s;

@@ -53,7 +53,6 @@ static void view_worker(const struct entry *entry, struct lineup_view *view)
     view->count++;
     view->inside += is_inside;
     view->held_up += entry->beat.is_held_up;
-    view->flowed_s = fmax(view->flowed_s, entry->flowed_s);
     if (entry->beat.holding != BEAT_HOLDS_NOTHING)
         ++*(is_inside ? &view->waiting_holders : &view->late_holders);
     if (entry->beat.holding == BEAT_HOLDS_SHARD)
@@ -72,6 +71,8 @@ static struct lineup_view view_lineup(const struct beats *beats, double now_s)
         const struct entry *entry = &beats->entries[i];
         if (entry->longest_ms > view.longest_ms)
             view.longest_ms = entry->longest_ms;
+        /* The time in which all waited for a worker that is gone by now was no standstill. */
+        view.flowed_s = fmax(view.flowed_s, entry->flowed_s);
         view.killed |= entry->killed && !entry->gone;
         if (entry->gone || entry->killed)
             continue;

@@ -407,6 +407,21 @@ START_TEST(bounds_a_transfer_that_never_ends)
 }
 END_TEST
 
+START_TEST(takes_the_wait_for_a_killed_worker_for_no_standstill)
+{
+    begin(40);
+    move(1, BEAT_STEP);
+    for (int i = 2; i <= 4; i++)
+        beats_of[i].is_held_up = true;
+    speak_with_four(41);
+    beats_killed(beats, beats_find(beats, now_s).index, now_s);
+    expect_nothing();
+    beats_lost(beats, 2, "", 0);
+    expect_nothing();
+    ck_assert_int_eq(find_late().kind, BEATS_NOTHING);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("hangs");
@@ -432,6 +447,7 @@ int main(void)
     tcase_add_test(test, waits_longer_when_most_stall_and_learns_no_limit_from_that);
     tcase_add_loop_test(test, spares_the_last_copy, 0, sizeof copies / sizeof *copies);
     tcase_add_test(test, bounds_a_transfer_that_never_ends);
+    tcase_add_test(test, takes_the_wait_for_a_killed_worker_for_no_standstill);
     suite_add_tcase(suite, test);
     return run_suite(suite);
 }
