@@ -1,5 +1,7 @@
 # src/core: decisions; no MPI, no HDF5, no I/O.
 libcore_la_SOURCES = \
+	src/core/blame.c \
+	src/core/blame.h \
 	src/core/cadence.c \
 	src/core/cadence.h \
 	src/core/controller.c \

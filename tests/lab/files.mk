@@ -43,6 +43,7 @@ lab_more_tests = \
 	tests/lab/group_link.lab \
 	tests/lab/grow.lab \
 	tests/lab/health_check.lab \
+	tests/lab/quarantine.lab \
 	tests/lab/in_place.lab \
 	tests/lab/in_place_resident.lab \
 	tests/lab/kept_shards.lab \

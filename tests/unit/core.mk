@@ -10,6 +10,7 @@ unit_tests += \
 	tests/unit/core/test_salvage \
 	tests/unit/core/test_shards \
 	tests/unit/core/test_sumplan \
+	tests/unit/core/test_blame \
 	tests/unit/core/test_verdict
 unit_tests += tests/unit/core/supervisor/test_budget tests/unit/core/supervisor/test_refill tests/unit/core/supervisor/test_demand
 unit_tests += tests/unit/core/supervisor/test_figure tests/unit/core/supervisor/test_supervisor

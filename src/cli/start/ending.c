@@ -17,6 +17,7 @@
 #include "launch/batch/batch.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
+#include "store/rundir/health_record.h"
 #include "store/rundir/rundir_completion.h"
 
 static const char *result_place(const struct rundir *rundir, char *path, size_t path_bytes)
@@ -99,6 +100,15 @@ static void add_doubt(const struct rundir *rundir, char *text, size_t text_bytes
     fclose(file);
 }
 
+static void tell_suspects(const struct rundir *rundir)
+{
+    char line[HEALTH_LINE_BYTES];
+    json_t *suspects = health_record_load(rundir_path(rundir));
+    for (size_t i = 0; i < json_array_size(suspects); i++)
+        say("%s", health_record_describe(json_array_get(suspects, i), line));
+    json_decref(suspects);
+}
+
 int ending_report(const struct launch_options *options, struct supervise_result *result,
                   const struct rundir *rundir, const struct task_record *record)
 {
@@ -128,6 +138,8 @@ int ending_report(const struct launch_options *options, struct supervise_result 
                                .hosts_lost = result->hosts_lost};
     progress_end_line(&end, text, sizeof text);
     add_doubt(rundir, text, sizeof text);
+    if (!options->quiet)
+        tell_suspects(rundir);
     if (result->exit_code != 0) {
         say("%s", text);
         if (is_resumable)

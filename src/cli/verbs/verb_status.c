@@ -13,6 +13,7 @@
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
+#include "store/rundir/health_record.h"
 
 enum { MAX_TASKS = 100000 };
 
@@ -115,6 +116,15 @@ static void print_running(const struct run_status *status)
     }
 }
 
+static void print_suspects(const struct rundir *rundir)
+{
+    char line[HEALTH_LINE_BYTES];
+    json_t *suspects = health_record_load(rundir_path(rundir));
+    for (size_t i = 0; i < json_array_size(suspects); i++)
+        row("health", health_record_describe(json_array_get(suspects, i), line));
+    json_decref(suspects);
+}
+
 static int print_table(const struct rundir *rundir, const char *task,
                        const struct standing *standing)
 {
@@ -140,6 +150,7 @@ static int print_table(const struct rundir *rundir, const char *task,
         print_metrics(status);
         if (standing->owned)
             print_running(status);
+        print_suspects(rundir);
         row("updated", status->time);
         if (status->text[0])
             row("text", status->text);
@@ -170,6 +181,7 @@ static json_t *standing_json(const struct rundir *rundir, const char *task,
                   "memory_bytes", (json_int_t)standing->memory_bytes);
     if (root && standing->has_status)
         add_status(root, &standing->status);
+    json_object_set_new(root, "suspects", health_record_load(rundir_path(rundir)));
     return root;
 }
 

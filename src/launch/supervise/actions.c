@@ -166,6 +166,7 @@ static void kill_mpirun(struct supervision *s)
     if (!mpirun_kill(&s->mpirun, &s->standby))
         supervise_say(s, "onward: some processes of the task could not be killed");
     await_file_server(s);
+    health_look(s, true);
     observe_files(s);
     watch_end(&s->watch);
     joins_look(s, true);

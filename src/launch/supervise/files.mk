@@ -8,6 +8,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/disk_full.h \
 	src/launch/supervise/growth.c \
 	src/launch/supervise/growth.h \
+	src/launch/supervise/health.c \
+	src/launch/supervise/health.h \
 	src/launch/supervise/host_changes.c \
 	src/launch/supervise/host_changes.h \
 	src/launch/supervise/inheritance.c \
@@ -34,6 +36,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/residents.h \
 	src/launch/supervise/restart_file.c \
 	src/launch/supervise/restart_file.h \
+	src/launch/supervise/rollback.c \
+	src/launch/supervise/rollback.h \
 	src/launch/supervise/signals.c \
 	src/launch/supervise/signals.h \
 	src/launch/supervise/starts.c \

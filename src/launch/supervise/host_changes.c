@@ -51,7 +51,7 @@ void host_changes_set_standing(struct supervision *s, const struct place *place,
                                                 .standing = standing});
 }
 
-static void set_slots(struct supervision *s, struct place *place, uint32_t slots)
+void host_changes_set_slots(struct supervision *s, struct place *place, uint32_t slots)
 {
     place->host.slots = slots;
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_LISTED,
@@ -93,7 +93,7 @@ struct place *host_changes_want(struct supervision *s, const struct host *host)
     place = place ? place : &s->places->list[s->places->count - 1];
     place->is_unhealthy = false;
     if (is_fresh || place->host.slots < host->slots)
-        set_slots(s, place, host->slots);
+        host_changes_set_slots(s, place, host->slots);
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_WANTED,
                                                 .host = supervise_index(s, place)});
     return place;
@@ -158,7 +158,7 @@ static void take_fewer(struct supervision *s, struct place *place, uint32_t slot
             "its members stay, unless they are drained (onward drain)",
             place->host.name, slots, before);
     if (!is_needed)
-        set_slots(s, place, place->listed_slots = slots);
+        host_changes_set_slots(s, place, place->listed_slots = slots);
     supervise_warn(s, text);
 }
 
@@ -173,7 +173,7 @@ static void take_slots(struct supervision *s, const struct hosts *list)
         if (slots < place->host.slots)
             take_fewer(s, place, slots);
         else
-            set_slots(s, place, place->listed_slots = slots);
+            host_changes_set_slots(s, place, place->listed_slots = slots);
     }
 }
 
@@ -326,21 +326,6 @@ static void drain(struct supervision *s, struct place *place)
                           "back before the job ends");
     else if (s->settings->job.give_back)
         host_changes_set_standing(s, place, STANDING_LEAVING);
-}
-
-/* A working host is drained by the task, which refuses if too few workers would be left. */
-void host_changes_reject(struct supervision *s, struct place *place, const char *reason)
-{
-    char text[VIEWER_LINE_BYTES];
-    snprintf(text, sizeof text, "host %.80s %.240s", place->host.name, reason);
-    supervise_warn(s, text);
-    if (s->places->is_alone)
-        return;
-    place->is_unhealthy = true;
-    if (is_used(s, place))
-        requests_put_host(s, "drain", place->host.name, "onward, because the host is unhealthy");
-    else
-        drain(s, place);
 }
 
 /* A request from the host file must not set the number of members, because add_hosts has done

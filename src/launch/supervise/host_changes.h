@@ -21,8 +21,7 @@ void host_changes_set_members(struct supervision *s, uint32_t count);
 /* Sets the number of workers that an operator wants, and raises --max if that is lower. */
 void host_changes_scale(struct supervision *s, uint32_t workers);
 
-/* Drains a host that is unhealthy, and tells the user why. */
-void host_changes_reject(struct supervision *s, struct place *place, const char *reason);
+void host_changes_set_slots(struct supervision *s, struct place *place, uint32_t slots);
 
 /* Checks the host file for changes. */
 void host_changes_look(struct supervision *s);

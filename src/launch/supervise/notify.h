@@ -22,7 +22,8 @@ struct notify;
 
 /* The command receives these fields in its environment. Texts that are too long are cut. */
 struct notification {
-    /* complete, stopped, failed, waiting, host-lost, slow, or interrupted (the launcher died) */
+    /* complete, stopped, failed, waiting, host-lost, slow, quarantine, or interrupted (the launcher
+     * died) */
     const char *event;
     const char *text;  /* the event, described for a person */
     const char *hosts; /* the lost hosts as NAME,..., or NULL */

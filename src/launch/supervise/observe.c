@@ -18,6 +18,7 @@
 #include "launch/supervise/inheritance.h"
 #include "launch/supervise/joins.h"
 #include "launch/supervise/notify.h"
+#include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
 
 /* Resident programs stand still from the end of one mpirun until the launcher has seen that end. */
@@ -87,10 +88,12 @@ static void note_ending(struct supervision *s)
 
 static void note_failed_check(struct supervision *s, uint32_t host, const json_t *message)
 {
-    char reason[256];
-    snprintf(reason, sizeof reason, "has failed its health check (%.200s)",
+    char text[VIEWER_LINE_BYTES];
+    const char *name = s->places->list[host].host.name;
+    snprintf(text, sizeof text, "host %.80s has failed its health check (%.200s)", name,
              event_text(message, "unhealthy"));
-    host_changes_reject(s, &s->places->list[host], reason);
+    if (!health_accuse(s, name, EVIDENCE_PROOF, text))
+        supervise_warn(s, text);
 }
 
 static void take_message(void *context, uint32_t host, const json_t *message)
@@ -175,8 +178,10 @@ static void take_event(void *context, const json_t *logged)
 {
     struct supervision *s = context;
     const char *what = event_text(logged, "event");
-    if (!strcmp(what, "relaunch")) /* starts.c has shown it already. */
+    if (!strcmp(what, "relaunch")) { /* starts.c has shown it already. */
+        health_see_event(s, logged);
         return;
+    }
     json_t *event = json_copy((json_t *)logged);
     if (!strcmp(what, "lost") && json_object_get(event, "host"))
         add_end(s, event);
@@ -186,6 +191,7 @@ static void take_event(void *context, const json_t *logged)
         notify_of_slow(s, event);
     losses_note(&s->losses, event);
     requests_event(s, event);
+    health_see_event(s, event);
     detector_event(&s->detector, event);
     timing_show_event(s, event);
     json_decref(event);
@@ -279,6 +285,8 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool is_over)
     timing_excuse_steps(s);
     disk_full_look(s);
     opening_look(s);
+    health_look(s, false);
+    rollback_look(s);
     if (s->supervisor.policy.outlives_hosts && mpirun_lost_host(&s->mpirun))
         look_for_lost_daemons(s);
     if (*s->losses.poison)

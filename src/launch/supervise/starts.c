@@ -9,6 +9,7 @@
 #include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
 #include "launch/supervise/residents.h"
+#include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
 
 static void export_number(const char *name, int64_t number)
@@ -67,6 +68,10 @@ void starts_claim(struct supervision *s, bool is_again)
 {
     struct rundir *rundir = s->settings->rundir;
     struct error error = {.errno_value = 0};
+    if (rollback_carry_out(s, &error) != ONWARD_OK) {
+        supervise_fail(s, &error);
+        return;
+    }
     watch_end(&s->starts.next_watch);
     watch_start(&s->starts.next_watch, rundir, s->incarnation + 1);
     rundir_name_start(rundir, s->standby.child.pid > 0 ? s->standby.start : s->starts.count + 1);

@@ -15,6 +15,7 @@
 #include "launch/supervise/host_changes.h"
 #include "launch/supervise/inheritance.h"
 #include "launch/supervise/observe.h"
+#include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
 
 /* A restart waits so long for a full disk, unless --wait says otherwise. */
@@ -124,29 +125,12 @@ static void open_supervisor(struct supervision *s)
                                                     .flag = s->places->list[i].is_local});
 }
 
-/* No drain can end over a dead link, so the host's standing changes before the task accepts it. */
 static bool accuse_of_link(void *context, const char *host, bool removes, const char *text)
 {
-    char line[VIEWER_LINE_BYTES];
-    struct supervision *s = context;
-    struct place *place = removes ? places_find(s->places, host) : NULL;
-    uint32_t slots = 0;
-    for (uint32_t i = 0; i < s->places->count; i++) {
-        const struct supervised_host *other = &s->supervisor.hosts[i];
-        if (&s->places->list[i] != place && other->standing == STANDING_LISTED &&
-            supervisor_host_answers(other))
-            slots += other->slots;
-    }
-    if (!place || slots == 0 || slots < s->supervisor.policy.min_workers) {
-        supervise_warn(s, text);
-        return false;
-    }
-    snprintf(line, sizeof line, "host %.80s is drained, since %.256s", host, text);
-    supervise_warn(s, line);
-    place->is_shunned = place->is_unhealthy = true;
-    host_changes_set_standing(s, place, STANDING_DRAINED);
-    requests_put_host(s, "drain", host, "onward, for a bad link");
-    return true;
+    if (host && health_accuse(context, host, removes ? EVIDENCE_PROOF : EVIDENCE_REMARK, text))
+        return true;
+    supervise_warn(context, text);
+    return false;
 }
 
 static int open_detector(struct supervision *s, struct error *error)
@@ -180,6 +164,9 @@ static int open_parts(struct supervision *s, struct error *error)
     open_supervisor(s);
     if (code == ONWARD_OK)
         code = inheritance_take(s, error);
+    if (code == ONWARD_OK)
+        code = rollback_carry_out(s, error);
+    health_open(s);
     host_watch_start(&s->host_watch);
     if (code == ONWARD_OK)
         code = open_detector(s, error);
@@ -229,6 +216,7 @@ static void close_parts(struct supervision *s)
                       s->parting.unconfirmed);
     if (!s->leadership.has_left)
         prometheus_write(s->settings->rundir, *s->result->state ? s->result->state : NULL);
+    health_close(s);
     signals_close(&s->signals);
     detector_close(&s->detector);
     plain_close(&s->plain);

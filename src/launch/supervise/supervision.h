@@ -16,6 +16,7 @@
 #include "launch/supervise/cause.h"
 #include "launch/supervise/disk_full.h"
 #include "launch/supervise/growth.h"
+#include "launch/supervise/health.h"
 #include "launch/supervise/leadership.h"
 #include "launch/supervise/mpirun.h"
 #include "launch/supervise/opening.h"
@@ -56,7 +57,10 @@ struct supervision {
     struct opening_watch opening;
     struct host_watch host_watch;
     struct requests requests;
-    struct loss_streak losses;
+    struct {
+        struct loss_streak losses;
+        struct health health;
+    };
     struct growth growth;
     struct timing timing;
     struct signals signals;

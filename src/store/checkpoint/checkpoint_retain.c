@@ -12,6 +12,7 @@
 #include "store/checkpoint/checkpoint_internal.h"
 #include "store/checkpoint/checkpoint_list.h"
 #include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
 /* The pieces of a folder that stay: those that a master names, and those of later incarnations. */
 struct needed {
@@ -216,6 +217,15 @@ static bool is_kept(const struct checkpoint_entry *entry, const struct checkpoin
     return entry->usable && keep->every > 0 && entry->id.step % keep->every == 0;
 }
 
+/* Returns the step up to which the program has verified its results, or -1 if it verifies none. */
+static int64_t read_verified_step(const char *run)
+{
+    json_t *root = run_file_load(run, "evidence/verified");
+    int64_t step = root ? json_integer_value(json_object_get(root, "step")) : -1;
+    json_decref(root);
+    return step;
+}
+
 static int remove_old(const char *run, const struct checkpoint_id *committed,
                       const struct checkpoint_keep *keep, const struct checkpoint_listing *listing,
                       struct error *error)
@@ -224,12 +234,17 @@ static int remove_old(const char *run, const struct checkpoint_id *committed,
     const struct checkpoint_entry *best =
         find_best(entries, listing->count, committed, &keep->best);
     uint32_t newer = 0, finite = 0;
+    int64_t verified_step = read_verified_step(run);
     int code = ONWARD_OK;
     for (size_t i = 0; i < listing->count && code == ONWARD_OK; i++) {
         bool is_finite = counts(&entries[i], committed) &&
                          strcmp(entries[i].metric.name, CHECKPOINT_NOT_FINITE) != 0;
         bool is_old = !is_kept(&entries[i], keep, best, newer) && !(is_finite && finite == 0);
         finite += is_finite;
+        if (is_finite && entries[i].id.step <= verified_step) { /* A rollback needs this one. */
+            is_old = false;
+            verified_step = -1;
+        }
         if (is_old)
             code = fence_check(keep->fence, error);
         if (is_old && code == ONWARD_OK)

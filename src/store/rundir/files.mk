@@ -1,5 +1,7 @@
 # src/store/rundir: the run directory: status, events, requests, claims.
 libstore_la_SOURCES += \
+	src/store/rundir/health_record.c \
+	src/store/rundir/health_record.h \
 	src/store/rundir/lease.c \
 	src/store/rundir/lease.h \
 	src/store/rundir/run_file.c \

@@ -1,0 +1,38 @@
+/* health.h - collects the evidence for core/blame.h, records it, and carries out quarantines.
+ *
+ * Evidence comes from the event log, from the launcher's own findings, and from the files that
+ * Python programs leave in RUN/evidence (python/onward/_runtime/evidence.py). */
+#ifndef LAUNCH_HEALTH_H
+#define LAUNCH_HEALTH_H
+
+#include <jansson.h>
+
+#include "core/blame.h"
+
+struct supervision;
+
+struct health {
+    struct blame blame;
+    struct health_case { /* beside the suspect of the same index */
+        json_t *text;
+        uint32_t gpus;        /* how many its host has, if the suspect is a GPU */
+        uint32_t taken_slots; /* from that host */
+        bool is_enforced;
+    } cases[BLAME_SUSPECTS];
+    json_t *absent;    /* stored suspects on hosts that this launcher does not have */
+    json_t *explained; /* the joins, hangs and exceptions that may explain a loss */
+    int64_t step, acquitted_step;
+    double look_s, stepped_s;
+};
+
+/* Takes over the quarantines of earlier launchers. */
+void health_open(struct supervision *s);
+void health_close(struct supervision *s);
+/* Reads the programs' evidence. Unless is_urgent, that happens a few times a second. */
+void health_look(struct supervision *s, bool is_urgent);
+void health_see_event(struct supervision *s, const json_t *event);
+/* Returns whether the host is quarantined now. */
+bool health_accuse(struct supervision *s, const char *host, enum evidence_kind kind,
+                   const char *text);
+
+#endif

@@ -1,0 +1,18 @@
+/* rollback.h - the launcher's part when a task goes back to its last verified step.
+ *
+ * Workers that have outvoted one of them write that step into RUN/evidence/rollback. The later
+ * checkpoints may be wrong, and a controller must not find them. So they are set aside between two
+ * starts of mpirun. The file goes last, which tells the workers that they may go on. */
+#ifndef LAUNCH_ROLLBACK_H
+#define LAUNCH_ROLLBACK_H
+
+#include "base/error.h"
+
+struct supervision;
+
+/* Ends the incarnation if the workers wait for that. */
+void rollback_look(struct supervision *s);
+/* Call this while no controller runs. */
+int rollback_carry_out(struct supervision *s, struct error *error);
+
+#endif
