@@ -26,6 +26,7 @@ python_files = \
 	python/onward/_runtime/__init__.py \
 	python/onward/_runtime/alone.py \
 	python/onward/_runtime/detour.py \
+	python/onward/_runtime/evidence.py \
 	python/onward/_runtime/failure.py \
 	python/onward/_runtime/library.py \
 	python/onward/_runtime/local_rank.py \
@@ -45,13 +46,17 @@ python_files = \
 	python/onward/_state/saving.py \
 	python/onward/_state/tail.py \
 	python/onward/_steps/__init__.py \
+	python/onward/_steps/audit.py \
 	python/onward/_steps/doubts.py \
 	python/onward/_steps/notes.py \
 	python/onward/_steps/parcels.py \
 	python/onward/_steps/parts.py \
 	python/onward/_steps/playing.py \
+	python/onward/_steps/results.py \
+	python/onward/_steps/rollback.py \
 	python/onward/_steps/shared_map.py \
 	python/onward/_steps/steps.py \
+	python/onward/_steps/vote.py \
 	python/onward/_sums/__init__.py \
 	python/onward/_sums/deferred_sum.py \
 	python/onward/_sums/group_sum.py \

@@ -11,7 +11,7 @@ from torch import nn  # noqa: E402
 from torch.distributed.fsdp import CPUOffloadPolicy, fully_shard  # noqa: E402
 
 import onward  # noqa: E402
-from onward.sharded import first_values, kernels, operations, private, verifier  # noqa: E402
+from onward.sharded import first_values, kernels, operations, private  # noqa: E402
 from onward.sharded.cut import Cut  # noqa: E402
 from onward.sharded.journal import Journal  # noqa: E402
 
@@ -222,16 +222,6 @@ def test_the_least_number_of_workers_follows_the_free_memory():
     cut = Cut(range(4), 1)
     assert [cut.least_workers(1200, room, None) for room in (0, 1399, 1400, 1800, 3600)] == [4, 4, 3, 2, 1]
     assert [cut.least_workers(1200, 10 ** 6, free) for free in (99, 100, 300)] == [4, 3, 2]
-
-
-def test_only_a_worker_that_two_others_outvote_is_blamed():
-    def passes(size, wrong):
-        return [[((part - shift) % size, part + 9 * wrong((part - shift) % size, shift)) for part in range(6)]
-                for shift in range(3)]
-
-    assert verifier.blame(passes(3, lambda worker, _: worker == 1)) == 1
-    assert verifier.blame(passes(2, lambda worker, _: worker == 1)) is None
-    assert verifier.blame(passes(3, lambda _, shift: shift)) is None
 
 
 class ThroughViews(torch.optim.SGD):

@@ -8,8 +8,9 @@ import re
 import sys
 import traceback
 import types
-from typing import Any, Callable, Iterator, NoReturn, Optional, Type
+from typing import Any, Callable, Dict, Iterator, NoReturn, Optional, Type
 
+_PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _SIGNS_OF_WORKER = ("DataLoader worker (pid", "out of memory", "can't allocate memory", "RESOURCE_EXHAUSTED")
 # CUDA's texts for faults of the hardware or its driver. An illegal address or an assertion is the program's.
 _SIGNS_OF_GPU = re.compile(r"(CUDA|HIP) error: .*(uncorrectable|unspecified launch failure|unknown error|"
@@ -44,6 +45,47 @@ class ExitWatch:
         frame = self._outermost
         has_returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
         return None if has_returned or self._status in (None, 0) else f"sys.exit({self._status!r})"
+
+
+class Whereabouts:
+    """Where the program was when it raised. By the time of the excepthook its loops are closed."""
+
+    def __init__(self) -> None:
+        self.part: Optional[int] = None
+        self.is_in_round: Callable[[], bool] = bool  # Another worker repeats the work of a round.
+        self._is_in_loop = False
+        self._left_at: Dict[int, int] = {}  # the line of each frame, by its id
+
+    def enter_step(self) -> None:
+        """Is called before the program gets a batch."""
+        self._is_in_loop = True
+
+    def leave_loop(self) -> None:
+        """Is called however the loop ends."""
+        self._is_in_loop = False
+        self._left_at = {id(frame): line for frame, line in traceback.walk_stack(sys._getframe(1))
+                         if not frame.f_code.co_filename.startswith(_PACKAGE)}
+
+    def was_in_loop(self, error: BaseException) -> bool:
+        """Whether the exception has ended the loop over steps. After `break' some frame has moved on."""
+        same = [self._left_at[id(frame)] == line for frame, line in traceback.walk_tb(error.__traceback__)
+                if id(frame) in self._left_at]
+        return self._is_in_loop or bool(same) and all(same)
+
+
+def is_refusal(error: BaseException) -> bool:
+    """Whether onward itself has raised it, to tell a mistake of the program."""
+    trace = error.__traceback__
+    while trace and trace.tb_next:
+        trace = trace.tb_next
+    return bool(trace and trace.tb_frame.f_code.co_filename.startswith(_PACKAGE)
+                and dis.opname[trace.tb_frame.f_code.co_code[trace.tb_lasti]] == "RAISE_VARARGS")
+
+
+def signature(error: BaseException) -> str:
+    """Is the same on workers that fail alike, whatever their data."""
+    last = [(each.filename, each.lineno) for each in traceback.extract_tb(error.__traceback__, -1)]
+    return f"{type(error).__name__} {last}"
 
 
 class AfterExitFunctions:

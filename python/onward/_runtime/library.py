@@ -286,6 +286,10 @@ class Calls:
         """Forgets a round that the program has left. False: other workers are in it, so that cannot be."""
         return False
 
+    def place(self) -> Any:
+        """The wire.Place of a resident program, or else None."""
+        return None
+
     def allow_rejoin(self, allows: bool) -> bool:
         """Lets the next calls return if this worker is outdated. Returns whether it is."""
         return False

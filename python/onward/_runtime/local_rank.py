@@ -3,36 +3,42 @@
 A process holds its number by an abstract name of a Unix socket. The kernel frees that name however the
 process ends, and the process that replaces it finds the number free. The socket takes no connections.
 
-A broken GPU stays visible. So a process that ends by a fault of its GPU leaves a file in the run directory,
-and later processes prefer the free GPU with the fewest such files.
+A broken GPU stays visible. So a process prefers the free GPU with the least evidence in health.json.
 """
-import collections
-import contextlib
 import errno
 import hashlib
+import json
 import os
 import socket
 import sys
 from typing import Dict, List, Tuple
 
 _MOST = 4096
-_FAULTS, _INHERITED = "gpu-faults", "LOCAL_RANK_OF_ONWARD"
+_INHERITED = "LOCAL_RANK_OF_ONWARD"
 _claims: Dict[str, Tuple[int, socket.socket]] = {}  # by the run directory
+gpus = 0  # on this host, if this process has been shown only its own
+
+
+def _count_gpus() -> int:
+    return gpus or (sys.modules["torch"].cuda.device_count() if "torch" in sys.modules else 0)
 
 
 def _preferred(directory: str) -> List[int]:
     try:
-        faults = collections.Counter(name.rpartition(".")[0] for name in os.listdir(f"{directory}/{_FAULTS}"))
-    except OSError:
+        with open(os.path.join(directory, "health.json")) as file:
+            doubts = {each["gpu"]: (bool(each["quarantined"]), float(each["score"]))
+                      for each in json.load(file)["suspects"]
+                      if each["host"] == socket.gethostname() and each["gpu"] >= 0}
+    except (OSError, ValueError, KeyError, TypeError):
         return []
-    gpus = range(sys.modules["torch"].cuda.device_count() if "torch" in sys.modules else 0)
-    return sorted(gpus, key=lambda number: faults[f"{socket.gethostname()}.{number}"])
+    return sorted(range(_count_gpus() if doubts else 0), key=lambda number: doubts.get(number, (False, 0)))
 
 
 def claim(directory: str) -> int:
     """This process's number in the task of `directory`: the lowest free one, unless its GPU has failed."""
+    global gpus
     if is_inherited():
-        number, descriptor = map(int, os.environ.pop(_INHERITED).split())
+        number, descriptor, gpus = map(int, os.environ.pop(_INHERITED).split())
         _claims[directory] = number, socket.socket(fileno=descriptor)
         os.set_inheritable(descriptor, False)
     if directory in _claims:
@@ -54,7 +60,7 @@ def keep_over_exec() -> None:
     """Lets the program that this process is about to execute have the same number."""
     for number, holder in _claims.values():
         holder.set_inheritable(True)
-        os.environ[_INHERITED] = f"{number} {holder.fileno()}"
+        os.environ[_INHERITED] = f"{number} {holder.fileno()} {gpus}"
 
 
 def is_inherited() -> bool:
@@ -70,11 +76,7 @@ def _release() -> None:
 os.register_at_fork(after_in_child=_release)  # The processes of a DataLoader outlive a killed worker.
 
 
-def note_fault(text: str) -> None:
-    """Records that the GPU of this process's number has failed."""
-    for directory, (number, _) in _claims.items():
-        with contextlib.suppress(OSError):  # Without the record the next process only tries the GPU again.
-            os.makedirs(f"{directory}/{_FAULTS}", exist_ok=True)
-            name = f"{socket.gethostname()}.{number}.{os.urandom(4).hex()}"
-            with open(f"{directory}/{_FAULTS}/{name}", "w") as file:
-                print(text, file=file)
+def describe_gpu() -> Dict[str, int]:
+    """The number of this process's GPU, and how many the host has. Empty if it has chosen none."""
+    count = _count_gpus() if _claims else 0
+    return {"gpu": next(iter(_claims.values()))[0] % count, "gpus": count} if count else {}

@@ -16,7 +16,7 @@ import types
 from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Type,
                     Union)
 
-from . import failure, library, local_rank
+from . import evidence, failure, library, local_rank
 from .metrics import Metrics
 from .runtime import Runtime
 
@@ -70,6 +70,7 @@ class Member:
                     "step_count": library.UNTIL_FINISH if steps is None else steps}
         self.runtime = Runtime(calls, {name: _text(value) for name, value in settings.items()})
         self.step_metrics = Metrics(self.runtime)
+        self.whereabouts, self._has_failed_alike = failure.Whereabouts(), False
         self._pid = os.getpid()
         self._hook = sys.excepthook
         if self.runtime.is_launched:
@@ -273,7 +274,7 @@ class Member:
         if call and watch.handled:
             self._drop_out_if_local(watch.handled)
         if call:
-            self.runtime.give_up(f"the program ended in step {self.step} by {call}")
+            self._blame_program(f"the program ended in step {self.step} by {call}")
         if self.runtime.phase == "forward":  # A logger may still upload, and the task is complete only then.
             self.runtime.busy()
             last.action = self._complete
@@ -305,31 +306,56 @@ class Member:
             self.runtime.leave()
         self.runtime.close()
 
+    def _gets_second_opinion(self, error: BaseException) -> bool:
+        """Whether other workers can show that the exception is this worker's, and have not refuted that."""
+        runtime, where, key = self.runtime, self.whereabouts, failure.signature(error)
+        if not failure.is_of_file_system(error):
+            if runtime.role.size == 1 or runtime.is_joining or failure.is_refusal(error) \
+                    or not isinstance(error, Exception) or "ONWARD_INCARNATION" not in os.environ:
+                return False
+            if runtime.phase == "forward" and not where.is_in_round():
+                # Nobody repeats such code, and this worker may be the one that saves the model there.
+                if not where.was_in_loop(error) or runtime.role.rank == 0 and \
+                        evidence.has_failed_alike(self.directory, key, None, 1):
+                    return False
+        if self._follows_loss(error) and not evidence.is_recorded(self.directory, f"{self.step} {key}"):
+            return False
+        self._has_failed_alike = evidence.has_failed_alike(self.directory, f"{self.step} {key}", where.part,
+                                                           runtime.role.size)
+        return not self._has_failed_alike
+
     def _drop_out_if_local(self, error: BaseException) -> None:
-        """Ends this worker alone, if another may well succeed. A file gets one such chance in a step."""
-        raised = type(error), error, error.__traceback__
-        if failure.is_of_gpu(error):
-            local_rank.note_fault(failure.summary(*raised))
-            self.runtime.drop_out(failure.summary(*raised))
-        if self.runtime.phase in ("steps", "forward") and (
-                failure.is_of_worker(error) or failure.is_of_file_system(error)
-                and failure.is_first(self.directory, f"step{self.step}", *raised)):
-            self.runtime.drop_out(failure.summary(*raised))
+        """Ends this worker alone, if another may well succeed."""
+        is_of_gpu, is_of_worker = failure.is_of_gpu(error), failure.is_of_worker(error)
+        if is_of_gpu or self.runtime.phase in ("steps", "forward") and (
+                is_of_worker or self._gets_second_opinion(error)):
+            text = failure.summary(type(error), error, error.__traceback__)
+            evidence.give(self.directory, "kill" if is_of_worker else "failure", self.step, text,
+                          is_of_gpu or isinstance(error, RuntimeError) and not is_of_worker)
+            self.runtime.drop_out(text)
+
+    def _follows_loss(self, error: BaseException) -> bool:
+        """Whether a worker was lost in this step, whose numbers may have caused the error."""
+        if self._models and self.runtime.phase == "steps" and isinstance(error, RuntimeError):
+            self.runtime.await_loss()  # the error may be one of torch's process group
+        return self.runtime.phase != "forward" and not self.runtime.ok()
+
+    def _blame_program(self, text: str) -> None:
+        if self.runtime.phase != "start" and not self.runtime.is_joining:
+            evidence.give(self.directory, "program", self.step, text)
+        self.runtime.give_up(text)
 
     def _fail(self, kind: Type[BaseException], error: BaseException,
               trace: Optional[types.TracebackType]) -> None:
-        """The program raised an exception. That ends the task, since a new worker would raise it again."""
+        """The program raised an exception. That ends this worker, or the task if the program is at fault."""
         runtime = self.runtime
         if runtime.phase == "ended" or self._pid != os.getpid():
             self._hook(kind, error, trace)
             return
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # A DataLoader's handler would raise in this hook.
         self._drop_out_if_local(error)
-        if self._models and runtime.phase == "steps" and isinstance(error, RuntimeError):
-            runtime.await_loss()  # the error may be one of torch's process group
-        if runtime.phase != "forward" and not runtime.ok():
-            # Another worker was lost in this step, so its numbers mean nothing, and may have caused the
-            # exception. This process cannot return to the loop. It ends, as a lost worker.
+        if not self._has_failed_alike and self._follows_loss(error):
+            # This process cannot return to the loop. It ends, as a lost worker.
             if runtime.next() < 0:
                 runtime.leave()
             os.kill(os.getpid(), signal.SIGKILL)
@@ -338,4 +364,4 @@ class Member:
                             kind, error, trace):
             with failure.uncaptured():
                 self._hook(kind, error, trace)
-        runtime.give_up(failure.summary(kind, error, trace))
+        self._blame_program(failure.summary(kind, error, trace))

@@ -315,6 +315,9 @@ class Relay(library.Calls):
         self._shared.total_place = self._stage.place  # until the first total
         return self.rejoin(role)
 
+    def place(self) -> Any:
+        return self._place
+
     def allow_rejoin(self, allows: bool) -> bool:
         self._place.rejoins = allows
         return self._place.round == 0 and not self._end

@@ -311,6 +311,17 @@ class Runtime:
             self.leave()
         return arrival
 
+    @property
+    def can_set_step(self) -> bool:
+        """Whether set_step() works."""
+        return self._calls.place() is not None
+
+    def set_step(self, step: int) -> None:
+        """Drops the running step, and makes an earlier one the next. A new lineup tells the controller."""
+        self._calls.discard(self._handle)  # This fails only if the lineup changes anyway.
+        place = self._calls.place()
+        place.step_round, place.step = 0, step
+
     def keep_shards(self, shards: library.Shards) -> None:
         """Lets checkpoints ask `shards` for the state that no worker holds whole."""
         self._calls.keep_shards(self._handle, shards)

@@ -9,6 +9,7 @@ from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
 from .._values import cutting, digests, seeds
 from . import notes, parcels
+from .audit import Audit
 from .doubts import Doubts
 from .playing import Stage
 from .steps import Steps
@@ -28,6 +29,7 @@ class _Note(NamedTuple):
     metrics: Dict[str, float]
     checks: Any  # the source's checksum, and in some steps the digests of the weights and the data
     parcel_bytes: int  # of the value of task.collect()
+    testimony: Any  # see audit.py
 
 
 class _Call(NamedTuple):
@@ -48,6 +50,7 @@ class Parts:
         self._member, self._steps, self._has_ranks = member, steps, has_ranks
         self.doubts = Doubts(member.runtime)
         self._stage = Stage(has_ranks, self.doubts)
+        self._audit = Audit(member, steps, self.doubts)
         self.means: Dict[str, float] = {}
         self.skipped = False
         self.gradient: Any = None
@@ -137,6 +140,8 @@ class Parts:
         outside = seeds.snapshot(generators)
         self._stage.begin(model, is_careful=len(call.checks) > 1)
         summand.begin()
+        self._audit.begin()
+        summand.is_audited = self._audit.compares
         try:
             while True:
                 total = yield from self._sum(call)
@@ -147,7 +152,9 @@ class Parts:
                 if needed > steps.position.parcel_bytes:
                     steps.position.parcel_bytes = needed + needed // 2  # All parts are computed again for it.
                 elif self._open_parcels(total, told, summand, accepts):
-                    break
+                    self._compare(told)
+                    if not self._audit.wants_pass(told):
+                        break
         finally:
             self._summand = None
             seeds.restore(outside, generators)
@@ -190,7 +197,7 @@ class Parts:
         body on the first part, and discards the result.
         """
         member, steps, summand = self._member, self._steps, call.summand
-        part = dealt or 0
+        part = member.whereabouts.part = ((dealt or 0) + self._audit.shift) % member.parts
         items = 0 if dealt is None else len(range(call.item_count)[cutting.span(call.item_count, part,
                                                                                 member.parts)])
         piece = cutting.cut(call.batch, call.item_count, part if items else 0, member.parts) \
@@ -212,6 +219,7 @@ class Parts:
             items = int(part == 0)  # The items weigh the changes of buffers, and DDP keeps rank 0's.
         if not weight:
             items, self._metrics, self._skips, self._parcel = 0, {}, False, bytes
+        member.whereabouts.part, testimony = None, self._audit.testify(summand, bool(weight))
         fill_numbers = summand.end_part(weight, items)
         skips, metrics = self._skips, self._metrics
         halves = self._parcel, parcels.begin_wrap(sent) if sent and weight else bytes
@@ -221,7 +229,7 @@ class Parts:
             collected, calls = halves[0](), halves[1]()
             parcel = len(collected).to_bytes(8, "little") + collected + calls if collected or calls else b""
             notes.write(self._notes(vector, summand), part,
-                        (weight, items, skips, is_finite, means, call.checks, len(parcel)))
+                        (weight, items, skips, is_finite, means, call.checks, len(parcel), testimony))
             if steps.position.parcel_bytes:
                 rooms = self._parcel_rooms(vector, summand)
                 rooms.fill(0)
@@ -260,7 +268,6 @@ class Parts:
 
     def _take_total(self, total: Vector, told: List[_Note], summand: Summand, is_sum: bool) -> None:
         member = self._member
-        self._compare(told)
         self.skipped = any(each.skips for each in told)
         self.means = {}
         for name in dict.fromkeys(name for each in told for name in each.metrics):

@@ -5,8 +5,6 @@ newcomer runs the program from its top. Its loops skip to that batch, and once()
 """
 import dataclasses
 import gc
-import io
-import operator
 import os
 import pickle
 import sys
@@ -17,6 +15,8 @@ from .._runtime import runtime
 from .._runtime.member import Member
 from .._values import packing, seeds, tree
 from .._values.kept import Kept
+from . import results
+from .rollback import Rollback
 
 _MOST_WAITING = 8
 
@@ -84,9 +84,11 @@ class Steps:
         self._limit = int(limit) if limit else member.step_count
         self.lacks_tensors = False  # They will come over the process group; see handover.py.
         self.catches_up = True  # False: the program cannot take a state in the middle of its loop.
+        self.rollback, self._is_last_epoch = Rollback(self._runtime), False
         self._saver: Any = None
         self._meetings: Any = None
         self.sharded: Any = None  # a sharded.state.ShardedState
+        member.whereabouts.is_in_round = lambda: bool(self.open_call)
         self._limit_threads()
 
     # ---- the library -----------------------------------------------------------------------------
@@ -124,6 +126,8 @@ class Steps:
 
     def begin_round(self, call: str) -> None:
         """All workers have to come here at the same point of the program."""
+        if self.rollback.is_pending and not self.source:
+            self._runtime.go_back("a worker was outvoted, and the program has left its loop in that step")
         if self.open_call and not self._runtime.abandon_round():
             raise RuntimeError(f"task.{call}() was called inside task.{self.open_call}(), or after that was "
                                "left by `break' or an exception; to drop a batch, expected task.skip()")
@@ -217,6 +221,9 @@ class Steps:
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
                 "generators": seeds.snapshot()}
 
+    def _pack(self, allocate: runtime.Allocate) -> memoryview:
+        return packing.pack(self._state(), allocate)
+
     def _tensor_saver(self) -> Any:
         from .._state.saving import Saver
         self._saver = self._saver or Saver(self._runtime)
@@ -227,7 +234,7 @@ class Steps:
             self._runtime.drop_out("it was asked for the whole state before it had got it")
         model = self.model()
         if not model:
-            content = packing.pack(self._state(), allocate)
+            content = self._pack(allocate)
         elif is_for_newcomer and self.source and (meetings := self.meetings(model)):
             content = self._tensor_saver().pack_apart(self._state(), model, allocate, meetings.device)[0]
         else:
@@ -322,6 +329,7 @@ class Steps:
                 entry[:], self._onces = (epoch, position.step_loops), 0
                 position.results = {key: each for key, each in position.results.items()
                                     if not key.startswith(f"epoch {number} ")}
+                self._is_last_epoch = epoch == numbers[-1]
                 yield epoch
         finally:
             entry[:], self._onces = (None, position.step_loops), 0
@@ -363,6 +371,8 @@ class Steps:
         elif self.position.seed is None:
             self._share_generators()
         source = self._open(data)
+        self.rollback.begin_loop(data, self._is_last_epoch if self.position.epoch_loops
+                                 else self.position.step_loops == 1)
         self._runtime.may_detour = lambda: self._may_detour(data)
         try:
             for batch in source.batches(mark, self._runtime.busy):
@@ -372,19 +382,23 @@ class Steps:
                     self._tensor_saver().begin_loop(model)
                 self.source, self.index = source, source.index
                 self._next()
+                rewinds = self.catches_up and not self.sharded and not hasattr(data, "__next__")
+                self.rollback.begin_step(self.index, self._is_over(), self._pack if rewinds else None)
+                self._member.whereabouts.enter_step()
                 yield batch
                 if self.source is not source:
                     raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
                                        "one at a time, as in task.steps(zip(first, second))")
-                if self._is_over() or self._runtime.is_behind:
+                if self._is_over() or self._runtime.is_behind or self.rollback.is_pending:
                     break
         finally:
+            self._member.whereabouts.leave_loop()
             self._onces = 0
             if self.source is source:
                 self.source, self._runtime.may_detour = None, bool
             if self._runtime.phase == "forward":
                 self._runtime.busy()
-        if self._runtime.is_behind:
+        if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
 
     def _may_detour(self, data: Any) -> bool:
@@ -394,7 +408,9 @@ class Steps:
 
     def _catch_up(self, data: Iterable[Any]) -> Iterator[Any]:
         """Begins this loop again, as a newcomer. The code behind the loop must not run on an old state."""
-        self._expect(self._runtime.rejoin())
+        self._expect(self._runtime.rejoin() if self._runtime.is_behind
+                     else runtime.Arrival(self.rollback.take(), False))
+        self.rollback.is_pending = False
         if not self._arrival or self._goal.step_loops != self.position.step_loops:
             self._runtime.drop_out("it has fallen behind, and the others are in another loop over steps")
         self.position.step_loops -= 1
@@ -425,7 +441,7 @@ class Steps:
     def _share(self, work: Callable[[], Any], busy_s: float, key: str = "") -> Any:
         def pickled_result() -> bytes:
             self._runtime.busy(busy_s)
-            return _pickle(work())
+            return results.dump(work())
 
         self.begin_round("once")
         result = self._runtime.once(pickled_result)
@@ -476,27 +492,3 @@ def _use_gpu_of(model: Any) -> None:
 def _refuse_shards(place: Dict[str, Any]) -> Any:
     raise ValueError(f"{place['path']} is sharded in the task, and not in this program; expected the same "
                      "fully_shard() or shard_optimizer")
-
-
-class _ToOwnGpu(pickle.Pickler):
-    """PyTorch would unpickle a tensor on the GPU with the sender's number."""
-
-    def reducer_override(self, value: Any) -> Any:
-        torch = sys.modules.get("torch")
-        if torch and type(value) is torch.Tensor and value.is_cuda:
-            return operator.methodcaller("cuda"), (value.detach().cpu(),)
-        return NotImplemented
-
-
-def _pickle(result: Any) -> bytes:
-    file = io.BytesIO()
-    try:
-        _ToOwnGpu(file).dump(result)
-        content = b"" if result is None else file.getvalue()
-    except (pickle.PicklingError, TypeError, AttributeError) as error:
-        raise TypeError(f"once: the work returned a {type(result).__name__}, which cannot be sent to the "
-                        f"other workers ({error}); expected None, or a small value") from None
-    if len(content) > runtime.MOST_RESULT_BYTES:
-        raise ValueError(f"once: the work returned a {type(result).__name__} of {len(content)} bytes; "
-                         f"expected None, or a value of at most {runtime.MOST_RESULT_BYTES} bytes")
-    return content

@@ -1,5 +1,6 @@
 """The gradients of a pytree of JAX or NumPy, which the program computes and gives to task.add()."""
 import sys
+import zlib
 from typing import Any, List, Tuple
 
 import numpy
@@ -62,6 +63,12 @@ class PytreeSum(Summand):
         if structure != self._structure or [a.shape for a in leaves] != [b.shape for b in self._like]:
             raise ValueError("add: expected a gradient with the structure and the shapes of `like'")
         self._added.append(leaves)
+
+    def fingerprint(self) -> Tuple[int, float]:
+        vector = numpy.empty(self.length, self._dtype)
+        if not self._write(vector, 1):
+            return 0, 0
+        return zlib.crc32(vector.data), float(numpy.linalg.norm(vector))
 
     def end_part(self, weight: float, items: int) -> Fill:
         return lambda vector: self._write(self._array(vector), weight)

@@ -13,6 +13,7 @@ class Summand:
     kind: int
     length: int
     is_piecewise = False  # The library's vectors hold all of a part, so a survivor need not compute it again.
+    is_audited = False  # fingerprint() may be called.
 
     def weights(self, is_first: bool) -> Any:
         """The tensors that must be equal on all workers. After the first step frozen ones give a sample."""
@@ -49,6 +50,10 @@ class Summand:
     def fetch(self, value: Any) -> Any:
         """Takes a number or a tensor with one. The result is valid as a number inside the part's Fill."""
         return number(value)
+
+    def fingerprint(self) -> Tuple[int, float]:
+        """Before end_part(): a checksum of the bits of the part's gradient, and its norm."""
+        raise NotImplementedError
 
     def end_part(self, weight: float, items: int) -> Fill:
         """Takes the part's gradient times `weight`, or zeros for no weight."""

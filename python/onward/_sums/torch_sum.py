@@ -47,6 +47,14 @@ def accumulate(room: torch.Tensor, value: Optional[torch.Tensor], factor: float,
             target.add_(product)
 
 
+def measure(gradient: torch.Tensor) -> torch.Tensor:
+    """A sum of the bits, which neither order nor padding changes, and the norm. This makes no large copy."""
+    values = _real(torch_private.values_of(gradient) if gradient.is_sparse else gradient).detach()
+    kind = {1: torch.int8, 2: torch.int16, 4: torch.int32, 8: torch.int64}[values.element_size()]
+    return torch.stack([(values.view(kind).sum(dtype=kind).long() % (2 ** 31 - 1)).double(),
+                        torch.linalg.vector_norm(values).double()])
+
+
 class _Buffer:
     """A buffer of a module, such as BatchNorm's running mean. Each part begins with the same value."""
 
@@ -203,6 +211,16 @@ class TorchSum(Summand):
                       for group in groups or [self._model.parameters]]
             self._probes = [_Probe(each) for each in {id(each): each for each in firsts}.values()
                             if each is not None]
+
+    def _measures(self) -> List[torch.Tensor]:
+        return [measure(each.grad) for each in self._model.parameters if each.grad is not None]
+
+    def fingerprint(self) -> Tuple[int, float]:
+        while self._probes:
+            self._probes.pop().end()
+        measures = self._measures() or [torch.zeros(2)]
+        bits, norm = torch.stack([each.to(measures[0].device) for each in measures]).sum(0).tolist()
+        return (int(bits), norm) if math.isfinite(norm) else (0, 0)
 
     @torch.no_grad()  # type: ignore[misc]
     def end_part(self, weight: float, items: int) -> Fill:

@@ -44,6 +44,7 @@ def choose(run_directory: Optional[str]) -> None:
     """`run_directory` is None for a program that runs alone."""
     count = torch.cuda.device_count()
     if count > 1 or local_rank.is_inherited():
+        local_rank.gpus = count
         number = local_rank.claim(run_directory) if run_directory and not IS_CONTROLLER else 0
         show_only(number % count, torch.version.hip is not None)
         # The driver reads the variables once, and torch.cuda.is_available() is enough for that.

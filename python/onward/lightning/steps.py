@@ -121,6 +121,8 @@ class SharedSteps:
         # Further outputs may be large, and only a hook of the user's reads them.
         is_read = any(not is_of_lightning(type(each).on_train_batch_end.__module__)
                       for each in (module, *trainer.callbacks))
+        task.step_loop.rollback.is_last_step |= trainer.global_step + 1 == trainer.max_steps or (
+            trainer.is_last_batch and trainer.current_epoch + 1 == trainer.max_epochs)
         for piece in task.split(batch, self._weight):
             with self.effects.recording(piece) as record:
                 output = run(piece)

@@ -14,14 +14,13 @@ from .._runtime.runtime import Vector
 from .._sums.deferred_sum import DeferredSum
 from .._sums.group_sum import GroupSum
 from .._sums.summand import Fill
-from .._sums.torch_sum import write
+from .._sums.torch_sum import measure, write
 from .._torch.model import Model
 from .._torch.sum_plan import Node, fold
 from .._torch.transfer import Transfer
 from .fsdp import Unit
 from .mirroring import Mirroring
 from .tensor import Cell, ShardedTensor
-from .verifier import NUMBERS_OF_A_PART
 
 if TYPE_CHECKING:
     from .state import ShardedState
@@ -72,7 +71,6 @@ class ShardSum(DeferredSum):
     def __init__(self, state: "ShardedState") -> None:
         super().__init__(state.member, state.collectives.meetings)
         self._state, self._collectives = state, state.collectives
-        self._MORE_FLAGS = 1 + NUMBERS_OF_A_PART * self._parts  # The verifier has all but the last.
         self._sharded: List[ShardedTensor] = []
         self._held_shards: List[Optional[torch.Tensor]] = []  # the gradients from before split()
         self._trees: List[_Tree] = []
@@ -81,6 +79,7 @@ class ShardSum(DeferredSum):
         self._turn: List[Optional[int]] = []  # the part of each rank
         self._calls, self._weight = 0, 0.0
         self._checksums: List[Any] = []
+        self._measured: List[torch.Tensor] = []
 
     def of(self, model: Model, summed: List[int]) -> "ShardSum":
         self._sharded = [each for each in model.parameters if isinstance(each, ShardedTensor)]
@@ -93,7 +92,6 @@ class ShardSum(DeferredSum):
     def begin(self) -> None:
         self._mirroring = Mirroring(self._state)
         self._held_shards = [each.grad for each in self._sharded]
-        self._state.verifier.begin()
         super().begin()
 
     # ---- an attempt ------------------------------------------------------------------------------
@@ -108,10 +106,9 @@ class ShardSum(DeferredSum):
     def deal(self, share: range) -> Iterator[Tuple[Optional[int], bool]]:
         """A worker without a part runs the body all the same, since the others need its shard."""
         meetings = self._collectives.meetings
-        size, shift = len(meetings.seats), self._state.verifier.shift
+        size = len(meetings.seats)
         for first in range(0, self._parts, size):
-            parts = (first + (rank + shift) % size for rank in range(size))
-            self._turn = [each if each < self._parts else None for each in parts]
+            self._turn = [each if each < self._parts else None for each in range(first, first + size)]
             if not self._collectives.is_broken:
                 yield self._turn[meetings.rank], True
 
@@ -135,12 +132,6 @@ class ShardSum(DeferredSum):
         if not collectives.is_broken:
             self._add_parts(self._unsharded)
 
-    def widen(self, total: Vector) -> bool:
-        return super().widen(total) or self._state.verifier.asks_for_repeat(self._told(total))
-
-    def _told(self, vector: Vector) -> Any:
-        return self._numbers(vector)[-self._MORE_FLAGS:-1]
-
     # ---- a part ----------------------------------------------------------------------------------
     def begin_part(self, weight: float) -> None:
         super().begin_part(weight)
@@ -148,7 +139,7 @@ class ShardSum(DeferredSum):
             parameter.grad = None
         for unit in self._state.units:
             unit.module.set_requires_gradient_sync(True, recurse=False)
-        self._calls, self._weight, self._checksums = 0, weight, []
+        self._calls, self._weight, self._checksums, self._measured = 0, weight, [], []
         self._state.running_sum = self
 
     def _note_parameters(self) -> None:
@@ -177,7 +168,8 @@ class ShardSum(DeferredSum):
         gradients = gradients if gradients.element_size() >= 4 else gradients.float()
         gradients = gradients.mul_(self._weight) if self._weight else gradients.zero_()
         self._checksums.append(self.fetch(gradients.sum()))
-        self._state.verifier.note(gradients)
+        if self.is_audited:
+            self._measured.append(measure(gradients))
         arrived = self._collectives.scatter(gradients.view(self._state.cut.size, -1),
                                             f"the gradients of {unit.name}")
         if self._collectives.is_broken:
@@ -191,6 +183,9 @@ class ShardSum(DeferredSum):
         tree.nodes = [each._replace(values=each.values.clone()) if each.first >= first else each
                       for each in nodes]
 
+    def _measures(self) -> List[torch.Tensor]:
+        return self._measured + super()._measures()
+
     def end_part(self, weight: float, items: int) -> Fill:
         self._state.running_sum = None
         self._state.reshard()
@@ -202,7 +197,6 @@ class ShardSum(DeferredSum):
 
     def _write(self, values: List[Any], factors: List[float]) -> Fill:
         part, checksums = self._turn[self._meetings.rank], self._checksums
-        told = self._state.verifier.end_part()
         sizes = [0 if each is None else each.numel() for each in self._shapes]
         own = torch.empty(sum(sizes), dtype=self._dtype, device=self._meetings.device)
         for room, shape, value, factor in zip(own.split(sizes or [0]), self._shapes, values, factors):
@@ -210,12 +204,7 @@ class ShardSum(DeferredSum):
                 write(room.view(shape), value, factor)
         checksums.append(self.fetch(own.sum()))
         self._send_unsharded(part, own)
-
-        def fill(vector: Vector) -> bool:
-            for i, number in enumerate(told, NUMBERS_OF_A_PART * (part or 0)):
-                self._told(vector)[i] = number
-            return all(map(math.isfinite, checksums))
-        return fill
+        return lambda _vector: all(map(math.isfinite, checksums))
 
     def _send_unsharded(self, part: Optional[int], own: torch.Tensor) -> None:
         """The library expects the values of each part from the worker whose share has the part."""

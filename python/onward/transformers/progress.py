@@ -98,6 +98,8 @@ class Progress:
         batch = next(self._steps, None)
         self._session.follow_lineup()
         self.place.step += 1
+        state = self._trainer.state
+        self._session.task.step_loop.rollback.is_last_step |= state.global_step + 1 == state.max_steps
         return batch
 
     def close(self) -> None:

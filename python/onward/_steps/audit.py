@@ -1,0 +1,135 @@
+"""A second opinion on the numbers of task.split(): other workers compute the same parts again.
+
+In a *pass* each part is computed once. A *shifted* pass computes part p + shift in the place of part p, so on
+another worker. Its total has another order, and is dropped. The last pass of a split() is never shifted.
+"""
+import contextlib
+import functools
+import os
+import socket
+import sys
+import zlib
+from typing import Any, Generator, List, Optional, Sequence, Tuple
+
+from .._runtime import evidence
+from .._runtime.member import Member
+from .._sums.summand import Summand
+from . import vote
+from .doubts import Doubts
+from .steps import Steps
+
+Results = List[vote.Result]
+Plan = Generator[int, Results, None]  # yields the shift of each pass, and gets its results
+_HAS_COPY, _IS_RANDOM, _WAS_NOT_FINITE = 1, 2, 4  # what a worker knows; a newcomer knows none of it
+
+
+@functools.lru_cache(maxsize=None)
+def _describe_processor() -> int:
+    torch = sys.modules.get("torch")
+    with open("/proc/cpuinfo") as file:
+        lines = [each for each in file.read(16384).partition("\n\n")[0].splitlines()
+                 if each.startswith(("model", "flags", "Features", "CPU part"))]
+    gpu = torch and torch.cuda.is_initialized() and torch.cuda.get_device_name()
+    return zlib.crc32(repr((lines, gpu, torch and torch.get_num_threads())).encode())
+
+
+class Audit:
+    """Decides which passes a split() has, and removes the workers that they outvote."""
+
+    def __init__(self, member: Member, steps: Steps, doubts: Doubts) -> None:
+        self._member, self._runtime, self._steps, self._doubts = member, member.runtime, steps, doubts
+        self._host = zlib.crc32(socket.gethostname().encode())
+        self._worker = int.from_bytes(os.urandom(7), "little")
+        self.shift = 0
+        self.compares = False
+        self._knowledge = 0
+        self._told: Sequence[Any] = ()
+        self._plan = self._check_finite([])
+
+    def begin(self) -> None:
+        """Is called before the first pass of a split()."""
+        self.compares = self._steps.rollback.is_audit_due() and self._runtime.role.size > 1
+        self._plan = self._make_plan()
+        self.shift = next(self._plan)
+
+    def testify(self, summand: Summand, has_weight: bool) -> Tuple[Any, ...]:
+        """Describes the part that has just run, for its note."""
+        if not self.compares:
+            return self._knowledge, self._host, self._worker
+        return (self._knowledge | _HAS_COPY * self._steps.rollback.has_copy(), self._host, self._worker,
+                *(summand.fingerprint() if has_weight else (0, 0.0)), _describe_processor())
+
+    def wants_pass(self, told: Sequence[Any]) -> bool:
+        """Takes the notes of a pass. True: all parts have to be computed again, with `shift`."""
+        self._told = told
+        is_skipped = any(each.skips for each in told)
+        try:
+            self.shift = self._plan.send([vote.Result(each.is_finite or is_skipped, *each.testimony[1:])
+                                          for each in told])
+        except StopIteration:
+            return False
+        return True
+
+    def _is_known(self, fact: int, without: Any = ()) -> bool:
+        return any(each.testimony[0] & fact and each.testimony[2] not in without for each in self._told)
+
+    def _make_plan(self) -> Plan:
+        results = (yield from self._compare()) if self.compares else (yield 0)
+        self.compares = False
+        if self._runtime.is_launched:
+            yield from self._check_finite(results)
+
+    def _compare(self) -> Generator[int, Results, Results]:
+        parts = range(self._member.parts)
+        passes = [(yield len(parts) // 2 | 1), (yield 0)]  # FSDP2 deals in turns, so the shift is odd.
+        has_moved = any(one.worker != other.worker for one, other in zip(*passes))
+        if has_moved and not vote.disputed_parts(passes) or self._is_known(_IS_RANDOM):
+            return passes[1]
+        passes.append((yield vote.best_shift(passes, passes[1], vote.disputed_parts(passes) or parts)))
+        passes.append((yield 0))
+        if verdict := vote.outvote(passes):
+            self._remove(verdict)
+            return (yield 0)
+        if vote.disputed_parts(passes):
+            self._tell_undecided(is_random=bool(vote.disputed_parts(passes[1::2])))
+        return passes[-1]
+
+    def _check_finite(self, results: Results) -> Plan:
+        """A training that has diverged is not asked again in each step."""
+        for _ in range(0 if self._is_known(_WAS_NOT_FINITE) else len(results)):
+            bad = vote.first_not_finite(results)
+            if not bad:
+                break
+            again = yield vote.best_shift([results], results, bad)
+            cured = [part for part in bad if again[part].is_finite]
+            workers = {results[part].worker for part in cured}
+            if self._worker in workers and any(each.worker not in workers for each in again):
+                text = "a gradient was not finite, and was finite when it was computed again"
+                evidence.give(self._runtime.directory, "failure", self._member.step, text, is_of_gpu=True)
+                self._runtime.drop_out(text)
+            results = again if self.shift == 0 and len(workers) < 2 else (yield 0)
+            if not cured:
+                break
+        self._knowledge &= ~_WAS_NOT_FINITE
+        self._knowledge |= _WAS_NOT_FINITE * (not all(each.is_finite for each in results))
+
+    def _remove(self, verdict: vote.Verdict) -> None:
+        text: Optional[str] = None
+        if self._worker in verdict.workers:
+            text = f"it computed wrong bits in step {self._member.step}, by the vote of two others"
+            evidence.give(self._runtime.directory, "proof" if verdict.is_lasting else "failure",
+                          self._member.step, text, is_of_gpu=True)
+        self._steps.rollback.begin(self._is_known(_HAS_COPY, without=verdict.workers), text)
+
+    def _tell_undecided(self, is_random: bool) -> None:
+        self._knowledge |= _IS_RANDOM * is_random
+        text = f"--verify: a part of step {self._member.step} gave other bits when it was computed again"
+        if self._steps.sharded and self._runtime.setting("verify").isdigit():
+            raise RuntimeError(f"{text}, and no single worker is at fault; expected three workers, and a "
+                               "part that repeats")
+        with contextlib.suppress(OSError):  # Another worker has told it.
+            evidence.write(self._runtime.directory, "random" if is_random else "undecided", {}, True)
+            if is_random:
+                self._doubts.warn(f"{text}. The program is not deterministic, so wrong bits cannot be found")
+            else:
+                self._doubts.record(f"{text} by another worker, and no majority shows which is right")

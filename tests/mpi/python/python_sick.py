@@ -1,0 +1,45 @@
+"""A training that falls ill in step 12. The argument names the illness, and SICK_HOST its host, if any."""
+import hashlib
+import os
+import socket
+import sys
+import time
+
+import numpy as np
+
+import onward
+
+ILLNESS, SICK_HOST = sys.argv[1], os.environ.get("SICK_HOST")
+task = onward.Task(parts=6, seed=0)
+weights, is_sick = np.zeros(100), False
+task.keep(weights=weights)
+
+
+def is_first():
+    try:
+        os.mkdir(f"{task.directory}/fell-ill")
+    except FileExistsError:
+        return False
+    return True
+
+
+for batch in task.steps([np.arange(6) + 6 * step for step in range(int(os.environ.get("STEPS", 35)))]):
+    if task.step >= 12:
+        is_sick |= socket.gethostname() == SICK_HOST if SICK_HOST else is_first()
+    if SICK_HOST and not os.path.exists(f"{task.directory}/hurry"):
+        time.sleep(0.1)
+    for items in task.split(batch, like=weights):
+        gradient = weights - np.random.default_rng(items[0]).normal(size=weights.size)
+        if ILLNESS == "error" and is_sick or ILLNESS == "bad-item" and items[0] == 74:
+            raise LookupError("no such item")
+        if ILLNESS == "random":
+            gradient += time.time() % 1
+        task.add(gradient * ({"nan": np.nan, "wrong": 1.01}.get(ILLNESS, 1) if is_sick else 1))
+    if ILLNESS == "update" and is_sick or ILLNESS == "typo":
+        raise LookupError("no such item")
+    weights -= 0.01 * task.gradient
+    if ILLNESS == "saving" and task.step == 20:
+        break
+if ILLNESS == "saving" and task.rank == 0:
+    raise LookupError("no such item")
+task.once(lambda: print(hashlib.sha256(weights.tobytes()).hexdigest()))
