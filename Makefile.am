@@ -31,6 +31,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/checkpoints.md \
 	doc/developers/copies.md \
 	doc/developers/kept.md \
+	doc/developers/blame.md \
 	doc/developers/links.md \
 	doc/developers/loss.svg \
 	doc/developers/open-mpi.md \

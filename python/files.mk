@@ -28,6 +28,7 @@ python_files = \
 	python/onward/_runtime/detour.py \
 	python/onward/_runtime/evidence.py \
 	python/onward/_runtime/failure.py \
+	python/onward/_runtime/injected.py \
 	python/onward/_runtime/library.py \
 	python/onward/_runtime/local_rank.py \
 	python/onward/_runtime/loss_watch.py \

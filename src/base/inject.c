@@ -87,13 +87,13 @@ static bool parse_trigger(const char *text, struct inject_fault *fault)
 
 static bool parse_kind(const char *text, struct inject_fault *fault)
 {
-    static const char *const names[] = {[INJECT_KILL] = "kill",
-                                        [INJECT_STOP] = "stop",
-                                        [INJECT_FLIP] = "flip",
-                                        [INJECT_SLOW] = "slow"};
+    static const char *const names[] = {
+        [INJECT_KILL] = "kill",  [INJECT_STOP] = "stop",   [INJECT_FLIP] = "flip",
+        [INJECT_SLOW] = "slow",  [INJECT_ERROR] = "error", [INJECT_HANG] = "hang",
+        [INJECT_WRONG] = "wrong"};
     const char *value = after(text, "slow=");
     char *end;
-    fault->kind = value ? INJECT_SLOW : find_name(text, names, INJECT_SLOW);
+    fault->kind = value ? INJECT_SLOW : find_name(text, names, INJECT_WRONG);
     if (fault->kind != INJECT_SLOW)
         return fault->kind != 0;
     fault->factor = value ? strtod(value, &end) : USUAL_FACTOR;
@@ -113,13 +113,19 @@ static bool parse_fault(char *text, struct inject_fault *fault)
     char *target = strchr(text, ':'), *trigger = strchr(text, '@');
     if (!target || !trigger || trigger < target)
         return false;
+    char *last = text + strlen(text) - 1;
+    fault->is_lasting = *last == '+';
+    if (fault->is_lasting)
+        *last = '\0';
     *target++ = '\0';
     *trigger++ = '\0';
     if (!parse_kind(text, fault) || !parse_target(target, fault) || !parse_trigger(trigger, fault))
         return false;
     if (fault->kind == INJECT_FLIP && !may_flip(fault))
         return false;
-    if (fault->kind == INJECT_SLOW)
+    if (fault->is_lasting && (fault->kind < INJECT_ERROR || fault->target != INJECT_HOST))
+        return false;
+    if (fault->kind >= INJECT_SLOW)
         return fault->trigger == INJECT_AT_STEP &&
                (fault->target == INJECT_WORKER || fault->target == INJECT_HOST);
     bool has_steps = fault->target != INJECT_SPARE && fault->target != INJECT_NEWCOMER;
@@ -146,7 +152,8 @@ int inject_parse(const char *text, struct inject_fault *faults, int max, int *co
                              "--inject: '%.*s': expected kill|stop:worker=RANK|controller|spare|"
                              "newcomer|host=NAME@step=STEP|phase=sum|checkpoint|finish|shrink|"
                              "join|reform|open|split|state|agree|commit|spawn|compare|repeat|"
-                             "verdict, flip:worker=RANK@step=STEP|phase=sum, or "
+                             "verdict, flip:worker=RANK@step=STEP|phase=sum, "
+                             "error|hang|wrong:worker=RANK@step=STEP|host=NAME@step=STEP[+], or "
                              "slow[=FACTOR]:worker=RANK|host=NAME@step=STEP",
                              (int)(length < FAULT_BYTES ? length : FAULT_BYTES), rest);
         rest = comma ? comma + 1 : NULL;

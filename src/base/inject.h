@@ -1,23 +1,36 @@
 /* inject.h - the grammar of rehearsed faults (--inject).
  *
  *     FAULTS = FAULT {"," FAULT}
- *     FAULT  = ("kill" | "stop" | "flip" | "slow" ["=" FACTOR]) ":" TARGET "@" TRIGGER
+ *     FAULT  = KIND ":" TARGET "@" TRIGGER
+ *     KIND   = "kill" | "stop" | "flip" | "slow" ["=" FACTOR] | "error" | "hang" | "wrong"
  *     TARGET = "worker=" RANK | "controller" | "spare" | "newcomer" | "host=" NAME
- *     TRIGGER = "step=" STEP | "phase=" PHASE
+ *     TRIGGER = "step=" STEP ["+"] | "phase=" PHASE
  *
  * RANK is the worker's place in the lineup at that moment. A spare is any member that has no role
  * yet, a newcomer a spawned process that is no member yet; both have phases alone. A flip inverts
  * one bit, as a faulty processor would. It hits a worker's state before STEP. With phase=sum, it
  * hits the worker's first contribution to the next step that is done twice for verification.
- * A slow worker or host needs FACTOR times as long from STEP on: 2 by default, and 1 to recover. */
+ * A slow worker or host needs FACTOR times as long from STEP on: 2 by default, and 1 to recover.
+ * The last three kinds are illnesses of a worker. With "+" a host has one for good. */
 #ifndef BASE_INJECT_H
 #define BASE_INJECT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"
 
-enum inject_kind { INJECT_KILL = 1, INJECT_STOP, INJECT_FLIP, INJECT_SLOW };
+enum inject_kind {
+    INJECT_KILL = 1,
+    INJECT_STOP,
+    INJECT_FLIP,
+    INJECT_SLOW,
+    INJECT_ERROR,
+    INJECT_HANG,
+    INJECT_WRONG
+};
+/* A resident program learns of an illness by this signal. */
+#define INJECT_SIGNAL(illness) (SIGRTMIN + 4 + (int)(illness)-INJECT_ERROR)
 enum inject_target {
     INJECT_WORKER = 1,
     INJECT_CONTROLLER,
@@ -56,6 +69,7 @@ struct inject_fault {
     int64_t step;            /* INJECT_AT_STEP */
     char host[64];           /* INJECT_HOST */
     double factor;           /* INJECT_SLOW */
+    bool is_lasting;
 };
 
 /* Parses up to `max` faults and sets *count. On ONWARD_ERR_INPUT, *count is 0 and the message

@@ -16,7 +16,7 @@ import types
 from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Type,
                     Union)
 
-from . import evidence, failure, library, local_rank
+from . import evidence, failure, injected, library, local_rank
 from .metrics import Metrics
 from .runtime import Runtime
 
@@ -74,6 +74,7 @@ class Member:
         self._pid = os.getpid()
         self._hook = sys.excepthook
         if self.runtime.is_launched:
+            injected.listen()
             sys.excepthook = self._fail
             atexit.register(self._end_program, failure.ExitWatch(), failure.AfterExitFunctions())
 
@@ -153,6 +154,7 @@ class Member:
         self.step_metrics.report()
         verdict = self.runtime.next()
         if verdict == library.STEP:
+            injected.suffer()
             return True
         if verdict != library.FINISH:
             # The task was stopped, or failed, and the launcher says why. Or it is complete without this
@@ -326,7 +328,8 @@ class Member:
 
     def _drop_out_if_local(self, error: BaseException) -> None:
         """Ends this worker alone, if another may well succeed."""
-        is_of_gpu, is_of_worker = failure.is_of_gpu(error), failure.is_of_worker(error)
+        is_of_gpu = isinstance(error, injected.RehearsedError) or failure.is_of_gpu(error)
+        is_of_worker = failure.is_of_worker(error)
         if is_of_gpu or self.runtime.phase in ("steps", "forward") and (
                 is_of_worker or self._gets_second_opinion(error)):
             text = failure.summary(type(error), error, error.__traceback__)

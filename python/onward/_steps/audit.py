@@ -11,7 +11,7 @@ import sys
 import zlib
 from typing import Any, Generator, List, Optional, Sequence, Tuple
 
-from .._runtime import evidence
+from .._runtime import evidence, injected
 from .._runtime.member import Member
 from .._sums.summand import Summand
 from . import vote
@@ -56,8 +56,10 @@ class Audit:
         """Describes the part that has just run, for its note."""
         if not self.compares:
             return self._knowledge, self._host, self._worker
+        checksum, norm = summand.fingerprint() if has_weight else (0, 0.0)
+        checksum += injected.WRONG in injected.received  # A rehearsal must not spoil the model.
         return (self._knowledge | _HAS_COPY * self._steps.rollback.has_copy(), self._host, self._worker,
-                *(summand.fingerprint() if has_weight else (0, 0.0)), _describe_processor())
+                checksum, norm, _describe_processor())
 
     def wants_pass(self, told: Sequence[Any]) -> bool:
         """Takes the notes of a pass. True: all parts have to be computed again, with `shift`."""

@@ -4,6 +4,7 @@ import time
 from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
 
 from .._ranks.exchange import Exchange, Sent
+from .._runtime import injected
 from .._runtime.member import Member, number
 from .._runtime.runtime import Vector, clear
 from .._sums.summand import Summand
@@ -213,6 +214,7 @@ class Parts:
             seeds.plant(seeds.mix(steps.position.seed or 0, member.step, steps.splits, part), call.generators)
             self._summand = summand
             with self._stage.running(part, items) as sent:
+                injected.suffer()
                 yield piece
             self._summand = None
         if self._has_ranks:

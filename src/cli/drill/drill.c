@@ -17,7 +17,8 @@ static const double default_detect_s = 5, detections = 2;
 
 const char *drill_kind_name(enum drill_kind kind)
 {
-    static const char *const names[DRILL_KINDS] = {"process", "host", "stop", "cut"};
+    static const char *const names[DRILL_KINDS] = {"process", "host", "stop", "cut",
+                                                   "error",   "hang", "wrong"};
     return names[kind];
 }
 

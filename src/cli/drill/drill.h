@@ -9,7 +9,16 @@
 
 #include "store/rundir/rundir.h"
 
-enum drill_kind { DRILL_PROCESS, DRILL_HOST, DRILL_STOP, DRILL_CUT, DRILL_KINDS };
+enum drill_kind {
+    DRILL_PROCESS,
+    DRILL_HOST,
+    DRILL_STOP,
+    DRILL_CUT,
+    DRILL_ERROR,
+    DRILL_HANG,
+    DRILL_WRONG,
+    DRILL_KINDS
+};
 
 enum { DRILL_MAX_HIT = 16384, DRILL_MAX_DOWN = 64, DRILL_TRIES = 5 };
 

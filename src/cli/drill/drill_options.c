@@ -31,8 +31,8 @@ static void add_kind(struct drill_input *input, const char *name, size_t length)
         input->kinds[input->kind_count++] = (enum drill_kind)kind;
         return;
     }
-    options_refuse("drill: --kind %.*s: expected process, host, stop or cut, several separated by "
-                   "commas",
+    options_refuse("drill: --kind %.*s: expected process, host, stop, cut, error, hang or wrong, "
+                   "several separated by commas",
                    (int)length, name);
 }
 
@@ -120,7 +120,9 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
 static const struct argp_option table[] = {
     {"mtbf", KEY_MTBF, "SECONDS", 0, "mean time between faults", 0},
     {"kind", KEY_KIND, "KINDS", 0,
-     "process (SIGKILL, default), stop (SIGSTOP), host, cut; several separated by commas", 0},
+     "process (SIGKILL, default), stop (SIGSTOP), host, cut; in Python also error, hang, wrong; "
+     "several separated by commas",
+     0},
     {"seed", KEY_SEED, "N", 0, "of the draws (default: from the time, and told)", 0},
     {"for", KEY_FOR, "SECONDS", 0, "end after so long (default: when the task ends)", 0},
     {"count", KEY_COUNT, "N", 0, "end after so many faults", 0},

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/inject.h"
 #include "base/say.h"
 #include "cli/base/json_output.h"
 #include "cli/doctor/rehearsal.h"
@@ -149,7 +150,10 @@ static void describe(enum drill_kind kind, const struct run_member *member, char
     static const char *const what[DRILL_KINDS] = {[DRILL_PROCESS] = "kill",
                                                   [DRILL_STOP] = "stop",
                                                   [DRILL_HOST] = "kill",
-                                                  [DRILL_CUT] = "cut"};
+                                                  [DRILL_CUT] = "cut",
+                                                  [DRILL_ERROR] = "an error in",
+                                                  [DRILL_HANG] = "a hang of",
+                                                  [DRILL_WRONG] = "wrong numbers from"};
     bool whole = kind == DRILL_HOST || kind == DRILL_CUT;
     if (whole)
         snprintf(text, text_bytes, "%s host %.64s", what[kind], member->host);
@@ -167,7 +171,13 @@ static int strike(struct drill_run *run, enum drill_kind kind, const struct run_
 {
     if (kind == DRILL_HOST || kind == DRILL_CUT)
         return strike_whole_host(run, member->host, kind == DRILL_CUT, now_s, error);
-    int code = strike_member(&run->strike, member, kind == DRILL_STOP ? SIGSTOP : SIGKILL, error);
+    if (kind >= DRILL_ERROR && (member->rank < 0 || member->relay_pid == 0))
+        return error_set(error, ONWARD_ERR_INPUT, "member %u is no worker with a Python program",
+                         member->member);
+    int number = kind >= DRILL_ERROR  ? INJECT_SIGNAL(INJECT_ERROR + (kind - DRILL_ERROR))
+                 : kind == DRILL_STOP ? SIGSTOP
+                                      : SIGKILL;
+    int code = strike_member(&run->strike, member, number, error);
     drill_note_hit(&run->drill, member->member);
     return code;
 }

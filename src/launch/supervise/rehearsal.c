@@ -35,7 +35,8 @@ void rehearsal_hand_on(const struct rundir *rundir, int64_t first, int64_t last,
         count++;
     }
     snprintf(text, sizeof text, "%llx", happened);
-    if (is_known && left > 0 && setenv("ONWARD_INJECTED", text, 1) == 0)
+    if (is_known && (left > 0 || (inject && strchr(inject, '+'))) &&
+        setenv("ONWARD_INJECTED", text, 1) == 0)
         return;
     unsetenv("ONWARD_INJECT");
     unsetenv("ONWARD_INJECTED");

@@ -18,6 +18,7 @@
 
 #include "base/process.h"
 #include "base/resident.h"
+#include "runtime/member/marks.h"
 #include "runtime/member/options.h"
 #include "store/checkpoint/slab.h"
 #include "store/io/file.h"
@@ -50,7 +51,7 @@ int fault_open(struct onward *ow)
 static const struct inject_fault *next_due(const struct onward *ow, int *i)
 {
     for (; ow->faults && *i < ow->faults->count; (*i)++)
-        if (!(ow->faults->fired >> *i & 1))
+        if (!(ow->faults->fired >> *i & 1) || ow->faults->list[*i].is_lasting)
             return &ow->faults->list[*i];
     return NULL;
 }
@@ -137,15 +138,35 @@ static void flip_state(struct onward *ow)
     bytes[is_real ? at + width - 2 : at] ^= 4;
 }
 
+/* The launcher ends a hang, as it would a real one. */
+static void fall_ill(struct onward *ow, enum inject_kind illness)
+{
+    if (ow->occupant.is_relay) {
+        if (ow->occupant.pid > 0)
+            kill(ow->occupant.pid, INJECT_SIGNAL(illness));
+    } else if (illness == INJECT_WRONG) {
+        flip_state(ow);
+    } else if (illness == INJECT_HANG) {
+        for (mark_place(ow, BEAT_STEP);;)
+            pause();
+    } else {
+        abort();
+    }
+}
+
 static void happen(struct onward *ow, int i)
 {
     const struct inject_fault *fault = &ow->faults->list[i];
     int signal = fault->kind == INJECT_STOP ? SIGSTOP : SIGKILL;
+    if (fault->kind >= INJECT_ERROR && ow->role.rank < 0)
+        return;
     ow->faults->fired |= 1ull << i;
     bool is_first = claim(ow, i);
+    if (fault->kind >= INJECT_ERROR && (is_first || fault->is_lasting))
+        fall_ill(ow, fault->kind);
     if (fault->kind == INJECT_SLOW && (is_first || fault->target == INJECT_HOST))
         ow->marks.stopwatch.slowdown = fault->factor;
-    if (!is_first || fault->kind == INJECT_SLOW)
+    if (!is_first || fault->kind >= INJECT_SLOW)
         return;
     if (fault->kind == INJECT_FLIP) {
         flip_state(ow);
@@ -189,7 +210,8 @@ static void happen_by_step(struct onward *ow, int exempt, int64_t first, int64_t
     const struct inject_fault *fault;
     for (int i = 0; (fault = next_due(ow, &i)) != NULL; i++)
         if (fault->trigger == INJECT_AT_STEP && (int)fault->target != exempt &&
-            fault->step >= first && fault->step <= last && hits_rank(ow, fault, rank))
+            (fault->step >= first || fault->is_lasting) && fault->step <= last &&
+            hits_rank(ow, fault, rank))
             happen(ow, i);
 }
 
