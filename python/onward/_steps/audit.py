@@ -48,7 +48,8 @@ class Audit:
 
     def begin(self) -> None:
         """Is called before the first pass of a split()."""
-        self.compares = self._steps.rollback.is_audit_due() and self._runtime.role.size > 1
+        # A single worker does the same, since checkpoints count the rounds and must not depend on the lineup.
+        self.compares = self._steps.rollback.is_audit_due()
         self._plan = self._make_plan()
         self.shift = next(self._plan)
 
@@ -85,7 +86,8 @@ class Audit:
         parts = range(self._member.parts)
         passes = [(yield len(parts) // 2 | 1), (yield 0)]  # FSDP2 deals in turns, so the shift is odd.
         has_moved = any(one.worker != other.worker for one, other in zip(*passes))
-        if has_moved and not vote.disputed_parts(passes) or self._is_known(_IS_RANDOM):
+        is_alone = len({each.worker for each in passes[1]}) == 1
+        if (has_moved or is_alone) and not vote.disputed_parts(passes) or self._is_known(_IS_RANDOM):
             return passes[1]
         passes.append((yield vote.best_shift(passes, passes[1], vote.disputed_parts(passes) or parts)))
         passes.append((yield 0))

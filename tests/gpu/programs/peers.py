@@ -43,7 +43,7 @@ def update():
 batches, counts = torch.randn(STEPS, 8 * RANKS, 16, generator=torch.Generator().manual_seed(1)).unbind(), []
 if has("onward"):
     import onward
-    task = onward.Task(parts=RANKS, exact=not has("inexact"))
+    task = onward.Task(parts=RANKS, exact=not has("inexact"), verify="off")  # The last step is counted.
     torch.cuda.set_device(task.local_rank)
     model, optimizer = make_model(**{"mesh": task.mesh} if has("fsdp") else {})
     task.keep(model=model, optimizer=optimizer)
