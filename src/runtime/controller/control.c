@@ -37,6 +37,8 @@ static void take_report(struct onward *ow, const struct message *message)
         control_report_epoch(ow, message->stall_s);
     if (is_of_epoch)
         control_end_restore(ow, message->member);
+    if (is_of_epoch && message->is_last)
+        control_take_last_step(ow, message->step);
     control_take_pace(ow, message);
     fault_of_controller(ow, controller_best_step(control->core));
 }

@@ -94,6 +94,15 @@ void control_take_copied(struct onward *ow, const struct message *message)
         begin(ow);
 }
 
+/* A program that finishes by itself never reaches a step that was picked beyond its end. */
+void control_take_last_step(struct onward *ow, int64_t step)
+{
+    if (!control_awaits_change(ow) || ow->control->change.copy_step < step)
+        return;
+    ow->control->change.copy_step = -1;
+    begin(ow);
+}
+
 bool control_awaits_change(const struct onward *ow)
 {
     const struct control *control = ow->control;

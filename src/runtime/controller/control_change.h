@@ -20,6 +20,7 @@ struct planned_change {
 /* Makes a change begin between two steps. After reform_limit_s, the change interrupts the step. */
 void control_plan_change(struct onward *ow);
 void control_take_copied(struct onward *ow, const struct message *message);
+void control_take_last_step(struct onward *ow, int64_t step);
 /* Returns whether a planned change has not begun yet. */
 bool control_awaits_change(const struct onward *ow);
 void control_forget_change(struct onward *ow);
