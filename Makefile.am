@@ -308,7 +308,7 @@ soak-kills: all trial stencil kept
 # The same for Slurm's.
 check-slurm: scenario_logs = $(slurm_tests:.slurm=.log)
 check-slurm-quick: scenario_logs = $(slurm_quick_tests:.slurm=.log)
-check-slurm check-slurm-quick: all trial heat
+check-slurm check-slurm-quick: all trial heat kept
 	@$(run_scenarios)
 
 # The simulators at full length. The controller runs through many schedules of up to 64 members, and

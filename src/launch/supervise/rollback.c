@@ -18,7 +18,7 @@ void rollback_look(struct supervision *s)
     json_t *wish = run_file_load(rundir_path(s->settings->rundir), file_name);
     if (wish) {
         snprintf(s->cause.cut_off, sizeof s->cause.cut_off,
-                 "a worker was outvoted, so the steps from %lld on are done again",
+                 "the steps from %lld on are done again, since a worker was outvoted",
                  event_number(wish, "step"));
         supervise_tell_outcome(s, OUTCOME_CUT_OFF);
     }

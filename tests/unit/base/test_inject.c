@@ -92,6 +92,7 @@ START_TEST(reads_a_fault)
     ck_assert_int_eq(count, 1);
     ck_assert_int_eq(fault.kind, good[_i].fault.kind);
     ck_assert(fault.factor == good[_i].fault.factor);
+    ck_assert(fault.is_lasting == good[_i].fault.is_lasting);
     ck_assert_int_eq(fault.target, good[_i].fault.target);
     ck_assert_int_eq(fault.trigger, good[_i].fault.trigger);
     ck_assert_int_eq(fault.phase, good[_i].fault.phase);
