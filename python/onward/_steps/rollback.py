@@ -100,6 +100,5 @@ class Rollback:
         if not self.has_copy():
             self._runtime.drop_out("the task goes back to a verified step, of which it has no copy")
         assert self._copy
-        self.is_pending = False
         self._runtime.set_step(self._copy[0])
         return self._copy[1]

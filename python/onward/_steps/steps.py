@@ -382,8 +382,8 @@ class Steps:
                     self._tensor_saver().begin_loop(model)
                 self.source, self.index = source, source.index
                 self._next()
-                rewinds = self.catches_up and not self.sharded and not hasattr(data, "__next__")
-                self.rollback.begin_step(self.index, self._is_over(), self._pack if rewinds else None)
+                pack = self._pack if self._can_begin_again(data) else None
+                self.rollback.begin_step(self.index, self._is_over(), pack)
                 self._member.whereabouts.enter_step()
                 yield batch
                 if self.source is not source:
@@ -401,10 +401,13 @@ class Steps:
         if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
 
+    def _can_begin_again(self, data: Any) -> bool:
+        return self.catches_up and not self.sharded and not hasattr(data, "__next__")
+
     def _may_detour(self, data: Any) -> bool:
         """The others wait while this worker computes all parts, so they must be few."""
-        return (self.catches_up and self.open_call == "split" and not (self._meetings or self.sharded)
-                and self._runtime.role.size <= _MOST_WAITING and not hasattr(data, "__next__"))
+        return (self._can_begin_again(data) and self.open_call == "split" and not self._meetings
+                and self._runtime.role.size <= _MOST_WAITING)
 
     def _catch_up(self, data: Iterable[Any]) -> Iterator[Any]:
         """Begins this loop again, as a newcomer. The code behind the loop must not run on an old state."""

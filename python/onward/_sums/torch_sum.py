@@ -212,20 +212,22 @@ class TorchSum(Summand):
             self._probes = [_Probe(each) for each in {id(each): each for each in firsts}.values()
                             if each is not None]
 
+    def _end_probes(self) -> None:
+        while self._probes:
+            self._probes.pop().end()
+
     def _measures(self) -> List[torch.Tensor]:
         return [measure(each.grad) for each in self._model.parameters if each.grad is not None]
 
     def fingerprint(self) -> Tuple[int, float]:
-        while self._probes:
-            self._probes.pop().end()
+        self._end_probes()
         measures = self._measures() or [torch.zeros(2)]
         bits, norm = torch.stack([each.to(measures[0].device) for each in measures]).sum(0).tolist()
         return (int(bits), norm) if math.isfinite(norm) else (0, 0)
 
     @torch.no_grad()  # type: ignore[misc]
     def end_part(self, weight: float, items: int) -> Fill:
-        while self._probes:
-            self._probes.pop().end()
+        self._end_probes()
         if self._splits <= _CAREFUL_SPLITS and self._versions != self._model.count_changes():
             raise RuntimeError("split: a part changed the weights; expected optimizer.step() after that loop")
         parameters = self._model.parameters

@@ -195,7 +195,10 @@ static bool accuse(struct supervision *s, const char *host, enum evidence_kind k
 bool health_accuse(struct supervision *s, const char *host, enum evidence_kind kind,
                    const char *text)
 {
-    return accuse(s, host, kind, NULL, text);
+    if (host && accuse(s, host, kind, NULL, text))
+        return true;
+    supervise_warn(s, text);
+    return false;
 }
 
 static const char *name_process(const json_t *facts, const char *field, char key[KEY_BYTES])

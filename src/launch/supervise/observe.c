@@ -92,8 +92,7 @@ static void note_failed_check(struct supervision *s, uint32_t host, const json_t
     const char *name = s->places->list[host].host.name;
     snprintf(text, sizeof text, "host %.80s has failed its health check (%.200s)", name,
              event_text(message, "unhealthy"));
-    if (!health_accuse(s, name, EVIDENCE_PROOF, text))
-        supervise_warn(s, text);
+    health_accuse(s, name, EVIDENCE_PROOF, text);
 }
 
 static void take_message(void *context, uint32_t host, const json_t *message)

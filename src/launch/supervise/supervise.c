@@ -12,7 +12,6 @@
 #include "host/programs/programs.h"
 #include "launch/follow/prometheus.h"
 #include "launch/supervise/actions.h"
-#include "launch/supervise/host_changes.h"
 #include "launch/supervise/inheritance.h"
 #include "launch/supervise/observe.h"
 #include "launch/supervise/rollback.h"
@@ -127,10 +126,7 @@ static void open_supervisor(struct supervision *s)
 
 static bool accuse_of_link(void *context, const char *host, bool removes, const char *text)
 {
-    if (host && health_accuse(context, host, removes ? EVIDENCE_PROOF : EVIDENCE_REMARK, text))
-        return true;
-    supervise_warn(context, text);
-    return false;
+    return health_accuse(context, host, removes ? EVIDENCE_PROOF : EVIDENCE_REMARK, text);
 }
 
 static int open_detector(struct supervision *s, struct error *error)
