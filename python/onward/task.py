@@ -359,7 +359,7 @@ class Task(Member):
             model: The module to train.
             backend: "gloo" or "nccl", for the process group that all such models share.
             timeout_s: The time limit of that group.
-            options: Those of DistributedDataParallel.
+            options: The keyword arguments of DistributedDataParallel.
 
         Returns:
             The module to call in place of `model`.

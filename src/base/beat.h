@@ -26,7 +26,7 @@ enum beat_place {
     BEAT_FINAL   /* in the program, at its final work */
 };
 
-/* What dies with a worker whose program keeps the state itself. */
+/* The state that is lost with a worker whose program keeps it itself. */
 enum beat_holding { BEAT_HOLDS_NOTHING, BEAT_HOLDS_STATE, BEAT_HOLDS_SHARD };
 
 struct beat {

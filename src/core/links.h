@@ -8,7 +8,7 @@
 
 enum link_grade { LINK_GOOD, LINK_SLOW, LINK_LOSSY, LINK_DEAD };
 
-/* What one host has sent to another in a window of several surveys. */
+/* The traffic from one host to another in a window of several surveys. */
 struct link_traffic {
     double packets, lost_packets, bytes;
     double busy_s; /* in which bytes were unacknowledged, although the receiver had room */

@@ -14,7 +14,7 @@
 
 enum { MAX_HOSTS = 7, TICKS_PER_S = 8, DETECT_S = 5, FAULT_S = 5, END_S = 150 };
 enum fault { POWER_CUT, TWO_POWER_CUTS, KILL, SPLIT, OUTAGE, PAUSE, FAULT_COUNT };
-/* What a launcher does next for a restart. Its host may pause before each. */
+/* The stages of a restart. The launcher's host may pause before each. */
 enum stage { NO_CLAIM, READ_CLAIM, WRITE_CLAIM, READ_LEASE, START };
 
 struct host {

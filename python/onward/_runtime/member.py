@@ -181,7 +181,7 @@ class Member:
         All workers have to leave the same numbers in it. Fill it before the loop begins.
 
         Args:
-            name: Its name in checkpoints.
+            name: The array's name in checkpoints.
             shape: As for numpy.zeros().
             dtype: As for numpy.zeros().
 

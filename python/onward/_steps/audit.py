@@ -1,7 +1,8 @@
 """A second opinion on the numbers of task.split(): other workers compute the same parts again.
 
 In a *pass* each part is computed once. A *shifted* pass computes part p + shift in the place of part p, so on
-another worker. Its total has another order, and is dropped. The last pass of a split() is never shifted.
+another worker. A shifted pass adds in another order, so its total is dropped.
+The last pass of a split() is never shifted.
 """
 import contextlib
 import functools

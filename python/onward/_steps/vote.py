@@ -44,7 +44,7 @@ def best_shift(passes: Passes, unshifted: Sequence[Result], parts: Sequence[int]
 
 
 def first_not_finite(results: Sequence[Result]) -> List[int]:
-    """Each worker's first such part. Its later parts may have been added to that one."""
+    """Each worker's first part that is not finite. Later parts may have been added to that one."""
     bad = {each.worker: part for part, each in reversed(list(enumerate(results))) if not each.is_finite}
     return sorted(bad.values())
 

@@ -45,7 +45,7 @@ class _Seat(NamedTuple):
     shard: int  # its number from 1, if the worker owns one
     least_workers: int  # on which the sharded state would fit into this worker's memory
     most_workers: int  # in any meeting so far
-    has_failed: int  # Its group has failed, and no worker was lost.
+    has_failed: int  # The worker's group has failed, and no worker was lost.
     has_worked: int  # Some group has carried its transfers.
 
 

@@ -19,7 +19,7 @@ _STANDSTILL_LOOK_S = 0.25
 class WatchedGroup:
     """A connection of all workers. `number` is the same on all of them, and no other group has it.
 
-    The group is aborted if all workers have waited for one job for `patience_s`. Its first jobs, and all
+    The group is aborted if all workers have waited for one job for `patience_s`. The first jobs, and all
     jobs by default, may take as long as connecting.
     """
 

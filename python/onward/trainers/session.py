@@ -92,7 +92,7 @@ class Session:
 
     # ---- trainings -------------------------------------------------------------------------------
     def close_training(self, keeps_shards: bool) -> None:
-        """Is called before the next training shards or keeps anything. Its model may be the sharded one."""
+        """Is called before the next training, which may have the same model, shards or keeps anything."""
         if self._epochs is None:
             return
         if self._unsaved:

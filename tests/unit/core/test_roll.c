@@ -36,7 +36,7 @@ START_TEST(only_a_worker_of_the_same_sum_catches_up)
         ck_assert_int_eq(roll_standing(answers, &verdict, i), expected[i]);
     answers[2].result_lineup = -1; /* work done once */
     ck_assert_int_eq(roll_standing(answers, &verdict, 3), ROLL_BEHIND);
-    answers[3].wish = WISH_NEXT; /* Its program has not asked for that result. */
+    answers[3].wish = WISH_NEXT; /* Worker 3 has not asked for that result. */
     ck_assert_int_eq(roll_standing(answers, &verdict, 3), ROLL_OUTDATED);
     verdict = roll_judge(answers, 2);
     ck_assert_int_eq(roll_standing(answers, &verdict, 0), ROLL_OUTDATED);
