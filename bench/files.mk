@@ -61,9 +61,9 @@ bench-data: all
 EXTRA_DIST += bench/data
 
 # What failures cost a PyTorch training, beside torchrun and torchft; see doc/users/bench.md. It needs root.
-bench-goodput: all bench-empty
+bench-goodput: all
 	@builddir=. srcdir='$(srcdir)' $(SHELL) $(srcdir)/bench/goodput
-EXTRA_DIST += bench/goodput bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
+EXTRA_DIST += bench/goodput bench/goodput-lab bench/goodput_report.py bench/goodput_run.py bench/goodput_train.py
 
 # FSDP2 under onward beside plain FSDP2; see doc/users/bench.md. It needs root.
 bench-sharded: all

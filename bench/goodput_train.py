@@ -1,15 +1,17 @@
 """The training of bench/goodput: one model, with the loop of onward, torchrun or torchft.
 
-    goodput_train.py SYSTEM DIRECTORY STEP_S START_S
+    goodput_train.py SYSTEM DIRECTORY STEP_S START_S SILENCE_S
 
 Sleep stands for most of the start and of each step, because four hosts share this machine's cores.
-Each process appends lines to DIRECTORY/HOST.steps:
+The symbolic link DIRECTORY/HOST.fault names a fault. Each process appends lines to DIRECTORY/HOST.steps:
 
     start TIME PID
-    step TIME NUMBER WORKERS BATCHES    NUMBER steps are complete; the last one trained on BATCHES batches
-    drop TIME                           this worker's batch was given up for good
+    step TIME NUMBER WORKERS BATCHES WRONG
+
+NUMBER steps with BATCHES batches in all are complete. WRONG is 1 if this worker's gradient was wrong.
 """
 import os
+import signal
 import socket
 import sys
 import time
@@ -17,8 +19,10 @@ from datetime import timedelta
 from typing import Any, Tuple
 
 BEGUN = time.time()
-SYSTEM, DIRECTORY, STEP_S, START_S = sys.argv[1], sys.argv[2], float(sys.argv[3]), float(sys.argv[4])
+SYSTEM, DIRECTORY = sys.argv[1:3]
+STEP_S, START_S, SILENCE_S = map(float, sys.argv[3:])
 HOSTS, BATCH, CHECKPOINT_S = 4, 24, 10
+FAULT, CHECKPOINT = f"{DIRECTORY}/{socket.gethostname()}.fault", f"{DIRECTORY}/checkpoint.pt"
 LOG = os.open(f"{DIRECTORY}/{socket.gethostname()}.steps", os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o666)
 
 
@@ -46,13 +50,54 @@ def load(step: int, part: int) -> Tuple[Any, Any]:
     return x, x[:, :10].argmax(1)
 
 
-def train(model: Any, optimizer: Any, batch: Tuple[Any, Any], sleep_s: float) -> None:
+def suffer() -> bool:
+    """Returns whether this host computes wrongly. The other faults strike once."""
+    try:
+        fault = os.readlink(FAULT)
+    except FileNotFoundError:
+        return False
+    if fault == "wrong":
+        return True
+    os.unlink(FAULT)
+    if fault == "kill":
+        os.kill(os.getpid(), signal.SIGKILL)
+    if fault == "hang":
+        if SYSTEM == "torchft":  # torchft ends no such worker, so this stands for a watchdog.
+            signal.setitimer(signal.ITIMER_REAL, SILENCE_S)
+        time.sleep(3600)
+    raise RuntimeError("a read of the data has failed")
+
+
+def backward(model: Any, batch: Tuple[Any, Any]) -> bool:
+    """A sample takes equally long in all systems. Returns whether the gradient is wrong."""
     import torch
-    optimizer.zero_grad()
     loss = torch.nn.functional.cross_entropy(model(batch[0]), batch[1])
-    time.sleep(sleep_s)
-    loss.backward()
+    time.sleep(STEP_S * len(batch[0]) / BATCH)
+    is_wrong = suffer()
+    (loss * (1.01 if is_wrong else 1)).backward()
+    return is_wrong
+
+
+def train(model: Any, optimizer: Any, batch: Tuple[Any, Any]) -> bool:
+    optimizer.zero_grad()
+    is_wrong = backward(model, batch)
     optimizer.step()
+    return is_wrong
+
+
+def save_if_due(step: int, *holders: Any) -> None:
+    import torch
+    if socket.gethostname() == "n0" and step % max(1, round(CHECKPOINT_S / STEP_S)) == 0:
+        torch.save((step, [each.state_dict() for each in holders]), CHECKPOINT + ".new")
+        os.replace(CHECKPOINT + ".new", CHECKPOINT)
+
+
+def resume(*holders: Any) -> int:
+    import torch
+    step, states = torch.load(CHECKPOINT) if os.path.exists(CHECKPOINT) else (0, [])
+    for holder, state in zip(holders, states):
+        holder.load_state_dict(state)
+    return step
 
 
 def with_onward() -> None:
@@ -65,13 +110,11 @@ def with_onward() -> None:
     for step in task.steps(range(10**7)):
         batch = [torch.cat(each) for each in zip(*(load(step, host) for host in range(HOSTS)))]
         optimizer.zero_grad()
-        part_s = STEP_S * task.workers / task.parts
-        for x, y in task.split(batch):
-            loss = torch.nn.functional.cross_entropy(model(x), y)
-            time.sleep(part_s)
-            loss.backward()
+        is_wrong = False
+        for part in task.split(batch):
+            is_wrong |= backward(model, part)
         optimizer.step()
-        note("step", step + 1, task.workers, HOSTS)
+        note("step", step + 1, task.workers, HOSTS * (step + 1), int(is_wrong))
 
 
 def with_torchrun() -> None:
@@ -79,19 +122,15 @@ def with_torchrun() -> None:
     import torch
     import torch.distributed as dist
     dist.init_process_group("gloo", timeout=timedelta(seconds=30))
-    path, step, workers = f"{DIRECTORY}/checkpoint.pt", 0, dist.get_world_size()
-    if os.path.exists(path):
-        step, weights, momenta = torch.load(path)
-        model.load_state_dict(weights)
-        optimizer.load_state_dict(momenta)
-    parallel = torch.nn.parallel.DistributedDataParallel(model)
+    step = resume(model, optimizer)
+    dist.barrier()
+    group = dist.new_group(timeout=timedelta(seconds=SILENCE_S))
+    parallel = torch.nn.parallel.DistributedDataParallel(model, process_group=group)
     while True:
-        train(parallel, optimizer, load(step, dist.get_rank()), STEP_S)
+        is_wrong = train(parallel, optimizer, load(step, dist.get_rank()))
         step += 1
-        note("step", step, workers, workers)
-        if dist.get_rank() == 0 and step % max(1, round(CHECKPOINT_S / STEP_S)) == 0:
-            torch.save((step, model.state_dict(), optimizer.state_dict()), path + ".new")
-            os.replace(path + ".new", path)
+        note("step", step, HOSTS, HOSTS * step, int(is_wrong))
+        save_if_due(step, model, optimizer)
 
 
 def with_torchft() -> None:
@@ -119,19 +158,23 @@ def with_torchft() -> None:
 
     host = socket.gethostname()
     store = dist.TCPStore(host, 0, is_master=True, wait_for_workers=False)
-    group = torchft.ProcessGroupGloo(timeout=timedelta(seconds=1))
+    group = torchft.ProcessGroupGloo(timeout=timedelta(seconds=SILENCE_S))
     manager = torchft.Manager(
-        pg=group, load_state_dict=restore,
+        pg=group, load_state_dict=restore, quorum_retries=100,
         state_dict=lambda: {"model": model.state_dict(), "optimizer": optimizer.state_dict()},
         min_replica_size=2, rank=0, world_size=1, store_addr=host, store_port=store.port, replica_id=host)
+    resume(model, optimizer, manager)
     averaging = Averaging(manager, optimizer)
-    for attempt in range(10**9):
-        before = manager.batches_committed()
-        train(model, averaging, load(attempt, int(host[1:])), STEP_S)
-        if manager.batches_committed() == before:
-            note("drop")
-        else:
-            note("step", manager.current_step(), manager.num_participants(), manager.num_participants())
+    try:
+        for attempt in range(10**9):
+            before = manager.batches_committed()
+            is_wrong = train(model, averaging, load(attempt, int(host[1:])))
+            if manager.batches_committed() != before:
+                step = manager.current_step()
+                note("step", step, manager.num_participants(), manager.batches_committed(), int(is_wrong))
+                save_if_due(step, model, optimizer, manager)
+    finally:
+        manager.shutdown(wait=False)
 
 
 {"onward": with_onward, "torchrun": with_torchrun, "torchft": with_torchft}[SYSTEM]()
