@@ -27,7 +27,7 @@ struct host {
     int census_ticks;
     enum stage stage;
     int incarnation, running; /* the newest that it has claimed, and started */
-    int paused_until;
+    int draft, paused_until;
     enum election_verdict errand; /* for which the keeper is about to take wanted_term */
     int64_t wanted_term;
 };
@@ -39,6 +39,7 @@ static struct cluster {
     int tick;
     int claimed;      /* the incarnation in the run directory */
     uint64_t started; /* one bit for each incarnation that has had an mpirun */
+    uint32_t drafter; /* the host whose draft of a claim has not been removed */
     enum stage pause_at;
     bool is_split, hides_files, has_saved;
     struct lease lease;
@@ -160,7 +161,7 @@ static void count_orphans(uint32_t at)
         tell(at, (struct supervisor_event){.type = SUPERVISOR_ORPHANS, .count = count});
 }
 
-/* A claim is read and written without a lock, as by rundir_claim after a lost lock. */
+/* As in rundir_claim, a claimant removes the drafts of its rivals before it reads. */
 static void go_on_claiming(uint32_t at)
 {
     struct host *host = &c.hosts[at];
@@ -172,12 +173,15 @@ static void go_on_claiming(uint32_t at)
     enum stage stage = host->stage;
     host->stage = stage == START ? NO_CLAIM : stage + 1;
     if (stage == READ_CLAIM) {
-        if (host->incarnation > 0 && c.claimed > host->incarnation)
+        c.drafter = at;
+        host->draft = c.claimed + 1;
+        if (host->incarnation > 0 ? c.claimed > host->incarnation : c.lease.term > host->lease.term)
             host->stage = NO_CLAIM;
-        else
-            host->incarnation = (c.claimed > host->incarnation ? c.claimed : host->incarnation) + 1;
+    } else if (stage == WRITE_CLAIM && c.drafter != at) {
+        host->stage = READ_CLAIM;
     } else if (stage == WRITE_CLAIM) {
-        c.claimed = host->incarnation;
+        require(host->draft > c.claimed, "a claim replaces one that is no older");
+        c.claimed = host->incarnation = host->draft;
     } else if (stage == READ_LEASE && host->lease.term != c.lease.term) {
         host->stage = NO_CLAIM;
     } else if (stage == START) {

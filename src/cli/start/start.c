@@ -223,6 +223,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         return say_error(&error);
     successor_write_charter(&paths->succession, options, record, base, *paths->relay != '\0');
     rundir_name_start(rundir, 1);
+    rundir_name_term(rundir, paths->succession.won.term);
     if (rundir_claim(rundir, &incarnation, &error) != ONWARD_OK ||
         (!is_successor &&
          same_inputs_keep(&paths->same, rundir, record, &watching.hooks, &error) != ONWARD_OK))

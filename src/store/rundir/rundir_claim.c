@@ -13,11 +13,13 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/match.h"
+#include "store/rundir/lease.h"
 #include "store/rundir/rundir_internal.h"
 
 /* A claim waits half a second for an owner that may be about to be refused. It waits a tenth of a
  * second for an owner to write its name into the lock file. */
-enum { LOOK_NS = 10000000, LOCK_LOOKS = 50, OWNER_LOOKS = 10 };
+enum { LOOK_NS = 10000000, LOCK_LOOKS = 50, OWNER_LOOKS = 10, CLAIM_ATTEMPTS = 8 };
 
 /* The content of incarnation.json; all zero if the file is missing. */
 struct claim {
@@ -208,6 +210,11 @@ void rundir_name_start(struct rundir *rundir, int64_t start)
     rundir->start = start;
 }
 
+void rundir_name_term(struct rundir *rundir, int64_t term)
+{
+    rundir->term = term;
+}
+
 /* Refuses a member whose start of mpirun is not the claimed one. A member without a start number
  * always passes. */
 static int check_start(const struct rundir *rundir, int64_t start, int64_t claimed,
@@ -232,30 +239,86 @@ static int check_newest(const struct rundir *rundir, int64_t incarnation, int64_
 
 /* Detects a lock that was lost silently: NFS hands the lock of a disconnected host to another host.
  * A newer claim by this process is no takeover; its write merely reported a late error. */
-static int check_owner(const struct rundir *rundir, bool has_claimed, const struct claim *newest,
-                       struct error *error)
+static int check_owner(const struct rundir *rundir, const struct claim *newest, struct error *error)
 {
-    return has_claimed && !newest->is_own
-               ? check_newest(rundir, rundir->incarnation, newest->incarnation, error)
-               : ONWARD_OK;
+    struct lease lease;
+    if (rundir->incarnation > 0 && !newest->is_own)
+        return check_newest(rundir, rundir->incarnation, newest->incarnation, error);
+    if (rundir->incarnation == 0 && rundir->term > 0 && lease_read(rundir->path, &lease) &&
+        lease.term > rundir->term)
+        return error_set(error, ONWARD_ERR_FENCED, "task %s has another launcher by now",
+                         rundir->task);
+    return ONWARD_OK;
+}
+
+static int remove_rival_drafts(const struct rundir *rundir, const char *own, struct error *error)
+{
+    const struct dirent *entry;
+    DIR *list = opendir(rundir->path);
+    while (list && (entry = file_next_entry(list)))
+        if (begins_with(entry->d_name, "incarnation.json.tmp-") &&
+            strcmp(entry->d_name, strrchr(own, '/') + 1) != 0 &&
+            unlinkat(dirfd(list), entry->d_name, 0) != 0 && errno != ENOENT)
+            break;
+    int problem = errno;
+    if (list)
+        closedir(list);
+    return problem ? error_set_errno(error, ONWARD_ERR_IO, problem,
+                                     "%s: cannot remove unfinished claims", rundir->path)
+                   : ONWARD_OK;
+}
+
+/* A compare-and-swap without locks. The claimant creates its draft, removes all other drafts, and
+ * only then reads the newest claim. A rival that has read an older one has nothing left to rename,
+ * however long it was paused. */
+static int swap_claim(const struct rundir *rundir, int64_t *next, struct error *error)
+{
+    char path[PATH_MAX];
+    struct file_stream draft;
+    struct claim newest = {.incarnation = 0};
+    int code = file_join(path, sizeof path, rundir->path, "incarnation.json", error);
+    if (code == ONWARD_OK)
+        code = file_stream_open(&draft, path, error);
+    if (code != ONWARD_OK)
+        return code;
+    code = remove_rival_drafts(rundir, draft.temporary, error);
+    if (code == ONWARD_OK)
+        code = read_claim(rundir, &newest, error);
+    if (code == ONWARD_OK)
+        code = check_owner(rundir, &newest, error);
+    *next =
+        (newest.incarnation > rundir->incarnation ? newest.incarnation : rundir->incarnation) + 1;
+    json_t *owner = describe_owner(*next, rundir->start);
+    if (code == ONWARD_OK && json_dumpf(owner, draft.file, JSON_INDENT(1)) != 0)
+        code = error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", path);
+    json_decref(owner);
+    return file_stream_finish(code, &draft, error);
+}
+
+/* Tries again if a rival has removed the draft. Two rivals may remove each other's. */
+static int write_claim(const struct rundir *rundir, int64_t *next, struct error *error)
+{
+    for (int attempt = 1;; attempt++) {
+        struct error problem = {.errno_value = 0};
+        int code = swap_claim(rundir, next, &problem);
+        bool is_removed = code == ONWARD_ERR_IO &&
+                          (problem.errno_value == ENOENT || problem.errno_value == ESTALE);
+        if (code != ONWARD_OK && error)
+            *error = problem;
+        if (!is_removed || attempt == CLAIM_ATTEMPTS)
+            return code;
+        sleep_ns(clock_ns() % LOOK_NS * attempt);
+    }
 }
 
 int rundir_claim(struct rundir *rundir, int64_t *incarnation, struct error *error)
 {
-    struct claim newest = {.incarnation = 0};
+    int64_t next = 0;
     bool had_lock = rundir->lock_fd >= 0;
     int code = had_lock ? ONWARD_OK : take_lock(rundir, error);
     if (code != ONWARD_OK)
         return rundir_judge_access(code, error);
-    code = read_claim(rundir, &newest, error);
-    if (code == ONWARD_OK)
-        code = check_owner(rundir, rundir->incarnation > 0, &newest, error);
-    /* A launcher that has lost its lease may have put an older claim back. */
-    int64_t next =
-        (newest.incarnation > rundir->incarnation ? newest.incarnation : rundir->incarnation) + 1;
-    if (code == ONWARD_OK)
-        code = rundir_write_json(rundir, "incarnation.json", describe_owner(next, rundir->start),
-                                 NULL, error);
+    code = write_claim(rundir, &next, error);
     if (code == ONWARD_OK) {
         sign_lock(rundir, next);
         rundir->incarnation = *incarnation = next;

@@ -19,6 +19,7 @@ struct rundir {
     int events_fd;       /* -1: not open yet */
     int64_t incarnation; /* 0: neither claimed nor joined */
     int64_t start;       /* see rundir_name_start; 0: any start */
+    int64_t term;        /* see rundir_name_term */
     char *kept;          /* unwritten lines for events.jsonl, after a newline */
     size_t kept_bytes;   /* 0 if all events are written */
     int64_t history_begin_ns, history_due_ns, history_step; /* these pace history.jsonl */

@@ -1,7 +1,10 @@
 /* test_rundir.c - opening and owning a run directory: what is there survives every failed call, and
  * there is one owner at a time. */
+#include <fcntl.h>
+
 #include "run_suite.h"
 #include "rundir_fixture.h"
+#include "store/rundir/lease.h"
 #include "store/rundir/rundir_completion.h"
 #include "store/rundir/rundir_request.h"
 
@@ -221,6 +224,55 @@ START_TEST(takes_nothing_back)
 }
 END_TEST
 
+static int rival_claims;
+
+/* Stands for a pause just before a rename, in which another process makes rival_claims claims. */
+int rename(const char *from, const char *to)
+{
+    int claims = rival_claims, status;
+    rival_claims = 0;
+    if (claims > 0 && fork() == 0) {
+        struct rundir *rival = reopen("t");
+        char lock[PATH_MAX];
+        int64_t incarnation;
+        snprintf(lock, sizeof lock, "%s/lock", rundir_path(rival));
+        unlink(lock);
+        while (claims > 0 && rundir_claim(rival, &incarnation, NULL) == ONWARD_OK)
+            claims--;
+        _exit(claims);
+    }
+    ck_assert(claims == 0 || (wait(&status) > 0 && status == 0));
+    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
+START_TEST(a_paused_claim_replaces_no_newer_one)
+{
+    struct rundir *paused = make("t");
+    int64_t incarnation;
+    ck_assert_int_eq(rundir_claim(paused, &incarnation, &error), ONWARD_OK);
+    rival_claims = _i;
+    ck_assert_int_eq(rundir_claim(paused, &incarnation, &error), ONWARD_ERR_FENCED);
+    ck_assert_int_eq(rundir_check_fence(paused, &error), ONWARD_ERR_FENCED);
+    ck_assert_int_eq(rundir_newest_incarnation(paused, &incarnation, &error), ONWARD_OK);
+    ck_assert_int_eq(incarnation, 1 + _i);
+    rundir_close(paused);
+}
+END_TEST
+
+START_TEST(a_late_successor_does_not_fence_the_next)
+{
+    struct rundir *late = make("t");
+    int64_t incarnation;
+    ck_assert(lease_take(rundir_path(late), &(struct lease){.term = 3, .lineage = 1}));
+    rundir_name_term(late, 2);
+    ck_assert_int_eq(rundir_claim(late, &incarnation, &error), ONWARD_ERR_FENCED);
+    rundir_name_term(late, 3);
+    ck_assert_int_eq(rundir_claim(late, &incarnation, &error), ONWARD_OK);
+    ck_assert_int_eq(incarnation, 1);
+    rundir_close(late);
+}
+END_TEST
+
 /* Runs `sleep 100` in the place of a child; the caller kills it. */
 static pid_t start_sleeper(void)
 {
@@ -342,6 +394,8 @@ static TCase *owner_tests(void)
     tcase_add_checked_fixture(tests, make_base, remove_base);
     tcase_add_test(tests, has_one_owner);
     tcase_add_test(tests, takes_nothing_back);
+    tcase_add_loop_test(tests, a_paused_claim_replaces_no_newer_one, 1, 3);
+    tcase_add_test(tests, a_late_successor_does_not_fence_the_next);
     tcase_add_test(tests, ends_ownership_with_the_process_and_not_with_its_children);
     tcase_add_test(tests, fences_the_older_incarnation);
     tcase_add_test(tests, a_claim_is_for_one_start);
