@@ -78,13 +78,15 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
         supervise_warn_of_host(s, place->host.name, "copies of the state may be left there");
     if (supervise_host(s, place)->standing != STANDING_LEAVING)
         return;
+    /* The end of a job kills the agents in it, and a killed srun cancels its keeper's step. So a
+     * launcher never frees its own job: its successor does. */
+    if (place->is_local && leadership_resign(s))
+        return;
     if (place->job[0])
         joins_release(s, place);
     else if (s->settings->job.give_back && !s->growth.is_job_ending &&
              (is_confirmed || s->settings->job.nodes.most == 0))
         give_back(s, place->host.name);
-    if (place->is_local)
-        leadership_resign(s);
 }
 
 static void go_on_without(struct supervision *s, const struct place *place)

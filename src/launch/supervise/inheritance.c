@@ -24,8 +24,8 @@ static json_t *describe(const struct supervision *s)
     for (uint32_t i = 0; i < s->places->count; i++) {
         const struct place *place = &s->places->list[i];
         const struct supervised_host *host = &supervisor->hosts[i];
-        bool is_gone = place->is_offered ||
-                       (host->standing == STANDING_LEAVING && host->state == HOST_RELEASED);
+        bool is_gone = place->is_offered || (host->standing == STANDING_LEAVING &&
+                                             host->state == HOST_RELEASED && !place->job[0]);
         json_array_append_new(hosts, json_pack("{s:s, s:i, s:i, s:i, s:s, s:b, s:b}", "name",
                                                place->host.name, "slots", (int)place->host.slots,
                                                "share", (int)host->share, "standing",

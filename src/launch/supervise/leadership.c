@@ -109,6 +109,8 @@ static void publish(struct leadership *leadership, enum lease_state state)
 void leadership_close(struct supervision *s)
 {
     struct leadership *leadership = &s->leadership;
+    if (s->result->has_resigned)
+        inheritance_store(s);
     json_decref(leadership->inherited);
     json_decref(leadership->stored);
     if (leadership->renewer.pid <= 0)
@@ -130,11 +132,11 @@ bool leadership_holds(struct supervision *s)
     return !leadership->has_left;
 }
 
-void leadership_resign(struct supervision *s)
+bool leadership_resign(struct supervision *s)
 {
-    inheritance_store(s);
     if (s->leadership.stored)
         s->leadership.has_left = s->result->has_resigned = true;
+    return s->result->has_resigned;
 }
 
 /* The first count only removes old signs. Each count spans several looks of every orphan. */

@@ -30,8 +30,9 @@ void leadership_look(struct supervision *s);
 /* Reads the lease, and returns false if a successor has the next term. */
 bool leadership_holds(struct supervision *s);
 
-/* Leaves the task to a successor, because the launcher's own host goes back to the batch system. */
-void leadership_resign(struct supervision *s);
+/* Leaves the task to a successor, because the launcher's own host goes back to the batch system.
+ * Returns false if no keeper could take over. */
+bool leadership_resign(struct supervision *s);
 
 /* Tells the keepers that do not know yet how to start a successor. Call it at each start. */
 void leadership_send_charters(struct supervision *s);

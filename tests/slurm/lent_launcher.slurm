@@ -1,0 +1,42 @@
+#!/bin/sh
+# The launcher moves into a joined job, and starts a keeper in another job. Then its own job leaves: that keeper takes
+# over, and its program goes on. At last the launcher's job is cancelled, which loses no step.
+# shellcheck source=tests/slurm/lib.sh
+. "${srcdir:-.}/tests/slurm/lib.sh"
+# shellcheck source=tests/lab/takeover.sh
+. "$srcdir/tests/lab/takeover.sh"
+start_slurm 5
+join() { # NODE WORKERS
+    at_login onward submit --join lent -w "$1" -o "$work/$1.log" >>"$work/submit.log"
+    trains_with lent "$2"
+}
+job_on() { at_login squeue -h -w "$1" -o %i; }
+
+submit lent -N 2 --ntasks-per-node=1 --no-kill --no-requeue --open-mode=append <<END
+export PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1
+exec onward run --task lent --min 1 --checkpoint 100000 -- $python '$steady' '$work/lent'
+END
+trains_with lent 2
+join n2 3
+"$lab" kill n1
+"$lab" kill n0
+trains_with lent 1
+join n3 2
+
+# The worst case: a launcher that still runs when its job is freed gets no further.
+in_background freezer "$lab" sh n2 "until grep -q '\"leave\"' '$work/lent/events.jsonl'; do sleep 0.02; done
+    kill -STOP $(field pid <"$work/lent/incarnation.json")"
+job=$(job_on n2)
+at_login scancel --signal=TERM --batch "$job"
+job_ends 120 "$job" COMPLETED 0:0
+[ "$(leader_of lent)" = n3 ] || fail "n3 has not taken over"
+trains_with lent 1
+join n4 2
+started_once lent n2 n3 n4
+
+at_login scancel "$(job_on n3)"
+nothing_runs n2 n3 n4
+saved_all lent
+touch "$work/lent.end"
+timeout 120 "$onward" resume -n 1 lent >"$work/resume.log" 2>&1 || fail "resume: $?"
+is_undisturbed lent
