@@ -245,7 +245,7 @@ TEST_EXTENSIONS = .mpi .lab .slurm
 MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run
 LAB_LIMIT_S = 420
 LAB_LOG_COMPILER = flock -s -o mpi-tests.lock timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
-SLURM_LOG_COMPILER = timeout -k 20 400 $(SHELL)
+SLURM_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 # `onward run' reads standard input, so no test may inherit the caller's.
 # The tests call mpirun and pkg-config by name, so an Open MPI outside of the system comes first. Check's limits only end
 # tests that hang, and must hold on a busy machine.
@@ -286,7 +286,7 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 		$(scenario_logs:.log=.trs)
 # Each has a lab of its own, and waits most of its time.
 scenario_jobs = 2
-check-lab: LAB_LIMIT_S = 1800
+check-lab check-slurm: LAB_LIMIT_S = 1800
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
 check-lab check-lab-quick: all trial heat journal stencil astray worldly $(ridge_test_programs)
 	@$(run_scenarios)
@@ -306,6 +306,7 @@ soak-kills: all trial stencil kept
 	python3 $(srcdir)/tests/soak/kills.py --build . --kills $(KILLS) --seed $(SEED) --hosts $(HOSTS)
 
 # The same for Slurm's.
+check-slurm: scenario_jobs = 5
 check-slurm: scenario_logs = $(slurm_tests:.slurm=.log)
 check-slurm-quick: scenario_logs = $(slurm_quick_tests:.slurm=.log)
 check-slurm check-slurm-quick: all trial heat kept

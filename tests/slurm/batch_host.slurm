@@ -6,7 +6,6 @@
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
-LAB_LIFE_S=1200
 start_slurm 3
 
 lose_script() { # TASK PROGRAM...
@@ -21,7 +20,7 @@ END
     "$lab" kill n0
     await 90 status_is "$task" '.state == "running" and .workers == 2'
     since "$task goes on"
-    await 120 node_is n0 'down*'
+    await 120 node_is n0 down
     await_step 60 "$task" $(($(step_of "$task") + 3))
 }
 recover() {

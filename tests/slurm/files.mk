@@ -2,29 +2,32 @@
 # `make check-slurm'. They need root and Debian's slurm-wlm and munge, and skip elsewhere.
 # slurm_quick_tests: the shortest of them, by `make check-slurm-quick' alone.
 slurm_quick_tests = tests/slurm/quick.slurm
+# The longest come first, since several run at once.
 slurm_tests = \
+	tests/slurm/grow.slurm \
+	tests/slurm/trainers.slurm \
+	tests/slurm/preempted_torch.slurm \
+	tests/slurm/grow_limit.slurm \
+	tests/slurm/node_loss.slurm \
+	tests/slurm/batch_host.slurm \
+	tests/slurm/preempted.slurm \
+	tests/slurm/templates.slurm \
+	tests/slurm/stops.slurm \
+	tests/slurm/time_limit.slurm \
+	tests/slurm/lent_launcher.slurm \
+	tests/slurm/site_limits.slurm \
+	tests/slurm/join.slurm \
+	tests/slurm/give_back.slurm \
 	tests/slurm/allocation.slurm \
 	tests/slurm/as_mpirun.slurm \
-	tests/slurm/batch_host.slurm \
 	tests/slurm/crash.slurm \
 	tests/slurm/drain.slurm \
-	tests/slurm/give_back.slurm \
 	tests/slurm/gpus.slurm \
-	tests/slurm/grow.slurm \
-	tests/slurm/grow_limit.slurm \
-	tests/slurm/join.slurm \
-	tests/slurm/node_loss.slurm \
-	tests/slurm/preempted.slurm \
-	tests/slurm/preempted_torch.slurm \
 	tests/slurm/pyxis.slurm \
 	tests/slurm/resident.slurm \
 	tests/slurm/step_options.slurm \
-	tests/slurm/stops.slurm \
 	tests/slurm/streams.slurm \
 	tests/slurm/submit.slurm \
-	tests/slurm/templates.slurm \
-	tests/slurm/time_limit.slurm \
-	tests/slurm/trainers.slurm \
 	tests/slurm/unhealthy.slurm \
 	tests/slurm/torchrun.slurm
 EXTRA_DIST += tests/slurm/grow.py tests/slurm/grow.sh tests/slurm/preempted.sh

@@ -1,6 +1,5 @@
 # shellcheck shell=sh disable=SC2154
 # grow.sh - what the scenarios of `onward submit --grow' share, on top of takeover.sh.
-export LAB_LIFE_S=2000
 
 # submit_growing MIN MAX MINUTES: the task `grown'. The nodes that it holds are counted until ends_grown.
 submit_growing() {

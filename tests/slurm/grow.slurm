@@ -11,8 +11,12 @@ $python -c 'import torch' 2>/dev/null || { echo "skipped: $python has no torch";
 steady=$srcdir/tests/slurm/grow.py
 start_slurm 6
 submit_growing 2 3 4
+# On busy cores, the task would otherwise exchange its first nodes before they lose power.
+await_state 60 1 RUNNING
+at_login scontrol update JobId=1 TimeLimit=60
 trains_with grown 3
 for node in n0 n1 n2; do
+    lineup_is grown ".hosts | has(\"$node\")" || fail "$node does not work"
     before_loss grown
     "$lab" kill $node
     await 240 works_without 3 $node

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lab/lib.sh
 . "${srcdir:-.}/tests/lab/lib.sh"
 slurm=$srcdir/tests/slurm/slurm
-export SLURM_LAB="$work/slurm"
+export SLURM_LAB="$work/slurm" LAB_LIFE_S=3000
 job_path=$builddir:/usr/local/bin:/usr/bin:/bin # onward is found as an installed one would be
 
 # what Slurm says of the jobs, and its own logs
@@ -17,15 +17,31 @@ note_more() {
     done
 }
 
-# start_slurm N: N compute nodes that are idle, and $login
+# With a short SlurmdTimeout, Slurm takes healthy nodes on busy cores for down too. So the lab stands in for that
+# timeout, and reports each node that has been without power for 15 s.
+report_dead_nodes() {
+    while sleep 1; do
+        for node in $nodes; do
+            [ ! -e "/sys/class/net/$LAB_NAME-${node#n}" ] || eval "dead_$node=0"
+            [ $((dead_$node)) != 15 ] ||
+                at_login scontrol update "NodeName=$node" State=DOWN "Reason='Not responding'" || continue
+            : $((dead_$node += 1))
+        done
+    done
+}
+
+# start_slurm N: N compute nodes that are idle, and $login. With SLURM_SILENT_S, Slurm itself finds dead nodes.
 start_slurm() {
     start_lab $(($1 + 1))
     login=n$1
     nodes=$(seq -f 'n%.0f' 0 $(($1 - 1)))
     code=0
-    "$slurm" start 2>"$work/slurm-start.log" || code=$?
+    SLURM_SILENT_S=${SLURM_SILENT_S:-3000} "$slurm" start 2>"$work/slurm-start.log" || code=$?
     [ $code != 77 ] || { cat "$work/slurm-start.log"; exit 77; }
     [ $code = 0 ] || fail "Slurm does not start: $(cat "$work/slurm-start.log")"
+    [ -z "${SLURM_SILENT_S:-}" ] || return 0
+    (set +u && report_dead_nodes) >"$work/dead-nodes.log" 2>&1 &
+    backgrounds="$backgrounds $!"
 }
 
 # at_login COMMAND: as a user types it there, in $work
@@ -60,7 +76,7 @@ nothing_runs() {
     done
 }
 no_job_on() { ! on "$1" "pgrep -a -x 'slurmstepd|prted|prterun|mpirun|trial|onward|onward-host|onward-keeper|onward-relay|srun'" >"$work/still-$1.log"; }
-node_is() { [ "$(at_login sinfo -h -p main -n "$1" -o %T)" = "$2" ]; } # NODE STATE
+node_is() { [ "$(at_login sinfo -h -p main -n "$1" -o %T | tr -d '*')" = "$2" ]; } # NODE STATE
 is_pending() { [ "$(record "$1" JobState)" = PENDING ]; }
 # at_once JOB: one that was put back into the queue starts in the next second; Slurm would hold it back for two
 # minutes. In the second in which it was put back slurmd takes it for the one that was killed, and ends it.

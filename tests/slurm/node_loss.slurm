@@ -4,6 +4,7 @@
 # node as many workers as before go on
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
+export SLURM_SILENT_S=90
 start_slurm 4
 steps=600
 reference
@@ -22,7 +23,7 @@ submit loss -N 4 --ntasks-per-node=2 --no-kill <<END
 exec onward run --task loss --detect 3 -- '$trial' --alloc --steps $steps --pause 10000
 END
 lose loss n2 2 6
-job_ends 150 "$job" COMPLETED 0:0
+job_ends 300 "$job" COMPLETED 0:0
 completed loss
 equal reference loss
 nothing_runs n0 n1 n3
@@ -33,6 +34,6 @@ submit spare -N 4 --ntasks-per-node=1 --no-kill <<END
 exec onward run --task spare --spares 1 --detect 3 -- '$trial' --alloc --steps $steps --pause 10000
 END
 lose spare n1 2 3
-job_ends 150 "$job" COMPLETED 0:0
+job_ends 300 "$job" COMPLETED 0:0
 equal reference spare
 nothing_runs n0 n2 n3

@@ -1,6 +1,5 @@
 # shellcheck shell=sh disable=SC2154
 # preempted.sh - starts a Slurm of three nodes, and ends jobs there at random moments.
-export LAB_LIFE_S=3000
 export SLURM_MORE=KillWait=30
 start_slurm 3
 

@@ -7,7 +7,6 @@
 . "$srcdir/tests/lab/resident.sh"
 python=$builddir/pypi/bin/python
 [ -x "$python" ] || { echo "skipped: scripts/setup-pypi has not run"; exit 77; }
-LAB_LIFE_S=1500
 start_slurm 2
 for trainer in lightning transformers; do
     program=$srcdir/tests/mpi/python/python_$trainer.py
