@@ -98,6 +98,7 @@ class Run:
             self.lab("mend", host, tool="link")
         elif kind in ("crash", "power", "first"):
             self.lab("boot", host)
+            self.lab("sh", host, "mkdir /run/sshd; /usr/sbin/sshd -f", shlex.quote(self.options.sshd_config))
             self.start_peer(host)
         elif kind == "wrong":
             (self.directory / f"{host}.fault").unlink()
@@ -127,7 +128,7 @@ def main() -> None:
     parser.add_argument("system", choices=DELAYS_S)
     parser.add_argument("directory", type=Path)
     parser.add_argument("--faults", nargs="+", choices=VICTIMS, required=True)
-    for name in "onward", "lab", "agent":
+    for name in "onward", "lab", "agent", "sshd-config":
         parser.add_argument(f"--{name}", required=True, metavar="PATH")
     for name in "step", "start", "interval", "down":
         parser.add_argument(f"--{name}", type=float, required=True, metavar="SECONDS")

@@ -1,21 +1,22 @@
-"""Steps a second of Lightning and of the Trainer of transformers on two workers, beside their own DDP under
-torchrun, and the pause after a killed worker. The two jobs take turns. Run it with a Python that has both:
+"""The speed of two loops and of both trainers on two workers, as a ratio to their own DDP under torchrun.
+The two jobs take turns. Run it with a Python that has the trainers:
 
-    python3 bench/trainers.py BUILD [lightning] [transformers]
+    python3 bench/trainers.py BUILD [network] [large] [lightning] [transformers]
 """
 import contextlib
 import glob
 import os
-import signal
+import statistics
 import sys
 import tempfile
-import time
 from typing import Dict, List
 
 from turns import Job, await_true, take_turns
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-WARM, RATED = 10, 70
+WARM, STRETCHES = 6, 5
+STRETCH_STEPS = {"network": 90, "large": 8, "lightning": 8, "transformers": 8}
+LOOPS = ("network", "large")
 WAYS = ("torchrun", "onward")
 
 
@@ -34,19 +35,20 @@ def newest_step(log: str) -> float:
 
 
 def command(build: str, trainer: str, way: str, log: str) -> List[str]:
-    program = [os.path.join(HERE, "trainers_train.py"), trainer, log]
+    program = ([os.path.join(HERE, "python_train.py"), way, trainer, log] if trainer in LOOPS else
+               [os.path.join(HERE, "trainers_train.py"), trainer, log])
     if way == "torchrun":
         return [sys.executable, "-m", "torch.distributed.run", "--standalone", "--nproc_per_node", "2",
                 *program]
     # The launcher must not take a job that waits for its turn for dead.
     return [os.path.join(build, "onward"), "run", "-q", "-n", "2", "--dir", os.path.dirname(log),
-            "--task", "task", "--replace", "none", "--detect", "600", "--hang", "600", "--ranks", "2",
-            "--", sys.executable, *program]
+            "--task", "task", "--replace", "none", "--detect", "600", "--hang", "600",
+            *([] if trainer in LOOPS else ["--ranks", "2"]), "--", sys.executable, *program]
 
 
 def measure(build: str, trainer: str, stack: contextlib.ExitStack) -> str:
     work = stack.enter_context(tempfile.TemporaryDirectory(prefix="onward-bench-trainers."))
-    logs, jobs, rates = {way: os.path.join(work, way) for way in WAYS}, {}, {}
+    logs, jobs, times_s = {way: os.path.join(work, way) for way in WAYS}, {}, {}
     for way, log in logs.items():
         jobs[way] = Job(command(build, trainer, way, log), log + "-output")
         stack.callback(jobs[way].end)
@@ -55,22 +57,14 @@ def measure(build: str, trainer: str, stack: contextlib.ExitStack) -> str:
             with open(log + "-output") as output:
                 sys.exit(f"{trainer} under {way} has ended:\n{output.read()}")
         jobs[way].pause()
-    take_turns(lambda: [jobs[way] for way in WAYS if newest_step(logs[way]) <= RATED], turn_s=1)
+    marks = [WARM + i * STRETCH_STEPS[trainer] for i in range(STRETCHES + 1)]
+    take_turns(lambda: [jobs[way] for way in WAYS if newest_step(logs[way]) <= marks[-1]], turn_s=0.5)
     for way in WAYS:
         ends = dict(next(iter(read(logs[way]).values())))
-        rates[way] = (RATED - WARM) / jobs[way].own_seconds(ends[WARM], ends[RATED])
-    jobs["onward"].resume()
-    await_true(lambda: newest_step(logs["onward"]) >= RATED + 5)
-    time.sleep(0.5 / rates["onward"])  # in the middle of a step
-    (victim, _), (survivor, _) = read(logs["onward"]).items()
-    killed = time.time()
-    os.kill(victim, signal.SIGKILL)
-    await_true(lambda: newest_step(logs["onward"]) >= RATED + 10)
-    steps = read(logs["onward"])[survivor]
-    next_s = min(end for _, end in steps if end > killed) - killed
-    return (f"{trainer}: {rates['onward']:.2f} steps/s beside {rates['torchrun']:.2f}, "
-            f"{rates['onward'] / rates['torchrun']:.2f} x; from a kill to the next step {next_s:.2f} s, or "
-            f"{next_s * rates['onward']:.1f} steps; {len(steps) - len(dict(steps))} steps done again")
+        times_s[way] = [jobs[way].own_seconds(ends[a], ends[b]) for a, b in zip(marks, marks[1:])]
+    ratios = [theirs / ours for theirs, ours in zip(times_s["torchrun"], times_s["onward"])]
+    return (f"{trainer}: {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}) times "
+            f"torchrun's {STRETCH_STEPS[trainer] / statistics.median(times_s['torchrun']):.3g} steps/s")
 
 
 def main() -> None:
@@ -79,7 +73,7 @@ def main() -> None:
     os.environ.update(PYTHONPATH=os.path.join(HERE, "..", "python"), OMP_NUM_THREADS="1",
                       ONWARD_LIBRARY=os.path.join(build, ".libs", "libonward.so.0"),
                       MALLOC_TRIM_THRESHOLD_="1073741824", MALLOC_MMAP_THRESHOLD_="33554432")
-    for trainer in sys.argv[2:] or ("lightning", "transformers"):
+    for trainer in sys.argv[2:] or STRETCH_STEPS:
         with contextlib.ExitStack() as stack:
             print(measure(build, trainer, stack), flush=True)
 
