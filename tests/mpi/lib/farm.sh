@@ -12,6 +12,9 @@ farm() {
     [ "$status" = "$expected" ] || fail "$task ended with $status, expected $expected"
 }
 
+# gate NAME: a command that waits until the scenario creates $work/NAME
+gate() { echo "i=0; until [ -e $work/$1 ] || [ \$((i += 1)) -gt 1500 ]; do sleep 0.2; done"; }
+
 # The final records of the journal, each subtask once, and none else.
 settled_once() { # TASK SUBTASKS
     "$builddir/journal" "$work/$1/journal" "$2" 2>/dev/null |
@@ -22,7 +25,7 @@ kinds() { # TASK SUBTASKS KIND: how many records of it
     "$builddir/journal" "$work/$1/journal" "$2" 2>/dev/null | awk -v k="$3" '$2 == k' | wc -l
 }
 nothing_left() { # PATTERN: no process with it in its command line
-    tries=40
+    tries=$((100 * slower))
     while pgrep -f "$1" >/dev/null; do
         tries=$((tries - 1)); [ $tries -gt 0 ] || fail "processes are left: $(pgrep -af "$1")"
         sleep 0.1

@@ -112,6 +112,9 @@ start() {
 start_in_background() { launch "$@" & }
 # linger STEP: a fault by which a short task crawls from that step on, so that a scenario can kill it in its middle
 linger() { echo "slow=500:worker=0@step=$1"; }
+# hold_end: the last 60 steps of trial take a second each until release_end, so the task outlasts what the scenario does
+hold_end() { export TRIAL_END_HELD="$work/end-held"; : >"$TRIAL_END_HELD"; }
+release_end() { rm "$TRIAL_END_HELD"; }
 
 # await SECONDS COMMAND...: until it succeeds
 await() {

@@ -6,7 +6,8 @@
  *
  * die, exit: in the first incarnation that rank kills itself, or exits with 3, before that step. On
  * SIGTERM it writes the restart file and ends. Files: heat.restart (step and all cells), and
- * heat.result (the sum of the cells, in hexadecimal) in the working directory. */
+ * heat.result (the sum of the cells, in hexadecimal) in the working directory. While a file
+ * heat.crawl is there, the steps after the first restart file are slow. */
 #include <mpi.h>
 #include <signal.h>
 #include <stdio.h>
@@ -111,7 +112,7 @@ int main(int argc, char **argv)
             write_restart(step);
         fail_where_asked(argc, argv, step);
         do_step();
-        usleep(pause_us);
+        usleep(step > RESTART_STEPS && access("heat.crawl", F_OK) == 0 ? 500000 : pause_us);
         MPI_Allreduce(&asked, &all_asked, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
     }
     write_restart(step);

@@ -6,6 +6,7 @@
  *           [--spawned-dies US] [--spawned-waits US] [--spawned-late US] [--hang-at STEP]
  *           [--slow-at STEP] [--exit-at STEP] [--vanish-at STEP] [--stick-at STEP]
  *           [--poison SUBTASK] [--best-at STEP] [--killed-last] [--busy-at STEP]
+ *           [--crawl-below WORKERS]
  *
  * Faults and the run directory come from the launcher's environment (ONWARD_INJECT, ...).
  * --plain protects without ONWARD_ATOMIC and then updates whatever the calls return; --alloc has
@@ -15,7 +16,8 @@
  * --hang-at, and the others wait for it in an MPI_Allreduce of the program. --poison: from step
  * POISON_STEP on, whoever is in that subtask dies of it. --best-at: a metric, how far it is to
  * there. --killed-last: each process is killed when the task is over, before it closes. --busy-at:
- * as --slow-at, but announced by onward_busy. */
+ * as --slow-at, but announced by onward_busy. --crawl-below: the steps are slow while workers are
+ * missing, so that a replacement comes before the next fault or the end. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -26,14 +28,14 @@
 
 #include "onward.h"
 
-enum { SLOW_S = 8, EXIT_STATUS = 3, POISON_STEP = 40 };
+enum { SLOW_S = 8, EXIT_STATUS = 3, POISON_STEP = 40, CRAWL_US = 200000 };
 
 struct trial {
     size_t length;
     uint32_t subtasks;
     int64_t steps;
     int64_t hang_at, slow_at, exit_at, vanish_at, stick_at, best_at, poison; /* -1: in none */
-    int64_t busy_at;
+    int64_t busy_at, crawl_below;
     double reform_limit_s; /* 0: the usual one */
     long pause_us, spawned_waits_us, spawned_dies_us, spawned_late_us;
     bool plain, alloc, finish, killed_last;
@@ -76,6 +78,8 @@ static void read_arguments(struct trial *trial, int argc, char **argv)
             trial->vanish_at = atoll(value);
         else if (strcmp(argv[i], "--stick-at") == 0)
             trial->stick_at = atoll(value);
+        else if (strcmp(argv[i], "--crawl-below") == 0)
+            trial->crawl_below = atoll(value);
         else if (strcmp(argv[i], "--poison") == 0)
             trial->poison = atoll(value);
         else if (strcmp(argv[i], "--best-at") == 0)
@@ -125,6 +129,17 @@ static void delay(struct onward *ow, const struct trial *trial, const struct onw
     sleep(SLOW_S);
 }
 
+/* The steps go on meanwhile, so that the task can answer requests. See hold_end in lib/lib.sh. */
+static void crawl_while_end_is_held(int64_t steps_left)
+{
+    enum { CRAWLING_STEPS = 60, LOOKS = 100, LOOK_US = 10000 };
+    const char *file = getenv("TRIAL_END_HELD");
+    if (!file || steps_left > CRAWLING_STEPS)
+        return;
+    for (int look = 0; look < LOOKS && access(file, F_OK) == 0; look++)
+        usleep(LOOK_US);
+}
+
 /* next may be state itself. */
 static void update(const struct trial *trial, float *next)
 {
@@ -137,6 +152,9 @@ static void step(struct onward *ow, const struct trial *trial, const struct onwa
 {
     int here = 1, all;
     delay(ow, trial, role);
+    crawl_while_end_is_held(trial->steps - role->step);
+    if (role->size < trial->crawl_below)
+        usleep(CRAWL_US);
     if (role->step == trial->stick_at)
         MPI_Allreduce(&here, &all, 1, MPI_INT, MPI_SUM, role->comm);
     onward_sum_begin(ow, ONWARD_FLOAT, trial->length);
@@ -180,8 +198,10 @@ static void begin_as_spawned(const struct trial *trial)
                               {trial->spawned_dies_us / 1000000, trial->spawned_dies_us % 1000000}};
     if (!getenv("ONWARD_SPAWNED"))
         return;
-    if (trial->spawned_waits_us > 0)
+    if (trial->spawned_waits_us > 0) {
+        fputs("trial: a newcomer gets ready\n", stderr);
         usleep((useconds_t)trial->spawned_waits_us);
+    }
     if (trial->spawned_dies_us > 0)
         setitimer(ITIMER_REAL, &death, NULL);
 }

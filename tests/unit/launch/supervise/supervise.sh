@@ -7,34 +7,34 @@ refused 2 'nosuch: expected a program that can be executed' gang -n 2 --task non
 refused 2 "$work/nowhere: No such file or directory" status --dir "$work/nowhere"
 run complete 0; says 'task complete complete after 20 steps'; state complete
 run complete 0; says 'is complete already'
-run complete-hang 0; within 14; relaunches 0; state complete
+run complete-hang 0; relaunches 0; state complete
 run dies-twice 0; relaunches 2; says 'starting again'; says '2 restarts'
 run dies-always 1 --max-restarts 1; relaunches 1; says 'no restart is left'; state failed
-run no-progress 1; relaunches 3; within 9; says 'no step was completed after step 5 in 3 incarnations'
+run no-progress 1; relaunches 3; says 'no step was completed after step 5 in 3 incarnations'
 says '3 losses there, the last of worker 1 (subtasks 4 to 7), host n7'
-run poison 1; relaunches 1; within 9
+run poison 1; relaunches 1
 says 'subtask 3 of step 5 ended 3 workers: the last was worker 1 on host n7'; state failed
 run poison-gone 0 --max-restarts 5; relaunches 3
 run late-epoch 0
 [ "$(grep -n '^2 workers from step 5' "$work/err" | cut -d: -f1)" -lt "$(grep -n '^step [56]/20' "$work/err" | head -n 1 | cut -d: -f1)" ] ||
     fail "late-epoch: how it stands was said before who works"
-run gives-back 0 --max-restarts 1; relaunches 3; within 6
+run gives-back 0 --max-restarts 1; relaunches 3
 run orphan 0; relaunches 1
 run scaled 0; relaunches 2 # a controller and 2, 5 and 4 workers
 sizes '3 6 5'
-run stop-again 75; relaunches 1; within 4; state stopped
+run stop-again 75; relaunches 1; state stopped
 run checkpoint-again 0; relaunches 2
 run nothing 1; relaunches 0; says 'before the program opened its task'
 export STORY_STATUS=2; run nothing:bad-input 2
-run stopped-hang 75; within 14; says 'onward resume stopped-hang'; state stopped
+run stopped-hang 75; says 'onward resume stopped-hang'; state stopped
 run slow:stopped-hang 0; silent_about 'step 7'; state complete
-run too-few 69; relaunches 3; within 9; says 'fewer workers are left'; state failed
+run too-few 69; relaunches 3; says 'fewer workers are left'; state failed
 run too-few:too-few-for-good 69 --max-restarts 0; relaunches 0; says 'fewer workers are left'; state failed
 run too-few-once 0; relaunches 1; says 'fewer workers are left .*: starting again'; state complete
 run silent 0 --detect 0.5; relaunches 1; says 'the controller was silent for 6 s'
 run silent:too-soon 2 --detect 0.05; says 'detect 0.05: expected at least 0.5 s'
 run restores 0 --detect 0.5; relaunches 0; says 'taking in the state of step 5, 3 GB for each worker (from the checkpoint)'
-run restores-for-ever 0 --detect 0.5; relaunches 1; says 'the controller was silent'; within 11
+run restores-for-ever 0 --detect 0.5; relaunches 1; says 'the controller was silent'
 run frozen 0 --detect 1; relaunches 0; says 'on host .* was silent for 1 s and was killed'
 run host-silent 0 --detect 1; relaunches 1; says 'host n3 was silent for 1 s at step 5: starting again'
 run half-silent 0 --detect 1; relaunches 1

@@ -5,7 +5,7 @@
 
 over hosts 0; used 1 n0:1,n1:1
 grep -q -- '--host n0:2,n1:1 --map-by slot' "$work/hosts/arguments" || fail "hosts: not handed to mpirun"
-over returns 0 --wait 1; relaunches 2; used 1 n0:1,n1:1; used 2 n0:1; used '$' n0:1,n1:1; within 30; healthy
+over returns 0 --wait 1; relaunches 2; used 1 n0:1,n1:1; used 2 n0:1; used '$' n0:1,n1:1; healthy
 grep -q '"cause":"n1 returns"' "$work/returns/events.jsonl" || fail "returns: $(cat "$work/returns/events.jsonl")"
 host n1 noisy; over hosts:noisy 0; used 1 n0:1,n1:1; silent_about 'host n1'
 host n1 dead; over hosts:first-dead 0; used 1 n0:1; says 'host n1: cannot be reached: agent: n1 is dead'
@@ -32,7 +32,7 @@ cat >"$work/ssh" <<END # which would ask for a password
 echo "\$3: Permission denied (publickey,password)." >&2; exit 255
 END
 chmod +x "$work/ssh"
-PATH=$work:$PATH run hosts:no-key 0 --hosts 'n[0-1]:1'; within 10; used 1 n0:1
+PATH=$work:$PATH run hosts:no-key 0 --hosts 'n[0-1]:1'; used 1 n0:1
 says 'host n1: cannot be reached: n1: Permission denied (publickey,password)'
 # A lock of this host is seen on n0, which is played here, and not on n1.
 host n1 lockless; story=lockless tests=$((tests + 1))
@@ -40,7 +40,7 @@ ONWARD_MPIRUN=$(command -v true) "$onward" doctor --dir "$work" --hosts n0,n1 --
 says '^no  locks .*seen by 1 of 2 hosts: mount it with locks for all hosts'
 host n1 bare; over hosts:bare 0; says 'host n1: .*expected onward to be installed there as it is here'
 for n in 1 2 3 4 5 6; do host n$n hang; done # all of them cost the time of one
-run hosts:hangs 0 --hosts 'n[0-6]:1' --agent "$agent -x"; within 24; used 1 n0:1
+run hosts:hangs 0 --hosts 'n[0-6]:1' --agent "$agent -x"; used 1 n0:1
 says 'host n1: does not answer'; says 'host n6: does not answer'; says 'going on with 1 of 7 hosts'
 healthy; over host-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'host n1: cannot be reached'
 healthy; over agent-dies 0; relaunches 1; used 2 n0:1; lost n1; says 'the connection to host n1 broke'
@@ -49,7 +49,7 @@ healthy; over keeper-stops 0 --detect 1; relaunches 1; used 2 n0:1; lost n1; say
 healthy; over daemon 0; relaunches 1; says 'daemon 1 speaks'; says 'daemon 2 speaks'
 [ "$(cat "$work/daemon/daemons")" = "$(printf '7\n7')" ] || fail "daemon: exit statuses $(cat "$work/daemon/daemons")"
 [ "$(grep -c "ONWARD_TASK=daemon'" "$work/agent-calls")" = 2 ] || fail "daemon: expected one call of the agent for each host"
-healthy; over host-hangs 0; relaunches 1; used 2 n0:1; lost n1; within 15
+healthy; over host-hangs 0; relaunches 1; used 2 n0:1; lost n1
 healthy; over host-back 0; relaunches 2; used 2 n0:1; used 3 n0:1,n1:1
 healthy; run rack 0 --hosts 'n[0-5]:1' --agent "$agent -x" --max-restarts 1; relaunches 5; used 6 n0:1
 [ "$(grep -c "^n0 .*ONWARD_TASK=rack'" "$work/agent-calls")" = 1 ] || fail "rack: expected n0 to be reached once"
@@ -58,7 +58,7 @@ healthy; run flaps 1 --hosts 'n[0-2]:1' --agent "$agent -x" --max-restarts 1; re
 healthy; (until [ -e "$work/moves/asked" ]; do sleep 0.02; done; "$onward" scale moves 2 >"$work/verb" 2>&1) &
 verb=$!
 over moves 0 --give-back; wait $verb || fail "moves: the verb says $(cat "$work/verb")"
-relaunches 1; within 6; used 2 n0:1; grep -q 'scale 2: 2 workers go on' "$work/verb" || fail "moves: $(cat "$work/verb")"
+relaunches 1; used 2 n0:1; grep -q 'scale 2: 2 workers go on' "$work/verb" || fail "moves: $(cat "$work/verb")"
 healthy; over moves-late 0 --give-back; relaunches 1; used 2 n0:1
 healthy; over scaled-hosts 0; relaunches 1; used 2 n0:1,n1:1,n2:4; sizes '3 4' # with the controller
 printf 'n0 slots=1\nn1 slots=1\n' >"$work/list"

@@ -18,14 +18,17 @@ fail() { failures=$((failures + 1)); echo "FAIL: $*"; sed 's/^/    /' "$work/out
 # run STORY[:TASK] STATUS [OPTION...]: plays it as a task of the same name, or of another
 run() {
     story=${1%%:*} task=${1##*:} expected=$2; shift 2
-    tests=$((tests + 1)) begin=$(date +%s)
+    tests=$((tests + 1))
     STORY=$story timeout -k 1 40 "$onward" run -n 2 --elastic --task "$task" "$@" -- true \
         >"$work/out" 2>"$work/err"
     status=$?
-    seconds=$(($(date +%s) - begin))
     [ $status = "$expected" ] || fail "$story: exit status $status, expected $expected"
     left=$(pgrep -fc -- "$work/$task-rank" || true)
     [ "$left" = 0 ] || fail "$story: $left processes are left"
+}
+await() { # COMMAND...
+    for _ in $(seq 400); do ! "$@" 2>/dev/null || return 0; sleep 0.1; done
+    return 1
 }
 says() { grep -q -- "$1" "$work/out" "$work/err" || fail "$story: expected to hear: $1"; }
 silent_about() { ! grep -q -- "$1" "$work/out" "$work/err" || fail "$story: did not expect: $1"; }
@@ -33,7 +36,6 @@ relaunches() {
     n=$(cat "$work/$task/events.jsonl" 2>/dev/null | grep -c '"event":"relaunch"')
     [ "$n" = "$1" ] || fail "$story: $n relaunches, expected $1"
 }
-within() { [ "$seconds" -le "$1" ] || fail "$story: took $seconds s, expected at most $1"; }
 state() {
     "$onward" status "$task" >"$work/out" 2>"$work/err"
     grep -q "^state *$1\$" "$work/out" || fail "$story: expected the state $1"

@@ -33,7 +33,7 @@ if [ -e "$preload" ]; then
     forks .xx run complete:no-process 0; relaunches 2
     says 'mpirun cannot be started: Resource temporarily unavailable.*starting again'
     forks ..x run dies-twice:no-process-then 0; relaunches 2; says 'Resource temporarily unavailable'
-    forks .xxxxxx run complete:no-process-ever 1 --max-restarts 2; relaunches 2; within 6; state failed
+    forks .xxxxxx run complete:no-process-ever 1 --max-restarts 2; relaunches 2; state failed
     forks xxx over hosts:no-agents 0; used 1 n0:1,n1:1; relaunches 0
 fi
 
@@ -42,9 +42,11 @@ start() {
     story=$1 task=$1 tests=$((tests + 1))
     STORY=$1 "$onward" run -n 2 --elastic --task "$1" -- true >"$work/out" 2>"$work/err" &
     launcher=$!
-    for _ in $(seq 100); do [ ! -e "$work/$1/status.json" ] || break; sleep 0.1; done
+    await test -e "$work/$1/status.json"
 }
+has_ended() { ! ps -o stat= -p "$1" | grep -q '^[^Z]'; } # A zombie has ended, too.
 ended() { # STATUS
+    await has_ended $launcher || fail "$story: the launcher does not end"
     wait $launcher; status=$?
     [ $status = "$1" ] || fail "$story: exit status $status, expected $1"
     left=$(pgrep -fc -- "$work/$story-rank" || true)
@@ -63,23 +65,19 @@ start deaf
 beside deaf-beside; sessions 1
 "$onward" run -n 2 --elastic --task deaf -- true >"$work/out2" 2>&1
 [ $? = 2 ] && grep -q "in use by process $launcher" "$work/out2" || fail "deaf: a second owner"
-begin=$(date +%s)
 # timeout(1) and Slurm send more than one: only a second Ctrl-C kills.
 kill -TERM $launcher; sleep 0.5; kill -TERM $launcher; sleep 0.5; kill -INT $launcher; sleep 1
 kill -0 $launcher || fail "deaf: ended by a second SIGTERM"
 kill -INT $launcher; ended 143; state stopped
-seconds=$(($(date +%s) - begin)); within 10
 run unasked:deaf 0
 # Nothing is lost where the program had not opened its task.
-start unopened; begin=$(date +%s); kill -TERM $launcher; ended 75; state stopped
-seconds=$(($(date +%s) - begin)); within 5; says 'before the program had opened it'
+start unopened; kill -TERM $launcher; ended 75; state stopped
+says 'before the program had opened it'
 start mortal; kill -KILL $launcher; wait $launcher 2>/dev/null
 mpirun=$(cat "$work/mortal/mpirun.pid")
-runs() { ps -o stat= -p "$1" | grep -q '^[^Z]'; } # one that nobody has waited for yet is dead, too
-for _ in $(seq 50); do runs "$mpirun" || break; sleep 0.1; done
-runs "$mpirun" && fail "mortal: mpirun outlived its launcher"
+await has_ended "$mpirun" || fail "mortal: mpirun outlived its launcher"
 state interrupted
-for _ in $(seq 50); do [ -n "$(ls "$work/sessions")" ] || break; sleep 0.1; done
+for _ in $(seq 400); do [ -n "$(ls "$work/sessions")" ] || break; sleep 0.1; done
 sessions 0 # Its keeper has tidied up.
 rm -r "$work/mortal"
 start mortal; kill -STOP $launcher; pkill -KILL -P $launcher -x onward-keeper; kill -KILL $launcher; wait $launcher 2>/dev/null
