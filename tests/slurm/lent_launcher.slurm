@@ -1,10 +1,11 @@
 #!/bin/sh
 # The launcher moves into a joined job, and starts a keeper in another job. Then its own job leaves: that keeper takes
-# over, and its program goes on. At last the launcher's job is cancelled, which loses no step.
+# over, and its program goes on. A keeper also outlives an srun that is told to end. Cancelling the launcher's job loses no step.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
+export SLURM_MORE=KillWait=30
 start_slurm 5
 join() { # NODE WORKERS
     at_login onward submit --join lent -w "$1" -o "$work/$1.log" >>"$work/submit.log"
@@ -33,6 +34,12 @@ job_ends 120 "$job" COMPLETED 0:0
 trains_with lent 1
 join n4 2
 started_once lent n2 n3 n4
+
+keeper=$(on n4 pgrep -o -x onward-keeper) incarnation=$(field incarnation <"$work/lent/incarnation.json")
+on n3 "pkill -TERM -x srun -P $(field pid <"$work/lent/incarnation.json")"
+await 120 lineup_is lent ".incarnation > $incarnation and .workers == 2"
+trains_on lent
+on n4 kill -0 "$keeper" || fail "the keeper on n4 has ended with its srun"
 
 at_login scancel "$(job_on n3)"
 nothing_runs n2 n3 n4

@@ -121,11 +121,13 @@ static void ask(struct keepers *keepers, uint32_t host, json_t *order, int64_t i
         fail(keepers, host);
         return;
     }
+    const struct place *place = &keepers->places->list[host];
+    link->may_detach |= is_new && place->job[0] && !place->is_local && keepers->places->lease[0];
     link->is_parting = json_object_get(order, "copies") != NULL;
     json_object_set_new(order, "serial", json_integer(++link->serial));
-    if (is_new && keepers->places->environment && !keepers->places->list[host].is_local)
+    if (is_new && keepers->places->environment && !place->is_local)
         json_object_set(order, "variables", keepers->places->environment);
-    bool is_repeatable = is_new || link->is_parting;
+    bool is_repeatable = is_new || link->is_parting || link->may_detach;
     json_decref(link->repeatable);
     link->repeatable = is_repeatable ? json_incref(order) : NULL;
     link_send(link, order);
@@ -173,6 +175,28 @@ static bool is_fit(struct keepers *keepers, uint32_t host, const json_t *answer)
            places_take_facts(keepers->places, place, answer, false);
 }
 
+/* An srun that ends with the launcher's job cancels its step, also in another job. So the launcher
+ * kills the srun that has started a keeper there, and adopts that keeper through a second step. */
+static void take_answer(struct keepers *keepers, uint32_t host, const json_t *answer)
+{
+    struct link *link = keepers->links[host];
+    const char *token = json_string_value(json_object_get(answer, "token"));
+    bool detaches = link->may_detach && token && !strcmp(token, link->token);
+    bool fits = is_fit(keepers, host, answer);
+    if (detaches && fits) {
+        json_object_del(link->repeatable, "check");
+        link->is_detaching = true;
+        return;
+    }
+    json_decref(link->repeatable);
+    link->repeatable = NULL;
+    link->may_detach = false;
+    if (fits)
+        keepers->listener.answered(keepers->listener.context, host);
+    else
+        fail(keepers, host);
+}
+
 static void take_message(struct keepers *keepers, uint32_t host, const json_t *message)
 {
     const struct keepers_listener *listener = &keepers->listener;
@@ -180,13 +204,7 @@ static void take_message(struct keepers *keepers, uint32_t host, const json_t *m
     if (answer && json_integer_value(answer) != keepers->links[host]->serial)
         return;
     if (answer) {
-        json_decref(keepers->links[host]->repeatable);
-        keepers->links[host]->repeatable = NULL;
-    }
-    if (answer && is_fit(keepers, host, message)) {
-        listener->answered(listener->context, host);
-    } else if (answer) {
-        fail(keepers, host);
+        take_answer(keepers, host, message);
     } else if (json_object_get(message, "daemon")) {
         daemon_calls_answer(keepers, host, message);
     } else if (json_object_get(message, "killed")) {
@@ -197,12 +215,11 @@ static void take_message(struct keepers *keepers, uint32_t host, const json_t *m
     }
 }
 
-/* A keeper that is killed over its first or last order held nothing that the task needs, and says
- * nothing about its host. So the next turn starts another one, with the same order. */
+/* The next turn starts another agent, with the same order. */
 static bool repeat(struct keepers *keepers, uint32_t host)
 {
     struct link *old = keepers->links[host], *link;
-    if (!old->repeatable || old->repeats == MOST_REPEATS || !link_was_killed(old) ||
+    if (!old->repeatable || old->repeats == MOST_REPEATS ||
         !(link = link_create(old->incarnation, old->checks_job)))
         return false;
     link->serial = old->serial;
@@ -235,11 +252,13 @@ static void read_link(struct keepers *keepers, uint32_t host)
     }
     if (has_heard && keepers->listener.heard)
         keepers->listener.heard(keepers->listener.context, host);
-    if (link->has_failed || !link->channel.is_closed)
+    if (link->has_failed || !(link->channel.is_closed || link->is_detaching))
         return;
-    if (!link->is_parting || link->repeatable)
+    if (!link->is_detaching && (!link->is_parting || link->repeatable))
         link_explain(link, &keepers->places->list[host]);
-    if (!repeat(keepers, host))
+    /* A keeper that is killed over its first or last order held nothing that the task needs, and
+     * says nothing about its host. */
+    if (!(link->is_detaching || link_was_killed(link)) || !repeat(keepers, host))
         fail(keepers, host);
 }
 

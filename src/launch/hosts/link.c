@@ -42,9 +42,10 @@ void link_destroy(struct link *link, bool kills_agent)
 {
     if (!link)
         return;
-    child_close(&link->agent);
+    /* The kill takes srun's clean-up child too. The job step thus stays, for a later adoption. */
     if (kills_agent && link->agent.pid > 0 && !link->agent.ended)
         kill(-link->agent.pid, SIGKILL);
+    child_close(&link->agent);
     channel_close(&link->channel);
     channel_close(&link->complaints);
     json_decref(link->unsent);

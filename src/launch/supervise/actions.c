@@ -78,8 +78,7 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
         supervise_warn_of_host(s, place->host.name, "copies of the state may be left there");
     if (supervise_host(s, place)->standing != STANDING_LEAVING)
         return;
-    /* The end of a job kills the agents in it, and a killed srun cancels its keeper's step. So a
-     * launcher never frees its own job: its successor does. */
+    /* The end of its job would kill the launcher before it has left. So its successor frees it. */
     if (place->is_local && leadership_resign(s))
         return;
     if (place->job[0])

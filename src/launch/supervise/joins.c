@@ -265,7 +265,8 @@ void joins_look(struct supervision *s, bool now)
     s->chores.joins_s = clock_now_s() + look_s;
     if (!list_jobs(s->settings->rundir, jobs, &count))
         return;
-    for (uint32_t i = 0; i < places->count; i++)
+    /* A task that stops keeps its hosts, since they may hold the only copy of its state. */
+    for (uint32_t i = 0; !s->supervisor.stop.is_asked && i < places->count; i++)
         if (places->list[i].job[0] && !is_among(jobs, count, places->list[i].job))
             joins_let_go(s, &places->list[i]);
     for (uint32_t i = 0; !now && i < count; i++)
