@@ -1,6 +1,6 @@
 #!/bin/sh
 # The site grants a user one call in 2 s, and few ports. All nodes come in all the same. A node whose srun is killed
-# comes back. A node that stays cut off frees its GPU, and no job step outlasts the task.
+# comes back. A node that stays cut off ends its program, and the script's next step gets all GPUs.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
 # shellcheck source=tests/lab/takeover.sh
@@ -16,7 +16,8 @@ cat >"$work/limited.sh" <<END
 #!/bin/sh
 export HOME='$work' PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1
 onward run --task limited -- $python '$steady' '$work/limited'
-sleep 1000
+until [ -e next ]; do sleep 1; done
+srun --exact --gpus-per-node=1 true
 END
 job=$(at_login "$as_user sbatch --parsable -N 6 --ntasks-per-node=1 --gpus-per-node=1 --no-kill -o limited.log limited.sh")
 trains_with limited 6 200
@@ -34,6 +35,7 @@ no_task_on n5
 "$lab" heal n5
 touch "$work/limited.end"
 await 120 test -e "$work/limited/logs/exit.json"
-has_only_script() { at_login squeue -h -s -o "'%i %N'" >"$work/steps.log" && [ "$(cat "$work/steps.log")" = "$job.batch n0" ]; }
-await 120 has_only_script
+nothing_runs n1 n2 n3 n4 n5
+touch "$work/next"
+job_ends 120 "$job" COMPLETED 0:0
 is_undisturbed limited
