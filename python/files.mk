@@ -49,6 +49,7 @@ python_files = \
 	python/onward/_steps/__init__.py \
 	python/onward/_steps/audit.py \
 	python/onward/_steps/doubts.py \
+	python/onward/_steps/loop.py \
 	python/onward/_steps/notes.py \
 	python/onward/_steps/parcels.py \
 	python/onward/_steps/parts.py \
@@ -56,6 +57,7 @@ python_files = \
 	python/onward/_steps/results.py \
 	python/onward/_steps/rollback.py \
 	python/onward/_steps/shared_map.py \
+	python/onward/_steps/step_start.py \
 	python/onward/_steps/steps.py \
 	python/onward/_steps/vote.py \
 	python/onward/_sums/__init__.py \
@@ -70,6 +72,7 @@ python_files = \
 	python/onward/_sums/torch_sum.py \
 	python/onward/_sums/watched_group.py \
 	python/onward/_torch/__init__.py \
+	python/onward/_torch/change_watch.py \
 	python/onward/_torch/connection.py \
 	python/onward/_torch/followers.py \
 	python/onward/_torch/gloo.py \

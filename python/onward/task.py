@@ -12,9 +12,10 @@ from ._runtime import library
 from ._runtime.alone import Alone
 from ._runtime.member import Member, Setting
 from ._runtime.relay import Relay
+from ._steps.loop import Loop
 from ._steps.parts import Parts, Weight
 from ._steps.shared_map import shared_map
-from ._steps.steps import Loop, Steps
+from ._steps.steps import Steps
 from ._values import seeds
 from ._values.kept import Values
 

@@ -11,6 +11,8 @@ static const double weights[EVIDENCE_KINDS] = {[EVIDENCE_KILL] = 15,
                                                [EVIDENCE_PROOF] = 100};
 /* The workers of one host often fail together, for one cause. */
 static const double together_s = 1;
+/* Two failures may be chance. The second bound is for a subtask that never leaves its host. */
+enum { DEADLY_FAILURES = 3, MOST_FAILURES = 6 };
 
 static struct suspect *find(struct blame *blame, const struct evidence *evidence)
 {
@@ -28,20 +30,33 @@ static struct suspect *find(struct blame *blame, const struct evidence *evidence
     return least;
 }
 
-static bool is_alike(const struct evidence *one, const struct evidence *other)
+struct opinion blame_add_opinion(struct opinions *opinions, const struct evidence *evidence)
 {
-    return one->kind != EVIDENCE_REMARK && one->subtask >= 0 && one->subtask == other->subtask &&
-           one->step == other->step;
+    struct opinion first = {evidence->subtask, evidence->host, 1, false};
+    if (evidence->kind == EVIDENCE_REMARK || evidence->subtask < 0)
+        return first;
+    if (opinions->step != evidence->step)
+        *opinions = (struct opinions){.step = evidence->step};
+    for (struct opinion *each = opinions->of; each < opinions->of + opinions->used; each++) {
+        if (each->subtask != evidence->subtask)
+            continue;
+        each->failures++;
+        each->is_seconded |= each->first_host != evidence->host;
+        return *each;
+    }
+    if (opinions->used < BLAME_SUBTASKS)
+        opinions->of[opinions->used++] = first;
+    return first;
+}
+
+bool blame_is_deadly(struct opinion opinion, uint32_t hosts)
+{
+    return opinion.failures >= (opinion.is_seconded || hosts < 2 ? DEADLY_FAILURES : MOST_FAILURES);
 }
 
 struct suspect *blame_add(struct blame *blame, const struct evidence *evidence)
 {
-    for (uint32_t i = 0; i < blame->used; i++) {
-        const struct evidence *last = &blame->suspects[i].last;
-        if (last->host != evidence->host && is_alike(last, evidence))
-            blame->deadly = *evidence;
-    }
-    if (is_alike(&blame->deadly, evidence)) {
+    if (blame_add_opinion(&blame->opinions, evidence).is_seconded) {
         blame_acquit(blame, evidence->step);
         return NULL;
     }

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { BLAME_SUSPECTS = 1024, BLAME_WHOLE_HOST = -1 };
+enum { BLAME_SUSPECTS = 1024, BLAME_SUBTASKS = 8, BLAME_WHOLE_HOST = -1 };
 
 enum evidence_kind {
     EVIDENCE_REMARK,     /* is only told, as a lost host, which has a back-off of its own */
@@ -36,12 +36,27 @@ struct suspect {
     bool is_quarantined;
 };
 
+/* The failures in each subtask of one step. Only the first subtasks that fail are counted. */
+struct opinions {
+    int64_t step;
+    uint32_t used;
+    struct opinion {
+        int64_t subtask;
+        uint32_t first_host, failures;
+        bool is_seconded; /* by another host */
+    } of[BLAME_SUBTASKS];
+};
+
 struct blame {
     struct suspect suspects[BLAME_SUSPECTS];
     uint32_t used;
-    struct evidence deadly; /* names a subtask that has failed on two hosts, unless a remark */
+    struct opinions opinions;
 };
 
+/* Counts a failure, and returns all that is known of its subtask. */
+struct opinion blame_add_opinion(struct opinions *opinions, const struct evidence *evidence);
+/* Returns whether the subtask would end any further worker, in a task with so many hosts. */
+bool blame_is_deadly(struct opinion opinion, uint32_t hosts);
 /* Returns the suspect, or NULL if the evidence counts against nobody. */
 struct suspect *blame_add(struct blame *blame, const struct evidence *evidence);
 /* Withdraws the evidence of a step in which the program was at fault. */

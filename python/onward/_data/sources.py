@@ -89,16 +89,19 @@ class Source:
                 next(batches, _END)
             seeds.restore(mark["generators"])
             self.index = mark["index"] - 1
-            if self._fetch(batches) and not digests.differ(digests.digest(self._batch), mark["digest"]):
+            if self._fetch(batches) and not digests.differ(mark["digest"], digests.digest(self._batch)):
                 return batches
         raise ValueError(f"steps: batch {mark['index']} of this worker is not the one that the task had "
                          "reached; expected data that give the same batches when they are read again")
 
+    def place(self) -> Mark:
+        """As mark(), for a batch that the user may yet repair."""
+        return {"index": self.index, "order": self._order, "generators": self._generators,
+                "first_state": self._first_state, "state": self._state, "digest": None}
+
     def mark(self) -> Mark:
         """Describes the newest batch. The program must not have had it yet."""
-        return {"index": self.index, "order": self._order, "generators": self._generators,
-                "first_state": self._first_state, "state": self._state,
-                "digest": digests.digest(self._batch)}
+        return {**self.place(), "digest": digests.digest(self._batch)}
 
     def checksum(self) -> int:
         """Is equal on workers that are at the same items, as far as that is cheap to know."""

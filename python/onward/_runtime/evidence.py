@@ -5,28 +5,59 @@ src/launch/supervise/health.h weighs the evidence.
 import contextlib
 import json
 import os
+import pathlib
 import socket
+import struct
+import time
 import zlib
-from typing import Any, Dict, Optional, Set
+from typing import Any, Callable, Dict, Optional, Set, Tuple
 
 from . import local_rank
 
 _MOST_TOLERATED = 3
+_WRITER_S, SAVER_S = 5, 900  # in which another worker has written a few words, or the whole state
 
 
-def write(directory: str, name: str, facts: Dict[str, Any], is_exclusive: bool = False) -> None:
-    """Makes a whole file, or none. With `is_exclusive` an existing one raises FileExistsError."""
-    folder = os.path.join(directory, "evidence")
+def _place(directory: str, name: str) -> str:
     with contextlib.suppress(FileExistsError):
-        os.mkdir(folder)
-    draft = os.path.join(folder, f".{os.urandom(8).hex()}")
+        os.mkdir(os.path.join(directory, "evidence"))
+    return os.path.join(directory, "evidence", name)
+
+
+def _wait(is_over: Callable[[], Any], limit_s: float) -> None:
+    deadline_s = time.monotonic() + limit_s
+    while not is_over() and time.monotonic() < deadline_s:
+        time.sleep(0.02)
+
+
+def claim(directory: str, name: str, facts: Dict[str, Any]) -> None:
+    """Makes a file, or raises FileExistsError. A reader may find it empty for a moment."""
+    with open(_place(directory, name), "x") as file:
+        file.write(json.dumps(facts))
+
+
+def write(directory: str, name: str, facts: Dict[str, Any]) -> None:
+    """Makes a whole file, or none."""
+    draft = f".{os.urandom(8).hex()}"
+    claim(directory, draft, facts)
+    os.rename(_place(directory, draft), _place(directory, name))
+
+
+def leave_last_step(directory: str, pack: Callable[[], Optional[Tuple[int, memoryview]]]) -> None:
+    """Writes a step and its state for src/launch/supervise/last_step.h, or waits for its writer."""
+    path, draft = _place(directory, "last_step"), _place(directory, "last_step.draft")
     try:
-        with open(draft, "w") as file:
-            json.dump(facts, file)
-        if is_exclusive:
-            os.link(draft, os.path.join(folder, name))
-        else:
-            os.rename(draft, os.path.join(folder, name))
+        file = open(draft, "xb")
+    except FileExistsError:
+        _wait(lambda: "last_step.draft" not in os.listdir(os.path.dirname(draft)), SAVER_S)
+        return
+    try:
+        with file:
+            if os.path.exists(path) or not (packed := pack()):
+                return
+            file.write(struct.pack("=q", packed[0]))
+            file.write(packed[1])
+        os.rename(draft, path)
     finally:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(draft)
@@ -35,7 +66,7 @@ def write(directory: str, name: str, facts: Dict[str, Any], is_exclusive: bool =
 def give(directory: str, kind: str, step: int, text: str, is_of_gpu: bool = False) -> None:
     """Accuses this host, or this process's GPU. `kind` is "kill", "failure" or "proof".
 
-    The kind "program" withdraws the evidence of the step instead.
+    The kind "program" withdraws the evidence of the step instead, and "gpu" only tells the process's GPU.
     """
     facts = {"kind": kind, "step": step, "host": socket.gethostname(), "pid": os.getpid(),
              "text": "".join(each if each.isprintable() else "?" for each in text),
@@ -71,10 +102,11 @@ def has_failed_alike(directory: str, failure: str, part: Optional[int], workers:
         for number in range(min(max((hosts if hosts > 1 else workers) // 2, 1), _MOST_TOLERATED)):
             name = _name(failure, number)
             with contextlib.suppress(FileExistsError):
-                write(directory, name, own, is_exclusive=True)
+                claim(directory, name, own)
                 return False
-            with open(os.path.join(directory, "evidence", name)) as file:
-                earlier = json.load(file)
+            path = pathlib.Path(directory, "evidence", name)
+            _wait(path.read_text, _WRITER_S)
+            earlier = json.loads(path.read_text())
             if earlier["place"] == own["place"] or earlier["part"] == part:
                 return bool(earlier["place"] != own["place"])
     except (OSError, ValueError, KeyError):

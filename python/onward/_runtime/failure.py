@@ -30,7 +30,7 @@ class ExitWatch:
 
     def __init__(self) -> None:
         self._exit, self._status = sys.exit, None
-        self.handled: Optional[BaseException] = None  # Hydra turns each exception into sys.exit(1).
+        self.handled: Optional[BaseException] = None  # A framework may turn an exception into sys.exit(1).
         self._outermost = sys._getframe()
         while self._outermost.f_back:
             self._outermost = self._outermost.f_back
@@ -67,10 +67,13 @@ class Whereabouts:
                          if not frame.f_code.co_filename.startswith(_PACKAGE)}
 
     def was_in_loop(self, error: BaseException) -> bool:
-        """Whether the exception has ended the loop over steps. After `break' some frame has moved on."""
+        """Whether the exception has ended the loop over steps. After `break' its frame has moved on.
+
+        The outer frames tell nothing, since a framework may catch the exception and raise it elsewhere.
+        """
         same = [self._left_at[id(frame)] == line for frame, line in traceback.walk_tb(error.__traceback__)
                 if id(frame) in self._left_at]
-        return self._is_in_loop or bool(same) and all(same)
+        return self._is_in_loop or bool(same) and same[-1]
 
 
 def is_refusal(error: BaseException) -> bool:

@@ -13,8 +13,8 @@ import os
 import signal
 import sys
 import types
-from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Type,
-                    Union)
+from typing import (TYPE_CHECKING, Any, Callable, ContextManager, Dict, Iterator, Optional, Sequence, Tuple,
+                    Type, Union)
 
 from . import evidence, failure, injected, library, local_rank
 from .metrics import Metrics
@@ -71,10 +71,13 @@ class Member:
         self.runtime = Runtime(calls, {name: _text(value) for name, value in settings.items()})
         self.step_metrics = Metrics(self.runtime)
         self.whereabouts, self._has_failed_alike = failure.Whereabouts(), False
-        self._pid = os.getpid()
+        self.pack_last_step: Callable[[], Optional[Tuple[int, memoryview]]] = lambda: None
+        self._pid, self._has_stepped = os.getpid(), False
         self._hook = sys.excepthook
         if self.runtime.is_launched:
             injected.listen()
+            if "hydra" in sys.modules:  # Otherwise it prints the traceback on each worker.
+                os.environ.setdefault("HYDRA_FULL_ERROR", "1")
             sys.excepthook = self._fail
             atexit.register(self._end_program, failure.ExitWatch(), failure.AfterExitFunctions())
 
@@ -143,6 +146,13 @@ class Member:
         while self._next():
             yield self.runtime.role.step
 
+    def enter_step(self) -> None:
+        """Is called before each step. The first one names the GPU, which a crashed worker cannot do."""
+        self.whereabouts.enter_step()
+        if not self._has_stepped and self.runtime.is_launched and local_rank.describe_gpu():
+            evidence.give(self.directory, "gpu", self.step, "", is_of_gpu=True)
+        self._has_stepped = True
+
     def _next(self) -> bool:
         """Ends the step before and waits for the next. False: all steps are complete."""
         if self.runtime.phase == "final":
@@ -154,6 +164,7 @@ class Member:
         self.step_metrics.report()
         verdict = self.runtime.next()
         if verdict == library.STEP:
+            self.enter_step()
             injected.suffer()
             return True
         if verdict != library.FINISH:
@@ -275,6 +286,8 @@ class Member:
         call = watch.failure()
         if call and watch.handled:
             self._drop_out_if_local(watch.handled)
+            self._leave_last_step(error := watch.handled)
+            call += f" after {failure.summary(type(error), error, error.__traceback__)}"
         if call:
             self._blame_program(f"the program ended in step {self.step} by {call}")
         if self.runtime.phase == "forward":  # A logger may still upload, and the task is complete only then.
@@ -343,6 +356,16 @@ class Member:
             self.runtime.await_loss()  # the error may be one of torch's process group
         return self.runtime.phase != "forward" and not self.runtime.ok()
 
+    def _leave_last_step(self, error: BaseException) -> None:
+        """After a refusal of onward's own, the state itself may be what is wrong."""
+        if self.runtime.phase != "forward" or self.runtime.is_joining or failure.is_refusal(error):
+            return
+        try:
+            self.runtime.busy(evidence.SAVER_S)
+            evidence.leave_last_step(self.directory, self.pack_last_step)
+        except Exception as obstacle:  # The program's own exception has to stay the cause of the end.
+            failure.tell(f"onward: the last good step is not saved: {obstacle!r}\n")
+
     def _blame_program(self, text: str) -> None:
         if self.runtime.phase != "start" and not self.runtime.is_joining:
             evidence.give(self.directory, "program", self.step, text)
@@ -367,4 +390,5 @@ class Member:
                             kind, error, trace):
             with failure.uncaptured():
                 self._hook(kind, error, trace)
+        self._leave_last_step(error)
         self._blame_program(failure.summary(kind, error, trace))

@@ -125,6 +125,11 @@ class Runtime:
         """The value from Task(...), else that of the flag or of ONWARD_NAME. "": the default holds."""
         return self._calls.setting(self._handle, name)
 
+    def verify_every_steps(self, auto_steps: int) -> int:
+        """The distance of the checks of --verify. 0: there are none."""
+        setting = self.setting("verify")
+        return int(setting) if setting.isdigit() else 0 if setting == "off" else auto_steps
+
     def communicator(self) -> Any:
         """The workers as an mpi4py communicator."""
         self._calls.need_mpi("it uses task.comm")

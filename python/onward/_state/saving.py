@@ -43,6 +43,10 @@ class Saver:
             shared.write(content[-shared.size_bytes:], rank, size)
         return content
 
+    def pack_alone(self, state: Any, model: Model, allocate: Allocate) -> memoryview:
+        """A whole checkpoint, without the other workers."""
+        return packing.pack(state, allocate, functools.partial(_find, self._frozen_places(model)))
+
     def pack_apart(self, state: Any, model: Model, allocate: Allocate,
                    device: torch.device) -> Tuple[memoryview, List[torch.Tensor]]:
         """The state without its large tensors on `device`, and those tensors."""

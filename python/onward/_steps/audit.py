@@ -15,13 +15,16 @@ from typing import Any, Generator, List, Optional, Sequence, Tuple
 from .._runtime import evidence, injected
 from .._runtime.member import Member
 from .._sums.summand import Summand
+from .._values import digests
 from . import vote
 from .doubts import Doubts
 from .steps import Steps
 
 Results = List[vote.Result]
 Plan = Generator[int, Results, None]  # yields the shift of each pass, and gets its results
-_HAS_COPY, _IS_RANDOM, _WAS_NOT_FINITE = 1, 2, 4  # what a worker knows; a newcomer knows none of it
+# What a worker knows. A newcomer knows none of it.
+_HAS_COPY, _IS_RANDOM, _WAS_NOT_FINITE, _HAS_KEPT_UP = 1, 2, 4, 8
+_UPDATES = 4
 
 
 @functools.lru_cache(maxsize=None)
@@ -43,7 +46,7 @@ class Audit:
         self._worker = int.from_bytes(os.urandom(7), "little")
         self.shift = 0
         self.compares = False
-        self._knowledge = 0
+        self._knowledge = self._splits = 0
         self._told: Sequence[Any] = ()
         self._plan = self._check_finite([])
 
@@ -51,17 +54,37 @@ class Audit:
         """Is called before the first pass of a split()."""
         # A single worker does the same, since checkpoints count the rounds and must not depend on the lineup.
         self.compares = self._steps.rollback.is_audit_due()
+        self._splits += 1
         self._plan = self._make_plan()
         self.shift = next(self._plan)
 
     def testify(self, summand: Summand, has_weight: bool) -> Tuple[Any, ...]:
         """Describes the part that has just run, for its note."""
+        knowledge = self._knowledge | _HAS_COPY * self._steps.rollback.has_copy()
         if not self.compares:
-            return self._knowledge, self._host, self._worker
+            return knowledge, self._host, self._worker
         checksum, norm = summand.fingerprint() if has_weight else (0, 0.0)
         checksum += injected.WRONG in injected.received  # A rehearsal must not spoil the model.
-        return (self._knowledge | _HAS_COPY * self._steps.rollback.has_copy(), self._host, self._worker,
-                checksum, norm, _describe_processor())
+        return knowledge, self._host, self._worker, checksum, norm, _describe_processor()
+
+    def note_equal_weights(self) -> None:
+        """After some updates of its own, that shows that this worker lacks none of the program's state."""
+        self._knowledge |= _HAS_KEPT_UP * (self._splits > _UPDATES)
+
+    def outvotes_weights(self, told: Sequence[Any]) -> bool:
+        """Removes the one worker whose weights differ. False: the program is the more likely cause."""
+        self._told, runtime = told, self._runtime
+        workers = {each.testimony[2]: each for each in told if len(each.checks) > 1}
+        odd = vote.odd_one({key: each.checks[1] for key, each in workers.items()}, digests.differ)
+        if odd is None or not workers[odd].testimony[0] & _HAS_KEPT_UP or not self._steps.rollback.is_on:
+            return False
+        is_repeated = odd == self._worker and evidence.has_failed_alike(
+            runtime.directory, f"{self._member.step} weights", None, 1)
+        if runtime.sum_over_workers(1, lambda: [is_repeated]) != [0]:
+            evidence.give(runtime.directory, "program", self._member.step, "")
+            return False
+        self._remove(vote.Verdict({odd}))
+        return True
 
     def wants_pass(self, told: Sequence[Any]) -> bool:
         """Takes the notes of a pass. True: all parts have to be computed again, with `shift`."""
@@ -133,7 +156,7 @@ class Audit:
             raise RuntimeError(f"{text}, and no single worker is at fault; expected three workers, and a "
                                "part that repeats")
         with contextlib.suppress(OSError):  # Another worker has told it.
-            evidence.write(self._runtime.directory, "random" if is_random else "undecided", {}, True)
+            evidence.claim(self._runtime.directory, "random" if is_random else "undecided", {})
             if is_random:
                 self._doubts.warn(f"{text}. The program is not deterministic, so wrong bits cannot be found")
             else:

@@ -1,7 +1,7 @@
 """task.split(): computes the parts of a batch until their sum is known, whatever workers are lost."""
 import math
 import time
-from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Union
+from typing import Any, Callable, Dict, Generator, Iterator, List, NamedTuple, Optional, Tuple, Union
 
 from .._ranks.exchange import Exchange, Sent
 from .._runtime import injected
@@ -63,6 +63,12 @@ class Parts:
         self._metrics: Dict[str, Any] = {}
         self._skips = False
         self._parcel: Callable[[], bytes] = bytes
+        member.pack_last_step = self._pack_last_step
+
+    def _pack_last_step(self) -> Optional[Tuple[int, memoryview]]:
+        if self._of_torch and self._steps.open_call == "split" and not self._steps.sharded:
+            self._of_torch.undo_part()
+        return self._steps.pack_start()
 
     def _running(self, call: str) -> Summand:
         if self._summand is None:
@@ -134,6 +140,7 @@ class Parts:
             raise TypeError(f"split: a {type(batch).__name__} in a task with ranks; expected the batch as "
                             "task.steps() gave it, which has that of each rank")
         steps.begin_round("split")
+        steps.start.enter_split()
         model = steps.model() if like is None else None
         summand = self._choose_summand(like, model)
         generators = [each for each in steps.kept.objects() if seeds.is_generator(each)]
@@ -153,14 +160,14 @@ class Parts:
                 if needed > steps.position.parcel_bytes:
                     steps.position.parcel_bytes = needed + needed // 2  # All parts are computed again for it.
                 elif self._open_parcels(total, told, summand, accepts):
-                    self._compare(told)
-                    if not self._audit.wants_pass(told):
+                    if not self._compare(told) and not self._audit.wants_pass(told):
                         break
         finally:
             self._summand = None
             seeds.restore(outside, generators)
         steps.open_call = ""
         steps.splits += 1
+        steps.start.forget()
         self._take_total(total, told, summand, weight == "sum")
 
     def _sum(self, call: _Call) -> Generator[Any, None, Vector]:
@@ -285,11 +292,14 @@ class Parts:
         weight = 1 if is_sum else math.fsum(each.weight for each in told)
         self.gradient = summand.end(total, weight or 1, sum(each.items for each in told) or 1)
 
-    def _compare(self, told: List[_Note]) -> None:
+    def _compare(self, told: List[_Note]) -> bool:
+        """Returns True if a worker goes for its weights, so that the parts are computed again."""
         first, step = told[0].checks, self._member.step
         for checks in (each.checks for each in told if each.checks != first):
             has_digests = len(checks) == len(first) > 1
             if has_digests and digests.differ(checks[1], first[1]):
+                if self._audit.outvotes_weights(told):
+                    return True
                 raise ValueError(
                     "the workers begin with different weights; expected a seed before the model is made"
                     if step == 0 else
@@ -298,6 +308,9 @@ class Parts:
             if not has_digests or checks[0] != first[0] or digests.differ(checks[2], first[2]):
                 raise ValueError(f"the workers have different data in step {step}; expected the same files, "
                                  "and a seed before the data are split or shuffled")
+        if len(first) > 1:
+            self._audit.note_equal_weights()
+        return False
 
     def _name_bad_part(self, told: List[_Note]) -> None:
         position = self._steps.position

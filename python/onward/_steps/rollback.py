@@ -27,8 +27,8 @@ class Rollback:
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
-        setting = runtime.setting("verify") if "ONWARD_INCARNATION" in os.environ else "off"
-        self._every_steps = int(setting) if setting.isdigit() else 0 if setting == "off" else _AUTO_STEPS
+        self._every_steps = runtime.verify_every_steps(_AUTO_STEPS) * ("ONWARD_INCARNATION" in os.environ)
+        self.is_on = self._every_steps > 0
         self.is_last_step = False  # as far as the loop or a trainer can tell
         self.is_pending = False  # The state goes back when this step ends.
         self._copy: Optional[Tuple[int, memoryview]] = None

@@ -16,7 +16,9 @@ from .._runtime.member import Member
 from .._values import packing, seeds, tree
 from .._values.kept import Kept
 from . import results
+from .loop import Loop
 from .rollback import Rollback
+from .step_start import StepStart
 
 _MOST_WAITING = 8
 
@@ -41,31 +43,6 @@ class _Arrival(NamedTuple):
     is_stored: bool  # The state is from a checkpoint, which may be somebody else's.
 
 
-class Loop:
-    """An iterator with the length of its data, for progress bars."""
-
-    def __init__(self, items: Iterator[Any], data: Any,
-                 inspect: Optional[Callable[["Loop"], None]] = None) -> None:
-        self._items, self._data, self._inspect = items, data, inspect
-
-    def __iter__(self) -> "Loop":
-        return self
-
-    def __next__(self) -> Any:
-        item = next(self._items)
-        if self._inspect:
-            inspect, self._inspect = self._inspect, None
-            inspect(self)
-        return item
-
-    def __len__(self) -> int:
-        return len(self._data)
-
-    def close(self) -> None:
-        """Leaves the loop, as `break' does."""
-        self._items.close()  # type: ignore[attr-defined]
-
-
 class Steps:
     """The progress of a program through its loops, and the state that lets another process take it up."""
 
@@ -85,6 +62,7 @@ class Steps:
         self.lacks_tensors = False  # They will come over the process group; see handover.py.
         self.catches_up = True  # False: the program cannot take a state in the middle of its loop.
         self.rollback, self._is_last_epoch = Rollback(self._runtime), False
+        self.start = StepStart()
         self._saver: Any = None
         self._meetings: Any = None
         self.sharded: Any = None  # a sharded.state.ShardedState
@@ -214,12 +192,36 @@ class Steps:
     def _state(self) -> Dict[str, Any]:
         model = self.model()
         values, how = self.kept.dump()
-        configs = {name: each.config.to_json_string() for name, each in self.kept.named().items()
-                   if hasattr(getattr(each, "config", None), "to_json_string")}  # for `onward ckpt export'
-        return {"configs": configs, "shards": self.sharded and self.sharded.describe(),
+        return {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
                 "values": values, "how": how, "position": dataclasses.asdict(self.position),
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
                 "generators": seeds.snapshot()}
+
+    def _configs(self) -> Dict[str, str]:
+        """For `onward ckpt export'."""
+        return {name: each.config.to_json_string() for name, each in self.kept.named().items()
+                if hasattr(getattr(each, "config", None), "to_json_string")}
+
+    def _note_start(self, source: sources.Source, has_batch: bool) -> None:
+        """Without `has_batch` the data have raised an exception, so that the next step cannot begin."""
+        def state(is_large: Callable[[Any], bool]) -> Dict[str, Any]:
+            values, how = self.kept.dump(is_large)
+            return {"values": values, "how": how, "position": vars(self.position),
+                    "mark": {**source.place(), "index": source.index + (not has_batch)},
+                    "generators": seeds.snapshot() if has_batch else []}
+
+        if "ONWARD_INCARNATION" in os.environ and not self.sharded and not self._arrival:
+            self.start.note(self._member.step + (self._has_begun and not has_batch), state, self.model,
+                            is_urgent=not has_batch)
+
+    def pack_start(self) -> Optional[Tuple[int, memoryview]]:
+        """After an exception: the unfinished step, and the state with which it began, if that is known."""
+        state, model = self.start.restore(), self.model()
+        if not state or not self.position.is_finite and tree.has_nan(state["values"]):
+            return None
+        state.update(configs=self._configs(), shards=None, torch=model and model.dump())
+        return self.start.step, (self._tensor_saver().pack_alone(state, model, _allocate) if model
+                                 else packing.pack(state, _allocate))
 
     def _pack(self, allocate: runtime.Allocate) -> memoryview:
         return packing.pack(self._state(), allocate)
@@ -245,8 +247,7 @@ class Steps:
 
     def give(self, device: Any) -> Tuple[memoryview, List[Any]]:
         """See handover.State."""
-        return self._tensor_saver().pack_apart(self._state(), self.model(),
-                                               lambda size: memoryview(bytearray(size)), device)
+        return self._tensor_saver().pack_apart(self._state(), self.model(), _allocate, device)
 
     def take(self, rest: memoryview, receive: Callable[[List[Any]], bool]) -> None:
         """See handover.State."""
@@ -375,7 +376,7 @@ class Steps:
                                  else self.position.step_loops == 1)
         self._runtime.may_detour = lambda: self._may_detour(data)
         try:
-            for batch in source.batches(mark, self._runtime.busy):
+            for batch in self._fetch(source, mark):
                 if self._arrival:
                     self._arrive()
                 if self.source is not source and (model := self.model()):
@@ -384,8 +385,10 @@ class Steps:
                 self._next()
                 pack = self._pack if self._can_begin_again(data) else None
                 self.rollback.begin_step(self.index, self._is_over(), pack)
-                self._member.whereabouts.enter_step()
+                self._note_start(source, has_batch=True)
+                self._member.enter_step()
                 yield batch
+                self.start.forget()
                 if self.source is not source:
                     raise RuntimeError("steps: another loop over task.steps() ran within this one; expected "
                                        "one at a time, as in task.steps(zip(first, second))")
@@ -400,6 +403,13 @@ class Steps:
                 self._runtime.busy()
         if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
+
+    def _fetch(self, source: sources.Source, mark: Optional[sources.Mark]) -> Iterator[Any]:
+        try:
+            yield from source.batches(mark, self._runtime.busy)
+        except Exception:
+            self._note_start(source, has_batch=False)
+            raise
 
     def _can_begin_again(self, data: Any) -> bool:
         return self.catches_up and not self.sharded and not hasattr(data, "__next__")
@@ -483,6 +493,10 @@ class Steps:
         if not self.source:
             self._runtime.busy()
         return result
+
+
+def _allocate(size: int) -> memoryview:
+    return memoryview(bytearray(size))
 
 
 def _use_gpu_of(model: Any) -> None:

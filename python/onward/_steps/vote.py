@@ -1,6 +1,6 @@
 """Finds the workers whose results the others contradict. Every worker gets the same answer."""
 import math
-from typing import Callable, List, NamedTuple, Optional, Sequence, Set
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Set
 
 _ROUNDING = 1e-5
 
@@ -47,6 +47,15 @@ def first_not_finite(results: Sequence[Result]) -> List[int]:
     """Each worker's first part that is not finite. Later parts may have been added to that one."""
     bad = {each.worker: part for part, each in reversed(list(enumerate(results))) if not each.is_finite}
     return sorted(bad.values())
+
+
+def odd_one(values: Dict[int, Any], differ: Callable[[Any, Any], bool]) -> Optional[int]:
+    """The one worker whose value differs from that of at least two others."""
+    for usual in list(values.values())[:2] if len(values) > 2 else ():
+        odd = [worker for worker, value in values.items() if differ(usual, value)]
+        if len(odd) == 1:
+            return odd[0]
+    return None
 
 
 def _judge(passes: Passes, voter_of: Callable[[Result], int], suspect: int) -> Optional[Verdict]:

@@ -247,6 +247,12 @@ class TorchSum(Summand):
             return fill_rest(vector) or bool(self._model.scalers)
         return fill
 
+    def undo_part(self) -> None:
+        """Takes the place of end_part() after an exception."""
+        with torch.no_grad():
+            for each in self._buffers:
+                each.take_change()
+
     def _write(self, values: List[Any], factors: List[float]) -> Fill:
         """Takes the gradients of a part, and the changes of the buffers."""
         @torch.no_grad()  # type: ignore[misc]

@@ -5,7 +5,7 @@ Processors of different kinds round differently, so numbers are compared with a 
 import math
 import sys
 import zlib
-from typing import Any, Dict, Iterator, List, Mapping, Sequence, Tuple
+from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 from .tensor_pieces import pieces
 
@@ -64,7 +64,9 @@ def digest(value: Any) -> Digest:
     return checksum, total, math.sqrt(squares)
 
 
-def differ(one: Sequence[Any], other: Sequence[Any]) -> bool:
-    """Whether two digests are of different values. Values that are not finite compare as equal."""
+def differ(one: Optional[Sequence[Any]], other: Sequence[Any]) -> bool:
+    """Whether two digests are of different values. None, and values that are not finite, equal any."""
+    if one is None:
+        return False
     limit = _TOLERANCE * max(one[2], other[2])
     return bool(one[0] != other[0] or abs(one[1] - other[1]) > limit or abs(one[2] - other[2]) > limit)

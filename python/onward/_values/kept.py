@@ -3,7 +3,7 @@ import ctypes as C
 import sys
 import types
 import weakref
-from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
 from . import seeds
 
@@ -146,23 +146,28 @@ class Kept:
             found += [child for _, child in _children(value)] if has_objects else [value]
         return found
 
-    def dump(self) -> Tuple[Dict[str, Any], How]:
-        """The state of each value, and how load() has to put it back."""
-        how: How = {}
-        return {name: self._dump(each.get(), name, how) for name, each in self._variables.items()}, how
+    def dump(self, is_left: Callable[[Any], bool] = lambda _value: False) -> Tuple[Dict[str, Any], How]:
+        """The state of each value, and how load() has to put it back.
 
-    def _dump(self, value: Any, path: str, how: How) -> Any:
+        An object for which is_left() holds stands in the place of its state_dict().
+        """
+        how: How = {}
+        return {name: self._dump(each, name, how, is_left) for name, each in self.named().items()}, how
+
+    def _dump(self, value: Any, path: str, how: How, is_left: Callable[[Any], bool]) -> Any:
         if type(value) in _PLAIN and type(value) is not tuple:
             return value
         if has_state_dict(value) or seeds.is_generator(value):
             how[path] = type(value).__name__
+            if is_left(value):
+                return value
             return value.state_dict() if has_state_dict(value) else seeds.state_of(value)
         if id(value) in self._named:
             how[path] = "same"
         if type(value) in (list, tuple):
-            return type(value)(self._dump(each, f"{path}/{i}", how) for i, each in enumerate(value))
+            return type(value)(self._dump(each, f"{path}/{i}", how, is_left) for i, each in enumerate(value))
         if isinstance(value, dict) and (type(value) is dict or path in how):
-            return {key: self._dump(each, f"{path}/{key}", how) for key, each in value.items()}
+            return {key: self._dump(each, f"{path}/{key}", how, is_left) for key, each in value.items()}
         if isinstance(value, dict) or _is_array(value):
             return value
         if _is_pytree(value):
@@ -170,7 +175,7 @@ class Kept:
             return sys.modules["jax"].tree_util.tree_leaves(value)
         if "/" not in path and hasattr(value, "__dict__"):
             how[path] = type(value).__name__
-            return {key: self._dump(each, f"{path}/{key}", how) for key, each in vars(value).items()}
+            return {key: self._dump(each, f"{path}/{key}", how, is_left) for key, each in vars(value).items()}
         return value
 
     def load(self, states: Dict[str, Any], how: How, is_whole: bool) -> None:

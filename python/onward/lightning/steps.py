@@ -1,4 +1,5 @@
 """Shares out training_step(), validation_step() and test_step()."""
+import math
 from typing import Any, Callable, Dict, List, Mapping, Optional
 
 import torch
@@ -17,6 +18,14 @@ from .private import is_of_lightning, is_overridden, is_param_in_hook_signature,
 
 _MOST_TRAINING_METRICS = 4  # The other names are left for the validation.
 _TRANSFER_HOOKS = ("on_before_batch_transfer", "transfer_batch_to_device", "on_after_batch_transfer")
+
+
+def _may_be_last_step(trainer: pl.Trainer) -> bool:
+    is_impatient = any(each.wait_count + 1 >= each.patience for each in trainer.early_stopping_callbacks)
+    validates = (trainer.fit_loop.epoch_loop.batch_idx + 1) % (trainer.val_check_batch or math.inf) == 0
+    return bool(trainer.global_step + 1 == trainer.max_steps or is_impatient and validates
+                or trainer.is_last_batch
+                and (is_impatient or trainer.current_epoch + 1 == trainer.max_epochs))
 
 
 def _loss_in(output: Any) -> Any:
@@ -102,6 +111,8 @@ class SharedSteps:
             return run(piece if is_moved else self.transfer(piece))
 
         leading = None
+        self._task.step_loop.start.enter_split()
+        self._task.step_loop.rollback.is_last_step |= _may_be_last_step(self._trainer)
         if self._module.automatic_optimization:
             self._share(batch, run_part)
         else:
@@ -121,8 +132,6 @@ class SharedSteps:
         # Further outputs may be large, and only a hook of the user's reads them.
         is_read = any(not is_of_lightning(type(each).on_train_batch_end.__module__)
                       for each in (module, *trainer.callbacks))
-        task.step_loop.rollback.is_last_step |= trainer.global_step + 1 == trainer.max_steps or (
-            trainer.is_last_batch and trainer.current_epoch + 1 == trainer.max_epochs)
         for piece in task.split(batch, self._weight):
             with self.effects.recording(piece) as record:
                 output = run(piece)

@@ -48,7 +48,7 @@ class ShardedState:
         private.allow_foreach(ShardedTensor)
         self.member, self._steps, self.position = member, steps, steps.position
         self._host_failures = int(member.runtime.setting("host_failures").replace("auto", "") or 1)
-        self.verifier = Verifier(self, member.runtime.setting("verify"))
+        self.verifier = Verifier(self, member.runtime)
         self.cut, self.shard, self.journal, self.generation = _WHOLE, 0, Journal([]), 0
         self.mesh_device = torch.device("cpu")
         self.mesh: Any = None  # of the cut

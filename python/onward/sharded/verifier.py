@@ -1,6 +1,7 @@
 """--verify for sharded state: in a few steps, two workers compute the optimizer's step of each shard."""
 from typing import TYPE_CHECKING
 
+from .._runtime.runtime import Runtime
 from .mirroring import Mirroring
 
 if TYPE_CHECKING:
@@ -10,11 +11,11 @@ _AUTO_STEPS = 1024
 
 
 class Verifier:
-    """`setting` is that of --verify."""
+    """Compares shards with their mirrors."""
 
-    def __init__(self, state: "ShardedState", setting: str) -> None:
-        self._state, self._is_asked_for = state, setting.isdigit()
-        self._every_steps = int(setting) if setting.isdigit() else 0 if setting == "off" else _AUTO_STEPS
+    def __init__(self, state: "ShardedState", runtime: Runtime) -> None:
+        self._state, self._is_asked_for = state, runtime.setting("verify").isdigit()
+        self._every_steps = runtime.verify_every_steps(_AUTO_STEPS)
         self._verified_step = 0
 
     def _is_due(self) -> bool:

@@ -22,7 +22,7 @@ class Place:
     step: int = 0  # in the epoch
     skipped: int = 0  # steps of the epoch that a checkpoint of the user's had done
     steps_per_epoch: int = 1
-    running_loss: Any = 0.0  # since the last line of the log; a tensor until the state is asked for
+    running_loss: Any = 0.0  # since the last line of the log; mostly a tensor, which costs no wait for a GPU
 
 
 class Progress:
@@ -43,8 +43,7 @@ class Progress:
 
     def state_dict(self) -> Dict[str, Any]:
         trainer = self._trainer
-        self.place.running_loss = float(self.place.running_loss)
-        return {"place": dataclasses.asdict(self.place), "control": attributes.dump(trainer.control),
+        return {"place": dict(vars(self.place)), "control": attributes.dump(trainer.control),
                 "state": {name: value for name, value in vars(trainer.state).items()
                           if name not in _OF_PROCESS},
                 "counters": {name: getattr(trainer, name) for name in COUNTERS if hasattr(trainer, name)},
@@ -54,7 +53,7 @@ class Progress:
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         trainer = self._trainer
         self.place = Place(**state["place"])
-        self.carried_loss = self.place.running_loss
+        self.carried_loss = float(self.place.running_loss)
         vars(trainer.control).update(state["control"])
         vars(trainer.state).update(state["state"])
         vars(trainer).update(state["counters"])
@@ -98,9 +97,16 @@ class Progress:
         batch = next(self._steps, None)
         self._session.follow_lineup()
         self.place.step += 1
-        state = self._trainer.state
-        self._session.task.step_loop.rollback.is_last_step |= state.global_step + 1 == state.max_steps
+        self._session.task.step_loop.rollback.is_last_step |= self._may_be_last_step()
         return batch
+
+    def _may_be_last_step(self) -> bool:
+        state, place = self._trainer.state, self.place
+        evaluates = place.step == place.steps_per_epoch or \
+            state.eval_steps and (state.global_step + 1) % state.eval_steps == 0
+        return bool(state.global_step + 1 == state.max_steps or evaluates and any(
+            each.early_stopping_patience_counter + 1 >= each.early_stopping_patience
+            for each in self._callbacks() if isinstance(each, transformers.EarlyStoppingCallback)))
 
     def close(self) -> None:
         """Ends the loop over the steps of an epoch."""

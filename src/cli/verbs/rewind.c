@@ -21,27 +21,12 @@ static int check_step(const char *run, const char *task, int64_t step,
                      step, task, task);
 }
 
-static int set_later_aside(const char *run, int64_t step, int64_t incarnation,
-                           const struct checkpoint_entry *entries, size_t count,
-                           struct error *error)
-{
-    char folder[64];
-    size_t moved = 0;
-    int code = ONWARD_OK;
-    snprintf(folder, sizeof folder, "ckpt.undone.%" PRId64, incarnation);
-    for (; moved < count && entries[moved].id.step > step && code == ONWARD_OK; moved++)
-        code = checkpoint_set_aside(run, entries[moved].id.step, folder, error);
-    if (code == ONWARD_OK && moved > 0)
-        say("the checkpoints after step %" PRId64 " are now in %s/%s", step, run, folder);
-    return code;
-}
-
 int rewind_task(const char *base, const char *task, int64_t step, struct error *error)
 {
     struct rundir *rundir = NULL;
     struct checkpoint_entry *entries = NULL;
     size_t count = 0;
-    int64_t incarnation = 0;
+    int64_t incarnation = 0, newest;
     int code = rundir_open_owned(base, task, NULL, &rundir, error);
     if (code != ONWARD_OK)
         return code;
@@ -54,7 +39,10 @@ int rewind_task(const char *base, const char *task, int64_t step, struct error *
     if (code == ONWARD_OK)
         code = rundir_write_rewind(rundir, incarnation + 1, error);
     if (code == ONWARD_OK)
-        code = set_later_aside(run, step, incarnation, entries, count, error);
+        code = checkpoint_undo_after(run, step, incarnation, &newest, error);
+    if (code == ONWARD_OK && entries[0].id.step > step)
+        say("the checkpoints after step %" PRId64 " are now in %s/ckpt.undone.%" PRId64, step, run,
+            incarnation);
     if (code == ONWARD_OK)
         code = checkpoint_clear_mark(run, step, error);
     free(entries);

@@ -13,9 +13,11 @@
 #include "cli/verbs/verb.h"
 #include "cli/view/answer.h"
 #include "core/place.h"
+#include "launch/follow/event.h"
 #include "launch/follow/watch.h"
 #include "launch/hosts/host_names.h"
 #include "launch/hosts/hosts.h"
+#include "store/rundir/health_record.h"
 #include "store/rundir/rundir_request.h"
 
 enum { KEY_NO_WAIT = 256, KEY_HOSTS, MAX_WORKERS = 16384, HOSTS_SHOWN = 8 };
@@ -297,6 +299,16 @@ static int tell_not_running(const struct lineup_input *input, const struct stand
     return 1;
 }
 
+static bool is_suspected(const struct rundir *rundir, const char *host)
+{
+    bool found = false;
+    json_t *suspects = health_record_load(rundir_path(rundir));
+    for (size_t i = 0; i < json_array_size(suspects); i++)
+        found |= place_same_host(event_text(json_array_get(suspects, i), "host"), host);
+    json_decref(suspects);
+    return found;
+}
+
 static int ask(const struct lineup_input *input)
 {
     struct rundir *rundir;
@@ -314,7 +326,10 @@ static int ask(const struct lineup_input *input)
     struct answer answer;
     if (code == ONWARD_OK) {
         answer_start(&answer, &request);
+        bool acquits = !strcmp(input->verb, "undrain") && is_suspected(rundir, request.host);
         code = put_and_wait(input, rundir, &answer, &now, &error);
+        if (acquits && answer.accepted && !answer.changes && !*answer.reason)
+            strcpy(answer.reason, "the evidence against it and its GPUs is dropped");
     }
     exit_code = code == ONWARD_OK ? tell(input, &answer, &now) : say_error(&error);
     rundir_close(rundir);

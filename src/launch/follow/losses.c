@@ -6,35 +6,26 @@
 
 #include "core/lineup.h"
 #include "launch/follow/event.h"
+#include "store/io/hash.h"
 
 enum { POISON_LIMIT = 3 };
 
-/* Counts a loss in the subtask, and returns that subtask's losses at this step. */
-static int count_subtask(struct loss_streak *losses, int64_t subtask)
-{
-    uint32_t i = 0;
-    while (i < losses->subtask_count && losses->subtasks[i].subtask != subtask)
-        i++;
-    if (i == LOSS_SUBTASKS)
-        return 1;
-    if (i == losses->subtask_count)
-        losses->subtasks[losses->subtask_count++] = (struct loss_subtask){subtask, 0};
-    return ++losses->subtasks[i].count;
-}
-
-/* Records the subtask of the newest loss. A subtask with POISON_LIMIT losses is reported as
- * poison. */
+/* Records the subtask of the newest loss, and describes a deadly one. */
 static void note_subtask(struct loss_streak *losses, const json_t *number)
 {
     if (!json_is_integer(number))
         return;
     losses->subtask = json_integer_value(number);
-    int count = count_subtask(losses, losses->subtask);
-    if (count >= POISON_LIMIT && !*losses->poison)
+    struct evidence evidence = {.kind = EVIDENCE_FAILURE,
+                                .host = (uint32_t)XXH3_64bits(losses->host, strlen(losses->host)),
+                                .step = losses->step,
+                                .subtask = losses->subtask};
+    struct opinion opinion = blame_add_opinion(&losses->opinions, &evidence);
+    if (blame_is_deadly(opinion, losses->hosts) && !*losses->poison)
         snprintf(losses->poison, sizeof losses->poison,
                  "subtask %lld of step %lld ended %d workers: the last was worker %lld on host "
                  "%s%s%s",
-                 (long long)losses->subtask, (long long)losses->step, count,
+                 (long long)losses->subtask, (long long)losses->step, (int)opinion.failures,
                  (long long)losses->rank, losses->host, *losses->ended ? ", " : "", losses->ended);
 }
 
@@ -67,14 +58,16 @@ void losses_note(struct loss_streak *losses, const json_t *event)
 {
     const char *what = event_text(event, "event"), *ended = event_text(event, "ended");
     int64_t step = event_number(event, "step");
-    if (!strcmp(what, "epoch"))
+    if (!strcmp(what, "epoch")) {
         losses->workers = (uint32_t)event_number(event, "workers");
+        losses->hosts = (uint32_t)json_object_size(json_object_get(event, "hosts"));
+    }
     if (!strcmp(what, "shares")) /* A rank no longer tells the subtasks. */
         losses->workers = 0;
     if (strcmp(what, "lost") != 0)
         return;
     if (losses->step != step)
-        *losses = (struct loss_streak){.workers = losses->workers};
+        *losses = (struct loss_streak){.workers = losses->workers, .hosts = losses->hosts};
     losses->subtask = losses->count ? losses->subtask : -1;
     losses->count++;
     losses->crashes += is_crash(ended);

@@ -3,29 +3,23 @@
 #ifndef LAUNCH_LOSSES_H
 #define LAUNCH_LOSSES_H
 
+#include "core/blame.h"
 #include "store/rundir/rundir.h"
-
-enum { LOSS_SUBTASKS = 8 };
 
 struct loss_streak {
     int count;
     int64_t step, rank; /* of the last loss; the rank is -1 outside the lineup */
     int crashes;        /* how many of the losses the program is known to have caused */
     int64_t subtask;    /* the last known subtask of a lost worker, or -1 */
-    /* The losses per subtask. Only the first LOSS_SUBTASKS subtasks are counted. */
-    struct loss_subtask {
-        int64_t subtask;
-        int count;
-    } subtasks[LOSS_SUBTASKS];
-    uint32_t subtask_count;
+    struct opinions opinions;
     /* The lineups in a row in which a worker has exited with one status, as by Fortran's STOP. */
     struct loss_exits {
         int status, count;
         int64_t epoch;
         bool is_poison;
     } exits;
-    char poison[384]; /* describes a subtask that killed too many workers, or is "" */
-    uint32_t workers; /* the size of the newest lineup */
+    char poison[384];        /* describes a subtask that killed too many workers, or is "" */
+    uint32_t workers, hosts; /* of the newest lineup */
     char host[RUNDIR_HOST_BYTES];
     char ended[32]; /* how the last lost process ended, such as "SIGSEGV"; "" if unknown */
 };

@@ -36,6 +36,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/residents.h \
 	src/launch/supervise/restart_file.c \
 	src/launch/supervise/restart_file.h \
+	src/launch/supervise/last_step.c \
+	src/launch/supervise/last_step.h \
 	src/launch/supervise/rollback.c \
 	src/launch/supervise/rollback.h \
 	src/launch/supervise/signals.c \

@@ -8,6 +8,7 @@
 #include "base/match.h"
 #include "launch/follow/event.h"
 #include "launch/supervise/host_changes.h"
+#include "launch/supervise/last_step.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/residents.h"
 #include "launch/supervise/supervision.h"
@@ -103,6 +104,8 @@ static bool enforce(struct supervision *s, uint32_t i)
         return true;
     }
     place->is_shunned = true;
+    if (supervise_host(s, place)->standing == STANDING_DRAINED)
+        return true;
     if (supervise_host(s, place)->standing == STANDING_LISTED)
         host_changes_set_standing(s, place, STANDING_DRAINED);
     if (supervise_host(s, place)->state == HOST_WORKING)
@@ -219,7 +222,11 @@ static void take_file(struct supervision *s, const json_t *facts)
 {
     char key[KEY_BYTES];
     const char *kind = event_text(facts, "kind");
-    remember(s, name_process(facts, "pid", key), facts);
+    name_process(facts, "pid", key);
+    if (strcmp(kind, "gpu") != 0 || !json_object_get(s->health.explained, key))
+        remember(s, key, facts);
+    if (!strcmp(kind, "gpu"))
+        return;
     if (!strcmp(kind, "program")) {
         blame_acquit(&s->health.blame, event_number(facts, "step"));
         s->health.acquitted_step = event_number(facts, "step");
@@ -273,9 +280,10 @@ static void take_loss(struct supervision *s, const json_t *lost)
     char key[KEY_BYTES], text[96];
     const char *ended = event_text(lost, "ended"), *host = event_text(lost, "host");
     health_look(s, true);
-    if (s->places->count == 1 || s->settings->has_commands || s->supervisor.stop.is_asked ||
+    const json_t *told = json_object_get(s->health.explained, name_process(lost, "pid", key));
+    if (s->settings->has_commands || s->supervisor.stop.is_asked ||
         event_number(lost, "rank") < 0 || (!*ended && !json_object_get(lost, "relay_pid")) ||
-        json_object_get(s->health.explained, name_process(lost, "pid", key)))
+        (told && strcmp(event_text(told, "kind"), "gpu") != 0))
         return;
     const json_t *joined = json_object_get(s->health.explained, name_process(lost, "member", key));
     snprintf(key, sizeof key, "hang %lld", event_number(lost, "pid"));
@@ -289,12 +297,23 @@ static void take_loss(struct supervision *s, const json_t *lost)
              : *ended ? "died of "
                       : "died",
              hang ? "" : ended);
+    bool is_of_gpu = told && (hang || is_crash);
+    if (s->places->count == 1 && !is_of_gpu)
+        return;
+    json_t *facts = json_copy((json_t *)lost);
+    if (is_of_gpu)
+        json_object_update_missing(facts, (json_t *)told);
     accuse(s, host,
            hang || is_crash ? EVIDENCE_FAILURE
            : is_early       ? EVIDENCE_EARLY_KILL
                             : EVIDENCE_KILL,
-           lost, text);
+           facts, text);
+    json_decref(facts);
     json_object_del(s->health.explained, key);
+    if (*s->losses.poison) {
+        blame_acquit(&s->health.blame, event_number(lost, "step"));
+        settle(s);
+    }
 }
 
 void health_see_event(struct supervision *s, const json_t *event)
@@ -312,9 +331,14 @@ void health_see_event(struct supervision *s, const json_t *event)
     } else if (json_is_true(json_object_get(event, "hang"))) {
         snprintf(key, sizeof key, "hang %lld", event_number(event, "pid"));
         remember(s, key, event);
-    } else if (*host && !strcmp(event_text(event, "request"), "undrain") &&
-               json_is_true(json_object_get(event, "accepted"))) {
-        release(s, find_place(s, host));
+    } else if (!strcmp(what, "slow") && json_object_get(event, "expected_step_s")) {
+        if (s->places->count > 1)
+            accuse(s, host, EVIDENCE_REMARK, event, event_text(event, "text"));
+    } else if (*host && json_is_true(json_object_get(event, "accepted"))) {
+        if (!strcmp(event_text(event, "request"), "undrain"))
+            release(s, find_place(s, host));
+        else if (!strcmp(event_text(event, "by"), RUNDIR_BY_VERIFICATION))
+            accuse(s, host, EVIDENCE_PROOF, event, "it computed wrong bits");
     }
 }
 
@@ -350,6 +374,8 @@ void health_open(struct supervision *s)
         inherit(s, json_array_get(list, i));
     json_decref(list);
     read_files(s, s->settings->succession.won.term == 0);
+    if (s->settings->succession.won.term == 0)
+        last_step_discard(s);
     s->health.acquitted_step = -1;
 }
 

@@ -2,11 +2,10 @@
 #include "launch/supervise/rollback.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "launch/follow/event.h"
+#include "launch/supervise/last_step.h"
 #include "launch/supervise/supervision.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/rundir/run_file.h"
@@ -27,24 +26,19 @@ void rollback_look(struct supervision *s)
 
 int rollback_carry_out(struct supervision *s, struct error *error)
 {
-    char folder[64], path[PATH_MAX + sizeof file_name];
+    char path[PATH_MAX + sizeof file_name];
     const char *run = rundir_path(s->settings->rundir);
-    struct checkpoint_entry *entries = NULL;
-    size_t count = 0, moved = 0;
     json_t *wish = run_file_load(run, file_name);
     if (!wish)
         return ONWARD_OK;
     int64_t step = event_number(wish, "step");
     json_decref(wish);
-    snprintf(folder, sizeof folder, "ckpt.undone.%lld", (long long)s->incarnation);
     snprintf(path, sizeof path, "%s/%s", run, file_name);
     int code = rundir_check_fence(s->settings->rundir, error);
     if (code == ONWARD_OK)
-        code = checkpoint_list(run, strrchr(run, '/') + 1, &entries, &count, error);
-    for (; code == ONWARD_OK && moved < count && entries[moved].id.step > step; moved++)
-        code = checkpoint_set_aside(run, entries[moved].id.step, folder, error);
-    s->starts.best_checkpoint = moved < count ? entries[moved].id.step : -1;
-    free(entries);
+        code = checkpoint_undo_after(run, step, s->incarnation, &s->starts.best_checkpoint, error);
+    if (code == ONWARD_OK)
+        last_step_discard(s);
     if (code == ONWARD_OK && unlink(path) != 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     return code;

@@ -13,6 +13,7 @@
 #include "launch/follow/prometheus.h"
 #include "launch/supervise/actions.h"
 #include "launch/supervise/inheritance.h"
+#include "launch/supervise/last_step.h"
 #include "launch/supervise/observe.h"
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
@@ -201,6 +202,7 @@ static void close_parts(struct supervision *s)
         keepers_leave(&s->keepers);
     keepers_close(&s->keepers);
     child_kill_below(NULL, NULL, kill_limit_s);
+    last_step_commit(s);
     leadership_close(s);
     mpirun_close(&s->standby);
     mpirun_close(&s->mpirun);

@@ -6,7 +6,7 @@
 #include "runtime/controller/control.h"
 #include "store/rundir/rundir_request.h"
 
-static const char by_whom[] = "the verification of steps";
+static const char by_whom[] = RUNDIR_BY_VERIFICATION;
 
 /* Counts the members able to work that are on the host (is_there) or elsewhere. */
 static int count_members(const struct change_report *reports, int count, const char *host,

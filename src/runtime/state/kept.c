@@ -8,7 +8,7 @@
 
 #include "runtime/member/marks.h"
 
-static const char bytes_name[] = CHECKPOINT_KEPT_BYTES, origin_name[] = "kept.origin";
+static const char bytes_name[] = CHECKPOINT_KEPT_BYTES, origin_name[] = CHECKPOINT_KEPT_ORIGIN;
 static const char shards_name[] = CHECKPOINT_KEPT_SHARDS, tail_name[] = CHECKPOINT_KEPT_TAIL;
 
 static void *find_own_total(void *context, size_t bytes)

@@ -82,6 +82,9 @@ struct checkpoint_id {
 
 /* The arrays with what a program with onward_keep has saved, and with its shards as rows. */
 #define CHECKPOINT_KEPT_BYTES "kept.bytes"
+#define CHECKPOINT_KEPT_ORIGIN                                                                     \
+    "kept.origin" /* the round, the step, and whether it was the last                              \
+                   */
 #define CHECKPOINT_KEPT_TAIL "kept.tail"
 #define CHECKPOINT_KEPT_SHARDS "kept.shards"
 
@@ -231,8 +234,10 @@ int checkpoint_check_removal(const char *run, int64_t step, struct error *error)
 /* Removes one checkpoint: the master first, then its mark and its shards. */
 int checkpoint_remove(const char *run, int64_t step, struct error *error);
 
-/* Moves one checkpoint to RUN/folder, which is made if it is missing. */
-int checkpoint_set_aside(const char *run, int64_t step, const char *folder, struct error *error);
+/* Moves the checkpoints after `step` to RUN/ckpt.undone.INCARNATION. *newest becomes the step of
+ * the newest that is left, or -1. */
+int checkpoint_undo_after(const char *run, int64_t step, int64_t incarnation, int64_t *newest,
+                          struct error *error);
 
 /* The rule that selects the best checkpoint. */
 struct checkpoint_best {

@@ -94,7 +94,7 @@ static int move_into(const char *folder, const char *path, struct error *error)
     return code;
 }
 
-int checkpoint_set_aside(const char *run, int64_t step, const char *folder, struct error *error)
+static int set_aside(const char *run, int64_t step, const char *folder, struct error *error)
 {
     int (*const finders[])(char *, const char *, int64_t, struct error *) = {
         checkpoint_master_path, checkpoint_mark_path, checkpoint_shards_path};
@@ -106,6 +106,21 @@ int checkpoint_set_aside(const char *run, int64_t step, const char *folder, stru
         if ((code = finders[i](path, run, step, error)) == ONWARD_OK)
             code = move_into(target, path, error);
     return code == ONWARD_OK ? sync_checkpoints(run, error) : code;
+}
+
+int checkpoint_undo_after(const char *run, int64_t step, int64_t incarnation, int64_t *newest,
+                          struct error *error)
+{
+    char folder[64];
+    struct checkpoint_entry *entries = NULL;
+    size_t count = 0, moved = 0;
+    snprintf(folder, sizeof folder, "ckpt.undone.%lld", (long long)incarnation);
+    int code = checkpoint_list(run, NULL, &entries, &count, error);
+    for (; code == ONWARD_OK && moved < count && entries[moved].id.step > step; moved++)
+        code = set_aside(run, entries[moved].id.step, folder, error);
+    *newest = moved < count ? entries[moved].id.step : -1;
+    free(entries);
+    return code;
 }
 
 /* Removes the shards of a step that no master names. If the master exists but is unreadable, all

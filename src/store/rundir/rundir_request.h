@@ -7,6 +7,8 @@
 
 /* The field `by` of a stop that a replaced launcher asks for. It counts as a signal. */
 #define RUNDIR_BY_FORMER_LAUNCHER "onward, after a signal to the first launcher"
+/* The field `by` of the drain of a host that has computed wrong bits. */
+#define RUNDIR_BY_VERIFICATION "the verification of steps"
 
 struct run_request {
     char name[64];    /* file name without .json; given by rundir_put_request */

@@ -5,6 +5,7 @@ mpi_tests += \
 	tests/mpi/python/python_ddp_waits.mpi \
 	tests/mpi/python/python_ends.mpi \
 	tests/mpi/python/python_sick.mpi \
+	tests/mpi/python/python_sick_torch.mpi \
 	tests/mpi/python/python_forward.mpi \
 	tests/mpi/python/python_frozen.mpi \
 	tests/mpi/python/python_group.mpi \
@@ -27,6 +28,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ddp_waits.py \
 	tests/mpi/python/python_ends.py \
 	tests/mpi/python/python_sick.py \
+	tests/mpi/python/python_sick_torch.py \
 	tests/mpi/python/python_forward.py \
 	tests/mpi/python/python_frozen.py \
 	tests/mpi/python/python_group.py \

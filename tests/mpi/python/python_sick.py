@@ -23,7 +23,16 @@ def is_first():
     return True
 
 
-for batch in task.steps([np.arange(6) + 6 * step for step in range(int(os.environ.get("STEPS", 35)))]):
+class Batches(list):
+    def __iter__(self):
+        for step, batch in enumerate(super().__iter__()):
+            if ILLNESS == "bad-file" and step == 12:
+                raise LookupError("no such item")
+            yield batch
+
+
+for batch in task.steps(Batches(np.arange(6 * int(os.environ.get("STEPS", 35))).reshape(-1, 6))):
+    weights *= 0.99
     if task.step >= 12:
         is_sick |= socket.gethostname() == SICK_HOST if SICK_HOST else is_first()
     if SICK_HOST and not os.path.exists(f"{task.directory}/hurry"):
@@ -37,7 +46,9 @@ for batch in task.steps([np.arange(6) + 6 * step for step in range(int(os.enviro
         task.add(gradient * ({"nan": np.nan, "wrong": 1.01}.get(ILLNESS, 1) if is_sick else 1))
     if ILLNESS == "update" and is_sick or ILLNESS == "typo":
         raise LookupError("no such item")
-    weights -= 0.01 * task.gradient
+    weights -= (0.1 if ILLNESS == "optimizer" and is_sick else 0.01) * task.gradient
+    if ILLNESS == "uneven" and task.step == 12 and task.rank == 1:
+        weights += 1
     if ILLNESS == "saving" and task.step == 20:
         break
 if ILLNESS == "saving" and task.rank == 0:

@@ -49,6 +49,21 @@ START_TEST(blames_nobody_for_a_deadly_subtask)
 }
 END_TEST
 
+START_TEST(asks_another_host_before_a_subtask_is_deadly)
+{
+    struct evidence failure = {.kind = EVIDENCE_FAILURE, .step = 10, .subtask = 3};
+    for (int count = 1; count <= 4; count++) {
+        struct opinion opinion = blame_add_opinion(&blame.opinions, &failure);
+        ck_assert(!blame_is_deadly(opinion, 4));
+        ck_assert(blame_is_deadly(opinion, 1) == (count >= 3));
+    }
+    failure.host = 1;
+    ck_assert(blame_is_deadly(blame_add_opinion(&blame.opinions, &failure), 4));
+    failure.step++;
+    ck_assert(!blame_is_deadly(blame_add_opinion(&blame.opinions, &failure), 4));
+}
+END_TEST
+
 START_TEST(evicts_only_a_host_that_stands_out)
 {
     for (uint32_t i = 0; i < 40; i++)
@@ -67,6 +82,7 @@ int main(void)
     tcase_add_test(tests, tolerates_one_failure_of_each_gpu);
     tcase_add_test(tests, forgets_with_good_work);
     tcase_add_test(tests, blames_nobody_for_a_deadly_subtask);
+    tcase_add_test(tests, asks_another_host_before_a_subtask_is_deadly);
     tcase_add_test(tests, evicts_only_a_host_that_stands_out);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
