@@ -8,6 +8,8 @@
 #include "cli/drill/draw.h"
 #include "core/place.h"
 
+/* A host that no quarantine takes out recovers after so many faults for each of its workers. */
+enum { RELAPSES = 8 };
 static const double pause_s = 2; /* between two tries to bring a host back */
 /* The time allowed for restarting mpirun while one host does not answer. */
 static const double start_s = 20;
@@ -20,6 +22,28 @@ const char *drill_kind_name(enum drill_kind kind)
     static const char *const names[DRILL_KINDS] = {"process", "host", "stop", "cut",
                                                    "error",   "hang", "wrong"};
     return names[kind];
+}
+
+void drill_describe(enum drill_kind kind, const struct run_member *member, char *text,
+                    size_t text_bytes)
+{
+    static const char *const what[DRILL_KINDS] = {[DRILL_PROCESS] = "kill",
+                                                  [DRILL_STOP] = "stop",
+                                                  [DRILL_HOST] = "kill",
+                                                  [DRILL_CUT] = "cut",
+                                                  [DRILL_ERROR] = "an error in",
+                                                  [DRILL_HANG] = "a hang of",
+                                                  [DRILL_WRONG] = "wrong numbers from"};
+    bool whole = kind == DRILL_HOST || kind == DRILL_CUT;
+    if (whole)
+        snprintf(text, text_bytes, "%s host %.64s", what[kind], member->host);
+    else
+        snprintf(text, text_bytes, "%s member %u (%s%s, process %lld on %.64s)", what[kind],
+                 member->member, member->role,
+                 member->is_controller && strcmp(member->role, "controller") != 0
+                     ? ", the controller"
+                     : "",
+                 (long long)member->pid, member->host);
 }
 
 double drill_answer_limit_s(double detect_s)
@@ -127,6 +151,51 @@ const struct run_member *drill_choose_member(const struct drill *drill, double n
 const struct run_member *drill_choose_host(const struct drill *drill, double number)
 {
     return choose(drill, number, may_lose_host);
+}
+
+static bool may_lose_program(const struct drill *drill, const struct run_member *member)
+{
+    return member->rank >= 0 && member->relay_pid != 0 && may_lose_member(drill, member);
+}
+
+const struct run_member *drill_choose_program(const struct drill *drill, double number)
+{
+    return choose(drill, number, may_lose_program);
+}
+
+static bool is_on_sick_host(const struct drill *drill, const struct run_member *member)
+{
+    return drill->sick.strikes_left > 0 && !strcmp(member->host, drill->sick.host) &&
+           strcmp(member->role, "draining") != 0 && strcmp(member->role, "controller") != 0;
+}
+
+static bool may_fall_sick(const struct drill *drill, const struct run_member *member)
+{
+    return is_on_sick_host(drill, member) && may_lose_program(drill, member);
+}
+
+bool drill_has_sick_host(const struct drill *drill)
+{
+    return choose(drill, 0, is_on_sick_host) != NULL;
+}
+
+bool drill_make_sick(struct drill *drill, enum drill_kind kind, const char *host)
+{
+    if (drill_has_sick_host(drill))
+        return false;
+    drill->sick.kind = kind;
+    drill->sick.strikes_left = RELAPSES * usable_count(drill, host);
+    snprintf(drill->sick.host, sizeof drill->sick.host, "%s", host);
+    if (!choose(drill, 0, may_fall_sick))
+        drill->sick.strikes_left = 0;
+    return drill->sick.strikes_left > 0;
+}
+
+const struct run_member *drill_next_sick(struct drill *drill)
+{
+    const struct run_member *member = choose(drill, 0, may_fall_sick);
+    drill->sick.strikes_left -= member != NULL;
+    return member;
 }
 
 struct drill_down *drill_expect_back(struct drill *drill, const char *host, const char *name,

@@ -40,9 +40,16 @@ struct drill {
     struct drill_down down[DRILL_MAX_DOWN]; /* hosts that are to be brought back */
     char owner_host[RUNDIR_HOST_BYTES];     /* the launcher's host, or "" if unknown */
     char own_host[RUNDIR_HOST_BYTES];       /* the drill's host */
+    struct {
+        char host[RUNDIR_HOST_BYTES];
+        enum drill_kind kind;
+        uint32_t strikes_left;
+    } sick;
 };
 
 const char *drill_kind_name(enum drill_kind kind);
+void drill_describe(enum drill_kind kind, const struct run_member *member, char *text,
+                    size_t text_bytes);
 /* Returns how long to wait for a fault's cost. detect_s is the task's --detect, or 0 if unknown. */
 double drill_answer_limit_s(double detect_s);
 
@@ -55,6 +62,15 @@ void drill_note_hit(struct drill *drill, uint32_t member);
 const struct run_member *drill_choose_member(const struct drill *drill, double number);
 /* As drill_choose_member, but the returned member stands for its whole host. */
 const struct run_member *drill_choose_host(const struct drill *drill, double number);
+/* As drill_choose_member, among the workers with a resident program. */
+const struct run_member *drill_choose_program(const struct drill *drill, double number);
+
+/* Lets a fault strike each worker that the host has or gets. Only one host is sick at a time. */
+bool drill_make_sick(struct drill *drill, enum drill_kind kind, const char *host);
+/* Returns whether the task still uses the sick host. */
+bool drill_has_sick_host(const struct drill *drill);
+/* Returns a worker of the sick host that is to be struck now, or NULL. */
+const struct run_member *drill_next_sick(struct drill *drill);
 
 /* Records that a host is down until due_s. down_count must be below DRILL_MAX_DOWN. */
 struct drill_down *drill_expect_back(struct drill *drill, const char *host, const char *name,

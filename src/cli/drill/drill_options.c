@@ -24,10 +24,12 @@ static void add_kind(struct drill_input *input, const char *name, size_t length)
 {
     for (int kind = 0; kind < DRILL_KINDS; kind++) {
         const char *known = drill_kind_name((enum drill_kind)kind);
-        if (strlen(known) != length || strncmp(known, name, length) != 0)
+        bool lasts = kind >= DRILL_ERROR && length > 0 && name[length - 1] == '+';
+        if (strlen(known) + lasts != length || strncmp(known, name, length - lasts) != 0)
             continue;
         if (input->kind_count == DRILL_KINDS)
             options_refuse("drill: --kind: expected each kind once");
+        input->lasts[input->kind_count] = lasts;
         input->kinds[input->kind_count++] = (enum drill_kind)kind;
         return;
     }
@@ -120,8 +122,8 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
 static const struct argp_option table[] = {
     {"mtbf", KEY_MTBF, "SECONDS", 0, "mean time between faults", 0},
     {"kind", KEY_KIND, "KINDS", 0,
-     "process (SIGKILL, default), stop (SIGSTOP), host, cut; in Python also error, hang, wrong; "
-     "several separated by commas",
+     "process (SIGKILL, default), stop (SIGSTOP), host, cut; in Python also error, hang, wrong, "
+     "which last with a +; several separated by commas",
      0},
     {"seed", KEY_SEED, "N", 0, "of the draws (default: from the time, and told)", 0},
     {"for", KEY_FOR, "SECONDS", 0, "end after so long (default: when the task ends)", 0},

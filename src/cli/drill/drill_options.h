@@ -10,6 +10,7 @@ struct drill_input {
     struct task_options task;
     struct strike strike;
     enum drill_kind kinds[DRILL_KINDS];
+    bool lasts[DRILL_KINDS]; /* The kind of that index makes a host sick for good. */
     uint32_t kind_count;
     double mtbf_s, for_s; /* with for_s 0, the drill lasts as long as the task */
     int64_t count;        /* the most faults; 0: no limit */

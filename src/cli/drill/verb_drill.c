@@ -28,6 +28,8 @@
 #include "launch/hosts/host_names.h"
 
 static const double look_s = 0.05;
+/* A hang shows only after --hang, and wrong numbers at the next audit. */
+static const double unnoticed_s = 900;
 
 struct drill_run {
     const struct drill_input *input;
@@ -39,7 +41,7 @@ struct drill_run {
     struct draw draw;
     struct draw_fault next;
     double begin_s, next_s, last_s;
-    int64_t faults, skipped, by_kind[DRILL_KINDS];
+    int64_t draws, faults, skipped, by_kind[DRILL_KINDS];
     struct drill_costs costs;
     struct drill_cost cost; /* the last cost that was printed */
     struct drill_story story;
@@ -144,36 +146,11 @@ static int strike_whole_host(struct drill_run *run, const char *host, bool cut, 
     return code;
 }
 
-static void describe(enum drill_kind kind, const struct run_member *member, char *text,
-                     size_t text_bytes)
-{
-    static const char *const what[DRILL_KINDS] = {[DRILL_PROCESS] = "kill",
-                                                  [DRILL_STOP] = "stop",
-                                                  [DRILL_HOST] = "kill",
-                                                  [DRILL_CUT] = "cut",
-                                                  [DRILL_ERROR] = "an error in",
-                                                  [DRILL_HANG] = "a hang of",
-                                                  [DRILL_WRONG] = "wrong numbers from"};
-    bool whole = kind == DRILL_HOST || kind == DRILL_CUT;
-    if (whole)
-        snprintf(text, text_bytes, "%s host %.64s", what[kind], member->host);
-    else
-        snprintf(text, text_bytes, "%s member %u (%s%s, process %lld on %.64s)", what[kind],
-                 member->member, member->role,
-                 member->is_controller && strcmp(member->role, "controller") != 0
-                     ? ", the controller"
-                     : "",
-                 (long long)member->pid, member->host);
-}
-
 static int strike(struct drill_run *run, enum drill_kind kind, const struct run_member *member,
                   double now_s, struct error *error)
 {
     if (kind == DRILL_HOST || kind == DRILL_CUT)
         return strike_whole_host(run, member->host, kind == DRILL_CUT, now_s, error);
-    if (kind >= DRILL_ERROR && (member->rank < 0 || member->relay_pid == 0))
-        return error_set(error, ONWARD_ERR_INPUT, "member %u is no worker with a Python program",
-                         member->member);
     int number = kind >= DRILL_ERROR  ? INJECT_SIGNAL(INJECT_ERROR + (kind - DRILL_ERROR))
                  : kind == DRILL_STOP ? SIGSTOP
                                       : SIGKILL;
@@ -201,28 +178,26 @@ static const struct run_member *choose_host(struct drill_run *run, struct error 
     return member;
 }
 
-static const struct run_member *choose_member(struct drill_run *run, struct error *error)
+static const struct run_member *choose_member(struct drill_run *run, enum drill_kind kind,
+                                              struct error *error)
 {
-    const struct run_member *member = drill_choose_member(&run->drill, run->next.victim);
+    const struct run_member *member =
+        (kind >= DRILL_ERROR ? drill_choose_program : drill_choose_member)(&run->drill,
+                                                                           run->next.victim);
     if (!member)
-        error_set(error, ONWARD_ERR_NOT_FOUND, "all who are left are needed (--min)");
+        error_set(error, ONWARD_ERR_NOT_FOUND, "all who are left are needed (--min)%s",
+                  kind >= DRILL_ERROR ? ", or have no Python program" : "");
     return member;
 }
 
-static void fault(struct drill_run *run, double now_s)
+static void cause(struct drill_run *run, enum drill_kind kind, const struct run_member *victim,
+                  double now_s)
 {
-    const struct drill_input *input = run->input;
-    enum drill_kind kind = input->kinds[draw_index(run->next.kind, input->kind_count)];
     bool whole = kind == DRILL_HOST || kind == DRILL_CUT;
     char text[256];
     struct error error;
-    const struct run_member *victim = whole ? choose_host(run, &error) : choose_member(run, &error);
-    if (!victim) {
-        skip(run, error.text);
-        return;
-    }
     struct run_member member = *victim;
-    describe(kind, &member, text, sizeof text);
+    drill_describe(kind, &member, text, sizeof text);
     log_fault(run, text);
     if (strike(run, kind, &member, now_s, &error) != ONWARD_OK) {
         skip(run, error.text);
@@ -235,6 +210,23 @@ static void fault(struct drill_run *run, double now_s)
                     whole ? 0 : member.member, member.host);
     drill_story_fault(&run->story, now_s - run->begin_s, kind, text);
     tell(run, "%3lld  %.1f s: %s", (long long)run->faults, now_s - run->begin_s, text);
+}
+
+static void fault(struct drill_run *run, double now_s)
+{
+    uint32_t drawn = draw_index(run->next.kind, run->input->kind_count);
+    enum drill_kind kind = run->input->kinds[drawn];
+    bool lasts = run->input->lasts[drawn], whole = kind == DRILL_HOST || kind == DRILL_CUT;
+    struct error error;
+    const struct run_member *victim =
+        whole || lasts ? choose_host(run, &error) : choose_member(run, kind, &error);
+    run->draws++;
+    if (!victim)
+        skip(run, error.text);
+    else if (!lasts)
+        cause(run, kind, victim, now_s);
+    else if (!drill_make_sick(&run->drill, kind, victim->host))
+        skip(run, "another host is still sick, or this one has no worker with a Python program");
 }
 
 /* Brings back each host whose downtime is over. */
@@ -268,7 +260,7 @@ static void bring_all_back(struct drill_run *run)
 static bool has_enough(const struct drill_run *run, double now_s)
 {
     const struct drill_input *input = run->input;
-    return (input->count > 0 && run->faults + run->skipped >= input->count) ||
+    return (input->count > 0 && run->draws >= input->count) ||
            (input->for_s > 0 && now_s > run->begin_s + input->for_s);
 }
 
@@ -276,7 +268,9 @@ static bool has_enough(const struct drill_run *run, double now_s)
 static bool is_answered(struct drill_run *run, double now_s)
 {
     double limit_s = drill_answer_limit_s(run->standing.status.detect_s);
-    if (run->costs.open_count == 0)
+    if (run->by_kind[DRILL_HANG] + run->by_kind[DRILL_WRONG] > 0)
+        limit_s += unnoticed_s;
+    if (run->costs.open_count == 0 && !drill_has_sick_host(&run->drill))
         return true;
     if (!run->waits)
         tell(run, "    waiting %g s at most for what %s cost", limit_s,
@@ -307,6 +301,8 @@ static void drill_task(struct drill_run *run)
             fault(run, now_s);
             draw(run, now_s);
         }
+        for (const struct run_member *sick; (sick = drill_next_sick(&run->drill));)
+            cause(run, run->drill.sick.kind, sick, now_s);
         bring_back(run);
         sleep_s(look_s);
     }
