@@ -299,6 +299,11 @@ soak:
 	@SOAK_S=$(SOAK_S) SEED=$(SEED) $(MAKE) --no-print-directory check-lab-quick \
 		lab_tests=tests/lab/drill.lab LAB_LIMIT_S=$$(($(SOAK_S) * 2 + 240))
 
+# FAULTS exceptions, hangs, wrong numbers, bad links and so on strike trainings on four hosts.
+soak-sickness:
+	@FAULTS=$${FAULTS:-300} SEED=$(SEED) $(MAKE) --no-print-directory check-lab-quick \
+		lab_tests=tests/soak/sickness.lab LAB_LIMIT_S=86400
+
 # KILLS random processes of tasks are killed, on this machine and on HOSTS of the lab (0: none of it).
 KILLS = 1000
 HOSTS = 0
@@ -363,7 +368,7 @@ include bench/files.mk
 EXTRA_PROGRAMS = $(bench_programs)
 bench: all trial $(bench_programs)
 	MPIRUN='$(MPIRUN)' builddir=. $(SHELL) $(srcdir)/bench/run
-.PHONY: check-systems soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-sharded bench-slow
+.PHONY: check-systems soak-sickness soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-sharded bench-slow
 
 clean-local:
 	rm -f mpi-tests.lock
@@ -373,5 +378,5 @@ EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/la
 	scripts/bootstrap scripts/build scripts/private scripts/setup scripts/setup-pypi scripts/check scripts/quickstart scripts/check-format \
 	scripts/site doc/site/build.py doc/site/references.py doc/site/style.css \
 	scripts/fuzz bench/run bench/lib.sh bench/mlp bench/ridge bench/farm bench/gang bench/idle bench/node bench/ddp.py bench/turns.py bench/train_turns.py bench/torchrun.py bench/python bench/python_compare.py bench/python_train.py tests/fuzz/inputs $(mpi_tests) \
-	tests/soak/kills.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/fsdp.sh tests/lab/export_gpt2.py tests/lab/README.md $(lab_tests) $(lab_more_tests) \
+	tests/soak/kills.py tests/soak/patient.py tests/soak/resident.py tests/soak/forward.py tests/lab/lab tests/lab/lib.sh tests/lab/resident.sh tests/lab/fsdp.sh tests/lab/export_gpt2.py tests/lab/README.md $(lab_tests) $(lab_more_tests) \
 	tests/slurm/slurm tests/slurm/lib.sh $(slurm_tests) $(slurm_quick_tests)

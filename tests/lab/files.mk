@@ -44,6 +44,8 @@ lab_more_tests = \
 	tests/lab/grow.lab \
 	tests/lab/health_check.lab \
 	tests/lab/quarantine.lab \
+	tests/lab/drill_sick.lab \
+	tests/soak/sickness.lab \
 	tests/lab/in_place.lab \
 	tests/lab/in_place_resident.lab \
 	tests/lab/kept_shards.lab \
