@@ -67,6 +67,7 @@ def give(directory: str, kind: str, step: int, text: str, is_of_gpu: bool = Fals
     """Accuses this host, or this process's GPU. `kind` is "kill", "failure" or "proof".
 
     The kind "program" withdraws the evidence of the step instead, and "gpu" only tells the process's GPU.
+    After an "excuse" the death of this process counts against nobody.
     """
     facts = {"kind": kind, "step": step, "host": socket.gethostname(), "pid": os.getpid(),
              "text": "".join(each if each.isprintable() else "?" for each in text),

@@ -12,7 +12,7 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, NoReturn, Optional, Sequence, Tuple, cast
 
-from . import failure, library, stack_dump, wire
+from . import evidence, failure, library, stack_dump, wire
 from .detour import Detour
 from .library import BYTE, DOUBLE, FINISH, FLOAT, INT32, INT64, STEP, UINT64, WIDTHS, Arrival, Error, Offer
 
@@ -349,7 +349,7 @@ class Runtime:
         gather = self._calls.gather_pieces if is_piecewise else self._calls.gather
         code, address = gather(self._handle, kind, length, self.role)
         if not self.is_behind and self._calls.allow_rejoin(False):
-            detour = Detour(self._calls, int(self._settings["subtask_count"]), self.drop_out)
+            detour = Detour(self._calls, int(self._settings["subtask_count"]), self.retire)
             self._calls = cast(library.Calls, detour)
             return self.total(kind, length)
         self._kind, self._length = kind, length
@@ -399,6 +399,11 @@ class Runtime:
         """Ends this worker alone. The other workers learn only of a process that is killed."""
         failure.tell(f"onward: worker {self.role.rank} ends, and counts as lost: {text}\n")
         os.kill(os.getpid(), signal.SIGKILL)
+
+    def retire(self, text: str) -> None:
+        """As drop_out(), for a reason that is no evidence against this host."""
+        evidence.give(self.directory, "excuse", self.role.step, text)
+        self.drop_out(text)
 
     def give_up(self, text: str) -> NoReturn:
         """Ends the task as failed."""

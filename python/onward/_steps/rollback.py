@@ -98,7 +98,7 @@ class Rollback:
     def take(self) -> memoryview:
         """At the end of the step: takes the library back, and returns the state to load."""
         if not self.has_copy():
-            self._runtime.drop_out("the task goes back to a verified step, of which it has no copy")
+            self._runtime.retire("the task goes back to a verified step, of which it has no copy")
         assert self._copy
         self._runtime.set_step(self._copy[0])
         return self._copy[1]

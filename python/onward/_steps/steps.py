@@ -233,7 +233,7 @@ class Steps:
 
     def _save(self, allocate: runtime.Allocate, is_for_newcomer: bool) -> Tuple[int, Dict[bytes, float]]:
         if self.lacks_tensors and not is_for_newcomer:
-            self._runtime.drop_out("it was asked for the whole state before it had got it")
+            self._runtime.retire("it was asked for the whole state before it had got it")
         model = self.model()
         if not model:
             content = self._pack(allocate)
@@ -425,7 +425,7 @@ class Steps:
                      else runtime.Arrival(self.rollback.take(), False))
         self.rollback.is_pending = False
         if not self._arrival or self._goal.step_loops != self.position.step_loops:
-            self._runtime.drop_out("it has fallen behind, and the others are in another loop over steps")
+            self._runtime.retire("it has fallen behind, and the others are in another loop over steps")
         self.position.step_loops -= 1
         self._has_begun = False
         yield from self.batches(data)

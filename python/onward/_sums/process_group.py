@@ -144,7 +144,7 @@ class Meetings:
         told = (_Seat(*numbers[at:at + width]) for at in range(0, len(numbers), width))
         self.seats = seats = [each for each in told if each.parts]
         if all(each.lacks for each in seats):
-            self._runtime.drop_out("all workers with the state were lost before they had sent it")
+            self._runtime.retire("all workers with the state were lost before they had sent it")
         counts = sorted({each.trained for each in seats})
         if len(counts) > 1:
             raise ValueError(f"the workers train {counts[0]} and {counts[-1]} numbers; expected one model")

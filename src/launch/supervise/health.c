@@ -78,7 +78,8 @@ static bool has_enough_without(const struct supervision *s, uint32_t host, uint3
             (s->supervisor.starts == 0 || supervisor_host_answers(other)))
             slots += other->slots;
     }
-    return slots > 0 && slots >= s->supervisor.policy.min_workers;
+    return slots > 0 &&
+           (slots >= s->supervisor.policy.min_workers || s->supervisor.policy.may_oversubscribe);
 }
 
 static void set_slots(struct supervision *s, struct place *place, uint32_t slots)
@@ -225,7 +226,7 @@ static void take_file(struct supervision *s, const json_t *facts)
     name_process(facts, "pid", key);
     if (strcmp(kind, "gpu") != 0 || !json_object_get(s->health.explained, key))
         remember(s, key, facts);
-    if (!strcmp(kind, "gpu"))
+    if (!strcmp(kind, "gpu") || !strcmp(kind, "excuse"))
         return;
     if (!strcmp(kind, "program")) {
         blame_acquit(&s->health.blame, event_number(facts, "step"));

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "runtime/worker/worker.h"
+#include "store/rundir/health_record.h"
 
 struct roll {
     struct roll_answer *answers;
@@ -166,8 +167,10 @@ static void retire(struct onward *ow, const struct roll *roll)
     worker_note_warning(ow, text);
     ow->kept->place->round = 0;
     pid_t program = ow->occupant.is_relay ? ow->occupant.pid : getpid();
-    if (program > 0 && !ow->kept->place->rejoins)
-        kill(program, SIGKILL);
+    if (program <= 0 || ow->kept->place->rejoins)
+        return;
+    health_record_excuse(ow->run.path, ow->host, program);
+    kill(program, SIGKILL);
 }
 
 static void refuse_stray(struct onward *ow, const struct roll *roll)

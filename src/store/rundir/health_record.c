@@ -1,6 +1,9 @@
 /* health_record.c - see health_record.h. */
 #include "store/rundir/health_record.h"
 
+#include <limits.h>
+#include <sys/stat.h>
+
 #include "base/words.h"
 #include "store/rundir/run_file.h"
 
@@ -29,4 +32,15 @@ const char *health_record_describe(const json_t *suspect, char line[HEALTH_LINE_
         if ((unsigned char)*each < ' ')
             *each = '?';
     return line;
+}
+
+/* If the file cannot be written, the death counts as a kill. */
+void health_record_excuse(const char *run, const char *host, int pid)
+{
+    char folder[PATH_MAX + 16], name[128];
+    snprintf(folder, sizeof folder, "%s/evidence", run);
+    snprintf(name, sizeof name, "%.80s.%d.json", host, pid);
+    mkdir(folder, 0777);
+    run_file_save(folder, name,
+                  json_pack("{s:s, s:s, s:i}", "kind", "excuse", "host", host, "pid", pid), NULL);
 }

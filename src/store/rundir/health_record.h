@@ -12,5 +12,8 @@ enum { HEALTH_LINE_BYTES = 512 };
 json_t *health_record_load(const char *run);
 /* Describes one suspect for an administrator, and returns `line`. */
 const char *health_record_describe(const json_t *suspect, char line[HEALTH_LINE_BYTES]);
+/* Tells the launcher that onward itself ends this process, which is no evidence against its host.
+ */
+void health_record_excuse(const char *run, const char *host, int pid);
 
 #endif

@@ -134,6 +134,8 @@ void onward_give_up(struct onward *ow, int code, const char *text)
 }
 
 /* A roll call warns only when it ends a program that cannot catch up. */
+void health_record_excuse(const char *run, const char *host, int pid) {}
+
 void worker_note_warning(struct onward *ow, const char *text)
 {
     require(team.has_spares, "a program was ended although it was in every lineup");
