@@ -70,12 +70,13 @@ static uint32_t count_slots_left(const struct supervision *s, uint32_t i)
     return gpus - sick < slots ? gpus - sick : slots;
 }
 
+/* Before the first look no keeper has had the time to answer, also after a takeover. */
 static bool has_enough_without(const struct supervision *s, uint32_t host, uint32_t slots)
 {
     for (uint32_t i = 0; i < s->places->count; i++) {
         const struct supervised_host *other = &s->supervisor.hosts[i];
         if (i != host && other->standing == STANDING_LISTED &&
-            (s->supervisor.starts == 0 || supervisor_host_answers(other)))
+            (s->supervisor.starts == 0 || s->health.look_s == 0 || supervisor_host_answers(other)))
             slots += other->slots;
     }
     return slots > 0 &&
