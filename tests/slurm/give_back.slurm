@@ -7,6 +7,7 @@ start_slurm 3
 steps=3000
 reference
 
+hold_end
 submit give -N 3 --ntasks-per-node=1 --no-kill <<END
 exec onward run --task give --give-back -- '$trial' --alloc --steps $steps --pause 30000
 END
@@ -25,6 +26,7 @@ await 10 told give 'host n2 was given back to Slurm'
 nothing_runs n2
 clean_nodes n2
 [ -z "$(ls "$work"/slurm_job_* 2>/dev/null)" ] || fail "scontrol's scripts are left"
+release_end
 job_ends 150 "$job" COMPLETED 0:0
 no_steps_lost give
 equal reference give

@@ -31,6 +31,7 @@ left() { # LOG: two nodes again, and nothing on the others
 }
 
 refused 'no task none' --join none -N 2
+hold_end
 submit lead -N 2 --ntasks-per-node=1 --no-kill <<END
 exec onward run --task lead -- '$trial' --alloc --steps $steps --pause 30000
 END
@@ -54,6 +55,7 @@ before_loss lead
 at_login scancel "$joined"
 left cancelled
 
+release_end
 job_ends 200 "$lead" COMPLETED 0:0
 no_steps_lost lead
 equal reference lead

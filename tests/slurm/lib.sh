@@ -18,15 +18,13 @@ note_more() {
 }
 
 # With a short SlurmdTimeout, Slurm takes healthy nodes on busy cores for down too. So the lab stands in for that
-# timeout, and reports each node that has been without power for 15 s.
-report_dead_nodes() {
-    while sleep 1; do
-        for node in $nodes; do
-            [ ! -e "/sys/class/net/$LAB_NAME-${node#n}" ] || eval "dead_$node=0"
-            [ $((dead_$node)) != 15 ] ||
-                at_login scontrol update "NodeName=$node" State=DOWN "Reason='Not responding'" || continue
-            : $((dead_$node += 1))
-        done
+# timeout, and reports each node that has been without power for 12 s.
+has_power() { [ -e "/sys/class/net/$LAB_NAME-${1#n}" ]; }
+report_when_dead() { # NODE
+    while sleep 3; do
+        if has_power "$1" || { sleep 12 && has_power "$1"; }; then continue; fi
+        at_login scontrol update "NodeName=$1" State=DOWN "Reason='Not responding'" || continue
+        until has_power "$1"; do sleep 1; done
     done
 }
 
@@ -40,12 +38,18 @@ start_slurm() {
     [ $code != 77 ] || { cat "$work/slurm-start.log"; exit 77; }
     [ $code = 0 ] || fail "Slurm does not start: $(cat "$work/slurm-start.log")"
     [ -z "${SLURM_SILENT_S:-}" ] || return 0
-    (set +u && report_dead_nodes) >"$work/dead-nodes.log" 2>&1 &
-    backgrounds="$backgrounds $!"
+    for node in $nodes; do
+        report_when_dead "$node" >>"$work/dead-nodes.log" 2>&1 &
+        backgrounds="$backgrounds $!"
+    done
 }
 
 # at_login COMMAND: as a user types it there, in $work
-at_login() { on "$login" "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' $*"; }
+at_login() { on "$login" "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' TRIAL_END_HELD='$work/end-held' $*"; }
+
+# Between these two, `trial' crawls through its last steps, so that a slow Slurm still finds the task running.
+hold_end() { : >"$work/end-held"; }
+release_end() { rm "$work/end-held"; }
 
 # submit NAME OPTION... <SCRIPT: a job of that name, whose ID goes to $job; output in $work/NAME.log
 submit() {

@@ -19,10 +19,12 @@ lose() { # TASK NODE INCARNATION WORKERS
     since "Slurm says $2 is $(at_login sinfo -h -n "$2" -o %T | head -n 1), job $job is $(record "$job" JobState)"
 }
 
+hold_end
 submit loss -N 4 --ntasks-per-node=2 --no-kill <<END
 exec onward run --task loss --detect 3 -- '$trial' --alloc --steps $steps --pause 10000
 END
 lose loss n2 2 6
+release_end
 job_ends 300 "$job" COMPLETED 0:0
 completed loss
 equal reference loss
@@ -30,10 +32,12 @@ nothing_runs n0 n1 n3
 
 "$slurm" boot n2
 await 60 node_is n2 idle
+hold_end
 submit spare -N 4 --ntasks-per-node=1 --no-kill <<END
 exec onward run --task spare --spares 1 --detect 3 -- '$trial' --alloc --steps $steps --pause 10000
 END
 lose spare n1 2 3
+release_end
 job_ends 300 "$job" COMPLETED 0:0
 equal reference spare
 nothing_runs n0 n2 n3

@@ -8,6 +8,7 @@ start_slurm 3
 steps=500
 reference
 
+hold_end
 submit quick -N 3 --ntasks-per-node=1 --requeue --no-kill --open-mode=append <<END
 exec onward run --task quick --requeue --detect 3 -- '$trial' --alloc --steps $steps --pause 20000
 END
@@ -24,6 +25,7 @@ incarnation=$(last_opening quick | field incarnation)
 relaunched quick $((incarnation + 1)) 2
 [ "$(hosts_lost quick $((incarnation + 1)))" = n2 ] || fail "hosts lost: $(hosts_lost quick $((incarnation + 1)))"
 
+release_end
 job_ends 90 "$job" COMPLETED 0:0
 [ "$(record "$job" Restarts)" = 1 ] || fail "$(record "$job" Restarts) restarts, expected 1"
 completed quick

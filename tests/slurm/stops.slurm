@@ -11,6 +11,7 @@ reference
 begin() { # TASK OPTION...
     task=$1
     shift
+    hold_end
     submit "$task" --requeue --no-kill --open-mode=append "$@" <<END
 exec onward run --task $task --requeue -- '$trial' --alloc --steps $steps --pause 20000
 END
@@ -18,6 +19,7 @@ END
 }
 # Slurm itself puts one that it had preempted back once more when it ended: it is complete then
 ends_equal() {
+    release_end
     job_ends 150 "$job" COMPLETED 0:0
     [ "$(record "$job" Restarts)" -ge 1 ] || fail "$(record "$job" Restarts) restarts, expected 1"
     equal reference "$1"
@@ -57,6 +59,7 @@ case "$(record "$job" JobState) $(record "$job" ExitCode)" in
 *) fail "cancelled, it ended $(record "$job" JobState) $(record "$job" ExitCode)" ;;
 esac
 nothing_runs
+release_end
 not_completed cancelled
 "$onward" resume -n 2 cancelled >"$work/resumed.log" 2>&1 || fail "resume: $?"
 equal reference cancelled
