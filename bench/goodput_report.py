@@ -58,7 +58,7 @@ class Run:
         """For each such fault, the longest wait for a new step until the next fault, less a usual step."""
         newest = itertools.accumulate((step.number for step in self.steps), max, initial=-1)
         times = [*(step.time for step, before in zip(self.steps, newest) if step.number > before), self.end]
-        begins = [fault["time"] - 2 * self.usual_s for fault in self.faults]  # A wait begins before its fault.
+        begins = [fault["time"] - 2 * self.usual_s for fault in self.faults]  # A wait begins earlier.
         return [max(waits) - self.usual_s
                 for fault, begin, end in zip(self.faults, begins, [*begins[1:], self.end])
                 if fault["kind"] == kind
