@@ -17,7 +17,7 @@ lab_tests = \
 	tests/lab/train.lab \
 	tests/lab/two_hosts.lab
 lab_more_tests = \
-	tests/lab/trainers.lab \
+	tests/lab/each_kind.lab \
 	tests/lab/added_host.lab \
 	tests/lab/agent.lab \
 	tests/lab/as_mpirun.lab \
