@@ -13,8 +13,7 @@ HOSTS = 4
 LAG_S = 1  # Workers note the same step at most so much more than a step apart.
 TITLES = {"kill": "kill", "error": "exception", "hang": "hang", "wrong": "wrong bits", "link": "dead link",
           "crash": "host crash", "power": "power cut", "first": "first host"}
-STROKES = {"onward": 'stroke="#1f5fc8" stroke-width="2.5"', "torchrun": 'stroke="#666" stroke-width="2"',
-           "torchft": 'stroke="#d9730d" stroke-width="2" stroke-dasharray="6 4"'}
+COLORS = {"onward": "#1f5fc8", "torchrun": "#666", "torchft": "#c2620a"}
 
 
 class Step(NamedTuple):
@@ -54,15 +53,15 @@ class Run:
                 self.wrong.add(number)
         return steps
 
-    def setbacks_s(self, kind: str) -> List[float]:
+    def pauses_s(self, kind: str) -> List[float]:
         """For each such fault, the longest wait for a new step until the next fault, less a usual step."""
         newest = itertools.accumulate((step.number for step in self.steps), max, initial=-1)
         times = [*(step.time for step, before in zip(self.steps, newest) if step.number > before), self.end]
-        begins = [fault["time"] - 2 * self.usual_s for fault in self.faults]  # A wait begins earlier.
+        begins = [fault["time"] - 3 * self.usual_s for fault in self.faults]  # A wait begins earlier.
         return [max(waits) - self.usual_s
                 for fault, begin, end in zip(self.faults, begins, [*begins[1:], self.end])
                 if fault["kind"] == kind
-                and (waits := [b - a for a, b in zip(times, times[1:]) if a < end and b > fault["time"]])]
+                and (waits := [b - a for a, b in zip(times, times[1:]) if begin <= a < end])]
 
     def batches(self) -> int:
         return self.steps[-1].batches - self.steps[0].batches
@@ -71,7 +70,7 @@ class Run:
         return float(100 * self.batches() / HOSTS * self.usual_s / (self.end - self.begin))
 
     def repeated(self) -> int:
-        return len(self.steps) - len({step.number for step in self.steps})
+        return sum(max(0, a.number + 1 - b.number) for a, b in zip(self.steps, self.steps[1:]))
 
     def left_out(self) -> int:
         return HOSTS * (self.steps[-1].number - self.steps[0].number) - self.batches()
@@ -93,8 +92,9 @@ def median_and_range(values: Sequence[float]) -> str:
 
 
 def print_table(systems: Dict[str, List[Run]]) -> None:
-    rows = {f"{title}, s": [[each for run in runs for each in run.setbacks_s(kind)]
-                            for runs in systems.values()] for kind, title in TITLES.items()}
+    """Wrong bits have no pause to compare, since only onward notices them."""
+    rows = {f"{title}, s": [[each for run in runs for each in run.pauses_s(kind)]
+                            for runs in systems.values()] for kind, title in TITLES.items() if kind != "wrong"}
     for title, total in TOTALS.items():
         rows[title] = [[total(run) for run in runs] for runs in systems.values()]
     print("| |", " | ".join(systems), "|\n|" + " --- |" * (len(systems) + 1))
@@ -135,9 +135,9 @@ def draw(runs: List[Run], path: Path) -> None:
         heights = itertools.accumulate(range(left + 1, right + 1), lambda last, at: points.get(at, last),
                                        initial=y(0))
         line = " ".join(f"{at},{height}" for at, height in enumerate(heights, left))
-        label_y = max(y(run.batches()) + 4, label_y)
-        shapes += [f'<polyline points="{line}" fill="none" {STROKES[run.system]}/>',
-                   text(right + 10, label_y, run.system, 'font-weight="bold"'),
+        label_y, color = max(y(run.batches()) + 4, label_y), COLORS[run.system]
+        shapes += [f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="2"/>',
+                   text(right + 10, label_y, run.system, f'font-weight="bold" fill="{color}"'),
                    text(right + 10, label_y + 14, f"{run.left_out():,} batches left out", 'font-size="11"'),
                    text(right + 10, label_y + 27, f"{len(run.wrong):,} wrong steps kept", 'font-size="11"')]
         label_y += 46
