@@ -94,7 +94,8 @@ def median_and_range(values: Sequence[float]) -> str:
 def print_table(systems: Dict[str, List[Run]]) -> None:
     """Wrong bits have no pause to compare, since only onward notices them."""
     rows = {f"{title}, s": [[each for run in runs for each in run.pauses_s(kind)]
-                            for runs in systems.values()] for kind, title in TITLES.items() if kind != "wrong"}
+                            for runs in systems.values()]
+            for kind, title in TITLES.items() if kind != "wrong"}
     for title, total in TOTALS.items():
         rows[title] = [[total(run) for run in runs] for runs in systems.values()]
     print("| |", " | ".join(systems), "|\n|" + " --- |" * (len(systems) + 1))
