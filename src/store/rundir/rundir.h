@@ -154,7 +154,7 @@ int rundir_read_owner(const struct rundir *rundir, char *host, int64_t *pid, str
 /* Ties the next claim to one start of mpirun, numbered from 1. Members of an abandoned start of the
  * same incarnation then cannot join. */
 void rundir_name_start(struct rundir *rundir, int64_t start);
-/* Names a successor's term of the lease. Its first claim fails if a later term exists by then. */
+/* Names a successor's term of the lease. The successor's first claim fails after a later term. */
 void rundir_name_term(struct rundir *rundir, int64_t term);
 /* Lets a member write under the incarnation that its launcher claimed. `start` is the number of the
  * member's mpirun, or 0. Returns ONWARD_ERR_FENCED if the claim was for another start. */
