@@ -254,6 +254,7 @@ static int open_task(const struct launch_options *options, struct task_record *r
 {
     if (paths->succession.won.term > 0) /* The programs have read their inputs long ago. */
         return successor_open_task(&paths->succession, base, record->task, rundir, error);
+    successor_await_save(base, record->task);
     int code = same_inputs_collect(&paths->same, options, base, record, &again, error);
     if (code != ONWARD_OK)
         return code;

@@ -8,11 +8,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/match.h"
+#include "base/say.h"
 #include "host/keeper/channel.h"
 #include "host/keeper/succession.h"
 #include "launch/batch/batch.h"
 #include "store/rundir/lease.h"
+
+static const double look_every_s = 0.05, election_limit_s = 2, save_limit_s = 600;
 
 static void add(json_t *list, const char *text)
 {
@@ -166,4 +170,33 @@ int successor_open_task(const struct succession *succession, const char *base, c
     if (succession->errand != ELECTION_SAVE || !rundir_shares_locks(run))
         unlink(lock); /* If the file stays, the next call names its owner. */
     return rundir_open_owned(base, task, NULL, rundir, error);
+}
+
+/* Returns how long to wait in all. Nobody follows a launcher whose workers hold no state. */
+static double find_patience_s(const struct rundir *rundir)
+{
+    struct lease lease;
+    bool is_owned;
+    if (rundir_is_owned(rundir, &is_owned, NULL) != ONWARD_OK ||
+        !lease_read(rundir_path(rundir), &lease))
+        return 0;
+    if (is_owned)
+        return lease.only_saves ? save_limit_s : 0;
+    return lease.state == LEASE_OVER ? 0 : (lease.only_saves ? 2 : 1) * election_limit_s;
+}
+
+void successor_await_save(const char *base, const char *task)
+{
+    struct rundir *rundir;
+    bool has_told = false;
+    if (rundir_open(base, task, NULL, &rundir, NULL) != ONWARD_OK)
+        return;
+    for (double begun_s = clock_now_s(), patience_s;
+         (patience_s = find_patience_s(rundir)) > clock_now_s() - begun_s; sleep_s(look_every_s)) {
+        if (patience_s < save_limit_s || has_told)
+            continue;
+        say("task %s: waiting until the workers of the killed launcher have saved", task);
+        has_told = true;
+    }
+    rundir_close(rundir);
 }

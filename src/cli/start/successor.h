@@ -20,4 +20,8 @@ void successor_write_charter(struct succession *succession, const struct launch_
 int successor_open_task(const struct succession *succession, const char *base, const char *task,
                         struct rundir **rundir, struct error *error);
 
+/* Lets the workers of a killed launcher save their step, before a user's launcher opens the task.
+ * That launcher would otherwise be refused, or would end the workers. */
+void successor_await_save(const char *base, const char *task);
+
 #endif

@@ -28,6 +28,7 @@ struct lease {
     int64_t lineage; /* the term of the launcher that the user started; 0: not written yet */
     int64_t renewals;
     enum lease_state state;
+    bool only_saves; /* The launcher follows a killed one, and stops the task at once. */
 };
 
 enum election_verdict {

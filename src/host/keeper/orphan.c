@@ -70,8 +70,10 @@ static void start_successor(struct keeper *keeper)
 static void run_for_term(struct keeper *keeper, int64_t term, enum election_verdict errand)
 {
     struct orphan *orphan = &keeper->orphan;
-    struct lease next = {
-        .term = term, .lineage = orphan->election.lineage, .state = LEASE_STARTING};
+    struct lease next = {.term = term,
+                         .lineage = orphan->election.lineage,
+                         .state = LEASE_STARTING,
+                         .only_saves = errand == ELECTION_SAVE};
     if (!lease_take(keeper->run_directory, &next))
         return;
     orphan->won = next;

@@ -92,6 +92,7 @@ int leadership_open(struct supervision *s, struct error *error)
         return ONWARD_OK;
     }
     lease.state = LEASE_WAITING;
+    lease.only_saves = succession->errand == ELECTION_SAVE;
     s->leadership.lease = lease;
     snprintf(s->places->lease, sizeof s->places->lease, "%" PRId64 " %" PRId64 " %" PRIu64,
              lease.lineage, lease.term, number);

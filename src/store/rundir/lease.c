@@ -51,7 +51,7 @@ static int64_t find_newest_term(const char *run)
 bool lease_read(const char *run, struct lease *lease)
 {
     char text[RECORD_BYTES] = "";
-    unsigned state;
+    unsigned state, only_saves = 0;
     *lease = (struct lease){.term = find_newest_term(run), .state = LEASE_OVER};
     if (lease->term <= 0)
         return lease->term == 0;
@@ -60,12 +60,13 @@ bool lease_read(const char *run, struct lease *lease)
         return false;
     ssize_t got = read(fd, text, sizeof text - 1);
     close(fd);
-    if (sscanf(text, "%15" SCNd64 " %15" SCNd64 " %1u", &lease->lineage, &lease->renewals,
-               &state) == 3 &&
+    if (sscanf(text, "%15" SCNd64 " %15" SCNd64 " %1u %1u", &lease->lineage, &lease->renewals,
+               &state, &only_saves) == 4 &&
         state <= LEASE_OVER)
         lease->state = (enum lease_state)state;
     else
         *lease = (struct lease){.term = lease->term, .state = LEASE_STARTING};
+    lease->only_saves = only_saves != 0;
     return got >= 0;
 }
 
@@ -75,8 +76,8 @@ static bool write_term(const char *run, struct lease *lease, int flags)
     int fd = open_term(run, lease->term, O_WRONLY | flags);
     if (fd < 0)
         return false;
-    int size = snprintf(text, sizeof text, "%15" PRId64 " %15" PRId64 " %d\n", lease->lineage,
-                        ++lease->renewals, (int)lease->state);
+    int size = snprintf(text, sizeof text, "%15" PRId64 " %15" PRId64 " %d %d\n", lease->lineage,
+                        ++lease->renewals, (int)lease->state, lease->only_saves);
     bool is_written = write(fd, text, (size_t)size) == size;
     return close(fd) == 0 && is_written;
 }

@@ -1,6 +1,6 @@
 /* lease.h - the files that decide which launcher leads a task (core/supervisor/election.h).
  *
- *     lease/TERM           "LINEAGE RENEWALS STATE"; created exclusively, and the highest counts
+ *     lease/TERM           "LINEAGE RENEWALS STATE SAVES"; created exclusively; the highest counts
  *     lease/orphans/NAME   created by each orphan, and removed by the launcher that counts them
  *
  * No lock and no time stamp is used. Names are found by listing, and a file is opened for each
