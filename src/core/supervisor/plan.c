@@ -45,7 +45,7 @@ uint32_t supervisor_fitting_members(const struct supervisor *s)
 }
 
 /* A new task must fit, and a user who gave --wait prefers other hosts to crowded ones. */
-static bool oversubscribes(const struct supervisor *s)
+bool supervisor_oversubscribes(const struct supervisor *s)
 {
     return s->policy.may_oversubscribe && s->policy.wait_s <= 0 &&
            (s->starts > 0 || !s->policy.is_new);
@@ -54,7 +54,7 @@ static bool oversubscribes(const struct supervisor *s)
 bool plan_has_enough(const struct supervisor *s)
 {
     uint32_t members = supervisor_fitting_members(s);
-    return members > 0 && (members >= s->policy.min_workers || oversubscribes(s));
+    return members > 0 && (members >= s->policy.min_workers || supervisor_oversubscribes(s));
 }
 
 /* Returns a host's share after all shares have grown alike to min_workers. `before` is the sum of
@@ -63,7 +63,7 @@ static uint32_t stretch(const struct supervisor *s, uint32_t before, uint32_t sh
                         uint32_t fitting)
 {
     uint64_t ranks = s->policy.min_workers;
-    if (!oversubscribes(s) || fitting == 0 || fitting >= ranks)
+    if (!supervisor_oversubscribes(s) || fitting == 0 || fitting >= ranks)
         return share;
     return (uint32_t)((before + share) * ranks / fitting - before * ranks / fitting);
 }
@@ -127,7 +127,7 @@ static uint32_t count_missing(const struct supervisor *s, uint32_t slots)
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         staying += host->standing == STANDING_LISTED ? host->share : 0;
         unlisted += host->standing == STANDING_UNLISTED ? host->share : 0;
-        if (oversubscribes(s) && host->share > host->slots)
+        if (supervisor_oversubscribes(s) && host->share > host->slots)
             present -= smaller(present, host->share - host->slots);
     }
     present -= smaller(unlisted, present > staying ? present - staying : 0);

@@ -354,6 +354,8 @@ bool supervisor_has_nothing_to_save(const struct supervisor *s);
 bool supervisor_host_answers(const struct supervised_host *host);
 /* The workers and spares that the listed hosts that answer have room for, at most s->wanted. */
 uint32_t supervisor_fitting_members(const struct supervisor *s);
+/* Returns whether hosts would get more workers than slots, to keep min_workers. */
+bool supervisor_oversubscribes(const struct supervisor *s);
 uint32_t supervisor_missing_members(const struct supervisor *s);
 
 #endif

@@ -8,7 +8,6 @@
 #include "base/match.h"
 #include "launch/follow/event.h"
 #include "launch/supervise/host_changes.h"
-#include "launch/supervise/last_step.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/residents.h"
 #include "launch/supervise/supervision.h"
@@ -80,7 +79,7 @@ static bool has_enough_without(const struct supervision *s, uint32_t host, uint3
             slots += other->slots;
     }
     return slots > 0 &&
-           (slots >= s->supervisor.policy.min_workers || s->supervisor.policy.may_oversubscribe);
+           (slots >= s->supervisor.policy.min_workers || supervisor_oversubscribes(&s->supervisor));
 }
 
 static void set_slots(struct supervision *s, struct place *place, uint32_t slots)
@@ -276,42 +275,44 @@ void health_look(struct supervision *s, bool is_urgent)
     read_files(s, false);
 }
 
+static enum evidence_kind weigh_loss(struct supervision *s, const json_t *lost, char *text,
+                                     size_t text_bytes)
+{
+    char key[KEY_BYTES];
+    const char *ended = event_text(lost, "ended");
+    snprintf(key, sizeof key, "hang %lld", event_number(lost, "pid"));
+    if (json_object_del(s->health.explained, key) == 0) {
+        snprintf(text, text_bytes, "a worker hung");
+        return EVIDENCE_FAILURE;
+    }
+    snprintf(text, text_bytes, "a worker died%s%s", *ended ? " of " : "", ended);
+    if (begins_with(ended, "SIG") && strcmp(ended, "SIGKILL") && strcmp(ended, "SIGTERM"))
+        return EVIDENCE_FAILURE;
+    const json_t *joined = json_object_get(s->health.explained, name_process(lost, "member", key));
+    bool is_early =
+        joined && event_number(lost, "step") - event_number(joined, "step") < EARLY_STEPS;
+    return is_early ? EVIDENCE_EARLY_KILL : EVIDENCE_KILL;
+}
+
 /* The only host of a task is no suspect for a loss, since nothing tells it from the program. */
 static void take_loss(struct supervision *s, const json_t *lost)
 {
     char key[KEY_BYTES], text[96];
-    const char *ended = event_text(lost, "ended"), *host = event_text(lost, "host");
     health_look(s, true);
-    const json_t *told = json_object_get(s->health.explained, name_process(lost, "pid", key));
+    enum evidence_kind kind = weigh_loss(s, lost, text, sizeof text);
+    json_t *told = json_object_get(s->health.explained, name_process(lost, "pid", key));
+    bool is_explained = told && strcmp(event_text(told, "kind"), "gpu") != 0;
+    bool has_died = *event_text(lost, "ended") || json_object_get(lost, "relay_pid");
+    bool is_of_gpu = told && kind == EVIDENCE_FAILURE;
     if (s->settings->has_commands || s->supervisor.stop.is_asked ||
-        event_number(lost, "rank") < 0 || (!*ended && !json_object_get(lost, "relay_pid")) ||
-        (told && strcmp(event_text(told, "kind"), "gpu") != 0))
-        return;
-    const json_t *joined = json_object_get(s->health.explained, name_process(lost, "member", key));
-    snprintf(key, sizeof key, "hang %lld", event_number(lost, "pid"));
-    const json_t *hang = json_object_get(s->health.explained, key);
-    bool is_early =
-        joined && event_number(lost, "step") - event_number(joined, "step") < EARLY_STEPS;
-    bool is_crash =
-        !strncmp(ended, "SIG", 3) && strcmp(ended, "SIGKILL") && strcmp(ended, "SIGTERM");
-    snprintf(text, sizeof text, "a worker %s%s",
-             hang     ? "hung"
-             : *ended ? "died of "
-                      : "died",
-             hang ? "" : ended);
-    bool is_of_gpu = told && (hang || is_crash);
-    if (s->places->count == 1 && !is_of_gpu)
+        event_number(lost, "rank") < 0 || !has_died || is_explained ||
+        (s->places->count == 1 && !is_of_gpu))
         return;
     json_t *facts = json_copy((json_t *)lost);
     if (is_of_gpu)
-        json_object_update_missing(facts, (json_t *)told);
-    accuse(s, host,
-           hang || is_crash ? EVIDENCE_FAILURE
-           : is_early       ? EVIDENCE_EARLY_KILL
-                            : EVIDENCE_KILL,
-           facts, text);
+        json_object_update_missing(facts, told);
+    accuse(s, event_text(lost, "host"), kind, facts, text);
     json_decref(facts);
-    json_object_del(s->health.explained, key);
     if (*s->losses.poison) {
         blame_acquit(&s->health.blame, event_number(lost, "step"));
         settle(s);
@@ -376,8 +377,6 @@ void health_open(struct supervision *s)
         inherit(s, json_array_get(list, i));
     json_decref(list);
     read_files(s, s->settings->succession.won.term == 0);
-    if (s->settings->succession.won.term == 0)
-        last_step_discard(s);
     s->health.acquitted_step = -1;
 }
 

@@ -45,10 +45,9 @@ static int commit(struct supervision *s, int64_t step, void *state, size_t bytes
                                           .shard_count = 1};
     snprintf(id.task, sizeof id.task, "%s", strrchr(run, '/') + 1);
     int code = checkpoint_write_shard(run, &id, arrays, 2, 0, 1, &shard, error);
+    struct fence fence = rundir_fence(s->settings->rundir);
     if (code == ONWARD_OK)
-        code = rundir_check_fence(s->settings->rundir, error);
-    if (code == ONWARD_OK)
-        code = checkpoint_write_master(&all, NULL, error);
+        code = checkpoint_write_master(&all, &fence, error);
     if (code != ONWARD_OK)
         return code;
     s->watch.status.step = s->watch.status.checkpoint_step = step;
