@@ -228,7 +228,8 @@ void doctor_check_hosts(struct doctor *doctor)
         uint32_t usable = ask_hosts(trip);
         if (usable > 0)
             check_locks(trip, usable);
-        bool listens = listen_open(&trip->listener, false, &error) == ONWARD_OK;
+        bool listens =
+            listen_open(&trip->listener, places_peer(&trip->allotment.places), &error) == ONWARD_OK;
         if (usable > 0 && doctor->probe[0] && check_start(trip, usable) && listens)
             check_heartbeats(trip, usable);
     }

@@ -47,7 +47,7 @@ int detector_open(struct detector *detector, const struct detector_settings *set
     setenv("ONWARD_DETECT_S", number, 1);
     detector->listener.take_notice = take_notice;
     detector->listener.context = detector;
-    return listen_open(&detector->listener, settings->is_local, error);
+    return listen_open(&detector->listener, settings->peer, error);
 }
 
 void detector_begin(struct detector *detector, int64_t incarnation)

@@ -18,7 +18,7 @@ struct detector_settings {
     double detect_s, hang_s; /* as in struct beats_settings */
     struct rundir *rundir;
     bool hears_nobody; /* the program does not use libonward */
-    bool is_local;     /* all members run on this host */
+    const char *peer;  /* as for listen_open */
     bool awaits_mpi;   /* MPI may survive a silent host, and gets another detect_s to do so. */
     struct keepers *keepers;
     /* as in struct link_watch_settings */

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,8 +86,33 @@ static void add_addresses(const struct ifaddrs *list, int family, struct beat_ta
     }
 }
 
+/* A full list may lack the only address that the members can reach. So it gets the one from which
+ * this host reaches the peer. Connecting a UDP socket asks for the route, and sends nothing. */
+static void add_route(const char *peer, struct beat_target *target)
+{
+    struct addrinfo *found;
+    struct sockaddr_storage own;
+    socklen_t size = sizeof own;
+    char text[BEAT_ADDRESS_BYTES];
+    if (getaddrinfo(peer, "9", &(struct addrinfo){.ai_socktype = SOCK_DGRAM}, &found) != 0)
+        return;
+    int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool is_new = fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
+                  getsockname(fd, (struct sockaddr *)&own, &size) == 0 &&
+                  getnameinfo((struct sockaddr *)&own, size, text, sizeof text, NULL, 0,
+                              NI_NUMERICHOST) == 0 &&
+                  !strchr(text, '%');
+    for (int i = 0; is_new && i < target->address_count; i++)
+        is_new = strcmp(text, target->addresses[i]) != 0;
+    if (is_new)
+        strcpy(target->addresses[BEAT_MAX_ADDRESSES - 1], text);
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(found);
+}
+
 /* IPv4 addresses come first, because the list is cut at BEAT_MAX_ADDRESSES. */
-static int fill_target(const struct listener *listener, int family, bool is_local,
+static int fill_target(const struct listener *listener, int family, const char *peer,
                        struct beat_target *target)
 {
     struct ifaddrs *list;
@@ -94,7 +120,7 @@ static int fill_target(const struct listener *listener, int family, bool is_loca
         .addresses = {"127.0.0.1"}, .address_count = 1, .token = listener->token};
     if (!read_port(listener, &target->port))
         return -1;
-    if (is_local)
+    if (!peer)
         return 0;
     if (getifaddrs(&list) != 0)
         return -1;
@@ -102,6 +128,8 @@ static int fill_target(const struct listener *listener, int family, bool is_loca
     if (family == AF_INET6)
         add_addresses(list, AF_INET6, target);
     freeifaddrs(list);
+    if (target->address_count == BEAT_MAX_ADDRESSES)
+        add_route(peer, target);
     return 0;
 }
 
@@ -116,7 +144,7 @@ static bool read_ports(long *first, long *last)
     return !*end && *first >= 1 && *first <= *last && *last <= UINT16_MAX;
 }
 
-int listen_open(struct listener *listener, bool is_local, struct error *error)
+int listen_open(struct listener *listener, const char *peer, struct error *error)
 {
     char text[BEAT_TARGET_BYTES];
     struct beat_target target;
@@ -132,9 +160,9 @@ int listen_open(struct listener *listener, bool is_local, struct error *error)
     for (; got == (ssize_t)sizeof listener->token && family < 0 && port <= last; port++) {
         if (listener->fd >= 0)
             close(listener->fd);
-        family = is_local ? open_loopback(listener) : open_everywhere(listener, (uint16_t)port);
+        family = peer ? open_everywhere(listener, (uint16_t)port) : open_loopback(listener);
     }
-    if (family < 0 || fill_target(listener, family, is_local, &target) != 0) {
+    if (family < 0 || fill_target(listener, family, peer, &target) != 0) {
         int problem = errno;
         listen_close(listener);
         return error_set_errno(error, ONWARD_ERR_IO, problem,

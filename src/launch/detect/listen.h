@@ -13,9 +13,9 @@ struct listener {
     void *context;
 };
 
-/* Opens the socket and hands its addresses and token down to the members in ONWARD_BEAT. Set
- * is_local if all members run on this host, so that no other host needs to reach the socket. */
-int listen_open(struct listener *listener, bool is_local, struct error *error);
+/* Opens the socket and hands its addresses and token down to the members in ONWARD_BEAT. `peer`
+ * names a host of the task. If it is NULL, only this host can reach the socket. */
+int listen_open(struct listener *listener, const char *peer, struct error *error);
 
 /* Reads one heartbeat. Returns false if none is pending or *budget is used up; any others stay
  * queued. */

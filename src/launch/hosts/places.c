@@ -133,6 +133,14 @@ bool places_take_facts(const struct places *places, struct place *place, const j
     return !place->reason[0];
 }
 
+const char *places_peer(const struct places *places)
+{
+    if (places->is_alone)
+        return NULL;
+    const struct place *last = &places->list[places->count - 1];
+    return (last->is_local ? places->list : last)->host.name;
+}
+
 uint32_t places_count_usable(const struct places *places)
 {
     uint32_t usable = 0;

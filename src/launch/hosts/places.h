@@ -97,6 +97,8 @@ void places_refuse(struct place *place, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 uint32_t places_count_usable(const struct places *places);
+/* Returns the name of a listed host, if possible not this one. Returns NULL if none is listed. */
+const char *places_peer(const struct places *places);
 
 /* Parses "ADDRESS/BITS ADDRESS/BITS ..." into place->addresses. Malformed and surplus entries are
  * skipped. */

@@ -136,7 +136,7 @@ static int open_detector(struct supervision *s, struct error *error)
                                          .hang_s = s->settings->hang_s,
                                          .rundir = s->settings->rundir,
                                          .hears_nobody = s->settings->plain != NULL,
-                                         .is_local = s->places->is_alone,
+                                         .peer = places_peer(s->places),
                                          .awaits_mpi = s->supervisor.policy.outlives_hosts,
                                          .keepers = &s->keepers,
                                          .accuse = accuse_of_link,
@@ -164,6 +164,8 @@ static int open_parts(struct supervision *s, struct error *error)
     if (code == ONWARD_OK)
         code = rollback_carry_out(s, error);
     health_open(s);
+    if (s->settings->succession.won.term == 0)
+        last_step_discard(s);
     host_watch_start(&s->host_watch);
     if (code == ONWARD_OK)
         code = open_detector(s, error);

@@ -32,7 +32,7 @@ START_TEST(hears_its_own_token_alone)
     struct beat beat;
     struct error error;
     int budget = 8;
-    ck_assert_int_eq(listen_open(&listener, false, &error), ONWARD_OK);
+    ck_assert_int_eq(listen_open(&listener, "localhost", &error), ONWARD_OK);
     ck_assert(beat_target_parse(getenv("ONWARD_BEAT"), &target));
     ck_assert(target.token == listener.token);
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(target.port)};
@@ -59,7 +59,7 @@ START_TEST(listens_on_the_loopback_alone)
     struct error error;
     struct sockaddr_in bound;
     socklen_t size = sizeof bound;
-    ck_assert_int_eq(listen_open(&listener, true, &error), ONWARD_OK);
+    ck_assert_int_eq(listen_open(&listener, NULL, &error), ONWARD_OK);
     ck_assert(beat_target_parse(getenv("ONWARD_BEAT"), &target));
     ck_assert_int_eq(target.address_count, 1);
     ck_assert_str_eq(target.addresses[0], "127.0.0.1");
