@@ -54,6 +54,7 @@ class Audit:
         """Is called before the first pass of a split()."""
         # A single worker does the same, since checkpoints count the rounds and must not depend on the lineup.
         self.compares = self._steps.rollback.is_audit_due()
+        self._steps.rollback.is_unchecked = not self.compares
         self._splits += 1
         self._plan = self._make_plan()
         self.shift = next(self._plan)

@@ -5,6 +5,7 @@ from an older checkpoint. src/launch/supervise/rollback.h sets the later checkpo
 """
 import contextlib
 import os
+import sys
 import time
 from typing import Any, Callable, List, Optional, Tuple
 
@@ -31,6 +32,7 @@ class Rollback:
         self.is_on = self._every_steps > 0
         self.is_last_step = False  # as far as the loop or a trainer can tell
         self.is_pending = False  # The state goes back when this step ends.
+        self.is_unchecked = False  # The last split() was not audited.
         self._copy: Optional[Tuple[int, memoryview]] = None
         self._last_index = -1
 
@@ -62,6 +64,13 @@ class Rollback:
         if pack and runtime.role.size > 2 and runtime.can_set_step:  # Two workers outvote nobody.
             with contextlib.suppress(MemoryError):
                 self._copy = step, pack(_allocate)
+
+    def tell_unchecked(self) -> None:
+        """At the end of the program. A part cannot be computed again once its loop is left."""
+        runtime = self._runtime
+        if self.is_on and self.is_unchecked and runtime.role.rank == 0 and runtime.role.size > 1:
+            print(f"onward: --verify has not checked the steps from {self._verified_step()} on, since the "
+                  "loop's last step was not known in advance", file=sys.stderr, flush=True)
 
     def has_copy(self) -> bool:
         """Whether this worker can go back in place."""

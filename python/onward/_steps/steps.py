@@ -174,6 +174,7 @@ class Steps:
                                   "the program ended before it reached the task's step; expected the loops "
                                   "that the task began with, and task.epochs() in place of range()")
         self.source = None
+        self.rollback.tell_unchecked()
         self._runtime.finish()
         while self._next() > 0:
             pass

@@ -49,7 +49,7 @@ for batch in task.steps(Batches(np.arange(6 * int(os.environ.get("STEPS", 35))).
     weights -= (0.1 if ILLNESS == "optimizer" and is_sick else 0.01) * task.gradient
     if ILLNESS == "uneven" and task.step == 12 and task.rank == 1:
         weights += 1
-    if ILLNESS == "saving" and task.step == 20:
+    if ILLNESS in ("saving", "break") and task.step == 20:
         break
 if ILLNESS == "saving" and task.rank == 0:
     raise LookupError("no such item")
