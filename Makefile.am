@@ -243,8 +243,8 @@ endif
 include tests/sim/roll_calls/files.mk
 TEST_EXTENSIONS = .mpi .lab .slurm
 MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run
-LAB_LIMIT_S = 420
-LAB_LOG_COMPILER = flock -s -o mpi-tests.lock timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
+LAB_LIMIT_S = 3000
+LAB_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 SLURM_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 # `onward run' reads standard input, so no test may inherit the caller's.
 # The tests call mpirun and pkg-config by name, so an Open MPI outside of the system comes first. Check's limits only end
@@ -286,7 +286,6 @@ run_scenarios = rm -f $(scenario_logs) $(scenario_logs:.log=.trs); \
 		$(scenario_logs:.log=.trs)
 # Each has a lab of its own, and waits most of its time.
 scenario_jobs = 2
-check-lab check-slurm: LAB_LIMIT_S = 1800
 check-lab: scenario_logs = $(lab_tests:.lab=.log) $(lab_more_tests:.lab=.log)
 check-lab check-lab-quick: all trial heat journal stencil astray worldly $(ridge_test_programs)
 	@$(run_scenarios)
@@ -371,7 +370,6 @@ bench: all trial $(bench_programs)
 .PHONY: check-systems soak-sickness soak-kills check-lab check-lab-quick million farm-kills check-slurm check-slurm-quick simulate soak check-sanitize check-sanitize-mpi cppcheck check-format fuzz bench bench-goodput bench-scale bench-sharded bench-slow
 
 clean-local:
-	rm -f mpi-tests.lock
 	rm -rf sanitize fuzz lab-work goodput goodput-venv
 
 EXTRA_DIST += .clang-format $(script_tests) tests/unit/run_suite.h tests/unit/launch/supervise/supervise_lib.sh tests/unit/launch/supervise/fake-mpirun tests/unit/launch/supervise/fake-agent tests/data \

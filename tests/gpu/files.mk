@@ -11,15 +11,14 @@ gpu_more_tests = \
 	tests/gpu/trainers.mpi \
 	tests/gpu/doctor.mpi
 mpi_tests += $(gpu_tests)
-lab_more_tests += tests/gpu/hosts.lab
 
-check-gpu: LAB_LIMIT_S = 1800
-check-gpu: scenario_logs = $(gpu_tests:.mpi=.log) $(gpu_more_tests:.mpi=.log) tests/gpu/lora.log tests/gpu/links.log tests/gpu/doctor_job.log
+check-gpu: scenario_logs = $(gpu_tests:.mpi=.log) $(gpu_more_tests:.mpi=.log) tests/gpu/lora.log tests/gpu/hosts.log tests/gpu/links.log tests/gpu/doctor_job.log
 check-gpu: all
 	@$(run_scenarios)
 .PHONY: check-gpu
 
 EXTRA_DIST += $(gpu_more_tests) \
+	tests/gpu/hosts.lab \
 	tests/gpu/links.lab \
 	tests/gpu/lora.lab \
 	tests/gpu/doctor_job.slurm \

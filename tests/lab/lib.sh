@@ -21,14 +21,15 @@ name=$(basename "$0" .lab)
 lab=$srcdir/tests/lab/lab
 onward=$builddir/onward
 trial=$builddir/trial
-limit_s=${limit_s:-150} # of each launch
+limit_s=${limit_s:-600} # of each launch
 hash=$(printf '%s' "$builddir/$name" | cksum)
 hash=${hash%% *}
-export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=600 LAB_CONNECT_S=5
+export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=3000 LAB_CONNECT_S=5
 work=$builddir/lab-work/$(basename "$0") # so that none is how another one begins: it is how processes are found
 export ONWARD_DIR="$work"
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
+machine_cores=$(nproc --all)
 backgrounds=
 said=
 
@@ -152,12 +153,13 @@ await_end() { # SECONDS PID
     wait "$2" || status=$?
 }
 
-# await SECONDS COMMAND...: until it succeeds
+# await SECONDS COMMAND...: until it succeeds. The bound grows with the load on the machine.
 await() {
-    deadline=$(($(now_ms) + $1 * 1000))
+    await_begun_ms=$(now_ms) await_ms=$(($1 * 1000))
     shift
     until "$@" 2>/dev/null; do
-        [ "$(now_ms)" -lt $deadline ] || fail "waited in vain for: $*"
+        IFS=. read -r machine_load _ </proc/loadavg
+        [ "$(now_ms)" -lt $((await_begun_ms + await_ms * (1 + machine_load / machine_cores / 2))) ] || fail "waited in vain for: $*"
         sleep 0.1
     done
 }

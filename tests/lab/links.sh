@@ -4,7 +4,7 @@
 . "$srcdir/tests/lab/resident.sh"
 command -v nft >/dev/null || { echo "skipped: no nft here (nftables)"; exit 77; }
 link=$srcdir/tests/lab/link limit_s=900
-export ONWARD_SLOW=share LAB_LIFE_S=1800
+export ONWARD_SLOW=share
 
 works_on() { # TASK HOSTS: the newest lineup has made a step, and its hosts match that pattern
     lineup_is "$1" ".hosts | keys | join(\" \") | test(\"^$2\$\")" && has_step "$1" $(($(newest_lineup "$1" | field resume_step) + 2))

@@ -6,7 +6,7 @@
 # shellcheck source=tests/lab/lib.sh
 . "${srcdir:-.}/tests/lab/lib.sh"
 slurm=$srcdir/tests/slurm/slurm
-export SLURM_LAB="$work/slurm" LAB_LIFE_S=3000
+export SLURM_LAB="$work/slurm"
 job_path=$builddir:/usr/local/bin:/usr/bin:/bin # onward is found as an installed one would be
 
 # what Slurm says of the jobs, and its own logs
