@@ -119,14 +119,15 @@ static json_t *fetch_stacks(struct detector *detector, const struct beats_findin
     return stacks_fetch(&detector->stacks, detector->settings.keepers, detector->beats, only);
 }
 
-/* The loss of the process will follow in the log. "hang" counts against its host. */
+/* The controller may log the loss before this warning, so the log cannot explain the loss. */
 static void tell_kill(const struct detector *detector, const struct run_status *status,
                       const struct beats_finding *finding, const char *what, json_t *stacks)
 {
+    if (finding->kind == BEATS_HANG && !finding->is_common)
+        detector->settings.note_hang(detector->settings.context, finding->pid);
     stacks_add_sources(stacks);
     log_warning(detector, status,
-                json_pack("{s:s+, s:i, s:b, s:O*}", "text", what, " and was killed", "pid",
-                          finding->pid, "hang", finding->kind == BEATS_HANG && !finding->is_common,
+                json_pack("{s:s+, s:i, s:O*}", "text", what, " and was killed", "pid", finding->pid,
                           "stacks", stacks));
 }
 

@@ -23,6 +23,7 @@ struct detector_settings {
     struct keepers *keepers;
     /* as in struct link_watch_settings */
     bool (*accuse)(void *context, const char *host, bool removes, const char *text);
+    void (*note_hang)(void *context, int32_t pid); /* A worker was killed for hanging alone. */
     void *context;
 };
 

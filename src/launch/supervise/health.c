@@ -275,6 +275,13 @@ void health_look(struct supervision *s, bool is_urgent)
     read_files(s, false);
 }
 
+void health_note_hang(struct supervision *s, int32_t pid)
+{
+    char key[KEY_BYTES];
+    snprintf(key, sizeof key, "hang %d", pid);
+    remember(s, key, json_true());
+}
+
 static enum evidence_kind weigh_loss(struct supervision *s, const json_t *lost, char *text,
                                      size_t text_bytes)
 {
@@ -331,9 +338,6 @@ void health_see_event(struct supervision *s, const json_t *event)
         take_loss(s, event);
     } else if (!strcmp(what, "joined")) {
         remember(s, name_process(event, "member", key), event);
-    } else if (json_is_true(json_object_get(event, "hang"))) {
-        snprintf(key, sizeof key, "hang %lld", event_number(event, "pid"));
-        remember(s, key, event);
     } else if (!strcmp(what, "slow") && json_object_get(event, "expected_step_s")) {
         if (s->places->count > 1)
             accuse(s, host, EVIDENCE_REMARK, event, event_text(event, "text"));

@@ -31,6 +31,8 @@ void health_close(struct supervision *s);
 /* Reads the programs' evidence. Unless is_urgent, that happens a few times a second. */
 void health_look(struct supervision *s, bool is_urgent);
 void health_see_event(struct supervision *s, const json_t *event);
+/* The loss of this process will count as a hang. */
+void health_note_hang(struct supervision *s, int32_t pid);
 /* Returns whether the host is quarantined now. Otherwise, or without a host, the text becomes a
  * warning. */
 bool health_accuse(struct supervision *s, const char *host, enum evidence_kind kind,

@@ -130,6 +130,11 @@ static bool accuse_of_link(void *context, const char *host, bool removes, const 
     return health_accuse(context, host, removes ? EVIDENCE_PROOF : EVIDENCE_REMARK, text);
 }
 
+static void note_hang(void *context, int32_t pid)
+{
+    health_note_hang(context, pid);
+}
+
 static int open_detector(struct supervision *s, struct error *error)
 {
     struct detector_settings settings = {.detect_s = s->settings->detect_s,
@@ -140,6 +145,7 @@ static int open_detector(struct supervision *s, struct error *error)
                                          .awaits_mpi = s->supervisor.policy.outlives_hosts,
                                          .keepers = &s->keepers,
                                          .accuse = accuse_of_link,
+                                         .note_hang = note_hang,
                                          .context = s};
     return detector_open(&s->detector, &settings, error);
 }
