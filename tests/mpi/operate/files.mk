@@ -5,6 +5,7 @@ mpi_tests += \
 	tests/mpi/operate/end_time.mpi \
 	tests/mpi/operate/host_requests.mpi \
 	tests/mpi/operate/one_truth.mpi \
+	tests/mpi/operate/python_disk_full.mpi \
 	tests/mpi/operate/preempted.mpi \
 	tests/mpi/operate/report.mpi \
 	tests/mpi/operate/scale.mpi \

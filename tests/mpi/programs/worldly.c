@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "onward_world.h"
@@ -58,6 +59,9 @@ static void do_step(void)
         return;
     if (is("abort"))
         MPI_Abort(MPI_COMM_WORLD, 42);
+    if (is("hang") && mkdir("has-hung", 0777) == 0)
+        for (;;)
+            pause();
     if (is("stop"))
         exit(0);
     if (is("two-blocks"))
