@@ -49,10 +49,12 @@ struct link_watch {
     struct step_window {
         double begun_s;
         int64_t step;
+        double longest_s;      /* between two ends of a step that the heartbeats showed */
+        int64_t longest_steps; /* that ended in this time */
         uint32_t looks, waiting_looks;
-        bool has_stepped; /* `pace` is of whole steps */
     } window;
     struct link_pace pace; /* of the last window */
+    double mean_step_s;    /* of its whole steps, or 0 */
     /* A step's time multiplied by its workers, in the last two windows without a bad link. A fault
      * may have begun in the newer one. */
     double calm_work_s[2];
@@ -377,28 +379,32 @@ static void judge_window(struct link_watch *watch)
     }
     if (watch->found.count > 0) {
         act(watch, false, unused, sizeof unused);
-    } else if (watch->window.has_stepped) {
+    } else if (watch->mean_step_s > 0) {
         watch->calm_work_s[1] = watch->calm_work_s[0];
-        watch->calm_work_s[0] = watch->pace.step_s * watch->pace.workers;
+        watch->calm_work_s[0] = watch->mean_step_s * watch->pace.workers;
     }
 }
 
 /* A window of the steps begins and ends with the end of a step, so it may span several of the
- * traffic. Until it has ended, the running step gives a lower bound. */
+ * traffic. Until it has ended, the running step gives a lower bound. The mean leaves out the
+ * longest step, or one stall would make a slow link look normal from then on. */
 static void measure_pace(struct link_watch *watch, uint32_t workers)
 {
     struct step_window *window = &watch->window;
     int64_t steps = window->step < 0 ? 0 : watch->step - window->step;
-    double mean_s = steps > 0 ? (watch->stepped_s - window->begun_s) / (double)steps : 0;
+    double span_s = watch->stepped_s - window->begun_s;
+    if (steps > window->longest_steps) {
+        span_s -= window->longest_s;
+        steps -= window->longest_steps;
+    }
+    watch->mean_step_s = steps > 0 ? span_s / (double)steps : 0;
     watch->pace = (struct link_pace){
-        .step_s = fmax(mean_s, clock_now_s() - watch->stepped_s),
+        .step_s = fmax(watch->mean_step_s, clock_now_s() - watch->stepped_s),
         .calm_step_s = fmin(watch->calm_work_s[0], watch->calm_work_s[1]) / fmax(workers, 1),
         .waiting_share = window->waiting_looks / fmax(window->looks, 1),
         .workers = workers};
-    window->has_stepped = false;
     if (steps > 0)
-        *window = (struct step_window){
-            .begun_s = watch->stepped_s, .step = watch->step, .has_stepped = true};
+        *window = (struct step_window){.begun_s = watch->stepped_s, .step = watch->step};
 }
 
 /* Returns the number of workers. */
@@ -414,10 +420,14 @@ static uint32_t look_at_workers(struct link_watch *watch)
     if (waiting < workers)
         watch->computed_s = clock_now_s();
     if (workers > 0 && watch->step != beats_newest_step(beats)) {
+        if (clock_now_s() - watch->stepped_s > watch->window.longest_s) {
+            watch->window.longest_s = clock_now_s() - watch->stepped_s;
+            watch->window.longest_steps = beats_newest_step(beats) - watch->step;
+        }
         watch->step = beats_newest_step(beats);
         watch->stepped_s = clock_now_s();
     }
-    if (watch->window.step < 0)
+    if (watch->window.step < 0 || watch->step < watch->window.step)
         watch->window = (struct step_window){.begun_s = watch->stepped_s, .step = watch->step};
     watch->window.looks++;
     watch->window.waiting_looks += workers > 0 && waiting == workers;
