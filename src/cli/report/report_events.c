@@ -133,18 +133,28 @@ static bool answers_outage(const struct report_events *events, const json_t *eve
                               event_number(event, "epoch") > events->outage_epoch);
 }
 
+/* After a vote the workers first regroup, and go back only in a later lineup. */
+static void count_repeated(struct report_events *events, const json_t *event)
+{
+    json_t *last = json_array_get(events->outages, json_array_size(events->outages) - 1);
+    json_int_t repeated = event_number(event, "steps_lost");
+    if (!last || repeated <= 0)
+        return;
+    json_object_set_new(last, "steps_repeated",
+                        json_integer(event_number(last, "steps_repeated") + repeated));
+    events->steps_repeated += repeated;
+}
+
 static void end_outage(struct report_events *events, const json_t *event, double stall_s)
 {
-    json_int_t repeated = event_number(event, "steps_lost");
-    repeated = repeated > 0 ? repeated : 0;
-    json_t *answer = json_pack("{s:f, s:I, s:I, s:s}", "stall_s", stall_s, "steps_repeated",
-                               repeated, "workers", (json_int_t)event_number(event, "workers"),
-                               "source", event_text(event, "source"));
+    json_t *answer = json_pack("{s:f, s:i, s:I, s:s}", "stall_s", stall_s, "steps_repeated", 0,
+                               "workers", (json_int_t)event_number(event, "workers"), "source",
+                               event_text(event, "source"));
     json_object_update(events->outage, answer);
     json_decref(answer);
     events->outage = NULL;
     events->recovery_s += stall_s;
-    events->steps_repeated += repeated;
+    count_repeated(events, event);
     events->longest_s = stall_s > events->longest_s ? stall_s : events->longest_s;
 }
 
@@ -164,6 +174,7 @@ static void take_lineup(struct report_events *events, const json_t *event, int64
             1e3;
         end_outage(events, event, stall_s > 0 ? stall_s : since_s);
     } else if (events->start_ms == 0) {
+        count_repeated(events, event);
         events->change_s += stall_s;
         report_list_add(&events->changes,
                         json_pack("{s:I, s:I, s:o, s:I, s:f, s:b}", "time_ms", (json_int_t)time_ms,

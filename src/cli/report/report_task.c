@@ -9,6 +9,7 @@
 #include "cli/report/report_list.h"
 #include "cli/report/report_metrics.h"
 #include "launch/follow/event.h"
+#include "store/rundir/health_record.h"
 #include "store/rundir/run_file.h"
 
 enum { CONFIG_BYTES = 1 << 16, WORDS_BYTES = 4096 };
@@ -84,6 +85,17 @@ static json_t *gang_restarts(const char *run)
     return restarts;
 }
 
+static json_t *suspects_json(const char *run)
+{
+    char line[HEALTH_LINE_BYTES];
+    json_t *suspects = health_record_load(run);
+    for (size_t i = 0; i < json_array_size(suspects); i++)
+        json_array_set_new(
+            suspects, i,
+            report_text(health_record_describe(json_array_get(suspects, i), line), sizeof line));
+    return suspects;
+}
+
 int report_task(const struct rundir *rundir, const struct standing *standing, json_t **task,
                 struct error *error)
 {
@@ -99,11 +111,12 @@ int report_task(const struct rundir *rundir, const struct standing *standing, js
     report_metrics_read(&curves, &events.clock, rundir_path(rundir),
                         !strcmp(record.program, "train"));
     *task = json_pack(
-        "{s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o}", "task", record.task, "state",
+        "{s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "task", record.task, "state",
         standing->state, "is_running", standing->owned, "settings", settings_json(&record),
         "status", standing->has_status ? status_json(&standing->status) : json_null(), "events",
         events_json(&events), "curves", report_curves_json(&curves), "farm",
-        report_farm(rundir_path(rundir)), "gang_restarts", gang_restarts(rundir_path(rundir)));
+        report_farm(rundir_path(rundir)), "gang_restarts", gang_restarts(rundir_path(rundir)),
+        "suspects", suspects_json(rundir_path(rundir)));
     report_curves_clear(&curves);
     report_events_clear(&events);
     task_record_clear(&record);

@@ -100,6 +100,7 @@ function head(task) {
         element("p", {class: "summary"}, [health_sentence(task), state_sentence(task), loss_sentence(task)]
             .filter(Boolean).join(" ")),
         why ? element("p", {class: "why"}, `Reason: ${why.replace(/; it can be resumed$/, "").replace(/\bincarnations\b/g, "starts")}`) : null,
+        ...task.suspects.map(line => element("p", {class: "why"}, capital(line))),
         figures(task));
 }
 

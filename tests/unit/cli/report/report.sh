@@ -57,6 +57,13 @@ is 'e["outages"][1]["lost"][0]["how"].endswith("was silent for 5 s and was kille
 is 'e["recovery_s"] == 2 and e["steps_repeated"] == 2 and e["outages"][0]["workers"] == 3'
 is '{c["name"]: c["broken_step"] for c in t["curves"]} == {nasty: -1, "loss": 91}'
 
+cp -R "$work/nasty" "$work/voted"
+sed -i 's/^task:.*/task: voted/' "$work/voted/task.yaml"
+printf '\n%s\n' '{"event":"epoch","incarnation":1,"epoch":9,"workers":3,"steps_lost":20}' >>"$work/voted/events.jsonl"
+echo '{"suspects":[{"host":"n0","gpu":-1,"quarantined":true,"count":2,"step":20,"text":"wrong bits"}]}' >"$work/voted/health.json"
+report voted
+is 'e["steps_repeated"] == 22 and t["suspects"][0].startswith("host n0 is quarantined")'
+
 # 100,000 events and steps: each loss is there, the rest is thinned out, and the extremes are kept.
 cp -R "$work/nasty" "$work/long"
 sed -i 's/^task:.*/task: long/' "$work/long/task.yaml"
