@@ -50,7 +50,7 @@ healthy; over daemon 0; relaunches 1; says 'daemon 1 speaks'; says 'daemon 2 spe
 [ "$(cat "$work/daemon/daemons")" = "$(printf '7\n7')" ] || fail "daemon: exit statuses $(cat "$work/daemon/daemons")"
 [ "$(grep -c "ONWARD_TASK=daemon'" "$work/agent-calls")" = 2 ] || fail "daemon: expected one call of the agent for each host"
 healthy; over host-hangs 0; relaunches 1; used 2 n0:1; lost n1
-healthy; over host-back 0; relaunches 2; used 2 n0:1; used 3 n0:1,n1:1
+healthy; over host-back 0 --wait 1; relaunches 2; used 2 n0:1; used 3 n0:1,n1:1
 healthy; run rack 0 --hosts 'n[0-5]:1' --agent "$agent -x" --max-restarts 1; relaunches 5; used 6 n0:1
 [ "$(grep -c "^n0 .*ONWARD_TASK=rack'" "$work/agent-calls")" = 1 ] || fail "rack: expected n0 to be reached once"
 healthy; run flaps 1 --hosts 'n[0-2]:1' --agent "$agent -x" --max-restarts 1; relaunches 2; says 'no restart is left'
