@@ -155,12 +155,13 @@ await_end() { # SECONDS PID
 
 # await SECONDS COMMAND...: until it succeeds. The bound grows with the load on the machine.
 await() {
-    await_begun_ms=$(now_ms) await_ms=$(($1 * 1000))
+    await_begun_ms=$(now_ms) await_ms=$(($1 * 1000)) await_looks=0
     shift
     until "$@" 2>/dev/null; do
         IFS=. read -r machine_load _ </proc/loadavg
         [ "$(now_ms)" -lt $((await_begun_ms + await_ms * (1 + machine_load / machine_cores / 2))) ] || fail "waited in vain for: $*"
-        sleep 0.1
+        await_looks=$((await_looks + 1))
+        sleep 0.$((await_looks < 50 ? 1 : 4)) # A look starts several processes, which would slow a long wait down.
     done
 }
 now_ms() { date +%s%3N; }
