@@ -5,7 +5,6 @@
 # shellcheck source=tests/mpi/lib/steady.sh
 . "$srcdir/tests/mpi/lib/steady.sh"
 $python -c 'import numpy' 2>/dev/null || { echo "skipped: $python has no numpy"; exit 77; }
-# shellcheck disable=SC2034
 
 # start_steady TASK [OPTION...]: one worker on each host, with the launcher on n0
 start_steady() {
