@@ -26,6 +26,7 @@ struct problem {
     struct dataset dataset;
     int terms, targets, samples;
     double *z, *y; /* [samples, terms], [samples, targets] */
+    double *gram;  /* of z, the same for each lambda */
 };
 
 static void *checked(void *memory)
@@ -84,13 +85,20 @@ static void make_samples(struct problem *problem)
     free(labels);
 }
 
+static void make_gram(struct problem *problem)
+{
+    int terms = problem->terms;
+    problem->gram = checked(calloc((size_t)terms * (size_t)terms, sizeof(double)));
+    cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, terms, problem->samples, 1, problem->z,
+                terms, 0, problem->gram, terms);
+}
+
 /* weights: [targets, terms], which column-major is LAPACK's [terms, targets]. */
 static void solve(const struct problem *problem, double lambda, double *weights)
 {
     int terms = problem->terms, targets = problem->targets, info;
-    double *gram = checked(calloc((size_t)terms * (size_t)terms, sizeof *gram));
-    cblas_dsyrk(CblasColMajor, CblasLower, CblasNoTrans, terms, problem->samples, 1, problem->z,
-                terms, 0, gram, terms);
+    size_t bytes = (size_t)terms * (size_t)terms * sizeof(double);
+    double *gram = memcpy(checked(malloc(bytes)), problem->gram, bytes);
     cblas_dgemm(CblasColMajor, CblasNoTrans, CblasTrans, terms, targets, problem->samples, 1,
                 problem->z, terms, problem->y, targets, 0, weights, terms);
     for (int i = 0; i + 1 < terms; i++)
@@ -159,6 +167,8 @@ int main(int argc, char **argv)
     double tolerance = atof(argv[2]);
     read_problem(argv[1], &problem);
     make_samples(&problem);
+    if (argc == 4)
+        make_gram(&problem);
     size_t each = (size_t)problem.terms * (size_t)problem.targets;
     size_t count = each * problem.config.lambda_count;
     double *found = read_weights(argv[3], count);
@@ -176,6 +186,7 @@ int main(int argc, char **argv)
     free(expected);
     free(problem.z);
     free(problem.y);
+    free(problem.gram);
     dataset_close(&problem.dataset);
     return failed;
 }
