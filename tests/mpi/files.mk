@@ -1,5 +1,5 @@
-# mpi_tests: the scenarios under mpirun (README.md). They run beside each other (make -j). Those that
-# measure come last: until the others are through they would wait, and hold up a job of make's.
+# mpi_tests: the scenarios under mpirun (README.md). They run beside each other (make -j). idle.mpi
+# comes last, when the cores are least busy.
 mpi_tests =
 include tests/mpi/python/files.mk
 include tests/mpi/checkpoints/files.mk
