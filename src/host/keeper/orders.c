@@ -9,6 +9,7 @@
 #include "base/background.h"
 #include "base/clock.h"
 #include "base/match.h"
+#include "base/process.h"
 #include "base/process/child.h"
 #include "host/clean.h"
 #include "host/keeper/facts.h"
@@ -160,6 +161,10 @@ void orders_abandon(struct keeper *keeper)
     programs_close(keeper->programs, 0);
     keeper->programs = NULL;
     kill_all(keeper, 0, false, 0);
+    /* A killed launcher's pipe may close before its lock on the session directory is released. */
+    double deadline_s = clock_now_s() + kill_limit_s;
+    while (process_killed_status(getppid()) && clock_now_s() < deadline_s)
+        sleep_s(slice_s);
     orders_tidy(keeper);
 }
 
