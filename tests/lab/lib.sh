@@ -26,7 +26,7 @@ hash=$(printf '%s' "$builddir/$name" | cksum)
 hash=${hash%% *}
 export LAB_NAME=ow$((hash % 100000000)) LAB_SHARE="$srcdir:$builddir" LAB_LIFE_S=3000 LAB_CONNECT_S=5
 work=$builddir/lab-work/$(basename "$0") # so that none is how another one begins: it is how processes are found
-export ONWARD_DIR="$work"
+export ONWARD_DIR="$work" TRIAL_END_HELD="$work/end-held"
 # shellcheck source=tests/mpi/lib/json.sh
 . "$srcdir/tests/mpi/lib/json.sh"
 machine_cores=$(nproc --all)
@@ -145,9 +145,14 @@ start_mpirun() {
         -x ONWARD_TASK -x ONWARD_DIR -x ONWARD_INJECT -x ONWARD_IF_CHANGED=go-on "$trial" "$@"
 }
 
+# Between these two, `trial' crawls through its last steps, so that a slow scenario still finds the task running.
+hold_end() { : >"$TRIAL_END_HELD"; }
+release_end() { rm -f "$TRIAL_END_HELD"; }
+
 # ended PID: what in_background started is over; its exit status is in $status then
 ended() { ! kill -0 "$1" 2>/dev/null || grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 await_end() { # SECONDS PID
+    [ "$2" != "${launcher:-}" ] || release_end
     await "$1" ended "$2"
     status=0
     wait "$2" || status=$?
@@ -224,10 +229,12 @@ reference() {
         fail "the reference"
 }
 
-# launch TASK OPTION...: trial over the hosts, $steps of at least 10 ms; its PID is in $launcher
+# launch TASK OPTION...: trial over the hosts, $steps of at least 10 ms; its PID is in $launcher.
+# Its end is held until the scenario awaits it.
 launch() {
     task=$1
     shift
+    hold_end
     start_onward "$task" run --detect 3 "$@" -- "$trial" --alloc --steps $steps --pause 10000
     launcher=$!
 }

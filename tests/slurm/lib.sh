@@ -45,11 +45,7 @@ start_slurm() {
 }
 
 # at_login COMMAND: as a user types it there, in $work
-at_login() { on "$login" "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' TRIAL_END_HELD='$work/end-held' $*"; }
-
-# Between these two, `trial' crawls through its last steps, so that a slow Slurm still finds the task running.
-hold_end() { : >"$work/end-held"; }
-release_end() { rm "$work/end-held"; }
+at_login() { on "$login" "cd '$work' && PATH='$job_path' ONWARD_DIR='$work' TRIAL_END_HELD='$TRIAL_END_HELD' $*"; }
 
 # submit NAME OPTION... <SCRIPT: a job of that name, whose ID goes to $job; output in $work/NAME.log
 submit() {
