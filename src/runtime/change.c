@@ -420,7 +420,10 @@ int change_run(struct onward *ow)
     if (ow->spawned && ow->role.epoch == 0 && await_join(ow) != ONWARD_OK)
         return ow->error.code;
     bool is_first = !seats_are_taken(&ow->seats);
-    if (!is_first && !transport_can_change(ow->transport))
+    bool can_run = is_first || transport_can_change(ow->transport);
+    if (!can_run && ow->control && control_ends(ow))
+        return control_end_error(ow); /* The launcher ends the others. */
+    if (!can_run)
         return error_set(&ow->error, ONWARD_ERR_NO_FAULT_TOLERANCE,
                          "a member was lost, and MPI runs without fault tolerance: start with "
                          "mpirun --with-ft ulfm");

@@ -47,19 +47,24 @@ static int record_completion(struct onward *ow, struct error *error)
                                          ow->run.path);
 }
 
+static void order_end(struct onward *ow, int code)
+{
+    ow->end.is_known = true;
+    ow->end.code = code;
+    control_order(ow, (struct message){.kind = ORDER_COMPLETE, .code = code}, false);
+}
+
 void control_complete(struct onward *ow)
 {
     struct error error = {0};
     int code = record_completion(ow, &error);
-    ow->end.is_known = true;
-    ow->end.code = code;
     if (code == ONWARD_OK && control_step_count(ow) < RUNDIR_ENDLESS_STEPS)
         snprintf(error.text, sizeof error.text, "%lld step%s complete",
                  (long long)control_step_count(ow), control_step_count(ow) == 1 ? "" : "s");
     else if (code != ONWARD_OK)
         ow->error = error;
     control_write_end(ow, code, error.text);
-    control_order(ow, (struct message){.kind = ORDER_COMPLETE, .code = code}, false);
+    order_end(ow, code);
 }
 
 void control_end_in_change(struct onward *ow, int code, const char *text)
@@ -71,8 +76,18 @@ void control_end_in_change(struct onward *ow, int code, const char *text)
 void control_end(struct onward *ow, int code, const char *text)
 {
     control_end_in_change(ow, code, text);
-    if (!epoch_is_changing(ow))
+    if (epoch_is_changing(ow))
+        return;
+    /* The workers of a service wait for no peer, so an order reaches them where no change can. */
+    if (ow->options.service && !transport_can_change(ow->transport))
+        order_end(ow, control_end_error(ow));
+    else
         transport_interrupt(ow->transport);
+}
+
+int control_end_error(struct onward *ow)
+{
+    return error_set(&ow->error, ow->control->end.code, "%s", ow->control->end.text);
 }
 
 static int give_up_code(uint8_t reason)

@@ -18,6 +18,8 @@ void control_end(struct onward *ow, int code, const char *text);
 /* Works like control_end but starts no change. Use it when a change is running or will start in
  * another way. */
 void control_end_in_change(struct onward *ow, int code, const char *text);
+/* Makes the decided end this member's error, and returns its code. */
+int control_end_error(struct onward *ow);
 /* Carries out an ACTION_GIVE_UP. */
 void control_give_up(struct onward *ow, const struct controller_action *action);
 /* Returns, for a message, where the minimum of workers comes from. */
