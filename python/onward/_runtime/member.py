@@ -240,7 +240,7 @@ class Member:
         for part in self.own_parts or range(1):
             value = numpy.asarray(contribution(part))
             if result is None:
-                kind = numpy.dtype("float32" if value.dtype == "float32" else "float64")
+                kind: "numpy.dtype[Any]" = numpy.dtype("float32" if value.dtype == "float32" else "float64")
                 result = numpy.ndarray(value.shape, kind, self.runtime.lend(value.size * kind.itemsize))
                 self.runtime.begin_sum(_TYPES[result.dtype.name], result.size)
             value = numpy.asarray(value, result.dtype, order="C")

@@ -65,7 +65,7 @@ class PytreeSum(Summand):
         self._added.append(leaves)
 
     def fingerprint(self) -> Tuple[int, float]:
-        vector = numpy.empty(self.length, self._dtype)
+        vector: "numpy.ndarray[Any, Any]" = numpy.empty(self.length, self._dtype)
         if not self._write(vector, 1):
             return 0, 0
         return zlib.crc32(vector.data), float(numpy.linalg.norm(vector))

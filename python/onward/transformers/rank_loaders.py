@@ -84,7 +84,7 @@ def join(prepared: List[Any], accumulated: int = 0) -> RankLoader:
 def follow_epoch(prepared: List[Any], epoch: int) -> None:
     """The Trainer tells the epoch only to the loader of rank 0."""
     for each in prepared:
-        inner = getattr(getattr(each, "batch_sampler", None), "batch_sampler", None)
+        inner: Any = getattr(getattr(each, "batch_sampler", None), "batch_sampler", None)
         for owner in (each,) if each is prepared[0] else (each, inner):
             if hasattr(owner, "set_epoch"):
                 owner.set_epoch(epoch)
