@@ -261,7 +261,7 @@ def _take(arrays: Dict[str, "numpy.ndarray[Any, Any]"], place: List[Any]) -> Any
     import numpy
     _, kind, shape, name, at = place
     dtype, _, owner = kind.partition(" ")
-    known: "numpy.dtype[Any]" = numpy.dtype(dtype if dtype in numpy.sctypeDict else "uint16")  # bfloat16 alone
+    known: "numpy.dtype[Any]" = numpy.dtype(dtype if dtype in numpy.sctypeDict else "uint16")  # for bfloat16
     count = int(numpy.prod(shape, dtype=numpy.int64))
     array = numpy.empty(shape, known)
     if count:

@@ -7,6 +7,7 @@
 $python -c 'import numpy' 2>/dev/null || { echo "skipped: $python has no numpy"; exit 77; }
 
 # start_steady TASK [OPTION...]: one worker on each host, with the launcher on n0
+# shellcheck disable=SC2034
 start_steady() {
     task=$1
     shift
