@@ -71,10 +71,11 @@ static bool is_useful(const struct ifaddrs *item, int family)
            !IN6_IS_ADDR_LINKLOCAL(&((const struct sockaddr_in6 *)item->ifa_addr)->sin6_addr);
 }
 
-static void add_addresses(const struct ifaddrs *list, int family, struct beat_target *target)
+static void add_addresses(const struct ifaddrs *list, int family, unsigned carrier,
+                          struct beat_target *target)
 {
     for (; list && target->address_count < BEAT_MAX_ADDRESSES; list = list->ifa_next) {
-        if (!is_useful(list, family))
+        if (!is_useful(list, family) || (list->ifa_flags & IFF_RUNNING) != carrier)
             continue;
         const void *address =
             family == AF_INET
@@ -111,7 +112,8 @@ static void add_route(const char *peer, struct beat_target *target)
     freeaddrinfo(found);
 }
 
-/* IPv4 addresses come first, because the list is cut at BEAT_MAX_ADDRESSES. */
+/* The list is cut at BEAT_MAX_ADDRESSES. So IPv4 comes first, and interfaces without a carrier,
+ * such as idle bridges of containers, come last. */
 static int fill_target(const struct listener *listener, int family, const char *peer,
                        struct beat_target *target)
 {
@@ -124,9 +126,12 @@ static int fill_target(const struct listener *listener, int family, const char *
         return 0;
     if (getifaddrs(&list) != 0)
         return -1;
-    add_addresses(list, AF_INET, target);
-    if (family == AF_INET6)
-        add_addresses(list, AF_INET6, target);
+    static const unsigned carriers[] = {IFF_RUNNING, 0};
+    for (size_t i = 0; i < sizeof carriers / sizeof *carriers; i++) {
+        add_addresses(list, AF_INET, carriers[i], target);
+        if (family == AF_INET6)
+            add_addresses(list, AF_INET6, carriers[i], target);
+    }
     freeifaddrs(list);
     if (target->address_count == BEAT_MAX_ADDRESSES)
         add_route(peer, target);
