@@ -291,13 +291,7 @@ void detector_tell_first_loss(struct detector *detector, const struct run_status
                               int exit_status)
 {
     struct run_member member = {.rank = -1};
-    const struct process_exit *first = NULL;
-    for (uint32_t i = 0; i < detector->exits.count && exit_status != 0; i++) {
-        const struct process_exit *each = &detector->exits.list[i];
-        int own = each->notice.signal ? 128 + each->notice.signal : each->notice.exit_status;
-        if (each->ended_s > 0 && own == exit_status && (!first || each->ended_s < first->ended_s))
-            first = each;
-    }
+    const struct process_exit *first = exits_cause(&detector->exits, exit_status);
     if (first && !first->is_settled &&
         find_in_roster(detector, first->notice.host, first->notice.pid, &member))
         tell_loss(detector, status, &member);

@@ -1,6 +1,7 @@
 /* exits.c - see exits.h. */
 #include "launch/detect/exits.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,6 +103,25 @@ bool exits_awaits_host(const struct exits *exits, const char *host)
         if (each->ended_s == 0)
             return true;
     return false;
+}
+
+/* When the connection to a dead peer is reset, Open MPI aborts with MPI_ERR_UNKNOWN. mpirun may
+ * learn of that abort before it learns of the death. */
+const struct process_exit *exits_cause(const struct exits *exits, int exit_status)
+{
+    enum { SOCKET_CLOSED = 14 };
+    static const double together_s = 0.5;
+    const struct process_exit *first = NULL, *killed = NULL;
+    for (uint32_t i = 0; i < exits->count && exit_status != 0; i++) {
+        const struct process_exit *each = &exits->list[i];
+        int number = each->notice.signal, own = number ? 128 + number : each->notice.exit_status;
+        if (each->ended_s > 0 && own == exit_status && (!first || each->ended_s < first->ended_s))
+            first = each;
+        if (number && number != SIGTERM && (!killed || each->ended_s < killed->ended_s))
+            killed = each;
+    }
+    bool follows_death = first && killed && killed->ended_s < first->ended_s + together_s;
+    return exit_status == SOCKET_CLOSED && follows_death ? killed : first;
 }
 
 const struct process_exit *exits_first(const struct exits *exits)

@@ -48,6 +48,9 @@ bool exits_awaits_host(const struct exits *exits, const char *host);
 /* Returns the process that ended first, or NULL if none has ended. */
 const struct process_exit *exits_first(const struct exits *exits);
 
+/* Returns the process whose end made mpirun exit with this status, or NULL. */
+const struct process_exit *exits_cause(const struct exits *exits, int exit_status);
+
 /* Returns the next ended process that MPI should have reported to the waiting members by now, or
  * that has caused a member's request (enum notice_request), or NULL. The caller marks it as
  * settled, or takes mpirun down. */

@@ -48,6 +48,19 @@ START_TEST(finds_who_ended_before_any_had_opened)
 }
 END_TEST
 
+START_TEST(blames_no_peer_for_a_closed_socket)
+{
+    end(1, 14, 0);
+    end(3, 0, 15);
+    ck_assert_int_eq(exits_cause(&exits, 14)->notice.pid, 101);
+    now_s += _i ? 1 : 0.1; /* After a second, mpirun itself kills the others. */
+    end(2, 0, 9);
+    ck_assert_int_eq(exits_cause(&exits, 14)->notice.pid, _i ? 101 : 102);
+    ck_assert_int_eq(exits_cause(&exits, 137)->notice.pid, 102);
+    ck_assert_ptr_null(exits_cause(&exits, 0));
+}
+END_TEST
+
 /* A member that calls exit says so, and ends by SIGKILL. */
 START_TEST(keeps_what_a_process_told_itself)
 {
@@ -168,6 +181,7 @@ int main(void)
     TCase *test = tcase_create("all");
     tcase_add_checked_fixture(test, set_up_exits, tear_down_exits);
     tcase_add_test(test, finds_who_ended_before_any_had_opened);
+    tcase_add_loop_test(test, blames_no_peer_for_a_closed_socket, 0, 2);
     tcase_add_test(test, keeps_what_a_process_told_itself);
     tcase_add_test(test, waits_until_the_others_come_to_the_library);
     tcase_add_test(test, leaves_alone_whom_mpi_told_of);
