@@ -54,6 +54,7 @@ lab_more_tests = \
 	tests/lab/last_words.lab \
 	tests/lab/late_heal.lab \
 	tests/lab/lone_worker.lab \
+	tests/lab/lost_daemon.lab \
 	tests/lab/mpich.lab \
 	tests/lab/names.lab \
 	tests/lab/node_loss.lab \

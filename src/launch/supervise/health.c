@@ -282,6 +282,25 @@ void health_note_hang(struct supervision *s, int32_t pid)
     remember(s, key, json_true());
 }
 
+void health_note_lost_daemon(struct supervision *s, uint32_t host)
+{
+    s->health.lost_daemon = (struct lost_daemon){host, clock_now_s()};
+}
+
+void health_note_answer(struct supervision *s, uint32_t host)
+{
+    /* A later answer comes after an outage or a reboot. */
+    static const double answer_limit_s = 3, repeat_limit_s = 600;
+    struct lost_daemon lost = s->health.lost_daemon, before = s->health.survived_daemon;
+    if (lost.host != host || clock_now_s() > lost.at_s + answer_limit_s ||
+        lost.at_s == before.at_s || s->supervisor.stop.is_asked)
+        return;
+    s->health.survived_daemon = lost;
+    if (before.at_s > 0 && before.host == host && lost.at_s < before.at_s + repeat_limit_s)
+        accuse(s, s->places->list[host].host.name, EVIDENCE_PROOF, NULL,
+               "mpirun lost its daemon there twice, though the host answers");
+}
+
 static enum evidence_kind weigh_loss(struct supervision *s, const json_t *lost, char *text,
                                      size_t text_bytes)
 {

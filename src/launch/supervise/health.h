@@ -21,6 +21,10 @@ struct health {
     } cases[BLAME_SUSPECTS];
     json_t *absent;    /* stored suspects on hosts that this launcher does not have */
     json_t *explained; /* the joins, hangs and exceptions that may explain a loss */
+    struct lost_daemon {
+        uint32_t host;
+        double at_s;                /* 0: none */
+    } lost_daemon, survived_daemon; /* the newest, and the newest whose host still answered */
     int64_t step, acquitted_step;
     double look_s, stepped_s;
 };
@@ -33,6 +37,10 @@ void health_look(struct supervision *s, bool is_urgent);
 void health_see_event(struct supervision *s, const json_t *event);
 /* The loss of this process will count as a hang. */
 void health_note_hang(struct supervision *s, int32_t pid);
+/* A host that twice loses mpirun's daemon, and yet answers the sweep, is quarantined. A lossy link
+ * would otherwise use up the restarts before a survey has measured it. */
+void health_note_lost_daemon(struct supervision *s, uint32_t host);
+void health_note_answer(struct supervision *s, uint32_t host);
 /* Returns whether the host is quarantined now. Otherwise, or without a host, the text becomes a
  * warning. */
 bool health_accuse(struct supervision *s, const char *host, enum evidence_kind kind,

@@ -46,6 +46,7 @@ static void note_heard(void *context, uint32_t host)
 static void note_answer(void *context, uint32_t host)
 {
     struct supervision *s = context;
+    health_note_answer(s, host); /* The answer may complete the hosts of the next start. */
     supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_ANSWERED,
                                                 .host = host,
                                                 .count = s->keepers.links[host]->programs});
