@@ -173,11 +173,12 @@ static void kill_mpirun(struct supervision *s)
     joins_look(s, true);
     const char *lost = mpirun_lost_host(&s->mpirun);
     const struct place *place = lost ? places_find(s->places, lost) : NULL;
-    if (place) {
+    /* After any other outcome, the report may be about a daemon that was killed just now. */
+    if (place && s->supervisor.run.outcome == OUTCOME_GONE)
         health_note_lost_daemon(s, supervise_index(s, place));
+    if (place)
         supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_DAEMON_LOST,
                                                     .host = supervise_index(s, place)});
-    }
     supervise_tell(
         s, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = cause_weigh(s)});
 }
