@@ -119,6 +119,8 @@ static void announce(struct supervision *s, uint32_t i)
     char line[HEALTH_LINE_BYTES];
     json_t *entry = encode(s, i);
     supervise_warn(s, health_record_describe(entry, line));
+    if (s->watch.events_fd < 0) /* Between two mpiruns, the log's new lines are not shown. */
+        supervise_say(s, "warning: %s", line);
     notify_tell(s->settings->notify, &(struct notification){.event = "quarantine",
                                                             .text = line,
                                                             .hosts = event_text(entry, "host"),
