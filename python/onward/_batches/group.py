@@ -85,8 +85,8 @@ class Group:
         """Ends the group's calls, for which its destructor would wait, and forgets the group."""
         if self._watch:
             self._watch.stop()
-        if self._works:
-            self._abort()
+        if self._works and self._default_backend == "gloo" and dist.is_initialized():
+            gloo.abandon(dist.group.WORLD, self._works)
         self._works = []
         if dist.is_initialized():
             dist.destroy_process_group()

@@ -55,6 +55,7 @@ EXTRA_DIST += \
 	tests/python/test_data.py \
 	tests/python/test_fsdp_trainers.py \
 	tests/python/test_gradient.py \
+	tests/python/test_gloo.py \
 	tests/python/test_group.py \
 	tests/python/test_lightning.py \
 	tests/python/test_loop.py \
