@@ -89,5 +89,17 @@ def test_a_group_closes_in_the_middle_of_a_message(call, tmp_path):
                    env={**os.environ, "GLOO_SOCKET_IFNAME": "lo", "OMP_NUM_THREADS": "1"})
 
 
+def test_sums_of_changing_sizes_and_types_are_right(tmp_path, monkeypatch):
+    monkeypatch.setenv("GLOO_SOCKET_IFNAME", "lo")
+    pair = [Connection("gloo", CPU, str(tmp_path / "store"), rank, 2) for rank in (0, 1)]
+    for first in torch.arange(5.), torch.arange(900.), torch.arange(2.), torch.arange(7).double():
+        values = [first.clone(), 2 * first]
+        for each in pair:
+            each.submit(lambda each=each: each.all_reduce(values[each.rank]))
+        assert all(each.finish(lambda is_idle: is_idle.wait(300)) for each in pair)
+        assert all(torch.equal(each, 3 * first) for each in values)
+    assert all([each.close() for each in pair])
+
+
 if __name__ == "__main__":
     close_beside_a_stopped_peer(*sys.argv[1:])

@@ -87,6 +87,7 @@ class Gloo:
         self._waiter = Waiter()
         self._works: List[Any] = []  # After an error they may still use their tensors, until abort().
         self._aliases: List[torch.Tensor] = []  # what the works have of the caller's tensors
+        self._room: Optional[torch.Tensor] = None  # for all_reduce(), since new memory is slow to touch
 
     def connect(self, store: Store) -> None:
         """Returns when all workers have connected."""
@@ -122,7 +123,9 @@ class Gloo:
 
     def all_reduce(self, values: torch.Tensor) -> None:
         """See Connection.all_reduce()."""
-        room = values.to("cpu", copy=True)
+        if self._room is None or self._room.dtype != values.dtype:
+            self._room = values.new_empty(0, device="cpu")
+        room = self._room.resize_(values.shape).copy_(values)
         self._works.append(self._group.allreduce([room]))
         self._await_works()
         values.copy_(room)
@@ -142,4 +145,4 @@ class Gloo:
         self._waiter.stop()
         for alias in self._aliases:
             alias.set_()
-        self._works, self._aliases, self._group = [], [], None
+        self._works, self._aliases, self._room, self._group = [], [], None, None
