@@ -28,6 +28,8 @@ struct host {
     enum stage stage;
     int incarnation, running; /* the newest that it has claimed, and started */
     int draft, paused_until;
+    int backs_off_until; /* TCP resumes the keeper's connection only then; a new one works at once
+                          */
     enum election_verdict errand; /* for which the keeper is about to take wanted_term */
     int64_t wanted_term;
 };
@@ -59,6 +61,7 @@ static void require(bool holds, const char *text)
 static bool reaches(uint32_t from, uint32_t to)
 {
     return !c.hosts[to].is_dead && c.tick >= c.hosts[to].paused_until &&
+           c.tick >= c.hosts[to].backs_off_until &&
            (!c.is_split || c.hosts[from].side == c.hosts[to].side);
 }
 
@@ -131,6 +134,8 @@ static void start_mpirun(uint32_t at)
 static void carry_out(uint32_t at, struct supervisor_action action)
 {
     struct host *host = &c.hosts[at], *other = &c.hosts[action.host];
+    if (action.type == DO_REACH)
+        other->backs_off_until = 0;
     if ((action.type == DO_REACH || action.type == DO_SWEEP) && reaches(at, action.host)) {
         host->links[action.host] = true;
         other->election.term = host->lease.term;
@@ -251,6 +256,11 @@ static void strike(int heal_tick)
         c.pause_at = (enum stage)(READ_CLAIM + lrand48() % START);
         tell(0, (struct supervisor_event){.type = SUPERVISOR_OUTCOME, .outcome = OUTCOME_GONE});
     }
+    int outage_ticks = heal_tick - FAULT_S * TICKS_PER_S;
+    if (c.fault == OUTAGE && c.hides_files && c.tick == heal_tick &&
+        outage_ticks > 2 * DETECT_S * TICKS_PER_S)
+        for (uint32_t i = 1; i < c.count; i++)
+            c.hosts[i].backs_off_until = c.tick + (int)(outage_ticks * drand48());
     c.is_split = c.tick >= FAULT_S * TICKS_PER_S &&
                  (c.fault == SPLIT || (c.fault == OUTAGE && c.tick < heal_tick));
 }

@@ -208,6 +208,7 @@ void supervisor_step(struct supervisor *s, const struct supervisor_event *event,
         return;
     actions->count = 0;
     s->actions = actions;
+    majority_note_pause(s);
     host_states_review(s);
     task_review(s);
     s->actions = NULL;

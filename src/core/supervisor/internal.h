@@ -48,6 +48,7 @@ bool host_states_is_eligible(const struct supervised_host *host);
 /* Whether the host worked in the last mpirun, and may still hold its programs out of reach. */
 bool majority_misses(const struct supervised_host *host);
 void majority_record(struct supervisor *s, const struct supervisor_event *event);
+void majority_note_pause(struct supervisor *s);
 /* Updates the census. Returns whether the restart must wait for such hosts. */
 bool majority_await(struct supervisor *s);
 

@@ -27,6 +27,15 @@ void majority_record(struct supervisor *s, const struct supervisor_event *event)
     census->is_taken = true;
 }
 
+/* A launcher that hangs on its file server misses no host during an outage. Afterwards TCP resumes
+ * each connection at its own time, and some later than --detect. A shorter pause is no sign of an
+ * outage: the launcher may have waited for a dead host to answer an order. */
+void majority_note_pause(struct supervisor *s)
+{
+    if (s->now_s - s->ticked_s > stragglers_s)
+        s->stragglers_until_s = s->now_s + s->policy.detect_s + stragglers_s;
+}
+
 bool majority_await(struct supervisor *s)
 {
     struct census *census = &s->next.census;
@@ -44,7 +53,8 @@ bool majority_await(struct supervisor *s)
     if (is_minority && (!census->is_taken || census->is_outnumbered))
         census->until_s = s->now_s + stragglers_s;
     /* One count may miss the orphans of a slow file server. */
-    census->is_wanted =
-        may_wait && s->now_s < census->until_s && (!census->is_taken || census->has_found_orphans);
+    bool expects_orphans =
+        s->now_s < census->until_s && (!census->is_taken || census->has_found_orphans);
+    census->is_wanted = may_wait && (expects_orphans || s->now_s < s->stragglers_until_s);
     return census->is_wanted;
 }

@@ -317,6 +317,7 @@ struct supervisor {
     enum task_state state;
     double now_s, ticked_s, since_s; /* of the newest event, the newest tick, and the state */
     double answered_s;               /* when a keeper last answered for the first time */
+    double stragglers_until_s;       /* A restart waits for silent hosts; see majority.c. */
     uint32_t wanted;                 /* workers and spares */
     int starts;                      /* of mpirun, without standbys that were given up */
     struct incarnation run;
