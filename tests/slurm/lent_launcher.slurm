@@ -19,8 +19,7 @@ exec onward run --task lent --min 1 --checkpoint 100000 -- $python '$steady' '$w
 END
 trains_with lent 2
 join n2 3
-"$lab" kill n1
-"$lab" kill n0
+"$lab" kill n1 n0
 trains_with lent 1
 join n3 2
 
