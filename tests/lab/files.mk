@@ -1,6 +1,7 @@
 # lab_tests, lab_more_tests: scenarios over several hosts on this machine, shell scripts
 # tests/lab/NAME.lab, run by `make check-lab'. They need root, and skip where the lab cannot run.
 # `make check-lab-quick' leaves out the second list, the longer stories. The first list begins with its longest.
+# The second ends with those that keep every core busy, so that a failure of any other shows early.
 lab_tests = \
 	tests/lab/resident.lab \
 	tests/lab/forward.lab \
@@ -35,9 +36,6 @@ lab_more_tests = \
 	tests/lab/farm_host.lab \
 	tests/lab/farm_member.lab \
 	tests/lab/frozen_disk.lab \
-	tests/lab/fsdp_hosts.lab \
-	tests/lab/fsdp_memory.lab \
-	tests/lab/fsdp_points.lab \
 	tests/lab/gang_host.lab \
 	tests/lab/gang_nodes.lab \
 	tests/lab/group_link.lab \
@@ -85,6 +83,9 @@ lab_more_tests = \
 	tests/lab/two_at_once.lab \
 	tests/lab/undrain.lab \
 	tests/lab/world.lab \
-	tests/lab/wrong_bits.lab
+	tests/lab/wrong_bits.lab \
+	tests/lab/fsdp_points.lab \
+	tests/lab/fsdp_hosts.lab \
+	tests/lab/fsdp_memory.lab
 EXTRA_DIST += tests/lab/catch_up.py
 EXTRA_DIST += tests/lab/link tests/lab/links.sh tests/lab/takeover.sh tests/lab/cached_mount.py
