@@ -126,22 +126,25 @@ static void check_health(struct keeper *keeper, const json_t *order)
 static void sweep(struct keeper *keeper, const json_t *order)
 {
     int64_t before = number(order, "before");
-    bool spares = json_is_true(json_object_get(order, "standby"));
+    int64_t spared = json_is_true(json_object_get(order, "standby")) ? before : 0;
+    bool is_first = !keeper->has_swept;
     keeper->beat_s = 0; /* The launcher may suspect that this host has crashed. */
     keeper_beat(keeper);
-    bool is_clean = kill_all(keeper, spares ? before : 0, !keeper->has_swept, before);
-    for (int i = 0; i < KEEPER_DAEMONS; i++) /* The standby's daemon may have been spared. */
-        if (keeper->daemons[i].pid > 0 && kill(keeper->daemons[i].pid, 0) != 0)
-            keeper->daemons[i].pid = 0;
+    bool is_clean = kill_all(keeper, spared, is_first, before);
     keeper->tidy_s = clock_now_s() + tidy_after_s;
-    if (!keeper->has_swept) {
+    if (is_first) {
         orders_tidy(keeper);
         local_remove_strays(keeper->local_directory);
     }
     keeper->has_swept = true;
     check_health(keeper, order);
-    /* A launcher that has adopted this keeper knows neither its token nor its programs. */
     json_t *facts = await_facts(keeper);
+    /* A process cannot die while its write hangs. The file server has answered by now. */
+    is_clean = is_clean || kill_all(keeper, spared, is_first, before);
+    for (int i = 0; i < KEEPER_DAEMONS; i++) /* The standby's daemon may have been spared. */
+        if (keeper->daemons[i].pid > 0 && kill(keeper->daemons[i].pid, 0) != 0)
+            keeper->daemons[i].pid = 0;
+    /* A launcher that has adopted this keeper knows neither its token nor its programs. */
     const char *token = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
     if (token)
         json_object_set_new(facts, "token", json_string(token + 1));
