@@ -242,10 +242,10 @@ TESTS += $(unit_tests)
 endif
 include tests/sim/roll_calls/files.mk
 TEST_EXTENSIONS = .mpi .lab .slurm
-MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run sh
+MPI_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run
 LAB_LIMIT_S = 3000
 check-lab-quick check-slurm-quick: LAB_LIMIT_S = 900
-LAB_LOG_COMPILER = $(SHELL) $(srcdir)/tests/mpi/lib/run timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
+LAB_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 SLURM_LOG_COMPILER = timeout -k 20 $(LAB_LIMIT_S) $(SHELL)
 # `onward run' reads standard input, so no test may inherit the caller's.
 # The tests call mpirun and pkg-config by name, so an Open MPI outside of the system comes first. Check's limits only end

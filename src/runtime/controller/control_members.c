@@ -168,8 +168,10 @@ static void lose_member(struct onward *ow, const struct core_member *lost,
                         const struct witnesses *witnesses, const struct change_report *relay)
 {
     /* If the change that gave an ID never completed, the ID may belong to another member by now. */
-    bool is_known = seats_find(&ow->seats, lost->id) != NULL;
-    if (!is_known || !is_told(&ow->control->told, lost->id))
+    const struct seat *seat = seats_find(&ow->seats, lost->id);
+    if (seat && !relay && seat->epoch > 1) /* The members that mpirun started join in epoch 1. */
+        control_note_spawned_loss(ow);
+    if (!seat || !is_told(&ow->control->told, lost->id))
         tell_loss(ow, lost, witnesses, relay ? &relay->relay.departure : NULL);
     control_note_cause(ow, "lost member %u", lost->id);
     control_feed(ow, (struct controller_event){.type = relay ? EVENT_VACATED : EVENT_LOST,

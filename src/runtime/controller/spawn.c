@@ -35,6 +35,7 @@ enum {
     MAX_REFUSALS = 3,
     LOOK_NS = 5000000,
     SPAWN_AFTER_NS = 1000000000,
+    STALE_ANSWER_NS = 1000000000,
     READY_NS = 1000000000 /* fast polling after a spawn; a small program is ready by then */
 };
 enum { COMMAND_BYTES = 128 * 1024, MAX_ARGUMENTS = 1024, PROGRAM_BYTES = 4096 };
@@ -51,11 +52,11 @@ struct command {
     char *arguments[MAX_ARGUMENTS + 3];
 };
 
-/* Returns the onward-rank among this process's ancestors, or 0. */
-static pid_t find_parent(void)
+/* Returns this process's nearest ancestor with that name, or 0. */
+static pid_t find_ancestor(const char *name)
 {
     struct process process = {.parent = getppid()};
-    while (process.parent > 1 && !process_is_called(process.parent, RANK_PROGRAM))
+    while (process.parent > 1 && !process_is_called(process.parent, name))
         if (!process_read(process.parent, &process))
             return 0;
     return process.parent > 1 ? process.parent : 0;
@@ -72,7 +73,7 @@ static bool read_program(pid_t pid, char path[PROGRAM_BYTES])
 
 static int read_command(struct command *command, struct error *error)
 {
-    pid_t parent = find_parent();
+    pid_t parent = find_ancestor(RANK_PROGRAM);
     size_t size = process_read_file(getpid(), "cmdline", command->bytes, COMMAND_BYTES);
     if (!read_program(getpid(), command->program) || size == 0 || size == COMMAND_BYTES - 1)
         return error_set(error, ONWARD_ERR_IO,
@@ -323,10 +324,24 @@ static void start_ordered(struct onward *ow)
     control_stay_awake(ow, READY_NS);
 }
 
+/* When a spawned process ends, PRRTE 3 answers its spawn a second time, unless mpirun itself serves
+ * the spawner. A spawn that is under way takes that answer for its own, and hangs. MPI does not
+ * tell when the answer has come, so the next spawn waits for a fixed time. */
+void control_note_spawned_loss(struct onward *ow)
+{
+    if (find_ancestor("prted") > 0)
+        ow->control->spawns.earliest_ns = clock_ns() + STALE_ANSWER_NS;
+}
+
+static bool is_too_early(const struct control *control)
+{
+    return clock_ns() < control->spawns.earliest_ns;
+}
+
 void control_look_at_newcomers(struct onward *ow)
 {
     struct control *control = ow->control;
-    if (control->spawns.wanted > 0 && !epoch_is_changing(ow) &&
+    if (control->spawns.wanted > 0 && !epoch_is_changing(ow) && !is_too_early(control) &&
         (control_has_told_epoch(ow) || clock_ns() > control->spawns.after_ns))
         start_ordered(ow);
     uint32_t count = control->spawns.newcomer_count;
@@ -377,6 +392,8 @@ void control_order_spawn(struct onward *ow, uint32_t count)
     control->spawns.after_ns = clock_ns() + SPAWN_AFTER_NS;
     if (!epoch_is_changing(ow))
         return;
+    while (is_too_early(control))
+        sleep_ns(LOOK_NS);
     start_ordered(ow);
     watchdog_arm(ow->marks.watchdog, IN_CHANGE_LIMIT_S + ow->options.reform_limit_s, WATCHDOG_KILL);
     mark_blocked(ow, true); /* waiting for the newcomers also blocks status updates */

@@ -12,6 +12,7 @@ struct onward;
 struct spawns {
     uint32_t wanted;         /* spawns that are put off until the epoch's event is logged */
     int64_t after_ns;        /* when the wanted spawns start even without that event */
+    int64_t earliest_ns;     /* no spawn starts before this time */
     uint32_t refusals;       /* consecutive spawns that MPI refused */
     bool lacks_slots;        /* the newest spawn found no slot, and the event log says so */
     uint32_t newcomer_count; /* spawned processes whose outcome the core does not know yet */
@@ -20,6 +21,8 @@ struct spawns {
 
 /* Orders `count` newcomers. The core gets the result later, or at once during a change. */
 void control_order_spawn(struct onward *ow, uint32_t count);
+/* Delays the next spawn where the end of a spawned member could disturb it. */
+void control_note_spawned_loss(struct onward *ow);
 /* Counts the workers and spares that are present. */
 int64_t control_present_count(const struct onward *ow);
 /* Starts the ordered newcomers, polls them, and tells the core the result once it is known. */
