@@ -134,6 +134,7 @@ endif
 include src/apps/farm/files.mk
 
 include src/apps/gang/files.mk
+include src/apps/torchrun/files.mk
 
 include python/files.mk
 include examples/files.mk

@@ -39,6 +39,28 @@ python_files = \
 	python/onward/_runtime/signals.py \
 	python/onward/_runtime/stack_dump.py \
 	python/onward/_runtime/wire.py \
+	python/onward/_script/__init__.py \
+	python/onward/_script/chance.py \
+	python/onward/_script/entry.py \
+	python/onward/_script/files.py \
+	python/onward/_script/fingerprints.py \
+	python/onward/_script/generators.py \
+	python/onward/_script/iterators.py \
+	python/onward/_script/loaders.py \
+	python/onward/_script/member.py \
+	python/onward/_script/model.py \
+	python/onward/_script/output.py \
+	python/onward/_script/place.py \
+	python/onward/_script/preload.py \
+	python/onward/_script/rewriting.py \
+	python/onward/_script/signals.py \
+	python/onward/_script/snapshot.py \
+	python/onward/_script/start.py \
+	python/onward/_script/state.py \
+	python/onward/_script/trackers.py \
+	python/onward/_script/training.py \
+	python/onward/_script/transfer.py \
+	python/onward/_site/onward_script.py \
 	python/onward/_site/sitecustomize.py \
 	python/onward/_state/__init__.py \
 	python/onward/_state/fingerprint.py \
@@ -95,6 +117,15 @@ python_files = \
 	python/onward/_values/seeds.py \
 	python/onward/_values/tensor_pieces.py \
 	python/onward/_values/tree.py \
+	python/onward/_variables/__init__.py \
+	python/onward/_variables/baseline.py \
+	python/onward/_variables/capture.py \
+	python/onward/_variables/choices.py \
+	python/onward/_variables/fields.py \
+	python/onward/_variables/memory.py \
+	python/onward/_variables/ownership.py \
+	python/onward/_variables/restore.py \
+	python/onward/_variables/rules.py \
 	python/onward/checkpoint.py \
 	python/onward/lightning/__init__.py \
 	python/onward/lightning/choice.py \
@@ -112,7 +143,6 @@ python_files = \
 	python/onward/lightning/strategy.py \
 	python/onward/lightning/ways.py \
 	python/onward/lightning/writing.py \
-	python/onward/py.typed \
 	python/onward/pytorch_lightning.py \
 	python/onward/rehearsal/__init__.py \
 	python/onward/rehearsal/__main__.py \
@@ -175,7 +205,7 @@ uninstall-hook:
 	for file in $(python_files); do rm -f '$(DESTDIR)$(pythondir)'/"$${file#python/}"; done
 	rm -f '$(DESTDIR)$(pkgdatadir)/python/onward'
 endif
-# For --ranks. A wheel has this folder, too, wherever pip puts the module.
+# For --ranks and onward torchrun. A wheel has this folder, too, wherever pip puts the module.
 onwardsitedir = $(pkgdatadir)/site
-onwardsite_DATA = python/onward/_site/sitecustomize.py
+onwardsite_DATA = python/onward/_site/onward_script.py python/onward/_site/sitecustomize.py
 EXTRA_DIST += $(python_files) python/pyproject.toml python/setup.cfg

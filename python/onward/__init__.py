@@ -14,9 +14,10 @@ Start it by `onward run -n 4 -- python3 train.py`, or by `python3 train.py` alon
 """
 from ._ranks.left_group import allow_process_group
 from ._runtime.library import Error
+from ._variables.choices import ignore, keep
 from .checkpoint import Checkpoint, load, metrics
 from .task import Task
 
-__all__ = ["Checkpoint", "Error", "Task", "load", "metrics"]
+__all__ = ["Checkpoint", "Error", "Task", "ignore", "keep", "load", "metrics"]
 
 allow_process_group()

@@ -282,6 +282,9 @@ const struct controller_policy *controller_get_policy(const struct controller *s
 bool controller_is_stopping(const struct controller *state);
 /* Disables ACTION_SPAWN. Call this once MPI can no longer spawn. */
 void controller_stop_spawns(struct controller *state);
+/* The workers rest before the epoch's first step, at `step`. The next tick orders a checkpoint of
+ * that step, in place of any later one. */
+void controller_save_resting(struct controller *state, int64_t step);
 /* Lets the task complete without a checkpoint of its last step. */
 void controller_skip_final_checkpoint(struct controller *state);
 int64_t controller_epoch(const struct controller *state);     /* newest opened; 0: none */

@@ -310,6 +310,17 @@ static bool gives_way(const struct checkpoint_flight *flight, int64_t step)
     return flight->ahead && flight->shard_count == 0 && flight->step > step;
 }
 
+void controller_save_resting(struct controller *state, int64_t step)
+{
+    struct checkpoint_planner *planner = &state->plain.checkpoint;
+    if (step != planner->front_step || restore_newest(&planner->committed) >= step ||
+        (planner->flight.active && planner->flight.step <= step))
+        return;
+    state->plain.holds = planner->requested = 1;
+    planner->requested_step = step;
+    planner->flight.ahead = planner->flight.active;
+}
+
 static void order_due(struct controller *state, struct controller_actions *actions)
 {
     struct controller_plain *plain = &state->plain;

@@ -2,7 +2,7 @@
 noinst_LTLIBRARIES += liblaunch.la
 liblaunch_la_CPPFLAGS = $(libhost_la_CPPFLAGS) \
 	-DONWARD_BINDIR='"$(bindir)"' -DONWARD_LIBEXECDIR='"$(libexecdir)"' -DONWARD_DATADIR='"$(pkgdatadir)"' \
-	-DONWARD_MANDIR='"$(mandir)"' -DONWARD_MPIRUN='"$(MPIRUN)"'
+	-DONWARD_LIBDIR='"$(libdir)"' -DONWARD_MANDIR='"$(mandir)"' -DONWARD_MPIRUN='"$(MPIRUN)"'
 liblaunch_la_LIBADD = libhost.la -lm
 liblaunch_la_SOURCES =
 include src/launch/programs/files.mk

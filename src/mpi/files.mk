@@ -14,6 +14,8 @@ libonwardmpi_la_SOURCES = \
 	src/mpi/sum_messages.h \
 	src/mpi/sum_rounds.c \
 	src/mpi/sum_rounds.h \
+	src/mpi/team_calls.c \
+	src/mpi/team_calls.h \
 	src/mpi/transport.c \
 	src/mpi/transport.h \
 	src/mpi/transport_end.c \

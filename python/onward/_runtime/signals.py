@@ -14,7 +14,7 @@ from multiprocessing.process import BaseProcess
 from types import FrameType
 from typing import Callable, Optional
 
-_WARNINGS = (signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2)
+WARNINGS = (signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2)
 _DELAY_S, _DELAY_STEPS = 5, 8  # A task that stops begins no step once both have passed.
 
 
@@ -26,19 +26,19 @@ class DeferredSignals:
         self._due_s, self._steps = 0.0, 0
         if threading.current_thread() is not threading.main_thread():
             return
-        for number in _WARNINGS:
+        for number in WARNINGS:
             if signal.getsignal(number) == signal.SIG_DFL:
                 signal.signal(number, self._defer)
                 signal.siginterrupt(number, False)
         os.register_at_fork(after_in_child=self._restore)
-        setattr(BaseProcess, "start", _shielding(BaseProcess.start))
+        setattr(BaseProcess, "start", shielding(BaseProcess.start))
 
     def _defer(self, number: int, _frame: Optional[FrameType]) -> None:
         if self._number is None:
             self._number, self._due_s, self._steps = number, time.monotonic() + _DELAY_S, 0
 
     def _restore(self) -> None:
-        for number in _WARNINGS:
+        for number in WARNINGS:
             if signal.getsignal(number) == self._defer:
                 signal.signal(number, signal.SIG_DFL)
 
@@ -53,13 +53,13 @@ class DeferredSignals:
             signal.raise_signal(self._number)
 
 
-def _shielding(start: Callable[[BaseProcess], None]) -> Callable[[BaseProcess], None]:
+def shielding(start: Callable[[BaseProcess], None]) -> Callable[[BaseProcess], None]:
     """A DataLoader's process replaces any handler by a fatal one, so the warnings are blocked there."""
     @functools.wraps(start)
     def shielded_start(process: BaseProcess) -> None:
         if "run" in vars(process):
             return start(process)
-        before = signal.pthread_sigmask(signal.SIG_BLOCK, _WARNINGS)
+        before = signal.pthread_sigmask(signal.SIG_BLOCK, WARNINGS)
         vars(process)["run"] = functools.partial(_run_shielded, process)
         try:
             return start(process)
@@ -70,7 +70,7 @@ def _shielding(start: Callable[[BaseProcess], None]) -> Callable[[BaseProcess], 
 
 
 def _run_shielded(process: BaseProcess) -> None:
-    signal.pthread_sigmask(signal.SIG_BLOCK, _WARNINGS)
+    signal.pthread_sigmask(signal.SIG_BLOCK, WARNINGS)
     threading.Thread(target=_obey_program, args=(os.getpgrp(),), name="onward-signals", daemon=True).start()
     type(process).run(process)
 
@@ -85,7 +85,7 @@ def _is_in_group(pid: int, group: int) -> bool:
 def _obey_program(group: int) -> None:
     """Delivers the signals that the program itself sends, as by Process.terminate()."""
     while True:
-        sent = signal.sigwaitinfo(_WARNINGS)
+        sent = signal.sigwaitinfo(WARNINGS)
         if not _is_in_group(sent.si_pid, group):
             continue
         data = sys.modules.get("torch.utils.data")

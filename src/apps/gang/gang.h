@@ -20,6 +20,10 @@ enum {
     GANG_TEXT_BYTES = 256
 };
 
+/* torchrun does not wait for what a rank leaves behind, such as a TensorBoard. Helpers that end
+ * with their rank need a moment to clean up. */
+enum { GANG_BACKGROUND_S = 5 };
+
 struct gang_settings {
     uint32_t per_worker;
     uint32_t max_restarts; /* counts failed ranks, not changes of the lineup */

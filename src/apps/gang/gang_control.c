@@ -10,9 +10,9 @@
 
 #include "apps/farm/member.h"
 #include "apps/gang/gang.h"
+#include "apps/gang/gang_address.h"
 #include "apps/gang/gang_logs.h"
 #include "base/clock.h"
-#include "core/place.h"
 #include "runtime/controller/awaited.h"
 #include "store/rundir/run_file.h"
 #include "store/rundir/rundir.h"
@@ -222,15 +222,6 @@ static uint32_t count_workers(const struct gang_control *control, const char *ho
     return count;
 }
 
-/* Uses the name from the task's host list, because a host's own name may not resolve elsewhere. */
-static void find_address(const char *host, bool is_only, char *address)
-{
-    char name[PLACE_NAME_BYTES];
-    const char *names = getenv("ONWARD_HOST_NAMES");
-    const char *listed = place_listed_name(names ? names : "", host, name);
-    snprintf(address, GANG_ADDRESS_BYTES, "%s", is_only ? "127.0.0.1" : listed);
-}
-
 /* Assigns ranks in the order of the members. Rank 0 supplies MASTER_ADDR and MASTER_PORT. */
 static void give_ranks(struct gang_control *control)
 {
@@ -248,7 +239,7 @@ static void give_ranks(struct gang_control *control)
         if (!member->works)
             continue;
         if (!before) {
-            find_address(member->host, hosts == 1, order.address);
+            gang_find_address(member->host, hosts == 1, order.address);
             if (settings->address)
                 snprintf(order.address, sizeof order.address, "%s", settings->address);
             order.port = settings->port    ? settings->port

@@ -5,7 +5,9 @@
 
 #include "apps/gang/gang_streams.h"
 #include "base/match.h"
+#include "base/say.h"
 #include "base/words.h"
+#include "store/io/file.h"
 
 static bool is_chosen(const char *streams, const struct gang_order *order, enum gang_log log)
 {
@@ -57,8 +59,9 @@ static bool is_listed(const char *list, uint32_t number)
     return false;
 }
 
-bool gang_log_is_shown(const struct gang_settings *settings, const struct gang_order *order,
-                       enum gang_log log, char *prefix, size_t prefix_bytes)
+/* If a stream is shown, prefix receives the text before each line, or "". */
+static bool is_shown(const struct gang_settings *settings, const struct gang_order *order,
+                     enum gang_log log, char *prefix, size_t prefix_bytes)
 {
     bool is_teed = is_chosen(settings->tees, order, log);
     const char *template = settings->tags_lines ? "[${rank}] "
@@ -68,4 +71,24 @@ bool gang_log_is_shown(const struct gang_settings *settings, const struct gang_o
     gang_fill_names(settings, order, template, true, prefix, prefix_bytes);
     return (is_teed || !is_chosen(settings->redirects, order, log)) &&
            (!settings->shown_ranks || is_listed(settings->shown_ranks, order->local_rank));
+}
+
+/* The directory of the error file is that of all the rank's files under --log-dir. */
+void gang_logs_follow(const struct gang_settings *settings, const char *run,
+                      const struct gang_order *order, struct gang_tee tees[2])
+{
+    char path[RUNNER_PATH_BYTES], directory[RUNNER_PATH_BYTES], prefix[GANG_PREFIX_BYTES];
+    struct error error;
+    gang_log_path(settings, run, order, GANG_LOG_ERROR_FILE, path, sizeof path);
+    if (settings->log_directory &&
+        (file_parent(directory, sizeof directory, path, &error) != ONWARD_OK ||
+         file_make_directories(directory, &error) != ONWARD_OK))
+        say("--log-dir: %s", error.text);
+    for (enum gang_log log = GANG_LOG_OUT; log <= GANG_LOG_ERR; log++) {
+        gang_tee_close(&tees[log]);
+        gang_log_path(settings, run, order, log, path, sizeof path);
+        if (is_shown(settings, order, log, prefix, sizeof prefix))
+            gang_tee_begin(&tees[log], path, prefix,
+                           log == GANG_LOG_OUT ? STDOUT_FILENO : STDERR_FILENO);
+    }
 }

@@ -1,19 +1,17 @@
 /* gang_worker.c - the worker's side of a gang: starts and ends its ranks, and reports their
  * state. */
-#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "apps/farm/member.h"
 #include "apps/gang/gang.h"
+#include "apps/gang/gang_address.h"
 #include "apps/gang/gang_logs.h"
 #include "apps/gang/gang_tee.h"
 #include "base/clock.h"
-#include "store/io/file.h"
 
 /* The worker polls every WAIT_MS, or every QUICK_MS just after a change. */
 enum { WAIT_MS = 20, QUICK_MS = 1, QUICK_FOR_NS = 1000000000 };
@@ -62,39 +60,6 @@ void gang_worker_open(struct gang_worker *worker, struct onward *ow)
     worker->ow = ow;
 }
 
-/* Returns a TCP port that is free now, or 0. */
-static uint32_t free_port(void)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET};
-    socklen_t size = sizeof address;
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool found = fd >= 0 && bind(fd, (struct sockaddr *)&address, size) == 0 &&
-                 getsockname(fd, (struct sockaddr *)&address, &size) == 0;
-    if (fd >= 0)
-        close(fd);
-    return found ? ntohs(address.sin_port) : 0;
-}
-
-/* The directory of the error file is that of all the rank's files under --log-dir. */
-static void follow(struct gang_worker *worker, uint32_t i, const struct gang_order *order)
-{
-    const char *run = onward_run_directory(worker->ow);
-    char path[RUNNER_PATH_BYTES], directory[RUNNER_PATH_BYTES], prefix[GANG_PREFIX_BYTES];
-    struct error error;
-    gang_log_path(worker->settings, run, order, GANG_LOG_ERROR_FILE, path, sizeof path);
-    if (worker->settings->log_directory &&
-        (file_parent(directory, sizeof directory, path, &error) != ONWARD_OK ||
-         file_make_directories(directory, &error) != ONWARD_OK))
-        fprintf(stderr, "onward-gang: --log-dir: %s\n", error.text);
-    for (enum gang_log log = GANG_LOG_OUT; log <= GANG_LOG_ERR; log++) {
-        struct gang_tee *tee = &worker->tees[2 * i + log];
-        gang_tee_close(tee);
-        gang_log_path(worker->settings, run, order, log, path, sizeof path);
-        if (gang_log_is_shown(worker->settings, order, log, prefix, sizeof prefix))
-            gang_tee_begin(tee, path, prefix, log == GANG_LOG_OUT ? STDOUT_FILENO : STDERR_FILENO);
-    }
-}
-
 static void begin(struct gang_worker *worker, const struct gang_order *first)
 {
     worker->standing = (struct gang_standing){.sequence = worker->standing.sequence,
@@ -104,7 +69,8 @@ static void begin(struct gang_worker *worker, const struct gang_order *first)
         struct gang_order order = *first;
         order.name.id += i;
         order.local_rank += i;
-        follow(worker, i, &order);
+        gang_logs_follow(worker->settings, onward_run_directory(worker->ow), &order,
+                         &worker->tees[2 * i]);
         if (!runner_give(worker->runners[i], &order, 1))
             _exit(GONE_EXIT);
         worker->standing.running++;
@@ -182,7 +148,7 @@ static void say(struct gang_worker *worker)
     if (clock_ns() < worker->say_ns)
         return;
     if (standing->running == 0)
-        standing->port = free_port();
+        standing->port = gang_free_port();
     /* A failed send does no harm, because the message is repeated. */
     onward_send(worker->ow, 0, standing, sizeof *standing);
     worker->say_ns = clock_ns() + SAY_NS;

@@ -25,8 +25,8 @@ static struct range read_range(const char *text)
     char *end;
     long least = strtol(text, &end, 10), most = *end == ':' ? strtol(end + 1, &end, 10) : least;
     if (*end || least < 1 || most < least || most > LAUNCH_MAX_WORKERS)
-        options_refuse("gang: --nnodes %s: expected N or MIN:MAX, from 1 to %d", text,
-                       LAUNCH_MAX_WORKERS);
+        torchrun_refuse("--nnodes %s: expected N or MIN:MAX, from 1 to %d", text,
+                        LAUNCH_MAX_WORKERS);
     return (struct range){(uint32_t)least, (uint32_t)most};
 }
 
@@ -42,7 +42,7 @@ static void stay_here(struct launch_options *launch)
 {
     launch->workers = 1;
     if (!launch->hosts.list && batch_now() && !(launch->hosts.list = strdup("localhost")))
-        options_refuse("gang: out of memory");
+        torchrun_refuse("out of memory");
 }
 
 /* The nodes of a static rendezvous need not know each other: the ranks meet at rank 0's port. */
@@ -51,6 +51,11 @@ static void run_one_node(const struct torchrun_options *options, struct range no
 {
     static char count[NUMBER_BYTES], zero[] = "0";
     char *rank = options->values[TORCHRUN_NODE_RANK] ? options->values[TORCHRUN_NODE_RANK] : zero;
+    if (!strcmp(torchrun_verb, "torchrun"))
+        torchrun_refuse(
+            "--nnodes %u: all ranks go back to one step, so onward is started once for all nodes: "
+            "expected --hosts, --hostfile or a batch job, and no --node-rank",
+            nodes.most);
     options_number("--node-rank", rank, 0, nodes.most - 1);
     snprintf(count, sizeof count, "%u", nodes.most);
     options_pass(passed, "--nodes", count);
@@ -61,9 +66,9 @@ static void run_one_node(const struct torchrun_options *options, struct range no
 static void run_all_nodes(struct range nodes, struct launch_options *launch)
 {
     if (!launch->hosts.list && !batch_now() && nodes.least > 1)
-        options_refuse("gang: --nnodes %u: onward is started once for all nodes: expected --hosts, "
-                       "--hostfile or a batch job; or on each node --node-rank and --master-addr",
-                       nodes.least);
+        torchrun_refuse("--nnodes %u: onward is started once for all nodes: expected --hosts, "
+                        "--hostfile or a batch job; or on each node --node-rank and --master-addr",
+                        nodes.least);
     if (!launch->hosts.list && !batch_now() && nodes.most > 1)
         say("warning: the ranks run on this host alone, and meet no others: name the nodes with "
             "--hosts or --hostfile");
@@ -85,7 +90,7 @@ bool torchrun_place(const struct torchrun_options *options, struct launch_option
     if (has_rank)
         options_number("--node-rank", values[TORCHRUN_NODE_RANK], 0, nodes.most - 1);
     if (has_rank && launch->hosts.list && atol(values[TORCHRUN_NODE_RANK]) > 0)
-        options_refuse("gang: --node-rank with %s: expected one of them", launch->hosts.option);
+        torchrun_refuse("--node-rank with %s: expected one of them", launch->hosts.option);
     if (!values[TORCHRUN_NNODES] && launch->hosts.list)
         return true;
     if (nodes.most > 1 && number_in_step() > 0)

@@ -56,6 +56,8 @@ static const struct argp_option table[] = {
     {"duplicate-stderr-filters", KEY_ABSENT + 4, "LIST", 0, "", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
+const char *torchrun_verb = "gang";
+
 static char yes[] = "1";
 
 /* Returns the enum torchrun_option of a key, or -1. */
@@ -71,9 +73,9 @@ static void check_signals(const char *list)
     static const char *const stopping[] = {"SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", NULL};
     for (const char *name = list; name; name = strchr(name, ','), name += name != NULL)
         if (!begins_with_any(name + strspn(name, " "), stopping))
-            options_refuse("gang: --signals-to-handle %s: onward ends the ranks with SIGTERM, and "
-                           "passes on no other signal",
-                           list);
+            torchrun_refuse("--signals-to-handle %s: onward ends the ranks with SIGTERM, and "
+                            "passes on no other signal",
+                            list);
 }
 
 static void check_absent(int key, const char *text)
@@ -83,9 +85,8 @@ static void check_absent(int key, const char *text)
     while (option->key != key)
         option++;
     if (!is_one_of(text, defaults))
-        options_refuse(
-            "gang: --%s: onward lacks this option of torchrun: expected a line without it",
-            option->name);
+        torchrun_refuse("--%s: onward lacks this option of torchrun: expected a line without it",
+                        option->name);
 }
 
 static error_t parse_torchrun(int key, char *text, struct argp_state *state)

@@ -1,4 +1,5 @@
-/* torchrun_options.h - the options of torchrun, as a child of the parser of onward gang. */
+/* torchrun_options.h - the options of torchrun, as a child of the parser of onward gang and onward
+ * torchrun. */
 #ifndef CLI_TORCHRUN_OPTIONS_H
 #define CLI_TORCHRUN_OPTIONS_H
 
@@ -40,6 +41,10 @@ struct torchrun_options {
     "rdzv-conf monitor-interval start-method local-addr exit-barrier-timeout "                     \
     "signals-to-handle event-log-handler logs-specs numa-binding "                                 \
     "duplicate-stdout-filters duplicate-stderr-filters"
+
+/* The verb that reads the line, for messages: "gang" or "torchrun". */
+extern const char *torchrun_verb;
+#define torchrun_refuse(format, ...) options_refuse("%s: " format, torchrun_verb, ##__VA_ARGS__)
 
 /* The input of this parser is a zeroed struct torchrun_options. */
 extern const struct argp torchrun_argp;

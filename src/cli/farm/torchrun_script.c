@@ -29,24 +29,24 @@ static const char *first_line(const char *path)
 }
 
 /* torchrun takes $PYTHON_EXEC, or else the Python that it is installed for. */
-static char *find_python(void)
+char *torchrun_find_python(void)
 {
     static char python[PATH_MAX];
     char torchrun[PATH_MAX];
     struct error error;
     const char *chosen = getenv("PYTHON_EXEC");
     if (chosen && *chosen && find_program(chosen, python, sizeof python, &error) != ONWARD_OK)
-        options_refuse("gang: $PYTHON_EXEC: %s", error.text);
+        torchrun_refuse("$PYTHON_EXEC: %s", error.text);
     if (chosen && *chosen)
         return python;
     bool is_installed = find_program("torchrun", torchrun, sizeof torchrun, NULL) == ONWARD_OK;
     const char *line = is_installed ? first_line(torchrun) : "";
-    bool names_python = begins_with(line, "#!/") && begins_with(strrchr(line, '/'), "/python");
-    const char *const names[] = {names_python ? line + 2 : "python3", "python3", "python"};
+    bool has_python = begins_with(line, "#!/") && begins_with(strrchr(line, '/'), "/python");
+    const char *const names[] = {has_python ? line + 2 : "python3", "python3", "python"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (find_program(names[i], python, sizeof python, NULL) == ONWARD_OK)
             return python;
-    options_refuse("gang: expected python3 in a directory of PATH, or a Python in $PYTHON_EXEC");
+    torchrun_refuse("expected python3 in a directory of PATH, or a Python in $PYTHON_EXEC");
 }
 
 bool torchrun_is_script(const char *word)
@@ -75,17 +75,49 @@ uint32_t torchrun_python_words(const struct torchrun_options *options, const cha
     bool is_module = options->values[TORCHRUN_MODULE] && !is_path;
     bool is_direct = options->values[TORCHRUN_NO_PYTHON] && !is_path;
     if (is_module && is_direct)
-        options_refuse("gang: --no-python with --module: expected one of them");
+        torchrun_refuse("--no-python with --module: expected one of them");
     if (is_direct && find_program(first, path, sizeof path, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
     if (is_direct || (!is_module && is_program(first)))
         return 0;
     if (!is_module && access(first, R_OK) != 0)
-        options_refuse("gang: %s: %m: expected a script of Python, or a module behind -m", first);
-    words[0] = find_python();
+        torchrun_refuse("%s: %m: expected a script of Python, or a module behind -m", first);
+    words[0] = torchrun_find_python();
     words[1] = (char *)"-u";
     words[2] = (char *)"-m";
     return is_module ? 3 : 2;
+}
+
+static bool names_python(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return begins_with(slash ? slash + 1 : path, "python") && !strchr(path, ' ');
+}
+
+uint32_t torchrun_unwrap(char *const *command, char *words[TORCHRUN_PYTHON_WORDS], uint32_t *taken)
+{
+    static char program[PATH_MAX], python[PATH_MAX];
+    static const char by_env[] = "#!/usr/bin/env ";
+    *taken = 0;
+    if (find_program(command[0], program, sizeof program, NULL) != ONWARD_OK)
+        return 0;
+    words[0] = program;
+    words[1] = (char *)"-u";
+    if (names_python(program)) {
+        uint32_t at = 1 + (command[1] && !strcmp(command[1], "-u"));
+        *taken = command[at] && (command[at][0] != '-' || !strcmp(command[at], "-m")) ? at : 0;
+        return *taken ? 2 : 0;
+    }
+    const char *line = first_line(program);
+    const char *name = line + (begins_with(line, by_env) ? strlen(by_env)
+                               : begins_with(line, "#!") ? 2
+                                                         : strlen(line));
+    if (!names_python(name) || find_program(name, python, sizeof python, NULL) != ONWARD_OK)
+        return 0;
+    words[0] = python;
+    words[2] = program;
+    *taken = 1;
+    return 3;
 }
 
 /* Only PyTorch knows which devices it can use. Releases before 2.6 have no torch.accelerator. */
@@ -100,12 +132,13 @@ static uint32_t count_devices(const char *kind)
         "print(devices.device_count() if devices.is_available() else 0)\n";
     static struct captured_result result;
     struct error error;
-    char *const command[] = {find_python(), (char *)"-c", (char *)code, (char *)kind, NULL};
+    char *const command[] = {torchrun_find_python(), (char *)"-c", (char *)code, (char *)kind,
+                             NULL};
     if (captured_run(command, import_limit_s, &result, &error) != ONWARD_OK)
-        options_refuse("gang: --nproc-per-node %s: %s", kind, error.text);
+        torchrun_refuse("--nproc-per-node %s: %s", kind, error.text);
     if (result.exit_status != 0)
-        options_refuse("gang: --nproc-per-node %s: %s did not count the devices: %s", kind,
-                       command[0], result.timed_out ? "no answer in time" : result.error_line);
+        torchrun_refuse("--nproc-per-node %s: %s did not count the devices: %s", kind, command[0],
+                        result.timed_out ? "no answer in time" : result.error_line);
     return (uint32_t)strtoul(result.output, NULL, 10);
 }
 
@@ -116,10 +149,10 @@ uint32_t torchrun_count_ranks(const char *text, uint32_t most)
         return (uint32_t)options_number("--nproc-per-node", text, 1, most);
     uint32_t count = strcmp(text, "cpu") != 0 ? count_devices(text) : 0;
     if (count == 0 && ends_with(text, "pu") && *text != 'c')
-        options_refuse("gang: --nproc-per-node %s: PyTorch finds no such device here", text);
+        torchrun_refuse("--nproc-per-node %s: PyTorch finds no such device here", text);
     count = count ? count : facts_core_count();
     if (count > most)
-        options_refuse("gang: --nproc-per-node %s: gives %u ranks: expected at most %u", text,
-                       count, most);
+        torchrun_refuse("--nproc-per-node %s: gives %u ranks: expected at most %u", text, count,
+                        most);
     return count;
 }

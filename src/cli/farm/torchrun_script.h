@@ -17,6 +17,14 @@ bool torchrun_is_script(const char *word);
 uint32_t torchrun_python_words(const struct torchrun_options *options, const char *first,
                                char *words[TORCHRUN_PYTHON_WORDS]);
 
+/* Rewrites a command that runs Python in another way, such as `python3 train.py' or a console
+ * script, as `PYTHON -u SCRIPT'. The result replaces the first *taken words, and is 0 words long
+ * for any other program. */
+uint32_t torchrun_unwrap(char *const *command, char *words[TORCHRUN_PYTHON_WORDS], uint32_t *taken);
+
+/* Returns the Python that torchrun would take, or refuses. */
+char *torchrun_find_python(void);
+
 /* Returns the ranks on each host for a value of --nproc-per-node, or refuses it. */
 uint32_t torchrun_count_ranks(const char *text, uint32_t most);
 

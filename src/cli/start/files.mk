@@ -16,6 +16,8 @@ libcli_la_SOURCES += \
 	src/cli/start/gang_hosts.h \
 	src/cli/start/same_inputs.c \
 	src/cli/start/same_inputs.h \
+	src/cli/start/script_start.c \
+	src/cli/start/script_start.h \
 	src/cli/start/settings.c \
 	src/cli/start/settings.h \
 	src/cli/start/start.c \

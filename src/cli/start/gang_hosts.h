@@ -1,4 +1,4 @@
-/* gang_hosts.h - gives a gang with a command line of torchrun one worker on each host. */
+/* gang_hosts.h - counts the workers on each host, for a command line of torchrun. */
 #ifndef CLI_GANG_HOSTS_H
 #define CLI_GANG_HOSTS_H
 

@@ -27,12 +27,12 @@ static void add_module(void *inputs, const char *name, const char *path)
 static void add_command(struct inputs *inputs, const struct task_record *record)
 {
     char path[PATH_MAX];
-    bool in_command = !is_kind(record, "farm") && !is_kind(record, "gang"), is_program = true;
+    bool in_command = !is_kind(record, "farm") && !task_record_has_ranks(record), is_program = true;
     for (uint32_t i = 0; i < record->argument_count; i++) {
         const char *word = record->arguments[i];
         if (!in_command) {
             inputs_add_text(inputs, word);
-            in_command = is_kind(record, "gang") && strcmp(word, "--") == 0;
+            in_command = task_record_has_ranks(record) && strcmp(word, "--") == 0;
             continue;
         }
         if (is_program && word[0] == '-' && i + 1 < record->argument_count) {
@@ -81,7 +81,8 @@ static void collect(struct same_inputs *same, const struct launch_options *optio
         inputs_add_mentioned(same->inputs, options->inputs.commands);
     if (options->inputs.lines)
         inputs_add_lines(same->inputs, options->inputs.lines);
-    if (!again && (is_kind(record, "run") || is_kind(record, "plain") || is_kind(record, "gang")))
+    if (!again &&
+        (is_kind(record, "run") || is_kind(record, "plain") || task_record_has_ranks(record)))
         inputs_add_standard_input(same->inputs);
 }
 

@@ -78,7 +78,7 @@ void settings_export(const struct launch_options *options, const char *base,
     export_text("ONWARD_JOINED", NULL);
     /* Some Open MPIs load PSM, whose handler would turn a program's SIGSEGV into exit status 1. */
     setenv("IPATH_NO_BACKTRACE", "1", 0);
-    farm_environment_export(!strcmp(record->program, "farm") || !strcmp(record->program, "gang"));
+    farm_environment_export(!strcmp(record->program, "farm") || task_record_has_ranks(record));
 }
 
 void settings_export_spawns(bool can_spawn)
@@ -100,7 +100,7 @@ static void export_grace(double grace_s)
 static double grace_s(const struct task_record *record)
 {
     const char *grace = task_record_option(record, "--grace");
-    bool is_farm = !strcmp(record->program, "farm"), is_gang = !strcmp(record->program, "gang");
+    bool is_farm = !strcmp(record->program, "farm"), is_gang = task_record_has_ranks(record);
     if (!is_farm && !is_gang)
         return 0;
     /* These defaults must match those of onward-gang and onward-farm. */

@@ -14,6 +14,7 @@
 #include "cli/start/gang_hosts.h"
 #include "cli/start/growing_job.h"
 #include "cli/start/same_inputs.h"
+#include "cli/start/script_start.h"
 #include "cli/start/settings.h"
 #include "cli/start/start_line.h"
 #include "cli/start/successor.h"
@@ -46,6 +47,7 @@ struct start_paths {
     char *hosts, *agent;                     /* from the batch job, or NULL */
     char *gang_hosts;                        /* see gang_hosts.h */
     uint32_t recorded_workers;               /* 0: as many as fit */
+    struct script_start script;
     struct same_inputs same;
     struct command_settings command; /* which mpirun runs the task, and how */
     struct mpirun_line line;
@@ -156,12 +158,13 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     task_viewer_init(&viewer, options->quiet);
     viewer.look = options->hooks.look;
     viewer.look_context = options->hooks.look_context;
-    viewer.is_gang = !strcmp(record->program, "gang");
+    viewer.has_ranks = task_record_has_ranks(record);
+    viewer.counts_seconds = !strcmp(record->program, "gang");
     viewer.keeps_stdout = options->json;
-    if (viewer.is_gang || !strcmp(record->program, "run") || !strcmp(record->program, "plain"))
+    if (viewer.has_ranks || !strcmp(record->program, "run") || !strcmp(record->program, "plain"))
         viewer.viewer.bytes = task_viewer_show_bytes;
     supervise_defaults(&settings);
-    settings.waits_for_members = viewer.is_gang;
+    settings.waits_for_members = viewer.has_ranks;
     settings.detect_s = options->detect_s;
     settings.wait_s = record->lost_hosts.wait_s;
     settings.hang_s = options->hang_s;
@@ -177,6 +180,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.job.give_back = options->job.give_back || options->job.nodes.most > 0;
     settings.job.nodes = options->job.nodes;
     settings.relay = *paths->relay ? paths->relay : NULL;
+    settings.preloader = paths->script.preloader[0] ? paths->script.preloader : NULL;
     settings.variables = &paths->line.variables;
     struct plain_settings plain = {.restart_command = record->plain.restart_command,
                                    .restart_file = record->plain.restart_file,
@@ -235,7 +239,8 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         return say_error(&error);
     settings_export_spawns(mpi_probe_allows_spawns(&allotment->command));
     settings_export(options, base, record);
-    if (start_line_keep_input(&paths->line, record, rundir, paths->again, &error) != ONWARD_OK)
+    if (script_start_prepare(&paths->script, record, rundir_path(rundir), &error) != ONWARD_OK ||
+        start_line_keep_input(&paths->line, record, rundir, paths->again, &error) != ONWARD_OK)
         return say_error(&error);
     struct notify *notify = NULL;
     if (options->notify &&
@@ -440,6 +445,8 @@ static int start_placed(const struct launch_options *options, struct task_record
         return start_own(options, record, again, paths, "onward-farm", "ONWARD_FARM");
     if (!strcmp(record->program, "gang"))
         return start_own(options, record, again, paths, "onward-gang", "ONWARD_GANG");
+    if (!strcmp(record->program, "torchrun"))
+        return start_own(options, record, again, paths, "onward-torchrun", "ONWARD_TORCHRUN");
     if (!strcmp(record->program, "plain"))
         return start_own(options, record, again, paths, "onward-rank", "ONWARD_RANK_PROGRAM");
     if (start_line_allows_resident(&paths->line) &&

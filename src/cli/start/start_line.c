@@ -95,7 +95,7 @@ bool start_line_allows_resident(const struct mpirun_line *line)
 
 static enum cores_habit find_habit(const struct task_record *record)
 {
-    if (is_kind(record, "farm") || is_kind(record, "gang"))
+    if (is_kind(record, "farm") || task_record_has_ranks(record))
         return CORES_UNBOUND;
     bool is_python =
         is_kind(record, "run") && python_program(record->arguments, record->argument_count);
@@ -179,7 +179,7 @@ int start_line_keep_input(const struct mpirun_line *line, const struct task_reco
                           const struct rundir *rundir, bool again, struct error *error)
 {
     char path[PATH_MAX];
-    bool is_gang = is_kind(record, "gang"), is_plain = is_gang || is_kind(record, "plain");
+    bool is_gang = task_record_has_ranks(record), is_plain = is_gang || is_kind(record, "plain");
     const char *reader = is_gang ? "-1" : line->input ? line->input : is_plain ? "0" : "all";
     enum source source = find_source();
     unsetenv(INPUT_VARIABLE); /* An enclosing task may have set both. */

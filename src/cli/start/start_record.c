@@ -87,7 +87,7 @@ int start_fix_ranks(const struct launch_options *options, struct task_record *re
 {
     if (!start_is_world(record))
         return ONWARD_OK;
-    if (strcmp(record->program, "run") != 0)
+    if (strcmp(record->program, "run") != 0 && strcmp(record->program, "torchrun") != 0)
         return error_set(error, ONWARD_ERR_INPUT,
                          "--recovery world: expected a program with onward_world.h");
     uint32_t ranks = record->subtask_count ? record->subtask_count : record->workers;

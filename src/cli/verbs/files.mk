@@ -25,6 +25,7 @@ libcli_la_SOURCES += \
 	src/cli/verbs/verb_help.c \
 	src/cli/verbs/verb_import.c \
 	src/cli/verbs/verb_join.c \
+	src/cli/verbs/verb_launchers.c \
 	src/cli/verbs/verb_lineup.c \
 	src/cli/verbs/verb_predict.c \
 	src/cli/verbs/verb_remove.c \

@@ -1,7 +1,8 @@
-/* verb_gang.c - onward gang: one command a rank, with the environment of torchrun.
+/* verb_gang.c - onward torchrun and onward gang: one command a rank, with the environment of
+ * torchrun. The first verb also saves the state of a script, and restores it.
  *
- * A line with a bare script or an option of torchrun means what it means to torchrun. With -n or
- * --nproc-per-worker it counts workers instead of nodes, and keeps onward's defaults. */
+ * A line with a bare script or an option of torchrun means what it means to torchrun. A gang with
+ * -n or --nproc-per-worker counts workers instead of nodes, and keeps onward's defaults. */
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,13 +27,14 @@
 enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, MAX_PER_WORKER = 256 };
 enum { MAX_GANG_RESTARTS = 1000000, NUMBER_BYTES = 16 };
 
-static const double max_seconds = 1e6;
+static const double max_seconds = 1e6, default_wait_s = 300;
 
 struct gang_options {
     struct launch_options launch;
     struct torchrun_options torchrun;
     struct passed_options passed; /* to onward-gang */
     int command_at;               /* the index of the command in argv */
+    uint32_t per_node;
     bool has_per_worker, has_restarts, has_grace;
 };
 
@@ -67,12 +69,12 @@ static error_t parse_gang(int key, char *text, struct argp_state *state)
         options->command_at = state->next;
         return 0;
     case ARGP_KEY_NO_ARGS:
-        options_refuse(
-            "gang: expected a script or a command, as in `onward gang --nproc-per-node 2 "
-            "train.py'");
+        torchrun_refuse("expected a script or a command, as in `onward %s --nproc-per-node 2 "
+                        "train.py'",
+                        torchrun_verb);
     case ARGP_KEY_SUCCESS:
         if (options->launch.step_count >= 0)
-            options_refuse("gang: --steps: a gang runs until its command ends");
+            torchrun_refuse("--steps: a gang runs until its command ends");
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -100,16 +102,33 @@ static const struct argp gang_argp = {
     .children = children,
 };
 
+static const struct argp_option script_option_table[] = {
+    OPTIONS_FIRST("nproc-per-node nnodes hosts module task"),
+    OPTIONS_WITHOUT("steps workers min max verify replace recovery " TORCHRUN_UNLISTED),
+    {"grace", KEY_GRACE, "SECONDS", 0,
+     "between SIGTERM and SIGKILL, for a script that does not train (default 30)", 0},
+    {NULL, 0, NULL, 0, NULL, 0}};
+static const struct argp script_argp = {
+    .options = script_option_table,
+    .parser = parse_gang,
+    .args_doc = "SCRIPT [ARGUMENT...]",
+    .doc = "Takes the place of torchrun, with its options. Copies the variables of the unchanged "
+           "SCRIPT "
+           "now and then. After a failure all ranks start again, and go on from that step.",
+    .children = children,
+};
+
 /* A copy of argv is parsed, because the command's own options must keep their underscores. */
-static void parse(struct gang_options *options, int argc, char **argv)
+static void parse(struct gang_options *options, const struct argp *argp, const char *name, int argc,
+                  char **argv)
 {
     static char **respelled;
     respelled = calloc((size_t)argc + 1, sizeof *respelled);
     if (!respelled)
-        options_refuse("gang: out of memory");
+        torchrun_refuse("out of memory");
     for (int i = 0; i < argc; i++)
         respelled[i] = torchrun_respell(argv[i]);
-    options_parse(&gang_argp, "onward gang", argc, respelled, options);
+    options_parse(argp, name, argc, respelled, options);
 }
 
 static void pass_streams(struct gang_options *options, enum torchrun_option option,
@@ -117,8 +136,8 @@ static void pass_streams(struct gang_options *options, enum torchrun_option opti
 {
     char *text = options->torchrun.values[option];
     if (text && gang_streams_of(text, 0) < 0)
-        options_refuse("gang: %s %s: expected 0, 1, 2 or 3, or these by local rank as in 0:1,1:2",
-                       name, text);
+        torchrun_refuse("%s %s: expected 0, 1, 2 or 3, or these by local rank as in 0:1,1:2", name,
+                        text);
     if (text)
         options_pass(&options->passed, passed_name, text);
 }
@@ -132,7 +151,7 @@ static void pass_output(struct gang_options *options)
     pass_streams(options, TORCHRUN_REDIRECTS, "--redirects", "--redirects");
     pass_streams(options, TORCHRUN_TEE, "--tee", "--tees");
     if (filter && filter[strspn(filter, "0123456789, ")])
-        options_refuse("gang: --local-ranks-filter %s: expected numbers, as in 0,1", filter);
+        torchrun_refuse("--local-ranks-filter %s: expected numbers, as in 0,1", filter);
     if (filter && *filter)
         options_pass(&options->passed, "--shown-ranks", filter);
     if (prefix && *prefix)
@@ -141,7 +160,7 @@ static void pass_output(struct gang_options *options)
         return;
     struct error error;
     if (file_make_directories(directory, &error) != ONWARD_OK)
-        options_refuse("gang: --log-dir: %s", error.text);
+        torchrun_refuse("--log-dir: %s", error.text);
     options_pass(&options->passed, "--log-dir", directory);
 }
 
@@ -173,14 +192,14 @@ static bool take_torchrun(struct gang_options *options)
     struct torchrun_options *torchrun = &options->torchrun;
     bool by_node = !options->launch.workers && !options->has_per_worker;
     if (!by_node && (torchrun->values[TORCHRUN_NNODES] || torchrun->values[TORCHRUN_NPROC]))
-        options_refuse("gang: expected either --nnodes and --nproc-per-node, or -n and "
-                       "--nproc-per-worker");
+        torchrun_refuse("expected either --nnodes and --nproc-per-node, or -n and "
+                        "--nproc-per-worker");
     torchrun_read_environment(torchrun);
     if (by_node && !torchrun_place(torchrun, &options->launch, &options->passed))
         return false;
     if (by_node && torchrun->values[TORCHRUN_NPROC]) {
-        snprintf(ranks, sizeof ranks, "%u",
-                 torchrun_count_ranks(torchrun->values[TORCHRUN_NPROC], MAX_PER_WORKER));
+        options->per_node = torchrun_count_ranks(torchrun->values[TORCHRUN_NPROC], MAX_PER_WORKER);
+        snprintf(ranks, sizeof ranks, "%u", options->per_node);
         options_pass(&options->passed, "--nproc-per-worker", ranks);
     }
     if (torchrun->values[TORCHRUN_ROLE])
@@ -207,26 +226,62 @@ static void name_in_job(struct task_record *record)
     record->task = task;
 }
 
-static int start_gang(struct gang_options *options, bool is_torchrun, char **command,
-                      uint32_t command_count)
+/* Lists the options and the command for the members. The caller frees record->arguments. */
+static void list_arguments(const struct gang_options *options, char *const *python,
+                           uint32_t python_count, char *const *command, struct task_record *record)
 {
-    uint32_t count = options->passed.count;
-    char **arguments = calloc(count + 1 + TORCHRUN_PYTHON_WORDS + command_count, sizeof *arguments);
+    uint32_t count = options->passed.count, command_count = 0;
+    while (command[command_count])
+        command_count++;
+    char **arguments = calloc(count + 2 + python_count + command_count, sizeof *arguments);
     if (!arguments)
-        options_refuse("gang: out of memory");
+        torchrun_refuse("out of memory");
     memcpy(arguments, options->passed.words, count * sizeof *arguments);
     arguments[count++] = (char *)"--";
-    if (is_torchrun)
-        count += torchrun_python_words(&options->torchrun, command[0], arguments + count);
-    memcpy(arguments + count, command, command_count * sizeof *arguments);
+    memcpy(arguments + count, python, python_count * sizeof *arguments);
+    memcpy(arguments + count + python_count, command, command_count * sizeof *arguments);
+    record->arguments = arguments;
+    record->argument_count = count + python_count + command_count;
+}
+
+static int start_gang(struct gang_options *options, bool is_torchrun, char **command)
+{
+    char *python[TORCHRUN_PYTHON_WORDS];
     struct task_record record = new_task(&options->launch, "gang", command[0]);
-    record.arguments = arguments;
-    record.argument_count = count + command_count;
+    uint32_t count =
+        is_torchrun ? torchrun_python_words(&options->torchrun, command[0], python) : 0;
+    list_arguments(options, python, count, command, &record);
     if (is_torchrun && !options->launch.task && batch_now())
         name_in_job(&record);
     int exit_code = start_task(&options->launch, &record, false);
     exit_code = gang_conclude(&options->launch, &record, exit_code);
-    free(arguments);
+    free(record.arguments);
+    return exit_code;
+}
+
+/* The record counts ranks, where the line counts nodes. */
+static int start_script(struct gang_options *options, char **command)
+{
+    struct launch_options *launch = &options->launch;
+    char *python[TORCHRUN_PYTHON_WORDS];
+    uint32_t taken = 0, count = torchrun_python_words(&options->torchrun, command[0], python);
+    count = count ? count : torchrun_unwrap(command, python, &taken);
+    if (count == 0)
+        say("warning: %s is no script of Python, so onward saves none of its state: after a "
+            "failure it "
+            "begins anew",
+            command[0]);
+    struct task_record record = new_task(launch, "torchrun", command[count == 2 ? taken : 0]);
+    list_arguments(options, python, count, command + taken, &record);
+    record.recovery = (char *)"world";
+    record.workers = launch->workers * options->per_node;
+    record.min_workers *= options->per_node;
+    record.lost_hosts.wait_s = launch->hosts.wait_s < 0 ? default_wait_s : launch->hosts.wait_s;
+    launch->workers = launch->min_workers = launch->max_workers = 0;
+    if (!launch->task && batch_now())
+        name_in_job(&record);
+    int exit_code = start_task(launch, &record, false);
+    free(record.arguments);
     return exit_code;
 }
 
@@ -238,7 +293,7 @@ static int gang_main(int argc, char **argv)
     launch_options_init(&options.launch);
     int default_restarts = options.launch.max_restarts;
     options.launch.max_restarts = -1;
-    parse(&options, argc, argv);
+    parse(&options, &gang_argp, "onward gang", argc, argv);
     char **command = argv + options.command_at;
     bool is_torchrun = options.torchrun.is_given || torchrun_is_script(command[0]);
     if (!is_torchrun && find_program(command[0], path, sizeof path, &error) != ONWARD_OK)
@@ -246,11 +301,34 @@ static int gang_main(int argc, char **argv)
     bool starts = !is_torchrun || take_torchrun(&options);
     if (options.launch.max_restarts < 0)
         options.launch.max_restarts = default_restarts;
-    int exit_code =
-        starts ? start_gang(&options, is_torchrun, command, (uint32_t)(argc - options.command_at))
-               : 0;
+    int exit_code = starts ? start_gang(&options, is_torchrun, command) : 0;
     launch_options_clear(&options.launch);
     return exit_code;
 }
 
+/* --max-restarts counts all restarts here. As under torchrun, it also covers a failure before the
+ * first step; without the option such a failure ends the task. */
+static int torchrun_main(int argc, char **argv)
+{
+    struct gang_options options = {.passed.verb = "torchrun", .per_node = 1};
+    struct launch_options *launch = &options.launch;
+    torchrun_verb = options.passed.verb;
+    launch_options_init(launch);
+    int default_restarts = launch->max_restarts;
+    launch->max_restarts = -1;
+    parse(&options, &script_argp, "onward torchrun", argc, argv);
+    if (launch->workers || launch->min_workers || launch->max_workers || launch->recovery)
+        torchrun_refuse(
+            "-n, --min, --max and --recovery are not for a script with fixed ranks: expected "
+            "--nnodes and --nproc-per-node");
+    int restarts = launch->max_restarts < 0 ? default_restarts : launch->max_restarts;
+    bool starts = take_torchrun(&options);
+    launch->max_restarts = restarts;
+    int exit_code = starts ? start_script(&options, argv + options.command_at) : 0;
+    launch_options_clear(launch);
+    return exit_code;
+}
+
+const struct verb verb_torchrun = {
+    "torchrun", "run an unchanged script of torchrun through failures", torchrun_main};
 const struct verb verb_gang = {"gang", "run a command once a rank, as torchrun does", gang_main};

@@ -109,7 +109,7 @@ static int resume_recorded(struct resume_input *input, const char *base,
     struct launch_options *options = &input->launch;
     struct task_record again = *record;
     bool is_ours = !strcmp(record->program, "train") || !strcmp(record->program, "farm") ||
-                   !strcmp(record->program, "gang") ||
+                   task_record_has_ranks(record) ||
                    ((!strcmp(record->program, "run") || !strcmp(record->program, "plain")) &&
                     record->argument_count > 0);
     if (!is_ours) {

@@ -28,7 +28,8 @@
 enum { MAX_SUBMIT_WORDS = 8 };
 
 static const double submit_limit_s = 60;
-static const char *const launching[] = {"train", "run", "farm", "gang", "resume", NULL};
+static const char *const launching[] = {"train",    "run",        "farm",      "gang", "resume",
+                                        "torchrun", "accelerate", "deepspeed", NULL};
 
 struct submit_input {
     const struct batch_system *system;
@@ -54,7 +55,7 @@ static const struct argp_option option_table[] = {
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp submit_argp = {
     .options = option_table,
-    .args_doc = "[SBATCH OPTION...] -- train|run|farm|gang|resume ARGUMENT...\n"
+    .args_doc = "[SBATCH OPTION...] -- torchrun|train|run|farm|gang|resume ARGUMENT...\n"
                 "--join TASK [SBATCH OPTION...]",
     .doc =
         "Writes a batch job script that trains through lost nodes, time limits and "
@@ -199,7 +200,7 @@ static const char *find_subject(const struct submit_input *input)
         const char *word = input->words[i];
         if (!strcmp(word, "--") && i + 1 < input->word_count)
             return input->words[i + 1];
-        if (!strcmp(verb, "gang") && ends_with(word, ".py"))
+        if (strcmp(verb, "run") != 0 && ends_with(word, ".py"))
             return word;
         if (word[0] != '-' && strcmp(verb, "run") != 0)
             last = word;

@@ -27,7 +27,7 @@ static void show_event(void *context, const json_t *event, bool in_seconds, doub
     struct task_viewer *viewer = context;
     char text[PROGRESS_LINE_BYTES];
     bool is_warning = !strcmp(event_text(event, "event"), "warning");
-    viewer->events.in_seconds = in_seconds || viewer->is_gang;
+    viewer->events.in_seconds = in_seconds || viewer->counts_seconds;
     viewer->events.restart_s = restart_s;
     if (progress_event(&viewer->events, event, text, sizeof text))
         (is_warning ? display_warning : display_line)(&viewer->display, text);
@@ -38,7 +38,7 @@ static void show_status(void *context, const struct run_status *status)
 {
     struct task_viewer *viewer = context;
     char text[PROGRESS_LINE_BYTES];
-    if (viewer->is_gang) /* its status is only a clock, which would disturb the ranks' output */
+    if (viewer->has_ranks) /* A line of status would disturb the ranks' own progress bars. */
         return;
     progress_status(status, text, sizeof text);
     display_status(&viewer->display, text);
@@ -67,7 +67,7 @@ static void show_ranks(struct task_viewer *viewer, int fd, const char *text, siz
 static void show_output(void *context, int fd, const char *text, size_t bytes)
 {
     struct task_viewer *viewer = context;
-    if (viewer->is_gang) {
+    if (viewer->has_ranks) {
         show_ranks(viewer, fd, text, bytes);
         show_ranks(viewer, fd, "\n", 1);
     } else {
@@ -78,7 +78,7 @@ static void show_output(void *context, int fd, const char *text, size_t bytes)
 void task_viewer_show_bytes(void *context, const char *bytes, size_t size)
 {
     struct task_viewer *viewer = context;
-    if (viewer->is_gang)
+    if (viewer->has_ranks)
         show_ranks(viewer, STDOUT_FILENO, bytes, size);
     else
         display_bytes(&viewer->display, STDOUT_FILENO, bytes, size);

@@ -9,7 +9,8 @@ struct task_viewer {
     struct viewer viewer; /* for the launcher */
     struct display display;
     struct progress_events events;
-    bool is_gang;
+    bool has_ranks;      /* The output comes through gang_tee.c. */
+    bool counts_seconds; /* The task has no steps, as a gang. */
     bool keeps_stdout; /* Standard output is for JSON, so a gang's output goes to standard error. */
     bool is_escaped[2]; /* for standard error and output: the last byte was GANG_ESCAPE */
     /* A verb may show more in each turn. */

@@ -44,10 +44,11 @@ uint32_t supervisor_fitting_members(const struct supervisor *s)
     return smaller(slots, s->wanted);
 }
 
-/* A new task must fit, and a user who gave --wait prefers other hosts to crowded ones. */
+/* A new task must fit, and a user who gave --wait prefers other hosts to crowded ones. Members that
+ * only save their state on crowded hosts do that waiting themselves. */
 bool supervisor_oversubscribes(const struct supervisor *s)
 {
-    return s->policy.may_oversubscribe && s->policy.wait_s <= 0 &&
+    return s->policy.may_oversubscribe && (s->policy.wait_s <= 0 || s->policy.refills_soon) &&
            (s->starts > 0 || !s->policy.is_new);
 }
 

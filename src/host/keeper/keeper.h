@@ -56,6 +56,7 @@ struct keeper {
         pid_t pid; /* 0: the entry is free */
         json_int_t caller;
     } daemons[KEEPER_DAEMONS];
+    pid_t preloader;           /* outlives mpirun, with the imports of a script; 0: none */
     struct programs *programs; /* NULL until the launcher asks for some */
 };
 

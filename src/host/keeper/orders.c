@@ -42,7 +42,8 @@ struct sparing {
 static bool is_spared(void *context, pid_t child)
 {
     const struct sparing *sparing = context;
-    return (sparing->keeper->programs &&
+    return child == sparing->keeper->preloader ||
+           (sparing->keeper->programs &&
             programs_owns(sparing->keeper->programs, child, sparing->incarnation)) ||
            (sparing->incarnation && leftovers_incarnation(child) == sparing->incarnation);
 }
@@ -163,6 +164,7 @@ void orders_abandon(struct keeper *keeper)
 {
     programs_close(keeper->programs, 0);
     keeper->programs = NULL;
+    keeper->preloader = 0;
     kill_all(keeper, 0, false, 0);
     /* A killed launcher's pipe may close before its lock on the session directory is released. */
     double deadline_s = clock_now_s() + kill_limit_s;
@@ -176,6 +178,7 @@ static void part(struct keeper *keeper, const json_t *order)
     struct rundir *rundir = NULL;
     programs_close(keeper->programs, exit_grace_s);
     keeper->programs = NULL;
+    keeper->preloader = 0;
     bool is_clean = kill_all(keeper, 0, true, number(order, "before"));
     if (is_clean && json_is_true(json_object_get(order, "copies")) &&
         rundir_open(keeper->task.base, keeper->task.task, NULL, &rundir, NULL) == ONWARD_OK)
@@ -309,6 +312,8 @@ void orders_reap(struct keeper *keeper)
 {
     int status;
     for (pid_t pid; (pid = child_reap_any(&status)) > 0;) {
+        if (pid == keeper->preloader)
+            keeper->preloader = 0;
         if (keeper->programs && programs_take_exit(keeper->programs, pid, status))
             continue;
         for (int i = 0; i < KEEPER_DAEMONS; i++) {
@@ -367,6 +372,24 @@ static void run_programs(struct keeper *keeper, const json_t *order)
     unsetenv(KEEPER_VARIABLE);
 }
 
+/* A host without a preloader only starts its ranks more slowly. */
+static void run_preloader(struct keeper *keeper, const json_t *order)
+{
+    char **arguments = orders_decode_words(json_object_get(order, "arguments"));
+    char *directory = channel_decode(json_object_get(order, "directory"), NULL);
+    struct child_plan plan = {.arguments = arguments,
+                              .directory = directory,
+                              .input = CHILD_NULL,
+                              .output = CHILD_NULL,
+                              .error_output = CHILD_NULL};
+    struct child child;
+    if (!keeper->preloader && arguments && arguments[0] &&
+        child_launch(&child, &plan, NULL) == ONWARD_OK)
+        keeper->preloader = child.pid;
+    orders_free_words(arguments);
+    free(directory);
+}
+
 /* The first order brings the user's environment, which all children of the keeper inherit. */
 static void take_variables(struct keeper *keeper, const json_t *list)
 {
@@ -390,7 +413,7 @@ void orders_obey(struct keeper *keeper, const json_t *order)
                   {"kill", kill_one},         {"charter", orphan_take_charter},
                   {"signal", signal_ranks},   {"daemon", start_daemon},
                   {"programs", run_programs}, {"stacks", stacks_send},
-                  {"survey", survey}};
+                  {"survey", survey},         {"preloader", run_preloader}};
     const char *name = json_string_value(json_object_get(order, "order"));
     take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)

@@ -98,6 +98,21 @@ bool find_installed(const char *configured, char *path, size_t path_bytes)
     return used >= 0 && (size_t)used < path_bytes;
 }
 
+int find_library(const char *name, char *path, size_t path_bytes, struct error *error)
+{
+    static const char *const configured[] = {ONWARD_BINDIR "/.libs", ONWARD_LIBDIR};
+    char directory[PATH_MAX], found[2 * PATH_MAX];
+    for (size_t i = 0; i < sizeof configured / sizeof *configured; i++) {
+        if (!find_installed(configured[i], directory, sizeof directory))
+            continue;
+        snprintf(found, sizeof found, "%s/%s", directory, name);
+        if (realpath(found, directory) &&
+            snprintf(path, path_bytes, "%s", directory) < (int)path_bytes)
+            return ONWARD_OK;
+    }
+    return error_set(error, ONWARD_ERR_NOT_FOUND, "%s: expected it in %s", name, ONWARD_LIBDIR);
+}
+
 int find_own(const char *name, const char *variable, char *path, size_t path_bytes,
              struct error *error)
 {

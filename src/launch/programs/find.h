@@ -17,6 +17,9 @@ int find_own(const char *name, const char *variable, char *path, size_t path_byt
  * long. */
 bool find_installed(const char *configured, char *path, size_t path_bytes);
 
+/* Finds one of onward's shared libraries, in a build tree or in the installation. */
+int find_library(const char *name, char *path, size_t path_bytes, struct error *error);
+
 /* Finds a program as execvp would. A missing program is ONWARD_ERR_INPUT. */
 int find_program(const char *name, char *path, size_t path_bytes, struct error *error);
 

@@ -146,6 +146,25 @@ static bool find_site(char *folder, size_t folder_bytes)
            access(folder, X_OK) == 0;
 }
 
+/* A build tree lies in the source's folder. */
+int python_find_entry(char *path, size_t path_bytes, struct error *error)
+{
+    static const char name[] = "onward_script.py";
+    char folder[PATH_MAX];
+    bool is_found =
+        find_site(folder, sizeof folder) || find_installed(ONWARD_BINDIR, folder, sizeof folder);
+    if (is_found && snprintf(path, path_bytes, "%s/%s", folder, name) < (int)path_bytes &&
+        access(path, R_OK) != 0)
+        is_found = snprintf(path, path_bytes, "%s/../python/onward/_site/%s", folder, name) <
+                   (int)path_bytes;
+    if (is_found && realpath(path, folder) &&
+        snprintf(path, path_bytes, "%s", folder) < (int)path_bytes)
+        return ONWARD_OK;
+    return error_set(error, ONWARD_ERR_NOT_FOUND,
+                     "expected %s/site/%s, or the module onward in PYTHONPATH", ONWARD_DATADIR,
+                     name);
+}
+
 /* A script may replace PYTHONPATH. The trainer then finds torchrun's variables, and fails with the
  * text in the port. Otherwise each process would train alone. */
 int python_prepare_ranks(struct error *error)

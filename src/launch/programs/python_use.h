@@ -3,6 +3,7 @@
 #define LAUNCH_PYTHON_USE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/error.h"
@@ -16,6 +17,9 @@ void python_take_variables(char *const *pairs, uint32_t count);
 
 /* With PYTHON_RANKS, makes each Python of the program load onward as it starts. */
 int python_prepare_ranks(struct error *error);
+
+/* Finds the script by which the ranks of `onward torchrun` begin. */
+int python_find_entry(char *path, size_t path_bytes, struct error *error);
 
 /* Finds the first script (FILE.py, or a file whose first line names python) or module (-m MODULE)
  * in the command. Returns that word if the program imports onward, directly or through the

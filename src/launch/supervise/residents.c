@@ -22,11 +22,39 @@ static const struct link *find_own_link(const struct supervision *s)
     return found;
 }
 
+static void add(json_t *list, const char *text)
+{
+    json_array_append_new(list, channel_encode(text, strlen(text)));
+}
+
+static json_t *encode_directory(void)
+{
+    char directory[PATH_MAX];
+    return getcwd(directory, sizeof directory) ? channel_encode(directory, strlen(directory))
+                                               : NULL;
+}
+
+/* Hosts without ranks get a preloader too, since they may replace a lost host. */
+static void order_preloaders(const struct supervision *s)
+{
+    for (uint32_t host = 0; s->settings->preloader && host < s->places->count; host++) {
+        struct link *link = s->keepers.links[host];
+        if (!link || link->has_failed)
+            continue;
+        json_t *arguments = json_array();
+        for (const char *const *word = s->settings->preloader; *word; word++)
+            add(arguments, *word);
+        link_send(link, json_pack("{s:s, s:o, s:o*}", "order", "preloader", "arguments", arguments,
+                                  "directory", encode_directory()));
+    }
+}
+
 /* A spawned relay would find no program, so every new member comes with a new mpirun. */
 void residents_prepare(struct supervision *s, struct command_settings *command)
 {
     const struct link *own = find_own_link(s);
     unsetenv(KEEPER_VARIABLE);
+    order_preloaders(s);
     if (!s->supervisor.policy.is_resident)
         return;
     command->program = &s->settings->relay;
@@ -35,11 +63,6 @@ void residents_prepare(struct supervision *s, struct command_settings *command)
     setenv("ONWARD_NO_SPAWN", "1", 1);
     if (own)
         setenv(KEEPER_VARIABLE, own->token, 1);
-}
-
-static void add(json_t *list, const char *text)
-{
-    json_array_append_new(list, channel_encode(text, strlen(text)));
 }
 
 /* A program that starts for a changeover belongs to the mpirun that will follow. The keeper
@@ -63,7 +86,6 @@ static json_t *list_environment(const struct supervision *s, uint32_t host)
 
 void residents_order(struct supervision *s, uint32_t host, uint32_t count)
 {
-    char directory[PATH_MAX];
     const struct command_settings *command = &s->settings->allotment->command;
     struct link *link = s->keepers.links[host];
     if (!link || link->has_failed)
@@ -74,8 +96,5 @@ void residents_order(struct supervision *s, uint32_t host, uint32_t count)
     link_send(link, json_pack("{s:s, s:i, s:b, s:s, s:o, s:o, s:o*}", "order", "programs", "count",
                               (int)count, "for_good", !s->supervisor.policy.is_resident, "address",
                               link->token, "arguments", arguments, "environment",
-                              list_environment(s, host), "directory",
-                              getcwd(directory, sizeof directory)
-                                  ? channel_encode(directory, strlen(directory))
-                                  : NULL));
+                              list_environment(s, host), "directory", encode_directory()));
 }

@@ -150,6 +150,9 @@ void control_take(struct onward *ow, const void *bytes, size_t size)
         control_feed(ow,
                      (struct controller_event){.type = EVENT_OCCUPIED, .member = message.member});
         break;
+    case MESSAGE_RESTS:
+        controller_save_resting(ow->control->core, message.step);
+        break;
     case MESSAGE_GIVE_UP:
         note_step(ow, &message, message.step);
         message.text[sizeof message.text - 1] = '\0';

@@ -26,7 +26,7 @@ static void add_command_line(struct inputs *inputs)
 
 static struct inputs *collect(const struct onward *ow)
 {
-    static const char *const verbs[] = {"train", "farm", "gang", NULL};
+    static const char *const verbs[] = {"train", "farm", "gang", "torchrun", NULL};
     const char *program = ow->options.program, *lines = getenv(INPUTS_LINES_VARIABLE);
     struct inputs *inputs = inputs_create(is_one_of(program, verbs) ? program : "run", NULL);
     if (lines && strcmp(program, "train") == 0)

@@ -38,6 +38,7 @@ enum message_kind {
     ORDER_COMPARE,      /* controller: the workers' states differed; compare them soon */
     MESSAGE_OCCUPIED,   /* relay: it has a program, and the seats show it as vacant */
     ORDER_DEAL,         /* controller, to worker 0: pace.deal, and array_count ranges behind it */
+    MESSAGE_RESTS,      /* worker 0: no step follows soon, so a checkpoint must be of this one */
     MESSAGE_PROGRAM     /* the program's own data, after a struct program_head (service.c) */
 };
 

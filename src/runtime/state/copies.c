@@ -93,9 +93,12 @@ static void measure_step(struct onward *ow)
 }
 
 /* Returns the number of steps between copies that keeps their cost within COST_DIVISOR's limit. */
-static int64_t wanted_interval(const struct copies *copies)
+static int64_t wanted_interval(const struct onward *ow)
 {
+    const struct copies *copies = &ow->state->copies;
     int64_t interval = copies->cost_ns * COST_DIVISOR / copies->times.step_ns + 1;
+    int64_t longest = own_state_longest_interval(ow);
+    interval = interval < longest ? interval : longest;
     return interval < MAX_INTERVAL ? interval : MAX_INTERVAL;
 }
 
@@ -152,7 +155,7 @@ static bool agree(struct onward *ow, struct copies_agreement *agreed)
     const struct copies_times *times = &copies->times;
     struct partner *partner = copies->flight.partner;
     bool is_under_way = flight_is_under_way(ow);
-    int64_t values[] = {wanted_interval(copies),
+    int64_t values[] = {wanted_interval(ow),
                         copies->has_failed,
                         is_under_way,
                         copies->flight.has_failed || copies->flight.lacks_partner,
@@ -255,7 +258,8 @@ bool copies_step(struct onward *ow)
         mark_counted_limit(ow, -1);
         return false;
     }
-    bool is_due = copies_are_due(ow), is_judged = is_due || awaits_last_set(ow);
+    bool is_due = copies_are_due(ow) && !own_state_is_absent(ow);
+    bool is_judged = is_due || awaits_last_set(ow);
     if ((!is_judged && ow->complete_step < copies->settle_step) ||
         (is_last && !copies->cadence.is_each_step) || !shards_any(ow))
         return false;
@@ -353,10 +357,12 @@ void copies_find(struct onward *ow, struct copy_id **ids, uint32_t *count)
     if (shards_any(ow) && error.code == ONWARD_ERR_IO)
         unread_note(ow, ONWARD_ERR_IO, error.text);
     *ids = shards_any(ow) ? calloc((size_t)list.count + 1, sizeof **ids) : NULL;
-    *count = *ids ? list.count : 0;
-    for (uint32_t i = 0; i < *count; i++) {
-        (*ids)[i] = list.files[i].id;
-        (*ids)[i].is_unread = unread_has_copy(ow, &list.files[i].id);
+    *count = 0;
+    for (uint32_t i = 0; *ids && i < list.count; i++) {
+        if (own_state_refuses(ow, list.files[i].id.incarnation))
+            continue;
+        (*ids)[*count] = list.files[i].id;
+        (*ids)[(*count)++].is_unread = unread_has_copy(ow, &list.files[i].id);
     }
     free(list.files);
 }

@@ -26,10 +26,17 @@ int own_state_declare(struct onward *ow)
     int array,
         code = onward_shard(ow, "ranks.bytes", ONWARD_BYTE, 1, &length, lay_out, NULL, &array);
     ow->arrays[0].is_ragged = code == ONWARD_OK;
-    ow->state->own.step = -1;
+    ow->state->own.step = ow->state->own.passed_step = -1;
     if (ow->control)
         controller_skip_final_checkpoint(ow->control->core);
     return code;
+}
+
+int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation)
+{
+    ow->state->own.is_lent = true;
+    ow->state->own.refused_incarnation = refused_incarnation;
+    return own_state_declare(ow);
 }
 
 bool own_state_is_used(const struct onward *ow)
@@ -42,10 +49,31 @@ bool own_state_is_gone(const struct onward *ow)
     return own_state_is_used(ow) && ow->complete_step >= ow->options.step_count;
 }
 
-bool own_state_is_stale(const struct onward *ow)
+bool own_state_is_absent(const struct onward *ow)
 {
-    return own_state_is_used(ow) && !own_state_is_gone(ow) &&
-           ow->state->own.step != ow->complete_step;
+    return own_state_is_gone(ow) ||
+           (own_state_is_used(ow) && ow->state->own.passed_step == ow->complete_step);
+}
+
+bool own_state_is_wanted(const struct onward *ow, bool is_due)
+{
+    const struct own_state *own = &ow->state->own;
+    return own_state_is_used(ow) && !own_state_is_absent(ow) && own->step != ow->complete_step &&
+           (is_due || own->is_lent);
+}
+
+bool own_state_refuses(const struct onward *ow, int64_t incarnation)
+{
+    return own_state_is_used(ow) && incarnation <= ow->state->own.refused_incarnation;
+}
+
+/* A script's first copies are slow, and they show what cannot be copied. So they come after 2, 4,
+ * 8 steps and so on, whatever they cost. */
+int64_t own_state_longest_interval(const struct onward *ow)
+{
+    return own_state_is_used(ow) && ow->state->own.is_lent && ow->complete_step > 0
+               ? ow->complete_step
+               : INT64_MAX;
 }
 
 static struct array_part *held(const struct onward *ow)
@@ -93,15 +121,31 @@ int own_state_add(struct onward *ow, const void *bytes, uint64_t size)
     return ONWARD_OK;
 }
 
-void own_state_end(struct onward *ow)
+static void describe(struct onward *ow, void *bytes, int64_t filling_ns)
 {
-    struct own_state *own = &ow->state->own;
     struct array_part *part = held(ow);
-    ow->arrays[0].data = part->data;
+    ow->arrays[0].data = bytes;
     ow->arrays[0].dims[0] = part->elements;
     part->slabs[0] = slab_whole(1, &part->elements);
-    own->step = ow->complete_step;
-    own->filling_ns = clock_ns() - own->begin_ns;
+    ow->state->own.step = ow->complete_step;
+    ow->state->own.filling_ns = filling_ns;
+}
+
+void own_state_end(struct onward *ow)
+{
+    describe(ow, held(ow)->data, clock_ns() - ow->state->own.begin_ns);
+}
+
+void own_state_lend(struct onward *ow, void *bytes, uint64_t size, int64_t filling_ns)
+{
+    resize(held(ow), 1, NULL); /* The restored part is not needed any more. */
+    held(ow)->elements = size;
+    describe(ow, bytes, filling_ns);
+}
+
+void own_state_pass(struct onward *ow)
+{
+    ow->state->own.passed_step = ow->complete_step;
 }
 
 int64_t own_state_filling_ns(const struct onward *ow)

@@ -16,13 +16,24 @@ struct own_state {
     int64_t step;        /* whose state the part holds; -1: none */
     uint64_t room_bytes; /* of the part's buffer, once it has grown */
     int64_t begin_ns, filling_ns;
+    bool is_lent;                /* the caller owns the bytes; see own_state_declare_lent */
+    int64_t passed_step;         /* the step whose state the caller cannot give; -1: none */
+    int64_t refused_incarnation; /* copies of this incarnation and earlier ones are not restored */
 };
 
 int own_state_declare(struct onward *ow);
+/* For a member whose state lies in another process. onward_next returns OWN_STATE_WANTED before
+ * every step, and before it has waited for any other worker. The caller answers with own_state_lend
+ * or own_state_pass, and all workers must answer alike. */
+int own_state_declare_lent(struct onward *ow, int64_t refused_incarnation);
 bool own_state_is_used(const struct onward *ow);
-/* Returns whether the part lacks the state of complete_step, and the program could still give it.
- */
-bool own_state_is_stale(const struct onward *ow);
+/* Returns whether onward_next has to ask for the state of complete_step. */
+bool own_state_is_wanted(const struct onward *ow, bool is_due);
+/* Returns whether nothing can be saved at complete_step. */
+bool own_state_is_absent(const struct onward *ow);
+bool own_state_refuses(const struct onward *ow, int64_t incarnation);
+/* Returns the most steps that may lie before the next copy. */
+int64_t own_state_longest_interval(const struct onward *ow);
 /* Returns whether the program has left its loop, so that nothing can be saved any more. */
 bool own_state_is_gone(const struct onward *ow);
 
@@ -33,6 +44,10 @@ const void *own_state_restored(struct onward *ow, uint64_t *size);
 void own_state_begin(struct onward *ow);
 int own_state_add(struct onward *ow, const void *bytes, uint64_t size);
 void own_state_end(struct onward *ow);
+/* The bytes must stay as they are until onward_next has returned ONWARD_STEP. */
+void own_state_lend(struct onward *ow, void *bytes, uint64_t size, int64_t filling_ns);
+/* A copy that is due follows the next step, and a checkpoint is ordered again. */
+void own_state_pass(struct onward *ow);
 /* Returns how long the newest filling took; 0 in a task without such a state. */
 int64_t own_state_filling_ns(const struct onward *ow);
 

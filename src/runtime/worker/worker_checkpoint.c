@@ -253,6 +253,16 @@ bool worker_checkpoint_is_due(const struct onward *ow)
     return is_due(ow);
 }
 
+int64_t worker_checkpoint_step(const struct onward *ow)
+{
+    return ow->worker->checkpoint.step;
+}
+
+bool worker_checkpoint_stops(const struct onward *ow)
+{
+    return ow->worker->checkpoint.step >= 0 && ow->worker->checkpoint.waits;
+}
+
 /* Returns whether a due checkpoint waits for the previous save. Only the last checkpoint waits: it
  * delays no step, and no later one would make up for its failure. */
 static bool is_put_off(const struct onward *ow)
@@ -297,7 +307,7 @@ void worker_checkpoint(struct onward *ow)
     if (ow->worker->checkpoint.step < 0 || ow->worker->checkpoint.step > ow->complete_step ||
         is_put_off(ow) || (is_due(ow) && kept_has_shards(ow)))
         return;
-    bool is_now = is_due(ow) && !own_state_is_gone(ow) &&
+    bool is_now = is_due(ow) && !own_state_is_absent(ow) &&
                   !(ow->kept && kept_is_saver(ow) && kept_may_lack_data(ow));
     struct message message = take_order(ow);
     if (!is_now)

@@ -48,6 +48,9 @@ struct roll_pause worker_checkpoint_pause(const struct onward *ow);
 /* Collective over the team, once a roll call has found all workers ready. */
 void worker_checkpoint_together(struct onward *ow);
 bool worker_checkpoint_is_due(const struct onward *ow);
+/* Return the step of the ordered checkpoint or -1, and whether the task stops behind it. */
+int64_t worker_checkpoint_step(const struct onward *ow);
+bool worker_checkpoint_stops(const struct onward *ow);
 /* Whether the next step has to wait for the checkpoint. */
 bool worker_holds(const struct onward *ow);
 /* Describes the shard being saved. Returns zeros if there is none. */

@@ -25,6 +25,7 @@ libstore_la_SOURCES += \
 	src/store/checkpoint/checkpoint_safetensors.c \
 	src/store/checkpoint/copy.c \
 	src/store/checkpoint/copy.h \
+	src/store/checkpoint/script_part.h \
 	src/store/checkpoint/slab.c \
 	src/store/checkpoint/slab.h \
 	src/store/checkpoint/slab_cover.c

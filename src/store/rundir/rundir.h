@@ -129,7 +129,9 @@ int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int6
 int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
                           struct error *error);
 void task_record_clear(struct task_record *record);
-/* Returns an option's value from the arguments of onward-farm or onward-gang. The result is "" for
+/* Returns whether the task runs a command once a rank, as onward gang and onward torchrun do. */
+bool task_record_has_ranks(const struct task_record *record);
+/* Returns an option's value from the arguments of such a task, or of a farm. The result is "" for
  * an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
 

@@ -173,3 +173,8 @@ const char *task_record_option(const struct task_record *record, const char *nam
             return i + 1 < count ? record->arguments[i + 1] : "";
     return NULL;
 }
+
+bool task_record_has_ranks(const struct task_record *record)
+{
+    return !strcmp(record->program, "gang") || !strcmp(record->program, "torchrun");
+}

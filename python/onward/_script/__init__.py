@@ -1,0 +1,1 @@
+"""Brings an unchanged script back to its place, for `onward torchrun` (doc/developers/scripts.md)."""

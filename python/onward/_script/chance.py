@@ -1,0 +1,152 @@
+"""Makes the setup of a new start repeat the first one: the same seeds, the same clock, the same names.
+
+Until the first step has ended, each function of the table notes its results by the line that calls it. A later
+start gets those results again. So a script without a seed splits its data alike, and a folder that is named
+by the clock keeps its name.
+"""
+import ctypes
+import datetime
+import functools
+import gc
+import importlib
+import os
+import random
+import sys
+import time
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+
+from .._ranks.imports import after_import
+from .._variables.ownership import is_own_file
+from . import place
+
+_MOST_CALLS, _MOST_LINES = 16, 1000
+
+
+def _same(value: Any) -> Any:
+    return value
+
+
+class Row(NamedTuple):
+    module: str
+    name: str
+    for_libraries: bool = False  # A library's timeouts and secrets must not repeat.
+    most_arguments: int = 0  # With more, the result is no chance.
+    store: Callable[[Any], Any] = _same
+    load: Callable[[Any], Any] = _same
+
+
+_TABLE = (
+    Row("time", "time"), Row("time", "time_ns"), Row("time", "ctime"), Row("time", "asctime"),
+    Row("time", "strftime", True, 1),
+    Row("time", "localtime", True, 0, list, lambda parts: time.struct_time(parts)),
+    Row("time", "gmtime", True, 0, list, lambda parts: time.struct_time(parts)),
+    Row("os", "urandom", False, 1, bytes.hex, bytes.fromhex),
+    Row("secrets", "token_hex", False, 1), Row("secrets", "randbits", False, 1),
+    Row("uuid", "uuid4", False, 0, str, lambda text: sys.modules["uuid"].UUID(text)),
+    Row("numpy.random.bit_generator", "randbits", True, 1),
+)
+
+
+def _import_name(module: str, name: str) -> Any:
+    return getattr(importlib.import_module(module), name)
+
+
+class _Repeatable:
+    """Unlike a function, this does not become a method when a class stores it."""
+
+    def __init__(self, chance: "Chance", row: Row, plain: Any) -> None:
+        functools.update_wrapper(self, plain)
+        self._chance, self._row, self._plain = chance, row, plain
+
+    def __call__(self, *arguments: Any, **options: Any) -> Any:
+        value, row = self._plain(*arguments, **options), self._row
+        if not place.is_on() or not self._chance.is_on or options or len(arguments) > row.most_arguments:
+            return value
+        return row.load(self._chance.repeat(row.name, row.store(value), row.for_libraries))
+
+    def __reduce__(self) -> Any:
+        return _import_name, self._row[:2]
+
+
+class Chance:
+    def __init__(self, record: Optional[Dict[str, Any]]) -> None:
+        self.record = record or {"seed": int.from_bytes(os.urandom(4), "little"), "results": {}}
+        self.is_on = True
+        self._counts: Dict[str, int] = {}
+        self._undo: List[Tuple[Any, str, Any]] = []
+        seed = self.record["seed"]
+        random.seed(seed)
+        after_import("numpy.random", lambda module: module.seed(seed))
+        after_import("torch", self._seed_torch)
+        for row in _TABLE:
+            after_import(row.module, functools.partial(self._wrap, row))
+        self._wrap_clock()
+        self._wrap_seeding()
+
+    def repeat(self, name: str, value: Any, for_libraries: bool = True) -> Any:
+        """Returns what the first start got in the place of `value`. The caller's caller is the line."""
+        frame = sys._getframe(2)
+        if not self.is_on or not (for_libraries or is_own_file(frame.f_code.co_filename)):
+            return value
+        key, results = f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}:{name}", self.record["results"]
+        count = self._counts[key] = self._counts.get(key, -1) + 1
+        if count < len(results.get(key, ())):
+            return results[key][count]
+        if count < _MOST_CALLS and (key in results or len(results) < _MOST_LINES):
+            results.setdefault(key, []).append(value)
+        return value
+
+    def _replace(self, names: Dict[str, Any], name: str, new: Any) -> None:
+        if self.is_on and name in names:
+            self._undo.append((names, name, names[name]))
+            names[name] = new
+
+    def _wrap(self, row: Row, module: Any) -> None:
+        self._replace(vars(module), row.name, _Repeatable(self, row, getattr(module, row.name, None)))
+
+    def _seed_torch(self, torch: Any) -> None:
+        def seed() -> int:
+            number = self.repeat("seed", random.SystemRandom().getrandbits(63))
+            torch.manual_seed(number)
+            return number
+
+        torch.manual_seed(self.record["seed"])
+        self._replace(vars(torch), "seed", seed)
+
+    def _wrap_seeding(self) -> None:
+        plain = random.Random.seed
+
+        def seed(generator: Any, a: Any = None, version: int = 2) -> None:
+            caller = sys._getframe(1)
+            caller = caller.f_back if caller.f_back and caller.f_globals is vars(random) else caller
+            if a is None and place.is_on() and is_own_file(caller.f_code.co_filename):
+                a = self.repeat("seed", random.SystemRandom().getrandbits(64))
+            plain(generator, a, version)
+
+        self._replace(vars(random), "seed", functools.partial(seed, vars(random)["_inst"]))
+        self._replace(gc.get_referents(vars(random.Random))[0], "seed", seed)
+        _notice_change(random.Random)
+
+    def _wrap_clock(self) -> None:
+        """A subclass in the place of datetime would break isinstance(), so the class itself is changed."""
+        for kind, name in ((datetime.datetime, "now"), (datetime.datetime, "utcnow"), (datetime.date, "today")):
+            def read(asking: Any, *zone: Any, plain: Any = vars(kind)[name], **named: Any) -> Any:
+                value = plain(asking, *zone, **named)
+                if not place.is_on() or asking not in (datetime.datetime, datetime.date):
+                    return value
+                first = asking.fromisoformat(self.repeat("now", value.isoformat()))
+                return first.astimezone(value.tzinfo) if getattr(value, "tzinfo", None) else first
+
+            self._replace(gc.get_referents(vars(kind))[0], name, classmethod(read))
+            _notice_change(kind)
+
+    def end(self) -> None:
+        self.is_on = False
+        for names, name, plain in self._undo:
+            names[name] = plain
+        for kind in (random.Random, datetime.date, datetime.datetime):
+            _notice_change(kind)
+
+
+def _notice_change(kind: type) -> None:
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(kind))

@@ -1,0 +1,39 @@
+"""The random generators that a script uses without naming them."""
+import random
+import sys
+from typing import Any, Dict, List
+
+import torch
+
+from .._variables.rules import calls_row
+
+
+def on_host() -> List[Any]:
+    numpy = sys.modules.get("numpy.random")
+    return [torch.default_generator, vars(random)["_inst"], numpy.mtrand._rand if numpy else None]
+
+
+def everywhere() -> List[Any]:
+    has_gpu = torch.cuda.is_initialized()
+    return [*on_host(), torch.cuda.default_generators[torch.cuda.current_device()] if has_gpu else None]
+
+
+def read(generators: List[Any]) -> List[Any]:
+    return [None if each is None else calls_row(type(each)).get(each) for each in generators]
+
+
+def write(generators: List[Any], states: List[Any]) -> None:
+    for generator, state in zip(generators, states):
+        if generator is not None and state is not None:
+            calls_row(type(generator)).put(generator, state)
+
+
+def keep_changed(before: List[Any], after: List[Any]) -> List[Any]:
+    """Returns the states of on_host() that have changed, and None for the others."""
+    def flatten(state: Dict[str, Any]) -> Any:
+        inner = state["state"]
+        return (inner["pos"], inner["key"][0], state["has_gauss"]) if "pos" in inner else repr(state)
+
+    are_same = (torch.equal(before[0][1], after[0][1]), before[1] == after[1],
+                before[2] is None or flatten(before[2]) == flatten(after[2]))
+    return [None if is_same else state for state, is_same in zip(before, are_same)]

@@ -1,0 +1,315 @@
+"""Counts the items that a script takes from its iterators, and brings a new start's iterators to those counts.
+
+An iterator cannot be copied, so its items are taken again. A pull that has drawn random numbers, as at the
+start of a shuffled epoch, gets the same state of the generators again.
+"""
+import builtins
+import gc
+import inspect
+import itertools
+import sys
+import time
+import types
+import weakref
+from typing import Any, Callable, Dict, List, Optional
+
+from .._variables.fields import ABSENT
+from .._variables.restore import Mismatch
+from .._variables.rules import Kind, kind_of
+from . import generators, loaders
+from .loaders import MOST_AHEAD, Loaders, is_loader_iterator
+
+_PLAIN = frozenset(type(iter(each)) for each in ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(),
+                                                 set(), "a", "ä", b"")) | {type(reversed([])), reversed}
+_TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
+_MOST_NOTES, _MOST_RECORDS, _PROGRESS_S = 64, 256, 5.0
+
+
+def _sources(iterator: Any) -> List[Any]:
+    if type(iterator) not in _TRANSPARENT:
+        return [iterator]
+    inner = [each for part in gc.get_referents(iterator) for each in (part if type(part) is tuple else (part,))]
+    return [source for each in inner if hasattr(type(each), "__next__") for source in _sources(each)]
+
+
+def _call_of(generator: Any) -> Any:
+    """Returns the function and the arguments that have made a generator, if it has not begun."""
+    if type(generator) is not types.GeneratorType or inspect.getgeneratorstate(generator) != inspect.GEN_CREATED:
+        return None
+    code = generator.gi_code
+    functions = [each for each in gc.get_referents(generator) if getattr(each, "__code__", None) is code]
+    names = code.co_varnames[:code.co_argcount + code.co_kwonlyargcount]
+    if not functions or code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS) or ".0" in names:
+        return None
+    return functions[0], {name: generator.gi_frame.f_locals[name] for name in names}
+
+
+class Record:
+    """The history of one iterator. `origin` is what iter() was called on, or a generator's call."""
+
+    def __init__(self, iterator: Any, step: int, origin: Any = None) -> None:
+        self.step, self.origin = step, origin
+        self.name = getattr(iterator, "__qualname__", type(iterator).__name__)
+        self.weak = weakref.ref(iterator) if type(iterator).__weakrefoffset__ else None
+        self.strong = None if self.weak else iterator
+        self.count = 0
+        self.is_nested = self.has_ended = False  # Nested: another iterator's pulls advance this one.
+        self.opening: Any = None  # the generators' states before it was made
+        self.notes: Dict[int, Any] = {}  # those before each pull that changed them
+        self.fetches: Dict[int, int] = {}  # the batches that its pulls have loaded, by the dataset's id
+        self.loader: Callable[[], Any] = lambda: None  # the newest loader's iterator
+        self.loader_count = 0
+        self.is_indexed = type(iterator) is not itertools.cycle
+
+    def get(self) -> Any:
+        return self.weak() if self.weak else self.strong
+
+    def note(self, states: List[Any], opens: bool) -> None:
+        self.notes[self.count] = [opens, states]
+        if all(self.count - back in self.notes for back in range(MOST_AHEAD + 2)):  # Each pull draws numbers.
+            if not self.notes[self.count - MOST_AHEAD - 1][0]:
+                del self.notes[self.count - MOST_AHEAD - 1]
+        if len(self.notes) > _MOST_NOTES:
+            del self.notes[next(iter(self.notes))]
+
+    def ahead(self) -> Optional[int]:
+        """How many batches the wrappers hold, or None unless one item is one batch."""
+        leads = [count - self.count for count in self.fetches.values()]
+        return max(leads) if leads and 0 <= min(leads) and max(leads) <= MOST_AHEAD else None
+
+
+class LoopPulls:
+    """Takes the items of a for loop. The first record is the loop's own."""
+
+    def __init__(self, owner: "Iterators", loop: Any, records: List[Record]) -> None:
+        self.records, self._owner, self._loop = records, owner, weakref.ref(loop)
+        self._is_shared = len(records) > 1
+
+    def take(self, iterator: Any) -> Any:
+        loop: Any = self._loop()
+        return self._owner.pull(self.records, iterator.__next__, self._is_shared or loop.has_gradient)
+
+
+class Iterators:
+    def __init__(self, note_batch: Callable[[Any, Any], None], note_indices: Callable[[Any], None],
+                 tell: Callable[[str], None], show_life: Callable[[], None]) -> None:
+        self.step = 0
+        self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices)
+        self.pending: List[Callable[[], Any]] = []  # to call once the variables are loaded
+        self._records: Dict[int, Record] = {}
+        self._pulling: List[Record] = []
+        self._tell, self._show_life = tell, show_life
+        self._has_opened = False
+
+    # ---- counting
+
+    def _find(self, iterator: Any) -> Optional[Record]:
+        record = self._records.get(id(iterator))
+        return record if record and record.get() is iterator else None
+
+    def _add(self, iterator: Any, origin: Any) -> Record:
+        if len(self._records) >= _MOST_RECORDS:
+            self.forget_dead()
+        self._records.pop(id(iterator), None)
+        record = self._records[id(iterator)] = Record(iterator, self.step, origin)
+        return record
+
+    def _record(self, iterator: Any) -> Record:
+        return self._find(iterator) or self._add(iterator, _call_of(iterator))
+
+    def forget_dead(self) -> None:
+        self._records = {key: record for key, record in self._records.items()
+                         if (record.weak() is not None if record.weak else sys.getrefcount(record.strong) > 2)}
+
+    def _records_of(self, iterator: Any) -> List[Record]:
+        shared = [each for each in _sources(iterator) if each is not iterator
+                  and (type(each) not in _PLAIN or self._find(each))]
+        return [self._record(each) for each in (iterator, *shared)]
+
+    def pull(self, records: List[Record], take: Callable[[], Any], notes: bool) -> Any:
+        if self._pulling:
+            inner = [record for record in records if record not in self._pulling]
+            item = take()
+            for record in inner:
+                record.count, record.is_nested = record.count + 1, True
+            return item
+        self._pulling, self._has_opened = records, False
+        before = generators.read(generators.on_host()) if notes else None
+        try:
+            item = take()
+        except StopIteration:
+            records[0].has_ended = True
+            raise
+        finally:
+            self._pulling = []
+        changed = generators.keep_changed(before, generators.read(generators.on_host())) if before else []
+        for record in records:
+            if any(each is not None for each in changed):
+                record.note(changed, self._has_opened or record.count == 0)
+            record.count += 1
+        return item
+
+    def _fetch(self, iterator: Any, fetch: Callable[[], Any]) -> Any:
+        def fetch_and_count() -> Any:
+            batch = fetch()
+            for record in self._pulling:
+                record.fetches[id(iterator._dataset)] = record.fetches.get(id(iterator._dataset), 0) + 1
+                if record.loader() is not iterator:
+                    record.loader, record.loader_count = weakref.ref(iterator), record.loader_count + 1
+                    record.is_indexed &= loaders.is_indexed(iterator)
+                if record.fetches[id(iterator._dataset)] > record.count + 1 and loaders.stream_of(iterator):
+                    self.loaders.remember_states(iterator)
+            return batch
+
+        return self.pull([self._record(iterator)], fetch_and_count, True)
+
+    @staticmethod
+    def _generators_of(source: Any) -> List[Any]:
+        owners = (source, getattr(source, "sampler", None)) if isinstance(source, loaders.DataLoader) else ()
+        return [*generators.on_host(), *(getattr(each, "generator", None) for each in owners)]
+
+    def _open(self, source: Any, make: Callable[[], Any]) -> Any:
+        is_plain = type(source) in (list, tuple, range, dict, set, str)
+        opening = None if is_plain or self._pulling else generators.read(self._generators_of(source))
+        iterator = make()
+        self._has_opened = True
+        if iterator is not source and kind_of(type(iterator)) is Kind.ITERATOR:
+            self._add(iterator, source).opening = opening
+        return iterator
+
+    def _next(self, iterator: Any, *default: Any) -> Any:
+        if len(default) > 1 or is_loader_iterator(iterator) or not hasattr(type(iterator), "__next__") \
+                or kind_of(type(iterator)) not in (Kind.ITERATOR, Kind.CALLS):
+            return next(iterator, *default)
+        try:
+            return self.pull(self._records_of(iterator), iterator.__next__, type(iterator) not in _PLAIN)
+        except StopIteration:
+            if default:
+                return default[0]
+            raise
+
+    def _iter(self, source: Any, *more: Any) -> Any:
+        if more or type(source).__dict__.get("__iter__") is loaders.DataLoader.__iter__:
+            return iter(source, *more)
+        return self._open(source, lambda: iter(source))
+
+    def counted(self, function: Any) -> Any:
+        return self._next if function is builtins.next else self._iter if function is builtins.iter else function
+
+    def follow(self, loop: Any, items: Any) -> None:
+        iterator = loop.iterator = iter(items)
+        if type(iterator) in _PLAIN and iterator is not items:
+            return
+        sources = _sources(iterator) if iterator is items else []
+        if sources and all(type(each) in _PLAIN and not self._find(each) for each in sources):
+            return
+        shared = [self._record(each) for each in sources if kind_of(type(each)) is Kind.ITERATOR
+                  and (type(each) not in _PLAIN or self._find(each))]
+        own = Record(iterator, self.step, items if iterator is not items else None)
+        loop.pulls = LoopPulls(self, loop, [own, *shared])
+
+    # ---- copying
+
+    def describe_record(self, record: Record) -> Dict[str, Any]:
+        ahead, loader, stream = record.ahead(), record.loader(), []
+        if ahead is not None and record.loader_count == 1 and loader and loaders.stream_of(loader) is not None:
+            stream = self.loaders.stream_state(loader, ahead)
+        is_bare = not record.fetches and record.count > 0 and not record.has_ended and loaders.has_state(record.origin)
+        return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,
+                "ahead": ahead if record.is_indexed or stream else None, "has_ended": record.has_ended,
+                "bare_stream": [record.origin.state_dict()] if is_bare else []}
+
+    def _twins(self, step: int, name: str) -> List[Record]:
+        return [each for each in self._records.values()
+                if (each.step, each.name) == (step, name) and each.get() is not None]
+
+    def describe(self, iterator: Any) -> Optional[Dict[str, Any]]:
+        record = self._find(iterator)
+        if not record:
+            return None
+        return {**self.describe_record(record), "step": record.step, "name": record.name, "origin": record.origin,
+                "twin": self._twins(record.step, record.name).index(record), "is_nested": record.is_nested,
+                "opening": record.opening}
+
+    # ---- restoring
+
+    def find_again(self, saved: Dict[str, Any], of_baseline: Any) -> Any:
+        """Returns this start's iterator for a saved one, or ABSENT if that has to be made again."""
+        if saved["bare_stream"]:
+            return ABSENT
+        if of_baseline is not ABSENT:
+            record = self._find(of_baseline)
+            is_reused = record and is_loader_iterator(of_baseline) and record.step != saved["step"]
+            return ABSENT if is_reused else of_baseline
+        twins = self._twins(saved["step"], saved["name"])
+        return twins[saved["twin"]].get() if saved["twin"] < len(twins) else ABSENT
+
+    def make_again(self, saved: Dict[str, Any], origin: Any) -> Any:
+        if origin is None or origin is ABSENT:
+            return ABSENT
+        if saved["bare_stream"]:
+            self.pending.append(lambda: origin.load_state_dict(saved["bare_stream"][0]))
+            iterator = loaders.resumed(origin)
+            self._add(iterator, origin).count = saved["count"]
+        elif type(origin) is tuple and len(origin) == 2 and inspect.isgeneratorfunction(origin[0]):
+            iterator = origin[0](**origin[1])
+        else:
+            generators.write(self._generators_of(origin), saved["opening"] or [])
+            iterator = self._iter(origin)
+        self._record(iterator).step = saved["step"]
+        return iterator
+
+    def advance(self, iterator: Any, saved: Dict[str, Any]) -> None:
+        if not saved["is_nested"]:
+            self._advance(iterator, self._records_of(iterator), saved)
+            if saved["has_ended"]:
+                self._next(iterator, None)
+
+    def skip(self, loop: Any, saved: Optional[Dict[str, Any]], turn: int) -> None:
+        """`loop.turn` items are taken already."""
+        if not loop.pulls or not saved:
+            count = turn - loop.turn
+            if count > 0 and next(itertools.islice(loop.iterator, count - 1, None), self) is self:
+                raise Mismatch(f"the loop {loop.site} has fewer than {turn} items in this start")
+        elif saved["bare_stream"]:
+            record = loop.pulls.records[0]
+            self.pending.append(lambda: record.origin.load_state_dict(saved["bare_stream"][0]))
+            loop.iterator, record.count = loaders.resumed(record.origin), turn
+        else:
+            self._advance(loop.iterator, loop.pulls.records, {**saved, "count": turn})
+
+    def _advance(self, iterator: Any, records: List[Record], saved: Dict[str, Any]) -> None:
+        record, goal, ahead, notes = records[0], saved["count"], saved["ahead"], dict(saved["notes"])
+        if record.count > goal:
+            raise Mismatch(f"this start has taken {record.count} items from {record.name}, and the first {goal}")
+        if ahead is not None and self.loaders.stand_ins is not None and record.count < goal - ahead:
+            if saved["stream"] and record.loader() is None:
+                self._take_until(iterator, records, record.count + 1, notes)
+            self.loaders.begin_skipping(goal - ahead - record.count)
+            self._take_until(iterator, records, goal - ahead, notes)
+            if not self.loaders.end_skipping():
+                raise Mismatch(f"{record.name} keeps the batches of its loader, so they cannot be skipped")
+            for each in records:
+                each.fetches = dict.fromkeys(each.fetches, each.count + ahead)
+            if saved["stream"]:
+                self.pending.append(lambda: self.loaders.resume_stream(record.loader(), saved["stream"][0]))
+                if ahead > 0:
+                    self.pending.pop()()
+        self._take_until(iterator, records, goal, notes)
+        record.notes = notes
+
+    def _take_until(self, iterator: Any, records: List[Record], goal: int, notes: Dict[int, Any]) -> None:
+        record, tell_s = records[0], time.monotonic() + _PROGRESS_S
+        while record.count < goal:
+            if record.count in notes:
+                generators.write(generators.on_host(), notes[record.count][1])
+            try:
+                self.pull(records, iterator.__next__, False)
+            except StopIteration:
+                raise Mismatch(f"{record.name} ends after {record.count} items, and had {goal} in the first "
+                               "start") from None
+            self.loaders.to_skip -= self.loaders.to_skip > 0
+            if time.monotonic() > tell_s:
+                tell_s = time.monotonic() + _PROGRESS_S
+                self._show_life()
+                self._tell(f"reading the data again up to the saved position: item {record.count} of {goal}")

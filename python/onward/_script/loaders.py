@@ -1,0 +1,173 @@
+"""Hooks in PyTorch's DataLoader: counts its batches, and skips them without loading.
+
+Libraries wrap a loader in generators that cannot be moved from outside. So a new start takes the skipped items
+from the outermost wrapper, while the loader only advances its sampler and hands out a *stand-in*: a batch that
+it has loaded before.
+"""
+import collections
+import copy
+import functools
+import sys
+import weakref
+from typing import Any, Callable, Deque, Dict, Iterator, List, Optional
+
+import torch
+from torch.utils.data import DataLoader, IterableDataset, dataloader
+
+from .._ranks.imports import after_import
+from . import place
+
+MOST_AHEAD = 4  # A wrapper that holds more batches may be a buffer that shuffles.
+_MOST_REFERENCES = 8
+_LOADER = "_onward_loader"
+
+
+def has_state(stream: Any) -> bool:
+    return callable(getattr(type(stream), "state_dict", None)) and \
+        callable(getattr(type(stream), "load_state_dict", None))
+
+
+def is_loader_iterator(value: Any) -> bool:
+    return issubclass(type(value), dataloader._BaseDataLoaderIter)
+
+
+def loader_of(iterator: Any) -> Any:
+    return vars(iterator).get(_LOADER, lambda: None)()
+
+
+def stream_of(iterator: Any) -> Any:
+    """Returns the object whose state_dict() has the iterator's position, or None."""
+    if hasattr(iterator, "state_dict"):
+        return loader_of(iterator)
+    is_stream = isinstance(iterator._dataset, IterableDataset) and iterator._num_workers == 0
+    return iterator._dataset if is_stream and has_state(iterator._dataset) else None
+
+
+def is_indexed(iterator: Any) -> bool:
+    return not isinstance(iterator._dataset, IterableDataset) and not hasattr(iterator, "state_dict")
+
+
+class Loaders:
+    """`take(iterator, fetch)` has to call fetch(). `opened(iterator, loader, open)` has to call open()."""
+
+    def __init__(self, take: Callable[..., Any], opened: Callable[..., Any],
+                 note_batch: Callable[[Any, Any], None], note_indices: Callable[[Any], None]) -> None:
+        self.stand_ins: Optional[Dict[int, Any]] = None  # by the dataset's id, while a start is on its way
+        self.to_skip = 0  # how many more items are taken with stand-ins
+        self.has_random_workers = False  # Loading processes have skipped batches, and their random numbers.
+        self._take, self._opened, self._note_batch = take, opened, note_batch
+        self._owed: Dict[Any, int] = {}  # the indices that loading processes have not been given
+        self._references: Dict[int, int] = {}
+        self._states: Any = weakref.WeakKeyDictionary()
+        base = dataloader._BaseDataLoaderIter
+        self._plain_next, plain_index = base.__next__, base._next_index
+
+        def next_index(iterator: Any) -> Any:
+            index = plain_index(iterator)
+            if not self.to_skip and place.is_on():
+                note_indices(index)
+            return index
+
+        def fetch(iterator: Any) -> Any:
+            if not place.is_on():
+                return self._plain_next(iterator)
+            return self._take(iterator, lambda: self._fetch(iterator))
+
+        base._next_index, base.__next__ = next_index, functools.wraps(self._plain_next)(fetch)
+        self._hook_opening(DataLoader)
+        after_import("torchdata.stateful_dataloader", lambda module: self._hook_opening(module.StatefulDataLoader))
+
+    def _hook_opening(self, kind: Any) -> None:
+        plain = kind.__iter__
+
+        @functools.wraps(plain)
+        def open_loader(loader: Any) -> Any:
+            if not place.is_on():
+                return plain(loader)
+            if kind is DataLoader and self._skips_whole(loader):
+                return self._skip_whole(loader)
+            iterator = self._opened(loader, lambda: plain(loader))
+            vars(iterator)[_LOADER] = weakref.ref(loader)
+            return iterator
+
+        kind.__iter__ = open_loader
+
+    def _skips_whole(self, loader: Any) -> bool:
+        return bool(self.to_skip) and id(loader.dataset) in (self.stand_ins or ()) and \
+            not isinstance(loader.dataset, IterableDataset) and hasattr(loader._index_sampler, "__len__") and \
+            hasattr(loader.sampler, "__len__") and len(loader) + MOST_AHEAD < self.to_skip
+
+    def _skip_whole(self, loader: Any) -> Iterator[Any]:
+        """An epoch that is skipped whole needs no processes. The loader's generator is used as usual."""
+        indices, stand_in = iter(loader._index_sampler), (self.stand_ins or {})[id(loader.dataset)]
+        if loader._iterator is None:
+            torch.empty((), dtype=torch.int64).random_(generator=loader.generator)
+        return (stand_in for _ in indices)
+
+    def _fetch(self, iterator: Any) -> Any:
+        key = id(iterator._dataset)
+        if self.to_skip and self.stand_ins and key in self.stand_ins:
+            if is_indexed(iterator):
+                self._pass_over(iterator)
+            iterator._num_yielded += 1
+            return self.stand_ins[key]
+        if iterator in self._states:
+            self._states[iterator].append(copy.deepcopy(stream_of(iterator).state_dict()))
+        batch = self._plain_next(iterator)
+        if self.stand_ins is not None:
+            self.stand_ins.setdefault(key, batch)
+        self._note_batch(batch, iterator)
+        return batch
+
+    def _pass_over(self, iterator: Any) -> None:
+        if iterator._num_workers == 0:
+            next(iterator._sampler_iter)
+            return
+        self.has_random_workers = True
+        if iterator not in self._owed:
+            self._owed[iterator] = 0
+            iterator._try_put_index = lambda: self._owed.update({iterator: self._owed[iterator] + 1})
+        if iterator._rcvd_idx < iterator._send_idx or next(iterator._sampler_iter, self) is self:
+            iterator._next_data()  # The batch is under way already, or else the epoch is over.
+
+    def begin_skipping(self, count: int) -> None:
+        self.to_skip = count
+        self._references = {key: sys.getrefcount(batch) for key, batch in (self.stand_ins or {}).items()}
+
+    def end_skipping(self) -> bool:
+        """Returns False if a wrapper has kept the stand-ins, as itertools.cycle does."""
+        self.to_skip = 0
+        for iterator, count in self._owed.items():
+            del iterator._try_put_index
+            for _ in range(0 if iterator._shutdown else count):
+                iterator._try_put_index()
+        self._owed = {}
+        return all(sys.getrefcount(batch) <= self._references.get(key, sys.maxsize) + _MOST_REFERENCES
+                   for key, batch in (self.stand_ins or {}).items())
+
+    def remember_states(self, iterator: Any) -> None:
+        """A wrapper loads ahead, so a copy needs the stream's state from some batches ago."""
+        self._states.setdefault(iterator, collections.deque(maxlen=MOST_AHEAD))
+
+    def stream_state(self, iterator: Any, ahead: int) -> List[Any]:
+        """Returns a list with the state before the last `ahead` batches, or an empty one."""
+        states: Deque[Any] = self._states.get(iterator, ())
+        if ahead == 0:
+            return [copy.deepcopy(stream_of(iterator).state_dict())]
+        return [states[-ahead]] if len(states) >= ahead else []
+
+    def resume_stream(self, iterator: Any, state: Any) -> None:
+        stream = stream_of(iterator)
+        stream.load_state_dict(state)
+        if stream is not iterator._dataset:
+            iterator._next_data = functools.partial(self._plain_next, iter(stream))
+            return
+        iterator._dataset_fetcher.dataset_iter = resumed(stream)
+
+
+def resumed(stream: Any) -> Iterator[Any]:
+    """Iterates over a stream that has loaded a state. Hugging Face's would load it again in each epoch."""
+    for item in stream:
+        if getattr(stream, "_starting_state_dict", None):
+            stream._starting_state_dict = None
+        yield item

@@ -1,0 +1,82 @@
+"""The script's end of the socket to its member. src/apps/torchrun/protocol.h describes the messages."""
+import json
+import os
+import select
+import socket
+import struct
+import time
+from typing import Any, Dict, Optional, Tuple
+
+from .._runtime.wire import HEAD
+
+_VERSION = 1
+WELCOME, GO, SAVE = 1, 2, 3
+ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART = range(16, 24)
+_TEXT_BYTES = 255
+
+# A member may be held up by a slow disk, or by a rank that needs this one first.
+_ANSWER_S = 10.0
+_WELCOME_S, _HOLD_S = 3600.0, 3600.0
+
+
+class Member:
+    """Without its member, as when a script that never trained is stopped, all calls do nothing."""
+
+    def __init__(self, address: str) -> None:
+        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._socket.connect("\0" + address)
+        self._socket.settimeout(_WELCOME_S)
+        data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, 1)
+        kind, version, self.restored_step, _, _ = HEAD.unpack_from(data) if data else (0, 0, 0, 0, 0)
+        if (kind, version) != (WELCOME, _VERSION):
+            raise SystemExit(f"onward: {os.path.dirname(__file__)} is not of the release of onward-torchrun")
+        self._socket.settimeout(None)
+        self._poll = select.poll()
+        self._poll.register(self._socket, select.POLLIN)
+        self.facts: Dict[str, Any] = json.loads(data[HEAD.size:])
+        self.snapshot_descriptor = descriptors[0]
+        os.set_inheritable(descriptors[0], False)
+        self._unanswered: Optional[int] = None
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def send(self, kind: int, a: int = 0, b: int = 0, code: int = 0, data: bytes = b"") -> None:
+        try:
+            self._socket.send(HEAD.pack(kind, code, a, b, 0) + data, socket.MSG_NOSIGNAL)
+        except OSError:
+            self.close()
+
+    def say(self, kind: int, text: str) -> None:
+        self.send(kind, data=text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode())
+
+    def _await_answer(self, step: int, limit_s: float) -> Optional[Tuple[int, bool]]:
+        end_s = time.monotonic() + limit_s
+        while self._socket.fileno() >= 0 and self._poll.poll(max(0.0, end_s - time.monotonic()) * 1000):
+            try:
+                kind, _, answered, flag, _ = HEAD.unpack_from(self._socket.recv(HEAD.size))
+            except (OSError, struct.error):
+                self.close()
+                break
+            if answered == step:
+                return kind, bool(flag)
+        return None
+
+    def end_step(self, step: int, place: int, can_save: bool, loss: Optional[float]) -> Tuple[int, bool]:
+        """Returns GO or SAVE, and that message's flag. A member that lags behind is not waited for."""
+        lags = self._unanswered is not None and not self._await_answer(self._unanswered, 0)
+        self.send(STEP, step, place, can_save and not lags, b"" if loss is None else struct.pack("d", loss))
+        answer = None if lags else self._await_answer(step, _ANSWER_S)
+        self._unanswered = None if answer else step
+        if not answer and not lags:
+            self.send(SAVED, step)
+        return answer or (GO, False)
+
+    def hold(self, step: int) -> None:
+        """The task stops behind this step, unless its checkpoint fails."""
+        self._await_answer(step, _HOLD_S)
+
+    def await_end(self) -> None:
+        """The member is about to kill this process."""
+        self._await_answer(-1, _ANSWER_S)
+        os._exit(1)

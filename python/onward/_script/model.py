@@ -1,0 +1,99 @@
+"""The trained model in a snapshot: where its tensors lie, and the files of those that never change."""
+import os
+import re
+from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
+
+import torch
+
+from .._values import frozen_file
+from .._variables import memory
+from .._variables.capture import Capture
+
+_WRAPPERS = re.compile(r"\b(_orig_mod|_checkpoint_wrapped_module|_fsdp_wrapped_module|_forward_module)\.")
+_PARALLEL = ("DistributedDataParallel", "DataParallel", "DeepSpeedEngine")
+_PIECE_BYTES = 1 << 26
+
+
+def _unwrap(module: Any) -> Any:
+    is_parallel = any(each.__name__ in _PARALLEL for each in type(module).__mro__)
+    inner = vars(module).get("module", module._modules.get("module")) if is_parallel else \
+        module._modules.get("_orig_mod")
+    return module if inner is None else _unwrap(inner)
+
+
+def _find_trained(capture: Capture, updated: Set[int]) -> List[Tuple[str, Any]]:
+    modules = [(entry, value) for value, entry in capture.objects()
+               if issubclass(type(value), torch.nn.Module) and "_modules" in vars(value)]
+    inner = {id(child) for _, module in modules for child in module._modules.values()}
+    roots = [(entry, module, {id(each) for each in module.parameters() if each.requires_grad})
+             for entry, module in modules if id(module) not in inner]
+    roots = [each for each in roots if each[2] & updated] or [each for each in roots if each[2]]
+    found: List[Tuple[str, Any]] = []
+    covered: Set[int] = set()
+    for entry, module, weights in sorted(roots, key=lambda each: -len(each[2])):
+        if not weights <= covered:
+            covered |= weights
+            found.append((entry.name() if entry else f"model{len(found)}", _unwrap(module)))
+    return found
+
+
+def _tensors(model: Any) -> Iterator[Tuple[str, Any, bool]]:
+    """state_dict() is not called, since its hooks may communicate."""
+    for prefix, module in model.named_modules(remove_duplicate=False):
+        for name, tensor in (*module._parameters.items(), *module._buffers.items()):
+            if tensor is not None and name not in module._non_persistent_buffers_set:
+                yield _WRAPPERS.sub("", f"{prefix}.{name}" if prefix else name), tensor, name in module._buffers
+
+
+def _locate(tensor: Any) -> Tuple[Any, List[int], Any]:
+    """Returns this rank's piece, the shape of the whole, and the piece's place in it."""
+    if hasattr(tensor, "ds_tensor"):  # ZeRO-3 cuts the flat tensor into equal pieces.
+        return tensor.ds_tensor, list(tensor.ds_shape), "flat"
+    if hasattr(tensor, "_local_tensor"):
+        from torch.distributed.tensor._utils import compute_local_shape_and_global_offset as find_piece
+        return tensor._local_tensor, list(tensor.shape), \
+            list(find_piece(tensor.shape, tensor.device_mesh, tensor.placements)[1])
+    return tensor, list(tensor.shape), None
+
+
+def index(capture: Capture, updated: Set[int]) -> Dict[str, Any]:
+    """`updated` has the ids of the optimizers' weights. export.py reads the result."""
+    models, found = _find_trained(capture, updated), {}
+    for variable, model in models:
+        for name, tensor, is_buffer in _tensors(model):
+            piece, shape, place = _locate(tensor)
+            key = piece.untyped_storage()._cdata if memory.has_storage(piece) else None
+            storage = capture.storages.get(key, ())
+            source = storage[2] if len(storage) > 2 else capture.constants[key][2] if key in capture.constants else None
+            found[f"{variable}.{name}" if len(models) > 1 else name] = [
+                source, str(piece.dtype), piece.storage_offset(), list(piece.shape), list(piece.stride()), shape,
+                place, is_buffer] if source is not None else None
+    return found
+
+
+def write_frozen(capture: Capture, tensors: Dict[str, Any], run: str, rank: int, ranks: int) -> None:
+    """Each rank begins at another file, so that ranks with equal weights share the writing."""
+    names = {each[0] for each in tensors.values() if each}
+    wanted = sorted({checksum: data for entry, data, checksum in capture.constants.values()
+                     if checksum in names or entry.is_heavy and "._parameters[" in entry.name()}.items())
+    folder, first = frozen_file.folder_of(run), len(wanted) * rank // ranks
+    for name, data in wanted[first:] + wanted[:first]:
+        if not os.path.exists(os.path.join(folder, name)):
+            os.makedirs(folder, exist_ok=True)
+            frozen_file.write(folder, name, _pieces(data))
+
+
+def _pieces(data: Any) -> Iterator[memoryview]:
+    for piece in data.split(_PIECE_BYTES):
+        on_host = piece.cpu()
+        yield memory.as_buffer(on_host)
+
+
+def read_frozen(run: str, name: str) -> Optional[Any]:
+    folder = frozen_file.folder_of(run)
+    if not re.fullmatch("[0-9a-f]{32}", name) or not os.path.exists(os.path.join(folder, name)):
+        return None
+    data = torch.empty(os.path.getsize(os.path.join(folder, name)) - 4, dtype=torch.uint8)
+    for _ in frozen_file.read(folder, name, [memory.as_buffer(data).cast("B")]):
+        pass
+    return data

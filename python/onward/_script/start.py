@@ -1,0 +1,126 @@
+"""One start of one rank, from before the script's first line to its end. Nothing here imports PyTorch."""
+import builtins
+import json
+import os
+import sys
+import types
+from typing import Any, Set
+
+from .._ranks.imports import after_import
+from .._runtime import stack_dump
+from .._variables import choices
+from . import files, member, place, preload, rewriting
+from .chance import Chance
+from .output import Output
+from .signals import Signals
+from .snapshot import Snapshot
+from .trackers import Trackers
+
+_LEAST_TORCH = (2, 1)
+
+
+def _hide_from_compiler(eval_frame: Any) -> None:
+    """If torch.compile gives up on a function with a loop, it must not go on to compile onward's calls there."""
+    def skip(code: types.CodeType) -> None:
+        eval_frame.skip_code(code)
+        for each in code.co_consts:
+            if isinstance(each, types.CodeType):
+                skip(each)
+
+    for name, module in list(sys.modules.items()):
+        for value in list(vars(module).values()) if name.startswith(__package__) else ():
+            for each in vars(value).values() if isinstance(value, type) else (value,):
+                code = getattr(getattr(each, "fget", getattr(each, "__func__", each)), "__code__", None)
+                if isinstance(code, types.CodeType) and code.co_filename.startswith(os.path.dirname(__file__)):
+                    skip(code)
+
+
+class Start:
+    keep_alive: Any = None
+    outermost_frame: Any = None  # of onward, right above the script
+
+    def __init__(self, address: str, run: str) -> None:
+        self.member = member.Member(address)
+        self.run, self.rank, self.ranks = run, self.member.facts["rank"], self.member.facts["ranks"]
+        self.snapshot = Snapshot(self.member.snapshot_descriptor)
+        self.manifest, record = self.snapshot.read() if self.member.restored_step > 0 else (None, None)
+        self.output = Output(os.path.join(run, "logs", f"rank-{self.rank}.repeated"))
+        self.signals = Signals()
+        self.training: Any = None
+        self._process = os.getpid()
+        self._said: Set[str] = set()
+        os.makedirs(os.path.join(run, "script"), exist_ok=True)
+        rewriting.learned.update(self.manifest["learned"] if self.manifest else rewriting.read_learned(run))
+        self.imports = preload.Recorder()
+        self.trackers = Trackers(self.own_file("trackers"))
+        self.trackers.is_on_the_way = bool(self.manifest)
+        self.chance = Chance(self.manifest and self.manifest["chance"])
+        choices.is_used = True
+        stack_dump.offer()
+        files.begin(run, self.rank, self.ranks, self.member.facts["start"], record)
+        if self.manifest:
+            self.signals.begin()
+            self.output.mute()
+        self.place = vars(builtins)["__onward__"] = place.Place(self.show_life, self.manifest and self.manifest["place"])
+        vars(builtins)["__onward_on__"] = place.is_on
+        os.register_at_fork(after_in_child=self._leave_child)
+        place.switch(True)
+        after_import("torch", self._begin_training)
+
+    def own_file(self, name: str) -> str:
+        return os.path.join(self.run, "script", f"{name}.{self.rank}")
+
+    def _leave_child(self) -> None:
+        place.switch(False)
+        self.member.close()
+
+    def _begin_training(self, torch: Any) -> None:
+        if tuple(int(each) for each in torch.__version__.split(".")[:2]) < _LEAST_TORCH:
+            self.warn(f"PyTorch {torch.__version__} is too old, so no state is saved; expected 2.1 or later")
+            return
+        from .training import Training
+        place.is_compiling = getattr(torch.compiler, "is_dynamo_compiling", None) or \
+            __import__("torch._dynamo.external_utils", fromlist=["_"]).is_compiling
+        self.training = Training(self, self.place)
+        after_import("torch._dynamo", lambda dynamo: _hide_from_compiler(dynamo.eval_frame))
+
+    def warn(self, text: str) -> None:
+        if text not in self._said:
+            self._said.add(text)
+            self.member.say(member.WARNING, text)
+
+    def show_life(self) -> None:
+        if place.is_on():
+            self.member.send(member.ALIVE)
+
+    def learn(self, paths: Any) -> None:
+        """Starts the task again, with the loops of these files followed."""
+        with open(self.own_file("learned"), "w") as file:
+            json.dump(sorted({*rewriting.learned, *paths}), file)
+        self.member.say(member.RESTART, f"the training loop is in {', '.join(paths)}: the script starts once more, "
+                                        "so that onward can follow that loop")
+        self.member.await_end()
+
+    def differ(self, text: str) -> None:
+        """Ends this start, unless the user has accepted differences."""
+        if self.member.facts["is_unchecked"] and not self.place.is_on_the_way:
+            self.warn(text)
+            return
+        self.output.unmute()
+        self.member.say(member.DIFFERS, text)
+        self.member.await_end()
+
+    def end(self, is_well: bool) -> None:
+        if os.getpid() != self._process:
+            return
+        was_on_the_way = self.place.is_on_the_way
+        if was_on_the_way and is_well:
+            self.differ(f"rank {self.rank} has ended without coming to step {self.member.restored_step} again")
+        self.output.unmute()
+        if was_on_the_way:
+            self.output.write(f"rank {self.rank} has failed on its way back to step {self.member.restored_step}; "
+                              f"its output until then is in {self.run}/logs/rank-{self.rank}.repeated")
+        elif self.training:
+            self.training.end()
+        self.signals.end()
+        place.switch(False)

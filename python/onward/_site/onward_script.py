@@ -1,0 +1,14 @@
+"""The ranks of `onward torchrun` begin here, and so do its helpers in Python. See onward/_script/entry.py."""
+import os
+import sys
+
+if __name__ == "__main__":
+    _here = os.path.dirname(os.path.realpath(__file__))
+    # The module lies two folders up in a source tree, and in python/ beside an installed site/.
+    _places = [each for each in (os.path.dirname(os.path.dirname(_here)), os.path.join(_here, "..", "python"))
+               if os.path.isdir(os.path.join(each, "onward", "_script"))]
+    _given = [each for each in sys.path if os.path.realpath(each) != _here]
+    sys.path[:] = _places[:1] + _given
+    from onward._script import entry
+    sys.path[:] = _given + [os.path.normpath(each) for each in _places[:1] if each not in _given]
+    entry.main(sys.argv[1:])

@@ -1,0 +1,227 @@
+"""A note of all objects that the variables reach at one moment, and of what each of them holds.
+
+Each object gets a path from a root. Another process that runs the same program finds its own object at that
+path. Objects are held weakly where Python allows it, so the baseline does not change when they die.
+"""
+import collections
+import ctypes
+import hashlib
+import pickle
+import sys
+import weakref
+from typing import Any, Deque, Dict, Iterable, List, Optional, Set, Tuple
+
+import torch
+
+from . import fields, memory
+from .fields import ABSENT
+from .ownership import is_own_module
+from .rules import SCALARS, Kind, kind_of
+
+SMALL_BYTES = 4096  # Smaller memory is always copied, since a check would cost as much.
+LONG = 256  # The items of a longer container are data, and decide nothing about a loop.
+_ADDRESS = 1 << 32  # A larger key is probably the id() of an object.
+FIELD, ITEM, PLACE = "field", "item", "place"
+
+
+def is_name(key: Any) -> bool:
+    """Whether a key is the same in another process."""
+    return type(key) in SCALARS and not (type(key) is int and key > _ADDRESS)
+
+
+def is_flat(values: Iterable[Any]) -> bool:
+    return SCALARS.issuperset(map(type, values))
+
+
+def is_heavy(value: Any) -> bool:
+    return issubclass(type(value), (torch.nn.Module, torch.optim.Optimizer))
+
+
+def items_of(value: Any) -> Any:
+    """Returns the values of a container in their order, or None for another object."""
+    kind = type(value)
+    if issubclass(kind, dict):
+        return (collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict).values(value)
+    for base in (list, tuple, collections.deque):
+        if issubclass(kind, base):
+            return value if kind is base else list(base.__iter__(value))
+    return None
+
+
+def keys_of(value: Any) -> Any:
+    return (collections.OrderedDict if isinstance(value, collections.OrderedDict) else dict).keys(value)
+
+
+def describe_opaque(value: Any) -> bytes:
+    """Returns bytes that change if the object does, as far as that can be seen from outside."""
+    kind = type(value)
+    if hasattr(kind, "shape"):  # Pickling a table would take too long.
+        return repr(value.shape).encode()
+    try:
+        return value.digest() if "hash" in kind.__module__ else hashlib.blake2b(pickle.dumps(value)).digest()
+    except Exception:
+        return ctypes.string_at(id(value) + object.__basicsize__, kind.__basicsize__ - object.__basicsize__)
+
+
+class Contents:
+    """The items or the fields of an object. `held` has an Entry for each object, and a value as it is."""
+    __slots__ = ("keys", "ids", "held")
+
+    def __init__(self, keys: Optional[List[Any]], ids: Optional[List[int]], held: List[Any]) -> None:
+        self.keys, self.ids, self.held = keys, ids, held  # Flat values need no ids.
+
+    def has_values(self, values: Any) -> bool:
+        if len(values) != len(self.held):
+            return False
+        if self.ids is not None:
+            return self.ids == list(map(id, values))
+        try:
+            return bool(self.held == (values if type(values) is list else list(values)))
+        except Exception:  # An array has come in, which compares by elements.
+            return False
+
+    def has_keys(self, keys: Any) -> bool:
+        return self.keys is None or all(a is b or is_name(a) and is_name(b) and a == b
+                                        for a, b in zip(self.keys, keys))
+
+    def holds(self, index: int, value: Any) -> bool:
+        held = self.held[index]
+        return held.get() is value if type(held) is Entry else \
+            held is value or type(held) is type(value) and type(held) in SCALARS and held == value
+
+
+_EMPTY = Contents([], [], [])
+
+
+class Entry:
+    __slots__ = ("parent", "step", "kind", "is_heavy", "identity", "weak", "strong", "items", "fields", "mark")
+
+    def __init__(self, parent: Optional["Entry"], step: Tuple[str, Any], value: Any, kind: Kind) -> None:
+        self.parent, self.step, self.kind, self.identity = parent, step, kind, id(value)
+        self.is_heavy = False
+        self.items: Optional[Contents] = None
+        self.fields = _EMPTY
+        self.mark: Any = None  # a tensor's geometry, a set's members, or a description of the content
+        self.weak = weakref.ref(value) if type(value).__weakrefoffset__ else None
+        self.strong = ABSENT if self.weak else value
+
+    def get(self) -> Any:
+        """Returns the object, or ABSENT if it has died."""
+        value = self.weak() if self.weak else self.strong
+        return ABSENT if value is None else value
+
+    def name(self) -> str:
+        how, key = self.step
+        if not self.parent or not self.parent.parent:
+            return "" if not self.parent else str(key)
+        return self.parent.name() + (f".{key}" if how == FIELD else f"[{key!r}]")
+
+    def child(self, how: str, key: Any) -> Any:
+        contents = self.fields if how == FIELD else self.items
+        try:
+            found = contents and contents.held[key if how == PLACE else (contents.keys or []).index(key)]
+        except (ValueError, IndexError, TypeError):
+            return None
+        return found if type(found) is Entry else None
+
+
+class Baseline:
+    """`scopes` are the variables of the running functions, by a name that another process would give too."""
+
+    def __init__(self, scopes: Dict[str, Dict[str, Any]], ignored: Set[int]) -> None:
+        self.entries: List[Entry] = []
+        self.by_id: Dict[int, Entry] = {}
+        self.checksums: Dict[int, Optional[str]] = {}  # of storages; None once one has changed
+        self.roots: Dict[str, Entry] = {}
+        self._ignored = ignored
+        self._queues: Tuple[Deque[Entry], Deque[Entry]] = (collections.deque(), collections.deque())
+        for name, variables in scopes.items():
+            root = self.roots[name] = Entry(None, (FIELD, name), None, Kind.OBJECT)
+            root.fields = self._note(root, FIELD, list(variables), variables.values())
+        for name, module in sorted(sys.modules.copy().items()):
+            if is_own_module(module) and id(module) not in self.by_id:
+                self.roots[name] = self._add(None, (FIELD, name), module)
+        while any(self._queues):  # An object that a model merely refers to must not count as heavy.
+            self._visit((self._queues[0] or self._queues[1]).popleft())
+
+    def _add(self, parent: Optional[Entry], step: Tuple[str, Any], value: Any, in_data: bool = False) -> Entry:
+        kind = kind_of(type(value))
+        if id(value) in self._ignored:
+            kind = Kind.ALONE
+        elif kind is Kind.ALONE and (is_own_module(value) or issubclass(type(value), type)
+                                     and fields.is_own_class(value)):
+            kind = Kind.OBJECT
+        entry = self.by_id[id(value)] = Entry(parent, step, value, kind)
+        entry.is_heavy = in_data or bool(parent and parent.is_heavy) or is_heavy(value)
+        self.entries.append(entry)
+        self._queues[entry.is_heavy].append(entry)
+        return entry
+
+    def _note(self, entry: Entry, how: str, keys: Optional[List[Any]], values: Any) -> Contents:
+        held = list(values)
+        if not held:
+            return _EMPTY
+        if how != FIELD and is_flat(held):
+            return Contents(keys, None, held)
+        ids, in_data = list(map(id, held)), how != FIELD and len(held) > LONG
+        for index, value in enumerate(held):
+            kind = type(value)
+            if kind in SCALARS or kind_of(kind) is Kind.VALUE or kind is tuple and is_flat(value):
+                continue
+            step = (how, keys[index]) if keys and is_name(keys[index]) else (PLACE, index)
+            held[index] = self.by_id.get(ids[index]) or self._add(entry, step, value, in_data)
+        return Contents(keys, ids, held)
+
+    def _visit(self, entry: Entry) -> None:
+        value = entry.get()
+        if value is ABSENT:
+            return
+        if entry.kind is Kind.OPAQUE:
+            entry.mark = describe_opaque(value)
+        elif entry.kind is Kind.ARRAY and value.nbytes > SMALL_BYTES and is_watched(value):
+            entry.mark = memory.checksum(memory.array_bytes(value))
+        elif entry.kind is Kind.TENSOR:
+            entry.mark = memory.geometry(value)
+            if entry.mark and entry.mark[0] not in self.checksums:
+                data = memory.storage_bytes(value.untyped_storage())
+                self.checksums[entry.mark[0]] = memory.checksum(data) if data.numel() > SMALL_BYTES else None
+        if entry.kind not in (Kind.OBJECT, Kind.TENSOR):
+            return
+        named, items = fields.read(value), items_of(value)
+        entry.fields = self._note(entry, FIELD, list(named), named.values())
+        if items is not None:
+            entry.items = self._note(entry, ITEM, list(keys_of(value)) if isinstance(value, dict) else None, items)
+        elif issubclass(type(value), set):
+            entry.mark = set(map(id, value)) if not is_flat(value) else set(value)
+
+    def find(self, value: Any) -> Optional[Entry]:
+        entry = self.by_id.get(id(value))
+        return entry if entry and entry.get() is value else None
+
+    def forget_dead(self) -> None:
+        """Lets go of lists and dictionaries that only the baseline holds, and of the ids of dead objects."""
+        dead = set()
+        for entry in self.entries:  # A parent comes before its children.
+            if entry.weak() is None if entry.weak else sys.getrefcount(entry.strong) <= 2:
+                entry.strong = ABSENT
+                dead.add(entry.identity)
+        if not dead:
+            return
+        self.entries = [entry for entry in self.entries if entry.identity not in dead]
+        self.by_id = {entry.identity: entry for entry in self.entries}
+        for entry in (*self.entries, *self.roots.values()):
+            for contents in (entry.items, entry.fields):
+                if contents and contents.ids and not dead.isdisjoint(contents.ids):
+                    contents.ids = [0 if each in dead else each for each in contents.ids]
+
+
+def is_watched(array: Any) -> bool:
+    """An array that cannot be written, or whose bytes are a file's, is no state."""
+    base = array
+    while hasattr(base, "base") and base.base is not None:
+        base = base.base
+    return memory.is_copyable(array) and array.flags.writeable and type(base).__name__ != "mmap"
+
+
+def has_members(entry: Entry, members: Any) -> bool:
+    return len(members) == len(entry.mark) and entry.mark == (members if is_flat(members) else set(map(id, members)))

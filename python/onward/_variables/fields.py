@@ -1,0 +1,92 @@
+"""Reads and writes the named parts of any object, without calling the object's own code."""
+import functools
+import sys
+import types
+from typing import Any, Dict
+
+import torch
+
+from .ownership import is_own_file, is_own_module
+from .rules import slot_descriptors
+
+ABSENT: Any = type("Absent", (), {})()  # in place of a value that does not exist, or cannot be made
+_CELL = "closure of "
+
+
+def _public(names: Any) -> Dict[str, Any]:
+    return {name: each for name, each in names.items() if type(name) is str and not name.startswith("__")}
+
+
+def is_own_class(value: Any) -> bool:
+    return is_own_module(sys.modules.get(vars(value).get("__module__"))) and \
+        not hasattr(value, "_member_map_")
+
+
+def _cells(function: types.FunctionType) -> Dict[str, Any]:
+    return {_CELL + name: cell for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ())}
+
+
+def _read_function(function: types.FunctionType) -> Dict[str, Any]:
+    """A library's decorators close over its registries, which are no state of the program."""
+    if not is_own_file(function.__code__.co_filename):
+        if "__wrapped__" in vars(function):
+            return {"__wrapped__": vars(function)["__wrapped__"]}
+        if "<locals>" not in function.__qualname__:
+            return {}
+    found = {**vars(function), "__defaults__": function.__defaults__}
+    for name, cell in _cells(function).items():
+        try:
+            found[name] = cell.cell_contents
+        except ValueError:  # The variable has no value yet.
+            pass
+    return found
+
+
+def _own_dictionary(value: Any) -> Any:
+    return object.__getattribute__(value, "__dict__") if type(value).__dictoffset__ else {}
+
+
+def read(value: Any) -> Dict[str, Any]:
+    """The result may be the object's own dictionary: do not change it."""
+    kind = type(value)
+    if kind is types.FunctionType:
+        return _read_function(value)
+    if kind is types.MethodType:
+        return {"__self__": value.__self__, "__func__": value.__func__}
+    if kind in (staticmethod, classmethod):
+        return {"__func__": value.__func__}
+    if kind is functools.partial:
+        return {"func": value.func, "args": value.args, "keywords": value.keywords}
+    if issubclass(kind, (type, types.ModuleType)):
+        return _public(vars(value))
+    found = _own_dictionary(value)
+    for name, slot in slot_descriptors(kind).items():
+        try:
+            found = {**found, name: slot.__get__(value)}
+        except AttributeError:
+            pass
+    if issubclass(kind, torch.Tensor) and value.is_leaf:
+        found = {**found, "requires_grad": value.requires_grad, "grad": value.grad}
+    return found
+
+
+def write(value: Any, name: str, new: Any) -> None:
+    """ABSENT removes the field. A field that cannot be assigned stays as it is."""
+    kind = type(value)
+    if kind in (types.MethodType, staticmethod, classmethod, functools.partial):
+        return
+    if kind is types.FunctionType and name.startswith(_CELL):
+        if new is not ABSENT and name in _cells(value):
+            _cells(value)[name].cell_contents = new
+    elif name == "__defaults__" or issubclass(kind, torch.Tensor) and name in ("requires_grad", "grad"):
+        if new is not ABSENT:
+            setattr(value, name, new)
+    elif issubclass(kind, type):
+        type.__delattr__(value, name) if new is ABSENT else type.__setattr__(value, name, new)
+    elif name in slot_descriptors(kind):
+        slot = slot_descriptors(kind)[name]
+        slot.__delete__(value) if new is ABSENT else slot.__set__(value, new)
+    elif new is ABSENT:
+        _own_dictionary(value).pop(name, None)
+    else:
+        _own_dictionary(value)[name] = new

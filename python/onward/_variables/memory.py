@@ -1,0 +1,60 @@
+"""The bytes behind tensors and arrays. A storage is copied whole, so its views stay views."""
+import ctypes
+import hashlib
+import sys
+from typing import Any, Optional, Tuple
+
+import torch
+
+Geometry = Tuple[int, int, Any, Any, Any]  # storage, offset, shape, strides, type
+_ROW = 1023  # An odd length notices that all signs have flipped.
+
+
+def is_wrapper(tensor: Any) -> bool:
+    """Such a tensor, as a DTensor, has its numbers in other tensors among its fields."""
+    return hasattr(type(tensor), "__tensor_flatten__")
+
+
+def has_storage(tensor: Any) -> bool:
+    return not is_wrapper(tensor) and tensor.layout is torch.strided and \
+        not (tensor.is_meta or tensor.is_quantized or tensor.is_nested or torch.nn.parameter.is_lazy(tensor))
+
+
+def geometry(tensor: Any) -> Optional[Geometry]:
+    if not has_storage(tensor):
+        return None
+    return tensor.untyped_storage()._cdata, tensor.storage_offset(), tensor.shape, tensor.stride(), tensor.dtype
+
+
+def storage_bytes(storage: Any) -> Any:
+    return torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage)
+
+
+def is_copyable(array: Any) -> bool:
+    return not array.dtype.hasobject and not array.dtype.names
+
+
+def array_bytes(array: Any) -> Any:
+    """Shares the memory of a contiguous and writable array."""
+    numpy = sys.modules["numpy"]
+    flat = numpy.require(array, requirements="CWE").reshape(-1)
+    return torch.frombuffer(flat.view("uint8"), dtype=torch.uint8) if flat.nbytes else \
+        torch.empty(0, dtype=torch.uint8)
+
+
+def as_buffer(data: Any) -> memoryview:
+    """Shows a contiguous tensor of bytes on the host, as long as that tensor lives."""
+    return memoryview((ctypes.c_char * data.numel()).from_address(data.data_ptr()) if data.numel() else b"")
+
+
+def sums(data: Any) -> Any:
+    """Sums the rows and the columns of the bytes, on their device and at the speed of its memory."""
+    whole = data.numel() // (4 * _ROW) * 4 * _ROW
+    rows = data[:whole].view(torch.int32).view(-1, _ROW)
+    parts = [rows.sum(dimension, dtype=torch.int32).view(torch.uint8) for dimension in (0, 1) if whole]
+    return torch.cat([*parts, data[whole:]])
+
+
+def checksum(data: Any) -> str:
+    summed = sums(data).cpu()
+    return hashlib.blake2b(as_buffer(summed), digest_size=16).hexdigest()

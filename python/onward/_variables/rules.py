@@ -1,0 +1,232 @@
+"""What onward knows about types: copy by these calls, or leave alone. All else is walked by its fields."""
+import array
+import base64
+import collections
+import datetime
+import decimal
+import enum
+import fractions
+import functools
+import io
+import os
+import pathlib
+import random
+import sys
+import types
+import weakref
+from typing import Any, Callable, Dict, NamedTuple, Optional
+
+import torch
+
+SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
+
+
+class Kind(enum.Enum):
+    VALUE = "immutable, and copied by a row of VALUES"
+    OBJECT = "walked by its items and fields"
+    TENSOR = "a tensor of PyTorch"
+    ARRAY = "an array of NumPy"
+    CALLS = "copied by a row of CALLS"
+    ITERATOR = "brought to its place by taking items"
+    ALONE = "belongs to the process, and is never copied"
+    OPAQUE = "may hold state that onward cannot reach"
+
+
+class Value(NamedTuple):
+    """`split` gives simpler values, and `join` takes the class and those."""
+    split: Callable[[Any], Any]
+    join: Callable[[Any, Any], Any]
+
+
+class Calls(NamedTuple):
+    """`make` creates an object for `put`, from the class and the state. None: the object must exist."""
+    get: Callable[[Any], Any]
+    put: Callable[[Any, Any], Any]
+    make: Optional[Callable[[Any, Any], Any]] = None
+
+
+def _split_bytes(data: Any) -> str:
+    return base64.b64encode(data).decode()
+
+
+def _numpy() -> Any:
+    return sys.modules["numpy"]
+
+
+def _put_slice(target: Any, state: Any) -> None:
+    target[:] = state if isinstance(target, bytearray) else array.array(target.typecode, state[1])
+
+
+def _put_buffer(buffer: Any, state: Any) -> None:
+    buffer.seek(0)
+    buffer.truncate()
+    buffer.write(state[0])
+    buffer.seek(state[1])
+
+
+def _get_file(file: Any) -> Any:
+    """A file that is read by next() cannot tell its position, and counts as an iterator."""
+    if file.closed or not isinstance(getattr(file, "name", 0), (str, os.PathLike)):
+        return None
+    try:
+        position = None if file.writable() else file.tell()
+    except OSError:
+        position = None
+    return os.fspath(file.name), getattr(file, "mode", "r"), getattr(file, "encoding", None), position
+
+
+def _put_file(file: Any, state: Any) -> None:
+    if state and state[3] is not None and not file.closed:
+        file.seek(state[3])
+
+
+def _make_file(_: Any, state: Any) -> Any:
+    if not state:
+        raise LookupError("a closed file")
+    mode = state[1].replace("w", "a").replace("x", "a")
+    return open(state[0], mode, encoding=state[2])
+
+
+def _make_generator(kind: Any, state: Any) -> Any:
+    return kind(getattr(_numpy().random, state["bit_generator"])())
+
+
+_AS_TEXT = Value(str, lambda kind, text: kind(text))
+_AS_ISO = Value(lambda value: value.isoformat(), lambda kind, text: kind.fromisoformat(text))
+_OF_TORCH = Value(lambda value: str(value).split(".")[1], lambda _, name: vars(torch)[name])
+
+# Both tables are searched for each class that a type inherits from.
+VALUES: Dict[Any, Value] = {
+    enum.Enum: Value(lambda member: member.value, lambda kind, value: kind(value)),
+    "numpy.generic": Value(lambda number: (number.dtype.str, _split_bytes(number.tobytes())),
+                           lambda _, parts: _numpy().frombuffer(base64.b64decode(parts[1]), parts[0])[0]),
+    "numpy.dtype": Value(str, lambda _, name: _numpy().dtype(name)),
+    bytes: Value(_split_bytes, lambda _, text: base64.b64decode(text)),
+    complex: _AS_TEXT, decimal.Decimal: _AS_TEXT, fractions.Fraction: _AS_TEXT, pathlib.PurePath: _AS_TEXT,
+    datetime.date: _AS_ISO, datetime.time: _AS_ISO,
+    datetime.timedelta: Value(lambda span: (span.days, span.seconds, span.microseconds),
+                              lambda kind, parts: kind(*parts)),
+    range: Value(lambda each: (each.start, each.stop, each.step), lambda kind, parts: kind(*parts)),
+    slice: Value(lambda each: (each.start, each.stop, each.step), lambda kind, parts: kind(*parts)),
+    torch.Size: Value(tuple, lambda kind, sizes: kind(sizes)),
+    torch.device: _AS_TEXT, torch.dtype: _OF_TORCH, torch.layout: _OF_TORCH, torch.memory_format: _OF_TORCH,
+    str: Value(str.__str__, str.__new__), int: Value(int.__int__, int.__new__),
+    float: Value(float.__float__, float.__new__),
+}
+
+CALLS: Dict[Any, Calls] = {
+    torch.Generator: Calls(lambda each: (str(each.device), each.get_state()),
+                           lambda each, state: each.set_state(state[1]), lambda kind, state: kind(state[0])),
+    random.Random: Calls(lambda each: each.getstate(), lambda each, state: each.setstate(state),
+                         lambda kind, _: random.Random()),
+    "numpy.RandomState": Calls(lambda each: each.get_state(legacy=False),
+                               lambda each, state: each.set_state(state), _make_generator),
+    "numpy.Generator": Calls(lambda each: each.bit_generator.state,
+                             lambda each, state: setattr(each.bit_generator, "state", state),
+                             _make_generator),
+    "numpy.BitGenerator": Calls(lambda each: each.state, lambda each, state: setattr(each, "state", state)),
+    "tqdm.tqdm": Calls(lambda bar: getattr(bar, "n", 0), lambda bar, count: vars(bar).update(
+        n=count, last_print_n=count)),
+    bytearray: Calls(bytes, _put_slice, lambda kind, _: bytearray()),
+    array.array: Calls(lambda each: (each.typecode, each.tobytes()), _put_slice,
+                       lambda kind, state: array.array(state[0])),
+    **dict.fromkeys((io.StringIO, io.BytesIO), Calls(
+        lambda buffer: None if buffer.closed else (buffer.getvalue(), buffer.tell()),
+        lambda buffer, state: state and _put_buffer(buffer, state), lambda kind, _: kind())),
+    **dict.fromkeys((io.TextIOWrapper, io.BufferedReader, io.BufferedWriter, io.BufferedRandom, io.FileIO),
+                    Calls(_get_file, _put_file, _make_file)),
+}
+
+# Objects of these packages and modules are handles, caches or constants of one process.
+_ALONE = tuple(name + "." for name in """
+    _abc _csv _ctypes _io _queue _socket _ssl _thread abc argparse.ArgumentParser asyncio concurrent
+    contextlib _contextvars ctypes dataclasses importlib _frozen_importlib inspect io logging mmap
+    multiprocessing os posix queue re select signal socket sqlite3 subprocess tempfile threading typing
+    typing_extensions warnings weakref _weakrefset __future__ onward
+    torch._C torch._dynamo torch._functorch torch._inductor torch._ops torch._streambase torch.autograd
+    torch.cuda torch.futures torch.fx torch.jit torch.profiler torch.utils.hooks torch.utils.tensorboard
+    torch.distributed.device_mesh torch.distributed.distributed_c10d torch.distributed.tensor._dtensor_spec
+    torch.distributed.tensor.placement_types torch.Stream torch.Event torch.storage
+    aim clearml comet_ml fsspec h5py loguru mlflow neptune psutil pyarrow rich sentencepiece swanlab sympy
+    tensorboard tensorboardX tiktoken tokenizers triton wandb datasets.arrow_dataset datasets.dataset_dict
+    datasets.iterable_dataset transformers.tokenization_utils_base.PreTrainedTokenizerBase
+    transformers.utils.import_utils deepspeed.utils.timer""".split())
+_ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeType, types.FrameType,
+                types.TracebackType, types.MappingProxyType, types.GenericAlias, types.MemberDescriptorType,
+                types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
+                types.MethodWrapperType, property, memoryview, BaseException, random.SystemRandom, weakref.ref,
+                *weakref.ProxyTypes, type(...), type(NotImplemented), type({}.keys()), type({}.values()),
+                type({}.items()), type(functools.lru_cache(len)))
+CONTAINERS = (dict, list, tuple, collections.deque, set, frozenset)
+_WALKED = (*CONTAINERS, types.FunctionType, types.MethodType, functools.partial, staticmethod, classmethod)
+
+
+def _find_row(table: Dict[Any, Any], kind: type) -> Any:
+    for each in kind.__mro__:
+        row = table.get(each) or table.get(f"{str(each.__module__).partition('.')[0]}.{each.__name__}")
+        if row:
+            return row
+    return None
+
+
+@functools.lru_cache(maxsize=None)
+def value_row(kind: type) -> Value:
+    return VALUES[enum.Enum] if issubclass(kind, enum.Enum) else _find_row(VALUES, kind)
+
+
+@functools.lru_cache(maxsize=None)
+def calls_row(kind: type) -> Calls:
+    return _find_row(CALLS, kind)
+
+
+@functools.lru_cache(maxsize=None)
+def slot_descriptors(kind: type) -> Dict[str, Any]:
+    return {name: each for base in kind.__mro__ if "__slots__" in vars(base)
+            for name, each in vars(base).items() if type(each) is types.MemberDescriptorType}
+
+
+def _is_alone(kind: type) -> bool:
+    names = (f"{each.__module__}.{each.__name__}." for each in kind.__mro__)
+    handles = ("threading.", "logging.", "multiprocessing.", "transformers.", "argparse.")
+    return issubclass(kind, _ALONE_TYPES) or next(names).startswith(_ALONE) or \
+        any(name.startswith(_ALONE) and name.startswith(handles) for name in names)
+
+
+def _inherits(kind: type, name: str) -> bool:
+    return any(each.__name__ == name for each in kind.__mro__)
+
+
+@functools.lru_cache(maxsize=None)
+def kind_of(kind: type) -> Kind:
+    if kind in SCALARS or value_row(kind):
+        return Kind.VALUE
+    if issubclass(kind, torch.Tensor):
+        return Kind.TENSOR
+    if issubclass(kind, torch.nn.Module):
+        return Kind.OBJECT
+    if _inherits(kind, "ndarray"):
+        return Kind.ALONE if _inherits(kind, "memmap") else Kind.ARRAY
+    if calls_row(kind) and not issubclass(kind, random.SystemRandom):
+        return Kind.CALLS
+    if _is_alone(kind) or kind is object:
+        return Kind.ALONE
+    has_fields = bool(kind.__dictoffset__ or any("__slots__" in vars(each) for each in kind.__mro__))
+    if _inherits(kind, "_BaseDataLoaderIter") or hasattr(kind, "__next__") and not has_fields:
+        return Kind.ITERATOR
+    if str(kind.__module__).startswith(("pandas.", "polars.")):
+        return Kind.OPAQUE
+    return Kind.OBJECT if has_fields or issubclass(kind, _WALKED) else \
+        Kind.ALONE if "__call__" in vars(kind) else Kind.OPAQUE
+
+
+def name_class(kind: type) -> str:
+    return f"{kind.__module__}:{kind.__qualname__}"
+
+
+def find_class(name: str) -> Any:
+    """Returns a class of a module that the program has imported, or None. Nothing is imported for it."""
+    module, _, path = name.partition(":")
+    found: Any = sys.modules.get(module)
+    for part in path.split("."):
+        found = getattr(found, "__dict__", {}).get(part)
+    return found if isinstance(found, type) else None

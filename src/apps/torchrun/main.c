@@ -1,0 +1,52 @@
+/* main.c - onward-torchrun: one member of a task of `onward torchrun`. The task has fixed ranks, as
+ * with onward_world.h, and each worker runs the script of one rank (doc/developers/scripts.md). */
+#include "apps/gang/gang_options.h"
+#include "apps/torchrun/member.h"
+#include "base/say.h"
+#include "runtime/rounds.h"
+#include "runtime/state/state.h"
+#include "runtime/verify/verify.h"
+
+static int take_part(struct onward_options *options, struct rank_process *process)
+{
+    struct onward *ow;
+    options->subtask_count = (uint32_t)options->fixed_ranks;
+    options->step_count = ONWARD_UNTIL_FINISH;
+    options->wants_finish = true;
+    options->wants_ft = false;
+    options->program = "torchrun";
+    if (options->host_failures == CADENCE_AUTO) /* A restart costs more than a few steps. */
+        options->host_failures = 0;
+    int code = onward_open(MPI_COMM_NULL, options, &ow);
+    if (code != ONWARD_OK) {
+        say("%s", onward_text(NULL));
+        return code;
+    }
+    struct retries retries = retries_read(ow->run.path);
+    verify_release(ow); /* No second worker has a rank's state, so nothing can be compared. */
+    own_state_declare_lent(ow, retries.refused_incarnation); /* A failure ends the task below. */
+    if ((onward_is_controller(ow) ? onward_control(ow) : next_await_role(ow)) == ONWARD_STEP) {
+        (void)checkpoint_may_thread(); /* This loads HDF5, which would count as a copy's cost. */
+        member_work(ow, process, retries);
+    }
+    return onward_close(ow);
+}
+
+int main(int argc, char **argv)
+{
+    struct gang_settings settings = gang_options_parse(argc, argv);
+    struct onward_options options;
+    struct rank_process process;
+    struct error error;
+    onward_options_init(&options);
+    if (options.fixed_ranks <= 0 || !options.task) {
+        say("onward-torchrun: expected to be started by `onward torchrun'");
+        return EXIT_USAGE;
+    }
+    settings.task = options.task;
+    if (rank_process_open(&process, &settings, &error) != ONWARD_OK)
+        return say_error(&error);
+    int code = take_part(&options, &process);
+    rank_process_close(&process, false);
+    return onward_exit_code(code);
+}

@@ -1,0 +1,409 @@
+/* member.c - see member.h.
+ *
+ *     the script                 its member
+ *     runs its setup             rests at the restored step, which it can save by itself
+ *     ends a step, and asks      answers at once whether a copy or checkpoint is due
+ *     writes its snapshot,       meets the other members, and writes the copy if all have one
+ *       and computes on
+ *     exits with status 0        goes on meeting, until all scripts have
+ *
+ * The script waits for no other rank here, so onward adds no barrier to its steps. */
+#include "apps/torchrun/member.h"
+
+#include <jansson.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "apps/gang/gang_address.h"
+#include "apps/torchrun/placement.h"
+#include "apps/torchrun/protocol.h"
+#include "apps/torchrun/snapshot.h"
+#include "base/say.h"
+#include "runtime/controller/control.h"
+#include "runtime/state/state.h"
+#include "runtime/worker/worker.h"
+
+enum { IDLE_NS = 20000000, FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
+
+/* A script with short epochs prepares for a save only when one is so near. */
+enum { SOON_STEPS = 256 };
+
+/* A rank often fails only because another one has died. That death is to be reported first. */
+static const double others_first_s = 1;
+
+struct member {
+    struct onward *ow;
+    struct rank_process *process;
+    struct retries retries;
+    struct snapshot snapshot;
+    struct team team;
+    uint64_t restored_bytes; /* of the part that is still in the runtime's buffer; 0: none */
+    int64_t restored_step;
+    int64_t rest_ns; /* when to ask for a checkpoint of the restored step again */
+    bool is_welcomed, has_arrived, has_stepped, is_over;
+    bool is_apart; /* The ranks have been at different places after the same step. */
+    struct wire_message message;
+};
+
+/* The values of a meeting. The members learn the maximum of each. */
+enum {
+    MEET_RUNS,
+    MEET_LACKS_SNAPSHOT,
+    MEET_PLACE,
+    MEET_NEGATED_PLACE,
+    MEET_FILLING_NS,
+    MEET_COUNT
+};
+
+_Noreturn static void die(struct member *member, int signal_number, int exit_status)
+{
+    rank_process_close(member->process, false);
+    if (signal_number == 0)
+        marks_tell_exit(member->ow, exit_status);
+    if (signal_number == SIGSEGV || signal_number == SIGABRT || signal_number == SIGBUS) {
+        setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+        signal(signal_number, SIG_DFL);
+        raise(signal_number);
+    }
+    raise(SIGKILL);
+    _exit(1);
+}
+
+/* Ends the task without a restart. */
+_Noreturn static void abort_task(struct member *member, int exit_status)
+{
+    rank_process_close(member->process, false);
+    marks_ask_launcher(member->ow, NOTICE_ABORT, exit_status);
+    _exit(exit_status);
+}
+
+static bool check(struct member *member, int code)
+{
+    if (code != ONWARD_OK && code != ONWARD_ERR_LOST) {
+        say("rank %d: %s", member->ow->role.rank, onward_text(member->ow));
+        abort_task(member, onward_exit_code(code));
+    }
+    member->is_over |= code != ONWARD_OK;
+    return !member->is_over;
+}
+
+/* The controller needs a moment to log the text. */
+static void say_last_words(struct member *member, const char *text)
+{
+    onward_warn(member->ow, text);
+    for (int64_t end_ns = clock_ns() + REST_AGAIN_NS; clock_ns() < end_ns; sleep_ns(IDLE_NS))
+        worker_poll(member->ow);
+}
+
+_Noreturn static void take_difference(struct member *member, const char *text)
+{
+    struct onward *ow = member->ow;
+    bool tries_again = retries_advance(ow->run.path, member->retries, ow->run.incarnation,
+                                       member->restored_step, text);
+    say_last_words(member, text);
+    if (tries_again)
+        die(member, 0, 1);
+    say("the script does not come back to step %lld as it was there. All saved state is kept. "
+        "onward.keep() in the script names state that onward missed; " SCRIPT_UNCHECKED_VARIABLE
+        "=1 lets a resume go on all the same",
+        (long long)member->restored_step);
+    abort_task(member, 1);
+}
+
+/* An error before the first step would come again, unless the user expects otherwise. */
+static void look_at_end(struct member *member)
+{
+    const struct runner_result *result = &member->process->result;
+    if (!member->process->has_ended || (result->exit_status == 0 && result->signal == 0))
+        return;
+    if (result->signal == 0)
+        sleep_s(others_first_s);
+    if (result->signal == 0 && member->ow->complete_step == 0 &&
+        member->process->settings->max_restarts == 0)
+        abort_task(member, result->exit_status);
+    die(member, result->signal, result->exit_status);
+}
+
+static void answer(struct member *member, enum script_message kind, int64_t step, bool flag)
+{
+    /* A script that is gone shows in its runner's result. */
+    wire_send(member->process->socket,
+              (struct wire_head){.kind = (int32_t)kind, .a = step, .b = flag}, NULL, 0, NULL, 0);
+}
+
+static void welcome(struct member *member)
+{
+    struct onward *ow = member->ow;
+    const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
+    json_t *facts = json_pack("{s:i, s:i, s:I, s:b, s:b}", "rank", ow->role.rank, "ranks",
+                              ow->role.size, "start", (json_int_t)ow->run.incarnation, "is_careful",
+                              member->retries.attempt > 0, "is_unchecked",
+                              unchecked && !strcmp(unchecked, "1"));
+    char *text = json_dumps(facts, JSON_COMPACT);
+    json_decref(facts);
+    if (!text)
+        check(member, error_set(&ow->error, ONWARD_ERR_MEMORY, "no memory to start the script"));
+    struct wire_head head = {
+        .kind = SCRIPT_WELCOME, .code = SCRIPT_VERSION, .a = member->restored_step};
+    wire_send(member->process->socket, head, text, text ? strlen(text) : 0, &member->snapshot.fd,
+              1);
+    free(text);
+    member->is_welcomed = true;
+    atomic_store(&ow->marks.now.program,
+                 member->process->pid); /* for `onward stacks`, and SIGSTOP */
+}
+
+/* Returns false once the task has ended. */
+static bool poll_task(struct member *member)
+{
+    worker_poll(member->ow);
+    if (member->ow->end.is_known || transport_loss_seen(member->ow->transport))
+        member->is_over = true;
+    return !member->is_over;
+}
+
+static bool pause_in_meeting(void *context, uint32_t turn)
+{
+    struct member *member = context;
+    rank_process_wait(
+        member->process,
+        (int64_t)FIRST_PAUSE_NS << (turn / 4 < MOST_DOUBLINGS ? turn / 4 : MOST_DOUBLINGS), false);
+    look_at_end(member);
+    return poll_task(member);
+}
+
+/* Calls onward_next, and returns whether its verdict is the expected one. */
+static bool advance(struct member *member, int expected)
+{
+    struct onward_role role;
+    member->is_over = member->is_over || onward_next(member->ow, &role) != expected;
+    return !member->is_over;
+}
+
+/* Leaves the rest at the restored step, with the checkpoint that may be due there. */
+static void begin_first_step(struct member *member)
+{
+    struct onward *ow = member->ow;
+    if (ow->in_step || !advance(member, OWN_STATE_WANTED))
+        return;
+    if (member->restored_bytes > 0)
+        own_state_end(ow); /* The part still has what was restored. */
+    else
+        own_state_pass(ow);
+    member->restored_bytes = 0;
+    advance(member, ONWARD_STEP);
+}
+
+/* Before its first step a script may need many minutes, so a stop does not wait for that. */
+static void rest(struct member *member, bool wants_checkpoint)
+{
+    struct onward *ow = member->ow;
+    bool stops = worker_checkpoint_stops(ow);
+    if (stops && ow->complete_step == 0)
+        onward_give_up(ow, ONWARD_ERR_STOPPED, "stopped before the script's first step");
+    if (ow->in_step || ow->complete_step == 0)
+        return;
+    if (worker_checkpoint_is_due(ow)) {
+        own_state_end(ow);
+        mark_place(ow, BEAT_INSIDE);
+    }
+    worker_checkpoint(ow);
+    if ((stops || wants_checkpoint) && ow->role.rank == 0 && clock_ns() >= member->rest_ns) {
+        member->rest_ns = clock_ns() + REST_AGAIN_NS;
+        worker_send(ow, &(struct message){.kind = MESSAGE_RESTS, .step = ow->complete_step});
+    }
+}
+
+/* Returns true for a message that the caller has to handle. */
+static bool take_message(struct member *member)
+{
+    struct onward *ow = member->ow;
+    switch (member->message.head.kind) {
+    case SCRIPT_ALIVE:
+        mark_place(ow, member->has_stepped ? BEAT_STEP : BEAT_FINAL);
+        return false;
+    case SCRIPT_WARNING:
+        onward_warn(ow, member->message.bytes);
+        return false;
+    case SCRIPT_ARRIVED:
+        member->has_arrived = true;
+        copies_restart_clock(ow);
+        return false;
+    case SCRIPT_VERIFIED:
+        if (ow->role.rank == 0)
+            retries_succeed(ow->run.path, member->retries);
+        member->retries.attempt = 0;
+        return false;
+    case SCRIPT_DIFFERS:
+        take_difference(member, member->message.bytes);
+    case SCRIPT_RESTART:
+        say_last_words(member, member->message.bytes);
+        die(member, 0, 1);
+    default:
+        return true;
+    }
+}
+
+/* Returns false if the script or the task has ended in place of that message. */
+static bool await_message(struct member *member, enum script_message kind)
+{
+    struct rank_process *process = member->process;
+    for (bool has_ended = false; !has_ended && poll_task(member);) {
+        has_ended = process->has_ended;
+        if (!member->has_stepped)
+            rest(member, false);
+        rank_process_wait(process, has_ended ? 0 : IDLE_NS, true);
+        if (process->socket >= 0 && !member->is_welcomed)
+            welcome(member);
+        while (rank_process_receive(process, &member->message))
+            if (take_message(member) && member->message.head.kind == (int32_t)kind)
+                return true;
+    }
+    if (!member->is_over)
+        look_at_end(member);
+    return false;
+}
+
+/* Answers a script that has ended a step, and takes its snapshot if one is due. Returns whether the
+ * script waits for SCRIPT_GO. */
+static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
+{
+    struct onward *ow = member->ow;
+    const struct wire_head step = member->message.head;
+    double loss;
+    if (member->message.size == sizeof loss)
+        onward_metric(ow, "loss", *(double *)memcpy(&loss, member->message.bytes, sizeof loss));
+    if (!member->has_stepped && !member->has_arrived)
+        copies_restart_clock(ow);
+    member->has_stepped = true;
+    begin_first_step(member);
+    if (!advance(member, OWN_STATE_WANTED))
+        return false;
+    bool saves =
+        step.code == 1 && !member->is_apart && (copies_are_due(ow) || worker_checkpoint_is_due(ow));
+    bool holds = saves && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
+    int64_t ordered = worker_checkpoint_step(ow);
+    bool saves_soon =
+        copies_are_due(ow) || (ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS);
+    answer(member, saves ? SCRIPT_SAVE : SCRIPT_GO, step.a, saves ? holds : saves_soon);
+    values[MEET_PLACE] = step.b;
+    values[MEET_NEGATED_PLACE] = -step.b;
+    if (saves && await_message(member, SCRIPT_SAVED) && member->message.head.code == 1) {
+        values[MEET_LACKS_SNAPSHOT] = 0;
+        values[MEET_FILLING_NS] = member->message.head.b;
+    }
+    return holds;
+}
+
+/* A copy of ranks at different places would restore messages that no rank is going to receive. */
+static void compare_places(struct member *member, const int64_t values[MEET_COUNT])
+{
+    char text[WARNING_BYTES];
+    if (member->is_apart || values[MEET_PLACE] == -values[MEET_NEGATED_PLACE])
+        return;
+    member->is_apart = true;
+    snprintf(text, sizeof text,
+             "the ranks are in different turns of their loops after step %lld, as with uneven "
+             "inputs: no later step is saved",
+             (long long)member->ow->complete_step);
+    if (member->ow->role.rank == 0)
+        onward_warn(member->ow, text);
+}
+
+/* Returns false if no step follows. */
+static bool follow_step(struct member *member)
+{
+    struct onward *ow = member->ow;
+    bool runs = await_message(member, SCRIPT_STEP);
+    int64_t values[MEET_COUNT] = {runs, true, INT64_MIN, INT64_MIN, 0};
+    bool holds = runs && serve_step(member, values);
+    uint64_t size = 0;
+    if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
+        return check(member, ONWARD_ERR_LOST);
+    if (!runs)
+        begin_first_step(member);
+    if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
+        return false;
+    compare_places(member, values);
+    if (values[MEET_LACKS_SNAPSHOT] || member->is_apart)
+        own_state_pass(ow);
+    else if (check(member, snapshot_reduce(&member->snapshot, &member->team, ow->role.rank,
+                                           ow->role.size, &size, &ow->error)))
+        own_state_lend(ow, member->snapshot.bytes, size, values[MEET_FILLING_NS]);
+    if (advance(member, ONWARD_STEP) && holds)
+        answer(member, SCRIPT_GO, ow->complete_step, false);
+    return !member->is_over;
+}
+
+/* The members crowd the remaining hosts, without their scripts. The launcher replaces them once it
+ * has another host. */
+static void await_replacement(struct member *member)
+{
+    struct onward *ow = member->ow;
+    const char *given = getenv(SCRIPT_WAIT_VARIABLE);
+    double wait_s = given ? strtod(given, NULL) : 0, end_s = clock_now_s() + wait_s;
+    char text[WARNING_BYTES];
+    snprintf(text, sizeof text,
+             "too few hosts are left for the ranks: the task saves step %lld, and waits %g s for "
+             "another "
+             "host (--wait)",
+             (long long)ow->complete_step, wait_s);
+    if (ow->role.rank == 0)
+        onward_warn(ow, text);
+    for (; poll_task(member); sleep_ns(IDLE_NS)) {
+        bool is_saved = ow->complete_step == 0 || epoch_action(ow)->source == SOURCE_CHECKPOINT ||
+                        ow->state->copies.saved_step >= ow->complete_step;
+        mark_place(ow, BEAT_FINAL);
+        rest(member, !is_saved);
+        if (clock_now_s() > end_s + (is_saved ? 0 : ow->options.reform_limit_s + 600))
+            onward_give_up(ow, ONWARD_ERR_STOPPED, "too few hosts are left for the ranks");
+    }
+}
+
+static bool start(struct member *member, struct gang_order *order)
+{
+    struct onward *ow = member->ow;
+    const struct gang_settings *settings = member->process->settings;
+    const void *part = own_state_restored(ow, &member->restored_bytes);
+    int64_t port = ow->role.rank > 0 ? 0 : settings->port ? settings->port : gang_free_port();
+    member->restored_bytes = part ? member->restored_bytes : 0;
+    if (!check(member, snapshot_open(&member->snapshot, &ow->error)) ||
+        !team_max(&member->team, &port, 1))
+        return false;
+    order->port = (uint32_t)port;
+    return check(member, rank_process_begin(member->process, ow->run.path, order, &ow->error)) &&
+           (!part || check(member, snapshot_restore(&member->snapshot, &member->team, ow->role.rank,
+                                                    ow->role.size, part, member->restored_bytes,
+                                                    &ow->error)));
+}
+
+void member_work(struct onward *ow, struct rank_process *process, struct retries retries)
+{
+    static struct member member;
+    struct gang_order order;
+    struct onward_role role;
+    member = (struct member){.ow = ow,
+                             .process = process,
+                             .retries = retries,
+                             .team = {ow->role.comm, pause_in_meeting, &member},
+                             .restored_step = ow->complete_step};
+    mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
+    if (!placement_find(ow, process->settings, &order))
+        await_replacement(&member);
+    else if (start(&member, &order))
+        while (follow_step(&member))
+            ;
+    rank_process_close(process, ow->complete_step == 0);
+    atomic_store(&ow->marks.now.program, 0);
+    if (!member.is_over)
+        onward_finish(ow);
+    for (int verdict; (verdict = onward_next(ow, &role)) > ONWARD_DONE;) {
+        if (verdict == ONWARD_STEP) /* The lineup has changed, which fixed ranks cannot follow. */
+            die(&member, SIGKILL, 0);
+        if (verdict == OWN_STATE_WANTED)
+            own_state_pass(ow);
+    }
+}

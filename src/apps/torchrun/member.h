@@ -1,0 +1,13 @@
+/* member.h - one worker of `onward torchrun`: follows its script from step to step. */
+#ifndef TORCHRUN_MEMBER_H
+#define TORCHRUN_MEMBER_H
+
+#include "apps/torchrun/rank_process.h"
+#include "apps/torchrun/retries.h"
+#include "runtime/member/handle.h"
+
+/* Call this once the worker has its role. Returns when the task has ended, and the script is gone.
+ * If the script fails, this process ends in the same way. */
+void member_work(struct onward *ow, struct rank_process *process, struct retries retries);
+
+#endif

@@ -1,0 +1,13 @@
+/* placement.h - gives a member torchrun's numbers, from the hosts that the ranks are on. */
+#ifndef TORCHRUN_PLACEMENT_H
+#define TORCHRUN_PLACEMENT_H
+
+#include "apps/gang/gang.h"
+#include "runtime/member/handle.h"
+
+/* Fills in all of the order but the port. Returns false unless each host has exactly the ranks of
+ * one node: with more, two ranks would share a GPU. All members get the same result. */
+bool placement_find(const struct onward *ow, const struct gang_settings *settings,
+                    struct gang_order *order);
+
+#endif

@@ -1,0 +1,32 @@
+/* protocol.h - what the launcher, a member and its script say to each other. The messages have the
+ * form of host/programs/wire.h. python/onward/_script/member.py has the same numbers. */
+#ifndef TORCHRUN_PROTOCOL_H
+#define TORCHRUN_PROTOCOL_H
+
+/* The launcher sets these for the members. */
+#define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
+#define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
+#define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S"  /* for the replacement of a lost host */
+#define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED" /* The user accepts a restore that differs.   \
+                                                      */
+
+enum { SCRIPT_VERSION = 1 };
+
+enum script_message {
+    /* From the member. */
+    SCRIPT_WELCOME = 1, /* code: SCRIPT_VERSION; a: the restored step; JSON; the snapshot's file */
+    SCRIPT_GO,          /* answers SCRIPT_STEP; a: its step; b: a save is due soon */
+    SCRIPT_SAVE, /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO */
+    /* From the script. */
+    SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state. */
+    SCRIPT_STEP,         /* a: the step that is complete; b: a checksum of the place; code: 1 if the
+                            script can save and waits for the answer; the loss as a double */
+    SCRIPT_SAVED,        /* a: the step; b: the nanoseconds that it took; code: 0 if it failed */
+    SCRIPT_ALIVE,        /* A loop turns, although no step ends. */
+    SCRIPT_WARNING,      /* the text */
+    SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
+    SCRIPT_DIFFERS,      /* They have not; the text */
+    SCRIPT_RESTART       /* The script has to start again; the reason */
+};
+
+#endif

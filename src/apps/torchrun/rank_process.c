@@ -1,0 +1,182 @@
+/* rank_process.c - see rank_process.h. */
+#include "apps/torchrun/rank_process.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "apps/gang/gang_logs.h"
+#include "apps/torchrun/protocol.h"
+#include "base/clock.h"
+
+enum { KILL_S = 3, LOOK_NS = 20000000, ENTRY_WORDS = 3 };
+
+/* The runner's context: the gang's command, with onward's entry before the script. */
+struct launch_context {
+    struct gang_command *command;
+    char *entry, *files_library; /* entry NULL: the command is no script of Python */
+    char address[WIRE_ADDRESS_BYTES];
+    char **arguments, **environment;
+};
+
+static size_t count_words(char *const *words)
+{
+    size_t count = 0;
+    while (words[count])
+        count++;
+    return count;
+}
+
+static void take_setup(void *context, const void *run, size_t size)
+{
+    gang_command_setup(((struct launch_context *)context)->command, run, size);
+}
+
+/* The entry gives the script the user's values back. A fixed PYTHONHASHSEED makes sets of strings
+ * keep their order in a new start. */
+static bool add_variables(struct launch_context *context, char *const *given)
+{
+    static char preload[2 * RUNNER_PATH_BYTES], seed[] = "PYTHONHASHSEED=20261";
+    const char *users = getenv("LD_PRELOAD");
+    char **list = context->environment = calloc(count_words(given) + 3, sizeof *list);
+    if (!list)
+        return false;
+    for (; *given; given++)
+        if (strncmp(*given, "LD_PRELOAD=", strlen("LD_PRELOAD=")) != 0)
+            *list++ = *given;
+    snprintf(preload, sizeof preload, "LD_PRELOAD=%s%s%s", users ? users : "", users ? ":" : "",
+             context->files_library);
+    *list++ = preload;
+    *list = getenv("PYTHONHASHSEED") ? NULL : seed;
+    return true;
+}
+
+/* `python -u SCRIPT...` becomes `python -u ENTRY ADDRESS RUN SCRIPT...`. */
+static int prepare(void *launch_context, const void *order, struct runner_launch *launch,
+                   struct error *error)
+{
+    static char run[RUNNER_PATH_BYTES];
+    struct launch_context *context = launch_context;
+    int code = gang_command_prepare(context->command, order, launch, error);
+    if (code != ONWARD_OK || !context->entry)
+        return code;
+    size_t count = count_words(launch->arguments);
+    context->arguments = calloc(count + ENTRY_WORDS + 1, sizeof *context->arguments);
+    if (!context->arguments || !add_variables(context, launch->environment))
+        return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
+    snprintf(run, sizeof run, "%s/%s", getenv("ONWARD_DIR"), getenv("ONWARD_TASK"));
+    char *const first[] = {launch->arguments[0], launch->arguments[1], context->entry,
+                           context->address, run};
+    memcpy(context->arguments, first, sizeof first);
+    memcpy(context->arguments + 2 + ENTRY_WORDS, launch->arguments + 2,
+           (count - 2) * sizeof(char *));
+    launch->arguments = context->arguments;
+    launch->environment = context->environment;
+    return ONWARD_OK;
+}
+
+int rank_process_open(struct rank_process *process, const struct gang_settings *settings,
+                      struct error *error)
+{
+    struct launch_context context = {gang_command_create(settings),
+                                     getenv(SCRIPT_ENTRY_VARIABLE),
+                                     getenv(SCRIPT_FILES_VARIABLE),
+                                     "",
+                                     NULL,
+                                     NULL};
+    struct runner_settings runner = {.order_bytes = sizeof(struct gang_order),
+                                     .grace_s = settings->grace_s,
+                                     .background_s = GANG_BACKGROUND_S,
+                                     .context = &context,
+                                     .setup = take_setup,
+                                     .prepare = prepare};
+    *process = (struct rank_process){
+        .settings = settings, .tees = {{.fd = -1}, {.fd = -1}}, .listener = -1, .socket = -1};
+    if (!context.command)
+        return error_set(error, ONWARD_ERR_MEMORY, "no memory to start");
+    if (!context.files_library || count_words(settings->command) < 3)
+        context.entry = NULL;
+    snprintf(context.address, sizeof context.address, "onward-rank/%ld/%lld", (long)getpid(),
+             (long long)clock_ns());
+    int code = runner_start(&runner, &process->runner, error);
+    gang_command_destroy(context.command);
+    if (code == ONWARD_OK && (process->listener = wire_listen(context.address)) < 0)
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "the socket for the script");
+    return code;
+}
+
+int rank_process_begin(struct rank_process *process, const char *run,
+                       const struct gang_order *order, struct error *error)
+{
+    gang_logs_follow(process->settings, run, order, process->tees);
+    process->has_begun =
+        runner_setup(process->runner, run, strlen(run)) && runner_give(process->runner, order, 1);
+    return process->has_begun
+               ? ONWARD_OK
+               : error_set(error, ONWARD_ERR_IO, "the runner of rank %u is gone", order->name.id);
+}
+
+static void take_result(struct rank_process *process)
+{
+    struct runner_result results[RUNNER_RESULTS_AT_ONCE];
+    int count = runner_take(process->runner, results, RUNNER_RESULTS_AT_ONCE);
+    if (count < 0) { /* The script has died with its runner. */
+        process->has_ended = true;
+        process->result = (struct runner_result){.signal = SIGKILL};
+    }
+    for (int i = 0; i < count; i++) {
+        if (results[i].news != RUNNER_RESULT)
+            continue;
+        process->has_ended = true;
+        process->result = results[i];
+    }
+}
+
+void rank_process_wait(struct rank_process *process, int64_t limit_ns, bool wants_message)
+{
+    struct pollfd fds[] = {{process->has_ended ? -1 : runner_fd(process->runner), POLLIN, 0},
+                           {process->listener, POLLIN, 0},
+                           {wants_message ? process->socket : -1, POLLIN, 0}};
+    struct timespec limit = {limit_ns / 1000000000, limit_ns % 1000000000};
+    ppoll(fds, sizeof fds / sizeof *fds, &limit, NULL); /* A signal only ends the wait early. */
+    if (fds[0].revents)
+        take_result(process);
+    if (fds[1].revents && (process->socket = wire_accept(process->listener, &process->pid)) >= 0)
+        wire_close(&process->listener);
+    for (int i = 0; wants_message && i < 2; i++)
+        gang_tee_look(&process->tees[i], process->has_ended);
+}
+
+bool rank_process_receive(struct rank_process *process, struct wire_message *message)
+{
+    enum wire_result result =
+        process->socket < 0 ? WIRE_EMPTY : wire_receive(process->socket, message);
+    if (result == WIRE_CLOSED)
+        wire_close(&process->socket);
+    if (result == WIRE_RECEIVED)
+        wire_close_fds(message);
+    return result == WIRE_RECEIVED;
+}
+
+void rank_process_close(struct rank_process *process, bool with_grace)
+{
+    int64_t deadline_ns = clock_ns() + duration_ns(process->settings->grace_s + KILL_S);
+    bool waits =
+        with_grace && process->has_begun && !process->has_ended && runner_end_all(process->runner);
+    if (waits)
+        wire_close(&process->socket); /* The script then goes on without onward. */
+    while (waits && !process->has_ended && clock_ns() < deadline_ns)
+        rank_process_wait(process, LOOK_NS, true);
+    runner_stop(process->runner, false);
+    process->runner = NULL;
+    for (int i = 0; i < 2; i++) {
+        gang_tee_look(&process->tees[i], true);
+        gang_tee_close(&process->tees[i]);
+    }
+    wire_close(&process->socket);
+    wire_close(&process->listener);
+}

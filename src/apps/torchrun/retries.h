@@ -1,0 +1,29 @@
+/* retries.h - what a task tries next if a restored script does not repeat its steps.
+ *
+ *     attempt   restores          the script
+ *     0         the newest state  may be preloaded, and skips batches without loading them
+ *     1         the same          starts afresh, and loads every batch
+ *     2         an older one      the same
+ *
+ * After the last attempt the task fails with all state kept, and a resume begins with attempt 0.
+ * RUN/retries.json carries the attempt from one start to the next. */
+#ifndef TORCHRUN_RETRIES_H
+#define TORCHRUN_RETRIES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct retries {
+    int attempt;
+    int64_t refused_incarnation; /* local copies up to this incarnation are skipped; 0: none */
+    int64_t refused_step;        /* the checkpoint that is marked as failed; 0: none */
+};
+
+struct retries retries_read(const char *run);
+/* Prepares the next attempt, after the state of `step` has failed. Returns false if there is none.
+ */
+bool retries_advance(const char *run, struct retries retries, int64_t incarnation, int64_t step,
+                     const char *reason);
+void retries_succeed(const char *run, struct retries retries);
+
+#endif

@@ -1,0 +1,18 @@
+/* script_start.h - finds what the ranks of `onward torchrun` need beside their script. */
+#ifndef CLI_SCRIPT_START_H
+#define CLI_SCRIPT_START_H
+
+#include <limits.h>
+
+#include "store/rundir/rundir.h"
+
+struct script_start {
+    char entry[PATH_MAX], files_library[PATH_MAX];
+    const char *preloader[7]; /* the command for the keepers; the first word is NULL without one */
+};
+
+/* Sets or clears the variables of apps/torchrun/protocol.h. The record and `run` are borrowed. */
+int script_start_prepare(struct script_start *start, const struct task_record *record,
+                         const char *run, struct error *error);
+
+#endif

@@ -1,0 +1,112 @@
+/* verb_launchers.c - onward accelerate and onward deepspeed.
+ *
+ * The launcher's own Python code reads its options and configuration, up to the point where it
+ * would start the ranks. python/onward/_script/launchers.py then executes `onward torchrun` with
+ * that command and environment. onward's own options come first, and are passed on. */
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/match.h"
+#include "base/say.h"
+#include "cli/base/option_list.h"
+#include "cli/base/options.h"
+#include "cli/farm/torchrun_script.h"
+#include "cli/options/launch_arguments.h"
+#include "cli/verbs/verb.h"
+#include "launch/programs/python_use.h"
+
+static const struct argp_option option_table[] = {
+    OPTIONS_FIRST("hosts task"),
+    OPTIONS_WITHOUT("steps workers min max verify replace recovery"),
+    {NULL, 0, NULL, 0, NULL, 0}};
+
+static error_t parse_option(int key, char *text, struct argp_state *state)
+{
+    (void)text;
+    if (key != ARGP_KEY_INIT)
+        return ARGP_ERR_UNKNOWN;
+    state->child_inputs[0] = state->input;
+    return 0;
+}
+
+static const struct argp_child children[] = {{.argp = &launch_argp}, {.argp = NULL}};
+
+/* Returns how many words onward's option at `word` takes, or 0 if onward has no such option. */
+static int measure_option(const struct argp *argp, const char *word)
+{
+    struct option_list list;
+    size_t length = strcspn(word, "=");
+    if (!strcmp(word, "--help") || !strcmp(word, "-h") || !strcmp(word, "--usage"))
+        return 1;
+    option_list_make(&list, argp);
+    for (int i = 0; i < list.count && begins_with(word, "--"); i++) {
+        const struct argp_option *option = list.entries[i].option;
+        if (!list.entries[i].hidden && option->name && strlen(option->name) == length - 2 &&
+            !strncmp(option->name, word + 2, length - 2))
+            return option->arg && !(option->flags & OPTION_ARG_OPTIONAL) && !word[length] ? 2 : 1;
+    }
+    return 0;
+}
+
+static int translate(const struct argp *argp, const char *name, int argc, char **argv)
+{
+    char entry[PATH_MAX], self[PATH_MAX], own_count[16], *python[TORCHRUN_PYTHON_WORDS];
+    struct launch_options launch;
+    struct error error;
+    uint32_t taken;
+    int own = 1;
+    for (int words; own < argc && (words = measure_option(argp, argv[own])) > 0;)
+        own = own + words < argc ? own + words : argc;
+    char **words = calloc((size_t)argc + 8, sizeof *words);
+    if (!words)
+        options_refuse("%s: out of memory", argv[0]);
+    launch_options_init(&launch);
+    options_parse(argp, name, own, memcpy(words, argv, (size_t)own * sizeof *argv), &launch);
+    launch_options_clear(&launch);
+    if (own == argc)
+        options_refuse("%s: expected the arguments that %s itself would get", argv[0], argv[0]);
+    if (torchrun_unwrap((char *const[]){argv[0], NULL}, python, &taken) == 0)
+        options_refuse("%s: expected that script of Python in a directory of PATH", argv[0]);
+    if (python_find_entry(entry, sizeof entry, &error) != ONWARD_OK)
+        options_refuse("%s", error.text);
+    snprintf(own_count, sizeof own_count, "%d", own - 1);
+    char *const first[] = {python[0], entry, (char *)"--translate", self, own_count};
+    memcpy(words, first, sizeof first);
+    memcpy(words + sizeof first / sizeof *first, argv, (size_t)argc * sizeof *argv);
+    if (realpath("/proc/self/exe", self))
+        execv(words[0], words);
+    say("%s: %m", words[0]);
+    free(words);
+    return EXIT_USAGE;
+}
+
+static int accelerate_main(int argc, char **argv)
+{
+    static const struct argp argp = {.options = option_table,
+                                     .parser = parse_option,
+                                     .args_doc =
+                                         "launch [OPTION OF ACCELERATE...] SCRIPT [ARGUMENT...]",
+                                     .doc = "Takes the place of accelerate launch, and runs the "
+                                            "unchanged SCRIPT as onward torchrun does.",
+                                     .children = children};
+    return translate(&argp, "onward accelerate", argc, argv);
+}
+
+static int deepspeed_main(int argc, char **argv)
+{
+    static const struct argp argp = {
+        .options = option_table,
+        .parser = parse_option,
+        .args_doc = "[OPTION OF DEEPSPEED...] SCRIPT [ARGUMENT...]",
+        .doc =
+            "Takes the place of deepspeed, and runs the unchanged SCRIPT as onward torchrun does.",
+        .children = children};
+    return translate(&argp, "onward deepspeed", argc, argv);
+}
+
+const struct verb verb_accelerate = {"accelerate", "the same for accelerate launch",
+                                     accelerate_main};
+const struct verb verb_deepspeed = {"deepspeed", "the same for deepspeed", deepspeed_main};

@@ -1,0 +1,49 @@
+/* script_part.h - the format of one rank's part in a copy or checkpoint of `onward torchrun`.
+ *
+ * A head is followed by a table of blobs, and then by their bytes in the table's order. All numbers
+ * are little-endian. python/onward/_script/snapshot.py writes the same format. */
+#ifndef STORE_SCRIPT_PART_H
+#define STORE_SCRIPT_PART_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+
+#define SCRIPT_PART_MAGIC "onward script 1"
+
+enum { SCRIPT_PART_ALIGNMENT = 64 };
+
+struct script_blob {
+    uint64_t digest[2]; /* xxHash128 of the bytes; zeros for a small blob, which is always stored */
+    uint64_t offset;    /* from the head's start; 0: another blob with this digest has the bytes */
+    uint64_t size;
+};
+
+struct script_part {
+    char magic[16];
+    uint64_t size; /* of the whole part */
+    uint64_t blob_count;
+    struct script_blob blobs[];
+};
+
+/* Returns whether `size` bytes begin with a part whose blobs lie inside of it, in order. */
+static inline bool script_part_is_whole(const struct script_part *part, uint64_t size)
+{
+    if (size < sizeof *part || memcmp(part->magic, SCRIPT_PART_MAGIC, sizeof part->magic) != 0 ||
+        part->size > size || part->size < sizeof *part ||
+        part->blob_count > (part->size - sizeof *part) / sizeof *part->blobs)
+        return false;
+    uint64_t end = sizeof *part + part->blob_count * sizeof *part->blobs;
+    for (const struct script_blob *blob = part->blobs; blob < part->blobs + part->blob_count;
+         blob++) {
+        if (blob->offset == 0)
+            continue;
+        if (blob->offset < end || blob->offset > part->size ||
+            blob->size > part->size - blob->offset)
+            return false;
+        end = blob->offset + blob->size;
+    }
+    return true;
+}
+
+#endif
