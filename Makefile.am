@@ -30,6 +30,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/benchmarks.md \
 	doc/developers/checkpoints.md \
 	doc/developers/copies.md \
+	doc/developers/files.md \
 	doc/developers/kept.md \
 	doc/developers/blame.md \
 	doc/developers/links.md \
@@ -77,6 +78,7 @@ dist_slurm_SCRIPTS = slurm/farm-array.sbatch slurm/farm.sbatch slurm/gang.sbatch
 	slurm/plain.sbatch slurm/spares.sbatch slurm/train.sbatch
 
 include src/base/files.mk
+include src/files/files.mk
 include src/core/files.mk
 include src/store/files.mk
 include src/mpi/files.mk
@@ -153,6 +155,7 @@ train_test_ldadd = libtrain.la libstore.la libcore.la libbase.la $(CHECK_LIBS) -
 unit_tests =
 script_tests = scripts/check-layers scripts/check-exports scripts/check-man scripts/check-docs
 include tests/unit/base.mk
+include tests/unit/files.mk
 include tests/unit/core.mk
 include tests/unit/store.mk
 include tests/unit/runtime.mk

@@ -1,0 +1,202 @@
+/* alias.c - see alias.h. */
+#include "files/alias.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/grow.h"
+#include "files/follow.h"
+#include "files/scratch.h"
+#include "files/table.h"
+
+enum { LEAST_DIGITS = 4 };
+
+static struct {
+    struct entries view;
+    char **made; /* by this process in the repeated setup, in their order */
+    size_t made_count;
+    struct table aliases; /* the keys have no aliases among their directories */
+    struct table taken;   /* the aliases' values */
+    struct table orphans; /* with their places */
+    atomic_bool is_any;
+} names;
+
+void alias_shape(const char *path, char *shape)
+{
+    size_t length = 0, digits = 0, host_length = strlen(files.host);
+    for (const char *at = path_name(path); *at && length < NAME_MAX;) {
+        bool is_host = host_length > 0 && !strncmp(at, files.host, host_length) &&
+                       !isalnum((unsigned char)at[host_length]) &&
+                       (length == 0 || !isalpha((unsigned char)shape[length - 1]));
+        size_t skipped = is_host ? host_length : strspn(at, "0123456789");
+        digits += is_host ? LEAST_DIGITS : skipped;
+        shape[length++] = skipped > 0 ? '#' : *at;
+        at += skipped > 0 ? skipped : 1;
+    }
+    shape[digits >= LEAST_DIGITS ? length : 0] = '\0';
+}
+
+void alias_begin(struct entries *view)
+{
+    names.view = *view;
+    *view = (struct entries){0};
+}
+
+static void replace(char *path)
+{
+    const struct row *row = table_find(&names.aliases, path);
+    if (row)
+        path_join(path, row->value, "");
+}
+
+void alias_apply(char *path)
+{
+    if (!files_are_repeated())
+        replace(path);
+}
+
+void alias_apply_all(char *path)
+{
+    char given[PATH_MAX], *save = NULL;
+    if (names.aliases.count == 0 || !path_join(given, path, ""))
+        return;
+    *path = '\0';
+    for (char *name = strtok_r(given, "/", &save); name; name = strtok_r(NULL, "/", &save)) {
+        snprintf(path + strlen(path), PATH_MAX - strlen(path), "/%s", name);
+        replace(path);
+    }
+}
+
+static void add(const char *alias, const char *path)
+{
+    if (table_add_text(&names.aliases, alias, path))
+        table_add(&names.taken, path);
+}
+
+static void read_aliases(void)
+{
+    char all[PATH_MAX], path[PATH_MAX];
+    struct entries entries = {0};
+    DIR *directory = path_join(all, files.own, "/aliases") ? opendir(all) : NULL;
+    for (struct dirent *entry; directory && (entry = readdir(directory));)
+        if (!strchr(entry->d_name, '.') && path_format(path, "%s/%s", all, entry->d_name) &&
+            entries_read(&entries, path) != ONWARD_OK)
+            files_warn(path, "cannot be read, so the task may get a second output folder");
+    if (directory)
+        closedir(directory);
+    for (size_t i = 0; i < entries.count; i++)
+        if (entries.at[i].head.kind == ENTRY_MOVE)
+            add(entries.at[i].path, entries.at[i].other);
+    entries_free(&entries);
+}
+
+static void publish(const char *alias, const char *path)
+{
+    char name[32];
+    struct bytes bytes = {0};
+    snprintf(name, sizeof name, "aliases/%016" PRIx64, table_hash(alias));
+    entries_begin(&bytes);
+    entry_encode(&bytes, entry_head(ENTRY_MOVE, 0), alias, path);
+    if (bytes.has_failed || entries_publish(name, bytes.data, bytes.size) != ONWARD_OK)
+        files_warn(alias, "may become a second output folder: %.200s cannot be written", files.own);
+    free(bytes.data);
+}
+
+/* Returns the first setup's earliest path that `path` can stand for, or NULL. Any rank may have won
+ * the race for a directory. `made` is the path as this start has spelled it. */
+static const char *match(const char *made, const char *path, bool is_directory)
+{
+    char shape[NAME_MAX + 1], again[PATH_MAX];
+    const char *found = NULL;
+    size_t parent_length = (size_t)(path_name(path) - path);
+    alias_shape(path, shape);
+    for (size_t i = 0; *shape && i < names.view.count; i++) {
+        const struct entry *entry = &names.view.at[i];
+        struct stat status;
+        if (entry->head.kind != ENTRY_CREATE || strcmp(entry->other, shape) != 0 ||
+            strncmp(entry->path, path, parent_length) != 0 ||
+            strchr(entry->path + parent_length, '/') || table_find(&names.taken, entry->path) ||
+            lstat(entry->path, &status) != 0 || S_ISDIR(status.st_mode) != is_directory ||
+            !path_format(again, "%s%.*s%s", files.scratch, (int)(path_name(made) - made), made,
+                         path_name(entry->path)) ||
+            path_exists(again))
+            continue;
+        if (entry->head.rank == files.rank)
+            return entry->path;
+        found = is_directory && !found ? entry->path : found;
+    }
+    return found;
+}
+
+static bool is_unknown(const char *path)
+{
+    return !scratch_is_known(path) && !path_exists(path);
+}
+
+void alias_created(const char *made, bool is_directory)
+{
+    char path[PATH_MAX], *copy = is_unknown(made) ? strdup(made) : NULL;
+    char **grown = copy ? grow_by_one(names.made, names.made_count, sizeof *grown) : NULL;
+    if (!grown) {
+        free(copy);
+        return;
+    }
+    (names.made = grown)[names.made_count++] = copy;
+    if (!is_directory || !path_join(path, made, ""))
+        return;
+    read_aliases();
+    alias_apply_all(path);
+    const char *first = is_unknown(path) ? match(made, path, true) : NULL;
+    if (first) {
+        add(path, first);
+        publish(path, first);
+    }
+}
+
+static void settle(const char *made)
+{
+    char path[PATH_MAX], place[PATH_MAX];
+    struct stat status;
+    if (!path_join(place, files.scratch, made) || lstat(place, &status) != 0 ||
+        !path_join(path, made, ""))
+        return;
+    alias_apply_all(path);
+    if (!is_unknown(path))
+        return;
+    const char *first = S_ISDIR(status.st_mode) ? NULL : match(made, path, false);
+    if (first)
+        add(path, first);
+    else if (!S_ISDIR(status.st_mode))
+        table_add_text(&names.orphans, path, place);
+    else if (follow_create(path) && (!path_make_parents(path) || mkdir(path, 0777) != 0))
+        journal_retract();
+}
+
+void alias_arrive(void)
+{
+    read_aliases();
+    for (size_t i = 0; i < names.made_count; i++) {
+        settle(names.made[i]);
+        free(names.made[i]);
+    }
+    free(names.made);
+    names.made = NULL;
+    names.made_count = 0;
+    entries_free(&names.view);
+    names.is_any = names.aliases.count > 0 || names.orphans.count > 0;
+}
+
+bool alias_is_any(void)
+{
+    return names.is_any;
+}
+
+bool alias_find_orphan(const char *path, char *place)
+{
+    const struct row *row = table_find(&names.orphans, path);
+    return row && !path_exists(path) && path_exists(row->value) && path_join(place, row->value, "");
+}

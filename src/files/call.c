@@ -1,0 +1,372 @@
+/* call.c - see call.h. */
+#include "files/call.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "files/alias.h"
+#include "files/arrive.h"
+#include "files/follow.h"
+#include "files/scratch.h"
+#include "files/undo.h"
+
+void *call_next(void *_Atomic *cache, const char *name)
+{
+    void *function = atomic_load_explicit(cache, memory_order_relaxed);
+    if (!function) {
+        int reason = errno;
+        *cache = function = dlsym(RTLD_NEXT, name);
+        errno = reason;
+    }
+    return function;
+}
+
+bool call_is_watched(void)
+{
+    return __atomic_load_n(&files.progress, __ATOMIC_ACQUIRE) && files_suspended == 0;
+}
+
+void call_lock(void)
+{
+    files_lock();
+    arrive_catch_up();
+}
+
+/* Unlocks, and keeps the errno of the work under the lock. */
+static void unlock_with_errno(void)
+{
+    int reason = errno;
+    files_unlock();
+    errno = reason;
+}
+
+static bool writes(int flags)
+{
+    return !(flags & O_PATH) && (flags & O_TMPFILE) != O_TMPFILE &&
+           ((flags & O_ACCMODE) != O_RDONLY || (flags & O_CREAT));
+}
+
+/* Fortran and HDF5 open their inputs for writing, too. Only a write makes such a file an output. */
+static bool may_only_read(int flags)
+{
+    return (flags & (O_ACCMODE | O_TRUNC | O_APPEND | OPENS_STREAM)) == O_RDWR;
+}
+
+/* Only SQLite opens a file that may exist in this way. A new database has no header yet. */
+static bool opens_database(int flags)
+{
+    return (flags & (O_ACCMODE | O_CREAT | O_NOFOLLOW | O_EXCL | O_TRUNC | O_APPEND)) ==
+           (O_RDWR | O_CREAT | O_NOFOLLOW);
+}
+
+/* mkstemp, mkdtemp and their like in other languages make private files in this way. */
+static bool makes_temporary(const struct call *call)
+{
+    bool is_private = call->intent == INTENT_OPEN
+                          ? (call->flags & O_CREAT) && (call->flags & O_EXCL)
+                          : call->intent == INTENT_MAKE && (call->flags & MAKES_DIRECTORY) &&
+                                (call->flags & 0777) == 0700;
+    return is_private && files_is_temporary(call->canonical);
+}
+
+static bool finish(struct call *call, bool is_done)
+{
+    call->result = is_done ? 0 : -1;
+    return false;
+}
+
+static bool begin_repeated_open(struct call *call)
+{
+    const char *path = call->canonical;
+    bool is_scratch = scratch_locate(path, call->place), exists = path_exists(call->place);
+    if (exists && (call->flags & O_CREAT) && (call->flags & O_EXCL)) {
+        errno = EEXIST;
+        return finish(call, false);
+    }
+    call->is_created = !exists;
+    return (!is_scratch && may_only_read(call->flags)) ||
+           scratch_change(path, call->flags, call->place) || finish(call, false);
+}
+
+static bool begin_repeated(struct call *call)
+{
+    const char *path = call->canonical;
+    struct stat status;
+    call->path = call->place;
+    switch (call->intent) {
+    case INTENT_OPEN:
+        return begin_repeated_open(call);
+    case INTENT_TRUNCATE:
+        return scratch_change(path, call->length > 0 ? 0 : O_TRUNC, call->place) ||
+               finish(call, false);
+    case INTENT_MAKE:
+        call->is_created = true;
+        return scratch_create(path, call->place) || finish(call, false);
+    case INTENT_REMOVE:
+        scratch_locate(path, call->place);
+        return finish(call, lstat(call->place, &status) == 0 &&
+                                scratch_remove(path, call->flags & REMOVES_ANY
+                                                         ? S_ISDIR(status.st_mode)
+                                                         : call->flags & AT_REMOVEDIR));
+    default:
+        return scratch_locate(path, call->place) || call->intent == INTENT_LOOK ||
+               finish(call, true);
+    }
+}
+
+static bool begin_remove(struct call *call)
+{
+    struct stat status;
+    if (lstat(call->canonical, &status) != 0 ||
+        (!(call->flags & REMOVES_ANY) && S_ISDIR(status.st_mode) != !!(call->flags & AT_REMOVEDIR)))
+        return true;
+    follow_remove(call->canonical, false, call->place);
+    return !*call->place || finish(call, true);
+}
+
+static bool begin_followed(struct call *call)
+{
+    const char *path = call->canonical;
+    if (alias_find_orphan(path, call->place)) {
+        if (call->intent != INTENT_OPEN) {
+            call->path = call->place;
+            return true;
+        }
+        /* An orphan becomes real once it is written. Only an update needs its bytes. */
+        if (!(call->flags & O_CREAT) && follow_create(path) && !path_copy(call->place, path))
+            journal_retract();
+    }
+    switch (call->intent) {
+    case INTENT_OPEN:
+        call->is_created = follow_open(path, call->flags);
+        return true;
+    case INTENT_TRUNCATE:
+        follow_truncate(path, call->length);
+        return true;
+    case INTENT_MAKE:
+        call->is_created = !path_exists(path) && follow_create(path);
+        return true;
+    case INTENT_REMOVE:
+        return begin_remove(call);
+    default:
+        return true;
+    }
+}
+
+/* Returns whether the program's path may lead elsewhere than the kernel would take it. */
+static bool is_redirected(const char *path)
+{
+    return files.progress->phase >= FILES_REPEATED_SETUP || files_are_repeated() ||
+           alias_is_any() || (*files.scratch && path_below(path, files.scratch));
+}
+
+static bool begin_locked(struct call *call, int directory, bool follows)
+{
+    const char *given = call->path;
+    if (!files_may_follow(given) || !scratch_canonical(directory, given, follows, call->canonical))
+        return true;
+    if (is_redirected(given))
+        call->path = call->canonical;
+    if (makes_temporary(call) || (call->intent == INTENT_OPEN && opens_database(call->flags)))
+        files_leave_alone(call->canonical, true);
+    call->is_followed = files_follow(call->canonical);
+    if (call->is_followed)
+        return files_are_repeated() ? begin_repeated(call) : begin_followed(call);
+    if (call->intent == INTENT_REMOVE && files_is_temporary(call->canonical))
+        files_leave_alone(call->canonical, false);
+    alias_apply_all(call->canonical);
+    return true;
+}
+
+bool call_begin(struct call *call, enum intent intent, int directory, const char *path, int flags)
+{
+    bool follows = intent == INTENT_OPEN
+                       ? !(flags & O_NOFOLLOW) && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL)
+                       : intent < INTENT_MAKE && !(flags & AT_SYMLINK_NOFOLLOW);
+    struct stat status;
+    call->intent = intent == INTENT_OPEN && !writes(flags) ? INTENT_LOOK : intent;
+    call->path = path;
+    call->flags = flags;
+    call->stream = NULL;
+    call->is_locked = call->is_created = call->is_followed = false;
+    if (!call_is_watched() || !path || !*path ||
+        (call->intent <= INTENT_ALTER && !is_redirected(path)))
+        return true;
+    call_lock();
+    bool goes_on = begin_locked(call, directory, follows);
+    /* The lock is not held across a call that may wait, as the opening of a pipe does. */
+    call->is_locked = call->is_followed && call->intent > INTENT_ALTER &&
+                      !(goes_on && call->intent == INTENT_OPEN && stat(call->path, &status) == 0 &&
+                        !S_ISREG(status.st_mode));
+    if (!call->is_locked && goes_on)
+        files_unlock();
+    else if (!call->is_locked)
+        unlock_with_errno();
+    return goes_on;
+}
+
+static void end_open(const struct call *call, int fd)
+{
+    if ((call->flags & O_ACCMODE) == O_RDWR && !call->is_created && is_database(fd)) {
+        files_leave_alone(call->canonical, true);
+        return;
+    }
+    bool is_changed = !may_only_read(call->flags) || path_below(call->path, files.scratch);
+    follow_opened(fd, call->canonical, is_changed, call->is_created);
+    follow_set_stream(fd, call->stream);
+    if (call->stream && !files_are_repeated() && !(call->flags & (O_APPEND | O_TRUNC)))
+        follow_stream_moved(fd, 0);
+}
+
+void call_end(struct call *call, long result)
+{
+    int reason = errno;
+    if (!call->is_locked)
+        return;
+    if (result < 0 && call->is_created && !files_are_repeated())
+        journal_retract();
+    if (result >= 0 && call->is_created && files_are_repeated())
+        alias_created(call->canonical,
+                      call->intent == INTENT_MAKE && (call->flags & MAKES_DIRECTORY));
+    if (result >= 0 && call->intent == INTENT_OPEN)
+        end_open(call, (int)result);
+    if (result >= 0 && call->intent == INTENT_REMOVE)
+        follow_removed(call->canonical);
+    files_unlock();
+    if (result < 0)
+        errno = reason;
+}
+
+typedef int rename_function(int, const char *, int, const char *, unsigned);
+
+static int rename_repeated(const char *from, const char *to, unsigned flags)
+{
+    char place[PATH_MAX];
+    struct stat status = {0};
+    scratch_locate(to, place);
+    bool is_new = !path_exists(place);
+    /* A caller copies where a rename cannot leave its file system, and its copy is followed. */
+    errno = flags & ~RENAME_NOREPLACE ? EINVAL : flags && !is_new ? EEXIST : EXDEV;
+    if (errno != EXDEV || (!files_follow(to) && files_follow(from)))
+        return -1;
+    if (files_follow(from)
+            ? !scratch_rename(from, to)
+            : !scratch_change(to, O_CREAT | O_TRUNC, place) || !path_move(from, place))
+        return -1;
+    scratch_locate(to, place);
+    (void)lstat(place, &status);
+    follow_renamed(from, to, S_ISDIR(status.st_mode));
+    if (is_new)
+        alias_created(to, S_ISDIR(status.st_mode));
+    return 0;
+}
+
+static int rename_followed(const char *from, const char *to, unsigned flags, rename_function *next)
+{
+    char aside[PATH_MAX];
+    struct stat source, target;
+    if (alias_find_orphan(from, aside) && follow_create(from) && !path_copy(aside, from))
+        journal_retract();
+    bool replaces = lstat(to, &target) == 0;
+    if (lstat(from, &source) != 0 || (flags & ~RENAME_NOREPLACE) ||
+        (replaces && (flags || source.st_ino == target.st_ino ||
+                      S_ISDIR(source.st_mode) != S_ISDIR(target.st_mode))))
+        return next(AT_FDCWD, from, AT_FDCWD, to, flags);
+    *aside = '\0';
+    if (replaces && files_follow(to))
+        follow_remove(to, true, aside);
+    bool is_written = files_follow(from) ? journal_add(ENTRY_MOVE, from, to, 0) : follow_create(to);
+    if (next(AT_FDCWD, from, AT_FDCWD, to, flags) == 0) {
+        follow_renamed(from, to, S_ISDIR(source.st_mode));
+        return 0;
+    }
+    int reason = errno;
+    if (is_written)
+        journal_retract();
+    if (*aside && rename(aside, to) != 0)
+        files_warn(to, "has been moved to %.200s, and cannot be moved back", aside);
+    errno = reason;
+    return -1;
+}
+
+int call_rename(int from_directory, const char *from, int to_directory, const char *to,
+                unsigned flags, rename_function *next)
+{
+    char source[PATH_MAX], target[PATH_MAX];
+    if (!call_is_watched() || !from || !to || !*from || !*to)
+        return next(from_directory, from, to_directory, to, flags);
+    int result, reason = errno;
+    call_lock();
+    if (!scratch_canonical(from_directory, from, false, source) ||
+        !scratch_canonical(to_directory, to, false, target))
+        result = next(from_directory, from, to_directory, to, flags);
+    else if (!files_follow(source) && !files_follow(target)) {
+        alias_apply_all(source);
+        alias_apply_all(target);
+        result = next(AT_FDCWD, source, AT_FDCWD, target, flags);
+    } else
+        result = files_are_repeated() ? rename_repeated(source, target, flags)
+                                      : rename_followed(source, target, flags, next);
+    errno = result < 0 ? errno : reason;
+    unlock_with_errno();
+    return result;
+}
+
+/* A descriptor that might only have read is about to write, so it needs a copy of its file. */
+static bool copy_before_write(int fd)
+{
+    char path[PATH_MAX], place[PATH_MAX];
+    const char *known = follow_path(fd);
+    if (!known || !path_join(path, known, "") ||
+        (path_of_descriptor(fd, place) && path_below(place, files.scratch)))
+        return true;
+    if (!scratch_change(path, 0, place) || !descriptor_reopen(fd, place, 0, lseek(fd, 0, SEEK_CUR)))
+        return false;
+    follow_opened(fd, path, true, false);
+    return true;
+}
+
+bool call_write(int fd, int64_t offset, int64_t length)
+{
+    if (!follow_may_know(fd) || !call_is_watched())
+        return true;
+    call_lock();
+    if (files_are_repeated() && !copy_before_write(fd)) {
+        unlock_with_errno();
+        return false;
+    }
+    if (!files_are_repeated() && length == BY_STREAM)
+        follow_stream_moved(fd, offset);
+    else if (!files_are_repeated())
+        follow_write(fd, offset, length);
+    files_unlock();
+    return true;
+}
+
+bool call_stream_moved(FILE *stream)
+{
+    int reason = errno, fd = stream && call_is_watched() ? fileno(stream) : -1;
+    off_t offset = follow_may_know(fd) ? ftello(stream) : -1;
+    errno = reason;
+    return call_write(fd, offset, BY_STREAM);
+}
+
+void call_stream_closes(FILE *stream)
+{
+    int reason = errno, fd = stream && files.progress ? fileno(stream) : -1;
+    if (follow_may_know(fd) && follow_stream(fd) == stream)
+        follow_set_stream(fd, NULL);
+    errno = reason;
+}
+
+/* A child of vfork shares this memory, but has its own descriptors. */
+void call_duplicated(int from, int to)
+{
+    if (to < 0 || !follow_may_know(from) || !call_is_watched() || getpid() != files.pid)
+        return;
+    call_lock();
+    follow_duplicated(from, to);
+    files_unlock();
+}

@@ -1,0 +1,202 @@
+/* files.c - see files.h. */
+#include "files/files.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/vfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "files/alias.h"
+#include "files/arrive.h"
+#include "files/follow.h"
+#include "files/kept.h"
+#include "files/rollback.h"
+#include "files/scratch.h"
+
+static struct bytes newest_record;
+
+static void begin_child(void)
+{
+    files.pid = getpid();
+    journal_close();
+    files_unlock();
+}
+
+static int describe_task(const char *run_directory)
+{
+    struct stat status;
+    struct statfs system;
+    if (!realpath(run_directory, files.run) || stat(files.run, &status) != 0 ||
+        statfs(files.run, &system) != 0 ||
+        !path_format(files.own, "%s/files/%lld", files.run, (long long)files.start))
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the run directory %.500s",
+                               run_directory);
+    if (!getcwd(files.first_directory, sizeof files.first_directory) ||
+        gethostname(files.host, sizeof files.host - 1) != 0)
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the working directory");
+    files.run_device = status.st_dev;
+    files.is_run_on_network = is_network_file_system(system.f_type);
+    files.pid = getpid();
+    files.task_begin_s = time(NULL);
+    files_find_unfollowed();
+    return ONWARD_OK;
+}
+
+static int restore(const void *bytes, size_t size)
+{
+    struct entries record = {0}, view = {0};
+    int code = bytes ? entries_parse(&record, bytes, size, "the record of the files") : ONWARD_OK;
+    if (code == ONWARD_OK && bytes && record.count == 0)
+        code = error_set(&files.error, ONWARD_ERR_CORRUPT,
+                         "the record of the files: expected what onward_files_note gave");
+    files.step = STEP_ROLLBACK;
+    if (code == ONWARD_OK)
+        code = rollback_run(bytes, size, &view);
+    files.step = STEP_SETUP;
+    files.phase = FILES_FIRST_SETUP;
+    if (code == ONWARD_OK && record.count > 0) {
+        files.step = record.at[0].head.step;
+        files.task_begin_s = record.at[0].head.number;
+        files.phase = FILES_REPEATED_SETUP;
+        if (!path_join(files.scratch, files.own, "/scratch") || !scratch_begin(&view))
+            code = error_set_errno(&files.error, ONWARD_ERR_MEMORY, errno, "%.500s", files.own);
+        alias_begin(&view);
+        arrive_begin(&record);
+    }
+    entries_free(&record);
+    entries_free(&view);
+    return code;
+}
+
+static int share_progress(void)
+{
+    struct progress *progress =
+        mmap(NULL, sizeof *progress, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (progress == MAP_FAILED || pthread_atfork(files_lock, files_unlock, begin_child) != 0)
+        return error_set(&files.error, ONWARD_ERR_MEMORY, "no memory to follow the files");
+    progress->phase = files.phase;
+    progress->step = files.step;
+    __atomic_store_n(&files.progress, progress, __ATOMIC_RELEASE);
+    return ONWARD_OK;
+}
+
+static int begin(const char *run_directory, int rank, int ranks, int64_t start, const void *record,
+                 size_t size)
+{
+    if (files.progress)
+        return error_set(&files.error, ONWARD_ERR_ORDER, "onward_files_begin: expected one call");
+    if (!run_directory || rank < 0 || rank >= ranks || start < 0)
+        return error_set(&files.error, ONWARD_ERR_ARGUMENT,
+                         "onward_files_begin: rank %d of %d in start %lld: expected a run "
+                         "directory, a rank below the count, and no negative number",
+                         rank, ranks, (long long)start);
+    files.rank = rank;
+    files.ranks = ranks;
+    files.start = start;
+    int code = describe_task(run_directory);
+    if (code == ONWARD_OK)
+        code = restore(record, size);
+    return code == ONWARD_OK ? share_progress() : code;
+}
+
+int onward_files_begin(const char *run_directory, int rank, int ranks, int64_t start,
+                       const void *record, size_t size)
+{
+    files_lock();
+    int code = begin(run_directory, rank, ranks, start, record, size);
+    files_unlock();
+    return code;
+}
+
+/* Takes the lock, which the caller releases. */
+static int enter(const char *function)
+{
+    files_lock();
+    return files.progress ? ONWARD_OK
+                          : error_set(&files.error, ONWARD_ERR_ORDER,
+                                      "%s: expected onward_files_begin first", function);
+}
+
+int onward_files_end_setup(void)
+{
+    int code = enter("onward_files_end_setup");
+    if (code == ONWARD_OK)
+        files.progress->phase = files.phase =
+            files_are_repeated() ? FILES_REPEATING : FILES_FOLLOWING;
+    files_unlock();
+    return code;
+}
+
+int onward_files_arrive(void)
+{
+    fflush(NULL);
+    int code = enter("onward_files_arrive");
+    if (code == ONWARD_OK && files_are_repeated()) {
+        /* A stream forgets the position that it has cached only if it is flushed by name. */
+        for (int fd = 0; fd < FOLLOW_DESCRIPTORS; fd++)
+            if (follow_stream(fd) && ftrylockfile(follow_stream(fd)) == 0) {
+                fflush(follow_stream(fd));
+                funlockfile(follow_stream(fd));
+            }
+        code = arrive_now();
+        files.progress->phase = files.phase;
+    }
+    files_unlock();
+    return code;
+}
+
+static int note(int64_t step)
+{
+    if (files_are_repeated() || step < files.step || step < 0)
+        return error_set(&files.error, ONWARD_ERR_ORDER,
+                         "onward_files_note: step %lld: expected onward_files_arrive first, and "
+                         "no step before the last note's",
+                         (long long)step);
+    files.progress->step = files.step = step;
+    entries_begin(&newest_record);
+    follow_note(&newest_record);
+    if (files.rank == 0)
+        kept_prune();
+    return newest_record.has_failed
+               ? error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the record of the files")
+               : ONWARD_OK;
+}
+
+int onward_files_note(int64_t step, const void **record, size_t *size)
+{
+    fflush(NULL);
+    int code = enter("onward_files_note");
+    if (code == ONWARD_OK)
+        code = note(step);
+    *record = code == ONWARD_OK ? newest_record.data : NULL;
+    *size = code == ONWARD_OK ? newest_record.size : 0;
+    files_unlock();
+    return code;
+}
+
+void onward_files_suspend(void)
+{
+    files_suspended++;
+}
+
+void onward_files_resume(void)
+{
+    files_suspended -= files_suspended > 0;
+}
+
+const char *onward_files_warning(void)
+{
+    files_lock();
+    const char *text = files_next_warning();
+    files_unlock();
+    return text;
+}
+
+const char *onward_files_text(void)
+{
+    return files.error.text;
+}

@@ -1,0 +1,49 @@
+/* files.h - files follow the state: after a restore, the files that a program has written are as
+ * they were at the copy. doc/developers/files.md explains how.
+ *
+ * The library stands in front of the C library, and does nothing before onward_files_begin. All
+ * calls are thread-safe. Forked children are followed too; programs that they execute are not.
+ * Functions that return an int return an enum onward_error. */
+#ifndef FILES_FILES_H
+#define FILES_FILES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define ONWARD_FILES_API __attribute__((visibility("default")))
+
+/* Starts following. `record` is what onward_files_note gave for the copy being restored. NULL means
+ * that the task begins at step 0: whatever earlier starts have done is then taken back. `start`,
+ * the incarnation, grows with each start.
+ *
+ * Unless this is the task's first start, the ranks wait for each other, for at most 10 minutes
+ * without progress. Errors: ARGUMENT, ORDER, CORRUPT, IO, NO_SPACE, MEMORY, TIMEOUT. */
+ONWARD_FILES_API int onward_files_begin(const char *run_directory, int rank, int ranks,
+                                        int64_t start, const void *record, size_t size);
+
+/* Ends the setup. A restoring start sees the files that the task has created from now on, while its
+ * writes still have no effect. Further calls do nothing. Errors: ORDER. */
+ONWARD_FILES_API int onward_files_end_setup(void);
+
+/* A restoring start has reached its place, and the caller has flushed its buffers. What the
+ * repeated setup wrote is dropped. Its descriptors now refer to the real files, at the positions
+ * of the copy. Does nothing in a first start. Errors: ORDER, IO, MEMORY. */
+ONWARD_FILES_API int onward_files_arrive(void);
+
+/* Returns the bytes to store with the rank's state of `step`, valid until the next call. The caller
+ * has flushed its buffers; this call flushes those of stdio. A file that several ranks append to is
+ * put back exactly only if no rank writes between the first and the last rank's call.
+ * Errors: ORDER, MEMORY. */
+ONWARD_FILES_API int onward_files_note(int64_t step, const void **record, size_t *size);
+
+/* The calling thread is not followed between these two. Pairs may be nested. */
+ONWARD_FILES_API void onward_files_suspend(void);
+ONWARD_FILES_API void onward_files_resume(void);
+
+/* Returns the next warning for the user, or NULL. The text is valid until the next call. */
+ONWARD_FILES_API const char *onward_files_warning(void);
+
+/* Returns the text of the last error. */
+ONWARD_FILES_API const char *onward_files_text(void);
+
+#endif

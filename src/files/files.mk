@@ -1,0 +1,42 @@
+# src/files: files follow the state. libonward-world contains the room. Python loads libonward-files
+# before the C library, into a program that has no sanitizer in it.
+noinst_LTLIBRARIES += libfiles.la
+libfiles_la_CPPFLAGS = -D_GNU_SOURCE -DONWARD_WITHOUT_MPI $(includes)
+libfiles_la_LIBADD = -ldl -lpthread
+libfiles_la_SOURCES = \
+	src/files/alias.c \
+	src/files/alias.h \
+	src/files/arrive.c \
+	src/files/arrive.h \
+	src/files/call.c \
+	src/files/call.h \
+	src/files/files.c \
+	src/files/files.h \
+	src/files/follow.c \
+	src/files/follow.h \
+	src/files/journal.c \
+	src/files/journal.h \
+	src/files/kept.c \
+	src/files/kept.h \
+	src/files/path.c \
+	src/files/path.h \
+	src/files/process.c \
+	src/files/process.h \
+	src/files/rollback.c \
+	src/files/rollback.h \
+	src/files/scratch.c \
+	src/files/scratch.h \
+	src/files/table.c \
+	src/files/table.h \
+	src/files/undo.c \
+	src/files/undo.h \
+	src/files/wrap_listing.c \
+	src/files/wrap_open.c \
+	src/files/wrap_paths.c
+
+lib_LTLIBRARIES += libonward-files.la
+libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS)
+libonward_files_la_CFLAGS = $(plain_cflags)
+libonward_files_la_LIBADD = $(libfiles_la_LIBADD)
+libonward_files_la_LDFLAGS = -Wl,--as-needed -shared -no-undefined -version-info 0:0:0
+libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/base/error.c

@@ -1,0 +1,47 @@
+/* follow.h - follows the program's changes to real files. The caller holds the lock, and paths are
+ * canonical. No failure here keeps the program from its operation: it becomes a warning.
+ *
+ * A file is *active* while it is open for writing, and until the note after its last use. A record
+ * has the lengths of the active files. Any other file gets an ENTRY_LENGTH before it changes. */
+#ifndef FILES_FOLLOW_H
+#define FILES_FOLLOW_H
+
+#include <stdio.h>
+
+#include "files/journal.h"
+
+enum { FOLLOW_DESCRIPTORS = 1 << 16 };
+
+/* Returns whether the descriptor may be one of an active file. Needs no lock. */
+bool follow_may_know(int fd);
+/* Returns the path of the descriptor's active file, or NULL. */
+const char *follow_path(int fd);
+/* The stream of stdio that has the descriptor, if a wrapper has opened it. */
+FILE *follow_stream(int fd);
+void follow_set_stream(int fd, FILE *stream);
+
+/* Call these before the operation. The first two return whether they have written an entry, which
+ * a failure of the operation has to retract. */
+bool follow_create(const char *path);
+bool follow_open(const char *path, int flags);
+void follow_truncate(const char *path, int64_t length);
+/* `offset` is -1 for the descriptor's position. `length` is INT64_MAX for all up to the end. */
+void follow_write(int fd, int64_t offset, int64_t length);
+/* stdio may write from `offset` on, without a call of a wrapper. */
+void follow_stream_moved(int fd, int64_t offset);
+/* Keeps a file that is about to be removed or replaced. If the file has left its place for that,
+ * `aside` is its blob, and otherwise "". A file that is replaced stays in place if it can. */
+void follow_remove(const char *path, bool is_replaced, char *aside);
+
+/* Call these after the operation has succeeded. */
+void follow_opened(int fd, const char *path, bool is_changed, bool is_created);
+void follow_duplicated(int from, int to);
+void follow_removed(const char *path);
+void follow_renamed(const char *from, const char *to, bool is_directory);
+
+/* Adds the active files to a record. */
+void follow_note(struct bytes *record);
+/* Treats all active files as unchanged. For a process that makes no notes, or has arrived. */
+void follow_forget_changes(void);
+
+#endif

@@ -1,0 +1,76 @@
+/* journal.h - entries: what a process is about to do to a file, so that it can be undone.
+ *
+ * Each process appends to its own journal, RUN/files/START/journal.RANK.*, before it acts. A
+ * record of onward_files_note and a start's view are lists of entries too. An entry is a struct
+ * entry_head and two strings. The first entry of each list is ENTRY_HOME.
+ *
+ * A *blob* is a file in the run directory that holds bytes which a user's file has lost. */
+#ifndef FILES_JOURNAL_H
+#define FILES_JOURNAL_H
+
+#include "files/process.h"
+
+/* The numbers are stored. */
+enum entry_kind {
+    ENTRY_HOME = 1, /* path: the run directory. start, step: of a note. number: task_begin_s */
+    /* In journals: */
+    ENTRY_CREATE, /* path does not exist yet. other: the shape of its name in a first setup */
+    ENTRY_LENGTH, /* path has `number` bytes, and may grow */
+    ENTRY_PATCH,  /* the blob `other` has the bytes of path from offset `number` on */
+    ENTRY_WHOLE,  /* the blob `other` has all bytes of path */
+    ENTRY_MOVE,   /* path is renamed to `other`, which may be a blob */
+    ENTRY_RMDIR,  /* the directory path, of mode `number`, is removed */
+    ENTRY_ROLLED, /* the files are now as at the note of start `other` and step `number` */
+    /* In records, with ENTRY_LENGTH: */
+    ENTRY_POSITION, /* a descriptor of path stands at `number` */
+    ENTRY_OPAQUE    /* path is open in a library that holds a part of it in memory */
+};
+
+struct entry_head {
+    uint32_t kind, path_bytes, other_bytes;
+    int32_t rank;
+    uint64_t host; /* a hash of the host's name if only that host has the file, or 0 */
+    int64_t start, step, time_ns, number;
+};
+
+struct entry {
+    struct entry_head head;
+    char *path, *other;
+};
+
+struct entries {
+    struct entry *at;
+    size_t count;
+};
+
+struct bytes {
+    char *data;
+    size_t size, room;
+    bool has_failed; /* for lack of memory */
+};
+
+struct entry_head entry_head(enum entry_kind kind, int64_t number);
+void entry_encode(struct bytes *bytes, struct entry_head head, const char *path, const char *other);
+/* Empties `bytes`, and begins a list. */
+void entries_begin(struct bytes *bytes);
+
+/* These append to `entries`, and return an enum onward_error. If the run directory has been moved
+ * together with the working directory, the paths are moved too. A torn last entry is left out. */
+int entries_parse(struct entries *entries, const void *bytes, size_t size, const char *source);
+int entries_read(struct entries *entries, const char *path);
+void entries_free(struct entries *entries);
+/* Makes the file RUN/files/START/NAME appear whole. Returns an enum onward_error. */
+int entries_publish(const char *name, const void *bytes, size_t size);
+
+/* Appends to this process's journal. A failure is a warning that names `path`. */
+bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number);
+/* Takes back the newest entry, whose operation has failed. */
+void journal_retract(void);
+/* The next entry begins a new journal. For a forked child. */
+void journal_close(void);
+/* Returns the field `host` for an entry about this path. */
+uint64_t entry_host(const char *path);
+/* Returns whether the entry's file can be reached from this host. */
+bool entry_is_reachable(const struct entry *entry);
+
+#endif

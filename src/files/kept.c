@@ -1,0 +1,172 @@
+/* kept.c - see kept.h. */
+#include "files/kept.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/grow.h"
+
+enum {
+    RECENT_NOTES = 8, /* No local copy that can be restored is older. */
+    CLOCK_SLACK_S = 5 /* between the file systems of the outputs and of the run directory */
+};
+
+struct blob {
+    char name[96];
+    long long since_s, step, bytes;
+};
+
+struct checkpoint {
+    long long step, time_s;
+};
+
+static struct {
+    int64_t steps[RECENT_NOTES];
+    size_t note_count, next_pruning;
+    unsigned long serial;
+} kept;
+
+int64_t kept_since(const char *path, const struct stat *status)
+{
+    struct statx more;
+    if (status->st_mtime < files.task_begin_s)
+        return KEPT_ORIGINAL;
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &more) == 0 &&
+        (more.stx_mask & STATX_BTIME))
+        return more.stx_btime.tv_sec;
+    /* Large files are mostly written at once, and are too large to keep on suspicion. */
+    return status->st_size > KEPT_MOST_COPIED ? status->st_mtime : 0;
+}
+
+bool kept_name(char *blob, int64_t since_s)
+{
+    return path_format(blob, "%s/files/kept/%lld_%lld_%lld.%d.%ld.%lu", files.run,
+                       (long long)since_s, (long long)files.step, (long long)files.start,
+                       files.rank, (long)files.pid, ++kept.serial) &&
+           path_make_parents(blob);
+}
+
+bool kept_copy(int fd, int64_t offset, int64_t length, const char *blob)
+{
+    struct file_clone_range range = {
+        .src_fd = fd, .src_offset = (uint64_t)offset, .src_length = (uint64_t)length};
+    int out = open(blob, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (out < 0)
+        return false;
+    /* A rollback takes its time, and loses no byte. */
+    bool is_done = length <= KEPT_MOST_COPIED || files.step == STEP_ROLLBACK
+                       ? copy_range(fd, offset, out, 0, length)
+                       : ioctl(out, FICLONERANGE, &range) == 0;
+    if (close(out) == 0 && is_done)
+        return true;
+    int reason = errno;
+    unlink(blob);
+    errno = reason;
+    return false;
+}
+
+/* Lists the checkpoints, also those that are being written. Returns false if that fails. */
+static bool list_checkpoints(struct checkpoint **list, size_t *count)
+{
+    char path[PATH_MAX];
+    DIR *directory = path_join(path, files.run, "/ckpt") ? opendir(path) : NULL;
+    bool is_whole = directory || errno == ENOENT;
+    for (struct dirent *entry; directory && is_whole && (entry = readdir(directory));) {
+        struct stat status;
+        long long step;
+        if (sscanf(entry->d_name, "step-%lld", &step) != 1 ||
+            fstatat(dirfd(directory), entry->d_name, &status, 0) != 0)
+            continue;
+        struct checkpoint *grown = grow_by_one(*list, *count, sizeof *grown);
+        if ((is_whole = grown != NULL))
+            (*list = grown)[(*count)++] = (struct checkpoint){step, status.st_mtime};
+    }
+    if (directory)
+        closedir(directory);
+    return is_whole;
+}
+
+static bool is_needed(const struct blob *blob, const struct checkpoint *list, size_t count)
+{
+    if (blob->since_s == KEPT_ORIGINAL || kept.note_count < RECENT_NOTES ||
+        blob->step >= kept.steps[kept.note_count % RECENT_NOTES])
+        return true;
+    for (size_t i = 0; i < count; i++)
+        if (list[i].step <= blob->step && blob->since_s <= list[i].time_s + CLOCK_SLACK_S)
+            return true;
+    return false;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    long long left = ((const struct blob *)a)->step, right = ((const struct blob *)b)->step;
+    return (left < right) - (left > right);
+}
+
+/* The blobs take at most half of the room that the disk would have without them. */
+static void keep_within_room(int directory, struct blob *blobs, size_t count)
+{
+    const char *megabytes = getenv("ONWARD_FILES_MB");
+    struct statvfs system;
+    double room = fstatvfs(directory, &system) == 0 ? (double)system.f_bavail * system.f_frsize : 0;
+    for (size_t i = 0; i < count; i++)
+        room += (double)blobs[i].bytes;
+    room = megabytes && *megabytes ? atof(megabytes) * 1e6 : room / 2;
+    if (count > 0)
+        qsort(blobs, count, sizeof *blobs, newest_first);
+    for (size_t i = 0; i < count; i++)
+        if ((double)blobs[i].bytes > room)
+            unlinkat(directory, blobs[i].name, 0);
+        else
+            room -= (double)blobs[i].bytes;
+}
+
+/* Returns how many blobs are left. */
+static size_t prune(DIR *directory, const struct checkpoint *list, size_t list_count)
+{
+    struct blob *blobs = NULL, blob;
+    size_t count = 0;
+    for (struct dirent *entry; (entry = readdir(directory));) {
+        struct stat status;
+        if (sscanf(entry->d_name, "%lld_%lld_", &blob.since_s, &blob.step) != 2 ||
+            snprintf(blob.name, sizeof blob.name, "%s", entry->d_name) >= (int)sizeof blob.name)
+            continue;
+        if (!is_needed(&blob, list, list_count))
+            unlinkat(dirfd(directory), blob.name, 0);
+        if (fstatat(dirfd(directory), blob.name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+            continue;
+        blob.bytes = status.st_size;
+        struct blob *grown = grow_by_one(blobs, count, sizeof *grown);
+        if (grown)
+            (blobs = grown)[count++] = blob;
+    }
+    keep_within_room(dirfd(directory), blobs, count);
+    free(blobs);
+    return count;
+}
+
+void kept_prune(void)
+{
+    char path[PATH_MAX];
+    struct checkpoint *list = NULL;
+    size_t list_count = 0, left = 0;
+    kept.steps[kept.note_count++ % RECENT_NOTES] = files.step;
+    if (kept.note_count < kept.next_pruning)
+        return;
+    DIR *directory = path_join(path, files.run, "/files/kept") ? opendir(path) : NULL;
+    if (directory && list_checkpoints(&list, &list_count))
+        left = prune(directory, list, list_count);
+    if (directory)
+        closedir(directory);
+    free(list);
+    /* On average a note looks at a few blobs, however many there are. */
+    kept.next_pruning = kept.note_count + 4 + left / 4;
+}

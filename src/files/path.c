@@ -1,0 +1,188 @@
+/* path.c - see path.h. */
+#include "files/path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { COPY_BYTES = 1 << 20, TREE_DESCRIPTORS = 16 };
+
+bool path_format(char *path, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    int length = vsnprintf(path, PATH_MAX, format, arguments);
+    va_end(arguments);
+    if (length < 0 || length >= PATH_MAX)
+        errno = ENAMETOOLONG;
+    return length >= 0 && length < PATH_MAX;
+}
+
+bool path_join(char *path, const char *head, const char *tail)
+{
+    return path_format(path, "%s%s", head, tail);
+}
+
+const char *path_below(const char *path, const char *directory)
+{
+    size_t length = strlen(directory);
+    bool is_below =
+        length > 0 && !strncmp(path, directory, length) && (!path[length] || path[length] == '/');
+    return is_below ? path + length : NULL;
+}
+
+bool path_rebase(char *path, const char *from, const char *to)
+{
+    char moved[PATH_MAX];
+    const char *rest = path_below(path, from);
+    return rest && path_join(moved, to, rest) && path_join(path, moved, "");
+}
+
+bool path_go_up(char *path)
+{
+    char *slash = strrchr(path, '/');
+    *(slash ? slash : path) = '\0';
+    return *path != '\0';
+}
+
+const char *path_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
+bool path_read_link(const char *link, char *target)
+{
+    ssize_t length = readlink(link, target, PATH_MAX - 1);
+    target[length > 0 ? length : 0] = '\0';
+    return length > 0;
+}
+
+bool path_of_descriptor(int fd, char *path)
+{
+    char link[32];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return path_read_link(link, path) && *path == '/';
+}
+
+bool path_exists(const char *path)
+{
+    struct stat status;
+    return lstat(path, &status) == 0;
+}
+
+bool path_make_parents(const char *path)
+{
+    char parent[PATH_MAX];
+    if (!path_join(parent, path, "") || !path_go_up(parent) || path_exists(parent))
+        return true;
+    for (char *slash = parent; (slash = strchr(slash + 1, '/')); *slash = '/') {
+        *slash = '\0';
+        (void)mkdir(parent, 0777); /* The last mkdir reports what stands in the way. */
+    }
+    return mkdir(parent, 0777) == 0 || errno == EEXIST;
+}
+
+static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *place)
+{
+    (void)status, (void)kind, (void)place;
+    (void)remove(path); /* What cannot be removed only takes room. */
+    return 0;
+}
+
+void path_remove_tree(const char *path)
+{
+    (void)nftw(path, remove_one, TREE_DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
+}
+
+bool write_all(int fd, const void *bytes, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t count = write(fd, (const char *)bytes + done, size - done);
+        if (count <= 0 && (count == 0 || errno != EINTR))
+            return false;
+        done += count > 0 ? (size_t)count : 0;
+    }
+    return true;
+}
+
+bool copy_range(int from, int64_t from_offset, int to, int64_t to_offset, int64_t length)
+{
+    off_t in = from_offset, out = to_offset;
+    ssize_t count = 0;
+    /* The kernel shares blocks where the file system can. */
+    while (length > 0 && (count = copy_file_range(from, &in, to, &out, (size_t)length, 0)) > 0)
+        length -= count;
+    if (count >= 0)
+        return true;
+    char *buffer = malloc(COPY_BYTES);
+    for (; buffer && length > 0; length -= count, in += count, out += count) {
+        count = pread(from, buffer, length < COPY_BYTES ? (size_t)length : COPY_BYTES, in);
+        if (count > 0)
+            count = pwrite(to, buffer, (size_t)count, out);
+        if (count <= 0)
+            break;
+    }
+    free(buffer);
+    return count >= 0;
+}
+
+static bool copy_regular(const char *from, const struct stat *status, const char *to)
+{
+    const struct timespec times[] = {status->st_atim, status->st_mtim};
+    int in = open(from, O_RDONLY | O_CLOEXEC);
+    if (in < 0)
+        return false;
+    int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, status->st_mode & 0777);
+    bool is_done = out >= 0 && copy_range(in, 0, out, 0, status->st_size);
+    if (is_done) { /* Some file systems have neither modes nor times to set. */
+        (void)fchmod(out, status->st_mode & 0777);
+        (void)futimens(out, times);
+    }
+    is_done = out >= 0 && close(out) == 0 && is_done;
+    close(in);
+    return is_done;
+}
+
+bool path_copy(const char *from, const char *to)
+{
+    char other[PATH_MAX];
+    struct stat status;
+    if (lstat(from, &status) != 0)
+        return false;
+    if (S_ISLNK(status.st_mode))
+        return path_read_link(from, other) && symlink(other, to) == 0;
+    if (!path_format(other, "%.*s.onward-part.%ld", (int)(path_name(to) - to), to, (long)getpid()))
+        return false;
+    if (copy_regular(from, &status, other) && rename(other, to) == 0)
+        return true;
+    int reason = errno;
+    unlink(other);
+    errno = reason;
+    return false;
+}
+
+bool path_move(const char *from, const char *to)
+{
+    return rename(from, to) == 0 || (errno == EXDEV && path_copy(from, to) && unlink(from) == 0);
+}
+
+bool is_network_file_system(long type)
+{
+    static const uint32_t local[] = {0xef53 /* ext4 */,
+                                     0x58465342 /* XFS */,
+                                     0x9123683e /* btrfs */,
+                                     0x01021994 /* tmpfs */,
+                                     0x794c7630 /* overlay */,
+                                     0x2fc12fc1 /* ZFS */,
+                                     0xf2f52010 /* F2FS */};
+    for (size_t i = 0; i < sizeof local / sizeof *local; i++)
+        if ((uint32_t)type == local[i])
+            return false;
+    return true;
+}

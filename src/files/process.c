@@ -1,0 +1,185 @@
+/* process.c - see process.h. */
+#include "files/process.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "files/table.h"
+
+enum { MOST_WARNINGS = 32 };
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+struct files_process files;
+_Thread_local int files_suspended __attribute__((tls_model("initial-exec")));
+
+static struct {
+    pthread_mutex_t mutex;
+    int cancel_state, errno_value;
+} lock = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static struct {
+    char *texts[MOST_WARNINGS];
+    size_t count, taken;
+    struct table paths;
+} warnings;
+
+static struct table unfollowed, temporary;
+
+void files_lock(void)
+{
+    int cancel_state, errno_value = errno;
+    files_suspended++;
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+    pthread_mutex_lock(&lock.mutex);
+    lock.cancel_state = cancel_state;
+    lock.errno_value = errno_value;
+}
+
+void files_unlock(void)
+{
+    int cancel_state = lock.cancel_state, errno_value = lock.errno_value;
+    pthread_mutex_unlock(&lock.mutex);
+    pthread_setcancelstate(cancel_state, NULL);
+    files_suspended--;
+    errno = errno_value;
+}
+
+bool files_are_repeated(void)
+{
+    return files.phase >= FILES_REPEATED_SETUP;
+}
+
+void files_warn(const char *path, const char *format, ...)
+{
+    char reason[ERROR_TEXT_BYTES];
+    struct error warning;
+    va_list arguments;
+    if (warnings.count == MOST_WARNINGS || table_find(&warnings.paths, path) ||
+        !table_add(&warnings.paths, path))
+        return;
+    va_start(arguments, format);
+    vsnprintf(reason, sizeof reason, format, arguments);
+    va_end(arguments);
+    error_set(&warning, ONWARD_ERR_IO, "%.400s: %.300s%s", path, reason,
+              warnings.count + 1 == MOST_WARNINGS ? "; further files are not named" : "");
+    if ((warnings.texts[warnings.count] = strdup(warning.text)))
+        warnings.count++;
+}
+
+const char *files_next_warning(void)
+{
+    return warnings.taken < warnings.count ? warnings.texts[warnings.taken++] : NULL;
+}
+
+static bool matches(const char *name, const char *const *patterns, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (fnmatch(patterns[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+/* These names belong to libraries and to onward, wherever they stand in a path. */
+static bool has_foreign_name(const char *path)
+{
+    static const char *const folders[] = {"/__pycache__/",   "/wandb/",         "/site-packages/",
+                                          "/dist-packages/", "/torchinductor_", "/onward-runs/"};
+    static const char *const names[] = {"*.lock", "*-journal", "*-wal", "*-shm", ".nfs*"};
+    char closed[PATH_MAX];
+    /* A task that runs inside such a folder has its outputs there. */
+    const char *rest = path_below(path, files.first_directory);
+    if (!path_join(closed, rest ? rest : path, "/"))
+        return true;
+    for (size_t i = 0; i < COUNT(folders); i++)
+        if (strstr(closed, folders[i]))
+            return true;
+    return matches(path_name(path), names, COUNT(names));
+}
+
+static bool is_temporary_of_library(const char *path)
+{
+    static const char *const names[] = {
+        "ompi.*", "prte*",         "pmix*",  "openmpi-sessions-*", "sm_segment*", "hwloc*", "nccl*",
+        "ucx*",   "torchelastic*", "pymp-*", "torch-shm-*",        "triton*",     "cuda-*", ".*"};
+    char name[NAME_MAX + 1];
+    const struct row *row = table_find_above(&temporary, path);
+    const char *rest = row ? path_below(path, row->path) : "";
+    if (!*rest || (path_below(path, files.first_directory) &&
+                   strlen(files.first_directory) > strlen(row->path)))
+        return false;
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(rest + 1, "/"), rest + 1);
+    return matches(name, names, COUNT(names));
+}
+
+bool files_may_follow(const char *path)
+{
+    const struct row *row = *path == '/' ? table_find_above(&unfollowed, path) : NULL;
+    bool is_installed = strstr(path, "/site-packages/") || strstr(path, "/dist-packages/");
+    return strstr(path, "/..") || path_below(path, files.scratch) ||
+           (row ? row->value != NULL : *path != '/' || !is_installed || !has_foreign_name(path));
+}
+
+bool files_follow(const char *path)
+{
+    return !table_find_above(&unfollowed, path) && !has_foreign_name(path) &&
+           !is_temporary_of_library(path);
+}
+
+/* A place that holds the working directory holds the outputs too, and stays followed. */
+static void add_place(struct table *table, const char *head, const char *tail)
+{
+    char given[PATH_MAX], path[PATH_MAX];
+    if (!head || !*head || !path_join(given, head, tail))
+        return;
+    if ((realpath(given, path) || path_join(path, given, "")) && strcmp(path, "/") != 0 &&
+        (table == &temporary || !path_below(files.first_directory, path)))
+        table_add(table, path);
+}
+
+void files_find_unfollowed(void)
+{
+    static const char *const system[] = {"/dev", "/proc", "/sys", "/etc", "/usr/lib", "/usr/share"};
+    static const char *const at_home[] = {"/.cache", "/.triton", "/.nv", "/.config"};
+    static const char *const variables[] = {"XDG_CACHE_HOME",    "HF_HOME",
+                                            "HF_HUB_CACHE",      "HF_DATASETS_CACHE",
+                                            "TORCH_HOME",        "TORCH_EXTENSIONS_DIR",
+                                            "TRITON_CACHE_DIR",  "TORCHINDUCTOR_CACHE_DIR",
+                                            "CUDA_CACHE_PATH",   "PYTHONPYCACHEPREFIX",
+                                            "PMIX_SERVER_TMPDIR"};
+    char copies[32];
+    for (size_t i = 0; i < COUNT(system); i++)
+        add_place(&unfollowed, system[i], "");
+    for (size_t i = 0; i < COUNT(at_home); i++)
+        add_place(&unfollowed, getenv("HOME"), at_home[i]);
+    for (size_t i = 0; i < COUNT(variables); i++)
+        add_place(&unfollowed, getenv(variables[i]), "");
+    snprintf(copies, sizeof copies, "/onward-%lu", (unsigned long)geteuid());
+    add_place(&unfollowed, getenv("ONWARD_LOCAL_DIR"), copies);
+    table_add(&unfollowed, files.run);
+    add_place(&temporary, "/tmp", "");
+    add_place(&temporary, "/var/tmp", "");
+    add_place(&temporary, getenv("TMPDIR"), "");
+}
+
+void files_leave_alone(const char *path, bool is_left)
+{
+    struct row *row = table_find(&unfollowed, path);
+    if (is_left)
+        table_add_text(&unfollowed, path, ""); /* The value tells it from the fixed places. */
+    else if (row && row->value)
+        table_remove(&unfollowed, row);
+}
+
+bool files_is_temporary(const char *path)
+{
+    char parent[PATH_MAX];
+    return path_join(parent, path, "") && path_go_up(parent) && table_find(&temporary, parent) &&
+           strcmp(parent, files.first_directory) != 0;
+}

@@ -1,0 +1,72 @@
+/* process.h - what all parts of the room share: the task, its phase, one lock, and warnings. */
+#ifndef FILES_PROCESS_H
+#define FILES_PROCESS_H
+
+#include <stdatomic.h>
+#include <sys/types.h>
+
+#include "base/error.h"
+#include "files/path.h"
+
+enum files_phase {
+    FILES_INERT,
+    FILES_FIRST_SETUP,    /* follows, and notes the shape of new names (alias.h) */
+    FILES_FOLLOWING,      /* follows */
+    FILES_REPEATED_SETUP, /* writes to the scratch tree, and hides what the task has created */
+    FILES_REPEATING       /* writes to the scratch tree */
+};
+
+/* The steps of a start before its first note. */
+enum { STEP_ROLLBACK = -2, STEP_SETUP = -1 };
+
+/* Forked children share this memory with their parent, and so learn of its progress. */
+struct progress {
+    atomic_int phase;
+    _Atomic int64_t step; /* of the newest note */
+};
+
+struct files_process {
+    struct progress *progress; /* NULL before onward_files_begin */
+    enum files_phase phase;    /* as far as this process has caught up */
+    int64_t step;
+    int64_t start;
+    int64_t task_begin_s; /* files from before this time are the user's originals */
+    int rank, ranks;
+    pid_t pid;
+    char host[HOST_NAME_MAX + 1];
+    char run[PATH_MAX];
+    char own[PATH_MAX];     /* RUN/files/START */
+    char scratch[PATH_MAX]; /* RUN/files/START/scratch in a restoring start, or "" */
+    char first_directory[PATH_MAX];
+    dev_t run_device;
+    bool is_run_on_network;
+    struct error error;
+};
+
+extern struct files_process files;
+
+/* Calls of the C library pass through unchanged while this is positive. */
+extern _Thread_local int files_suspended __attribute__((tls_model("initial-exec")));
+
+/* The lock guards all state of the room, and suspends its holder. Unlocking restores errno to its
+ * value at the time of locking. */
+void files_lock(void);
+void files_unlock(void);
+
+bool files_are_repeated(void);
+
+/* Queues "PATH: TEXT" for onward_files_warning, once for each path. */
+void files_warn(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
+const char *files_next_warning(void);
+
+/* Returns whether a canonical path is followed. */
+bool files_follow(const char *path);
+/* The same for a path as the program spells it; true only means that it may be followed. */
+bool files_may_follow(const char *path);
+void files_find_unfollowed(void);
+/* A path and all below it are not followed from now on, or are so again. */
+void files_leave_alone(const char *path, bool is_left);
+/* Returns whether the path's parent is a directory for temporary files. */
+bool files_is_temporary(const char *path);
+
+#endif

@@ -1,0 +1,299 @@
+/* rollback.c - see rollback.h. */
+#include "files/rollback.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "files/undo.h"
+
+enum { PATIENCE_S = 600, FIRST_NAP_NS = 500000, LONGEST_NAP_NS = 50000000 };
+
+/* A note's place in the task's history. The task's beginning lies before all entries. */
+struct moment {
+    int64_t start, step;
+};
+
+static const struct moment beginning = {-1, 0};
+
+struct rollback {
+    struct moment note;
+    struct entries history, records;
+    struct table opaque, lost;
+};
+
+static bool is_before(struct moment a, struct moment b)
+{
+    return a.start != b.start ? a.start < b.start : a.step < b.step;
+}
+
+static struct moment moment_of(const struct entry *entry)
+{
+    return (struct moment){entry->head.start, entry->head.step};
+}
+
+/* Between two notes only the clocks can order the entries of different processes. */
+static int in_order(const void *left, const void *right)
+{
+    const struct entry *a = left, *b = right;
+    if (is_before(moment_of(a), moment_of(b)))
+        return -1;
+    if (is_before(moment_of(b), moment_of(a)))
+        return 1;
+    return (a->head.time_ns > b->head.time_ns) - (a->head.time_ns < b->head.time_ns);
+}
+
+static int read_start(const char *start, struct entries *history)
+{
+    char path[PATH_MAX];
+    DIR *directory = opendir(start);
+    if (!directory)
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "reading %.500s", start);
+    int code = ONWARD_OK;
+    for (struct dirent *entry; code == ONWARD_OK && (entry = readdir(directory));) {
+        if (!path_format(path, "%s/%s", start, entry->d_name))
+            continue;
+        if (!strncmp(entry->d_name, "journal.", strlen("journal.")))
+            code = entries_read(history, path);
+        else if (strcmp(entry->d_name, "cut") != 0 && *entry->d_name != '.')
+            path_remove_tree(path); /* Only that start had a use for it. */
+    }
+    closedir(directory);
+    return code;
+}
+
+/* Counts the earlier starts, and reads their journals unless `history` is NULL. */
+static int read_starts(struct entries *history, int *count)
+{
+    char all[PATH_MAX], path[PATH_MAX];
+    DIR *directory = path_join(all, files.run, "/files") ? opendir(all) : NULL;
+    int code = directory || errno == ENOENT
+                   ? ONWARD_OK
+                   : error_set_errno(&files.error, ONWARD_ERR_IO, errno, "reading %.500s", all);
+    *count = 0;
+    for (struct dirent *entry; directory && code == ONWARD_OK && (entry = readdir(directory));) {
+        char *end;
+        if (strtoll(entry->d_name, &end, 10) >= files.start || *end)
+            continue;
+        ++*count;
+        if (history && path_format(path, "%s/%s", all, entry->d_name))
+            code = read_start(path, history);
+    }
+    if (directory)
+        closedir(directory);
+    return code;
+}
+
+/* Returns the sum of the sizes in this start's directory, which changes while rank 0 works. */
+static int64_t look_around(void)
+{
+    int64_t sum = 0;
+    struct stat status;
+    DIR *directory = opendir(files.own);
+    for (struct dirent *entry; directory && (entry = readdir(directory));)
+        if (fstatat(dirfd(directory), entry->d_name, &status, 0) == 0)
+            sum += status.st_size;
+    if (directory)
+        closedir(directory);
+    return sum;
+}
+
+static int await(const char *name, struct entries *entries, const char *expected)
+{
+    char path[PATH_MAX], parent[PATH_MAX];
+    int64_t seen = -1, idle_ns = 0;
+    struct timespec nap = {.tv_nsec = FIRST_NAP_NS};
+    if (!path_format(path, "%s/%s", files.own, name) || !path_join(parent, path, ""))
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "%.500s", files.own);
+    path_go_up(parent);
+    while (!path_exists(path)) {
+        if (idle_ns > PATIENCE_S * INT64_C(1000000000))
+            return error_set(&files.error, ONWARD_ERR_TIMEOUT,
+                             "%.500s is missing after %d s: expected %s", path, PATIENCE_S,
+                             expected);
+        nanosleep(&nap, NULL);
+        DIR *directory = opendir(parent); /* This makes NFS forget that the file was missing. */
+        if (directory)
+            closedir(directory);
+        int64_t sum = nap.tv_nsec < LONGEST_NAP_NS ? seen : look_around();
+        idle_ns = sum == seen ? idle_ns + nap.tv_nsec : 0;
+        seen = sum;
+        nap.tv_nsec += nap.tv_nsec < LONGEST_NAP_NS ? nap.tv_nsec / 4 : 0;
+    }
+    return entries_read(entries, path);
+}
+
+/* Walks back through the history, from the entry before `end`, and returns the index behind the
+ * next entry that still has an effect. A finished rollback to `limit` or later cancels itself and
+ * all that it has undone. Returns 0 once the walk has reached `limit`. */
+static size_t previous(const struct entries *history, size_t end, struct moment limit)
+{
+    while (end > 0 && !is_before(moment_of(&history->at[end - 1]), limit)) {
+        const struct entry *entry = &history->at[end - 1];
+        struct moment target = {atoll(entry->other), entry->head.number};
+        if (entry->head.kind != ENTRY_ROLLED || is_before(target, limit))
+            return end;
+        for (end--; end > 0 && !is_before(moment_of(&history->at[end - 1]), target);)
+            end--;
+    }
+    return 0;
+}
+
+static int undo_history(struct rollback *rollback)
+{
+    const struct entries *history = &rollback->history;
+    for (size_t end = history->count; (end = previous(history, end, rollback->note)) > 0; end--) {
+        const struct entry *entry = &history->at[end - 1];
+        if (!entry_is_reachable(entry))
+            files_warn(entry->path, "is not put back: it lies on another host's own disk");
+        else if (!table_find(&rollback->opaque, entry->path) && !undo_entry(entry, &rollback->lost))
+            return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
+                                   "putting back %.300s, with its bytes in %.300s", entry->path,
+                                   files.own);
+    }
+    return ONWARD_OK;
+}
+
+static int by_path_and_longest(const void *left, const void *right)
+{
+    const struct entry *a = left, *b = right;
+    int order = strcmp(a->path, b->path);
+    return order ? order : (a->head.number < b->head.number) - (a->head.number > b->head.number);
+}
+
+/* Of several ranks that append to one file, the last to make its note has seen all their lines. */
+static int cut_to_records(struct rollback *rollback)
+{
+    struct entries *records = &rollback->records;
+    const char *done = "";
+    struct stat status;
+    if (records->count > 0)
+        qsort(records->at, records->count, sizeof *records->at, by_path_and_longest);
+    for (size_t i = 0; i < records->count; i++) {
+        const struct entry *entry = &records->at[i];
+        if (entry->head.kind != ENTRY_LENGTH || !strcmp(entry->path, done) ||
+            table_find(&rollback->opaque, entry->path))
+            continue;
+        done = entry->path;
+        if (!entry_is_reachable(entry))
+            files_warn(entry->path, "is not put back: it lies on another host's own disk");
+        else if (!undo_growth(entry->path, entry->head.number, &rollback->lost))
+            return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
+                                   "cutting %.300s, with its bytes in %.300s", entry->path,
+                                   files.own);
+        else if (!table_find(&rollback->lost, entry->path) &&
+                 (stat(entry->path, &status) != 0 || status.st_size < entry->head.number))
+            files_warn(entry->path, "has lost some of the %lld bytes that it had at the copy",
+                       (long long)entry->head.number);
+    }
+    return ONWARD_OK;
+}
+
+/* The first entry that changes a path tells what the first setup found there. */
+static bool add_to_view(const struct entry *entry, struct table *seen, struct bytes *view)
+{
+    struct entry_head head = entry->head;
+    bool is_first = !table_find(seen, entry->path);
+    if (!entry_is_reachable(entry) || head.kind == ENTRY_LENGTH || head.kind == ENTRY_HOME ||
+        path_below(entry->path, files.run))
+        return true;
+    if (head.kind == ENTRY_CREATE && is_first && !is_database_at(entry->path))
+        entry_encode(view, head, entry->path, entry->other);
+    head.kind = ENTRY_MOVE;
+    if ((entry->head.kind == ENTRY_MOVE || entry->head.kind == ENTRY_WHOLE) && is_first)
+        entry_encode(view, head, entry->path, entry->other);
+    head.kind = ENTRY_CREATE;
+    if (entry->head.kind == ENTRY_MOVE && !path_below(entry->other, files.run)) {
+        if (!table_find(seen, entry->other))
+            entry_encode(view, head, entry->other, "");
+        if (!table_add(seen, entry->other))
+            return false;
+    }
+    return table_add(seen, entry->path) != NULL;
+}
+
+static int publish_view(const struct rollback *rollback)
+{
+    const struct entries *history = &rollback->history;
+    struct table seen = {0};
+    struct bytes view = {0};
+    size_t end = history->count, count = 0;
+    size_t *live = malloc((history->count + 1) * sizeof *live);
+    while (end > 0 && !is_before(moment_of(&history->at[end - 1]), rollback->note))
+        end--;
+    for (; live && (end = previous(history, end, beginning)) > 0; end--)
+        live[count++] = end - 1;
+    entries_begin(&view);
+    bool has_memory = live != NULL;
+    while (has_memory && count > 0)
+        has_memory = add_to_view(&history->at[live[--count]], &seen, &view);
+    int code = has_memory && !view.has_failed
+                   ? entries_publish("view", view.data, view.size)
+                   : error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
+    table_clear(&seen);
+    free(view.data);
+    free(live);
+    return code;
+}
+
+static int gather_records(struct rollback *rollback)
+{
+    char name[32];
+    int code = ONWARD_OK;
+    for (int rank = 0; code == ONWARD_OK && rank < files.ranks; rank++) {
+        snprintf(name, sizeof name, "records/%d", rank);
+        code = await(name, &rollback->records, "each rank to begin");
+    }
+    for (size_t i = 0; code == ONWARD_OK && i < rollback->records.count; i++) {
+        const struct entry *entry = &rollback->records.at[i];
+        if (entry->head.kind == ENTRY_HOME && entry->head.rank == 0)
+            rollback->note = moment_of(entry);
+        if (entry->head.kind == ENTRY_OPAQUE && !table_add(&rollback->opaque, entry->path))
+            code = error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
+    }
+    return code;
+}
+
+static int roll_back(struct rollback *rollback)
+{
+    char start[32];
+    int count, code = gather_records(rollback);
+    if (code == ONWARD_OK)
+        code = read_starts(&rollback->history, &count);
+    if (code == ONWARD_OK && rollback->history.count > 0)
+        qsort(rollback->history.at, rollback->history.count, sizeof(struct entry), in_order);
+    if (code == ONWARD_OK)
+        code = undo_history(rollback);
+    if (code == ONWARD_OK)
+        code = cut_to_records(rollback);
+    snprintf(start, sizeof start, "%lld", (long long)rollback->note.start);
+    if (code == ONWARD_OK && !journal_add(ENTRY_ROLLED, files.run, start, rollback->note.step))
+        code = error_set_errno(&files.error, ONWARD_ERR_IO, errno, "writing to %.500s", files.own);
+    for (struct row *row = NULL; (row = table_next(&rollback->lost, row));)
+        if (!path_below(row->path, files.run))
+            files_warn(row->path, "cannot be put back as it was at the copy: %s",
+                       (const char *)row->value);
+    return code == ONWARD_OK ? publish_view(rollback) : code;
+}
+
+int rollback_run(const void *record, size_t size, struct entries *view)
+{
+    char name[32];
+    struct rollback rollback = {.note = beginning};
+    int count, code = read_starts(NULL, &count);
+    if (code != ONWARD_OK || (count == 0 && !record))
+        return code;
+    snprintf(name, sizeof name, "records/%d", files.rank);
+    code = entries_publish(name, record, record ? size : 0);
+    if (code == ONWARD_OK && files.rank == 0)
+        code = roll_back(&rollback);
+    entries_free(&rollback.history);
+    entries_free(&rollback.records);
+    table_clear(&rollback.opaque);
+    table_clear(&rollback.lost);
+    return code == ONWARD_OK ? await("view", view, "rank 0 to put the files back") : code;
+}

@@ -1,0 +1,18 @@
+/* rollback.h - puts the files back at the beginning of a start. Rank 0 does it for all ranks.
+ *
+ * Each rank publishes its record. Rank 0 undoes all entries after the note, from the newest on, and
+ * cuts the files to the records' lengths. Rank 0 then publishes the *view*, for which the others
+ * wait. The view has an ENTRY_CREATE for each path that the task has created, and an ENTRY_MOVE for
+ * each original whose bytes now lie elsewhere.
+ *
+ * A rollback writes its own changes to a journal. A later start can therefore undo a rollback that
+ * was interrupted, or one that went back further than the later start's note. */
+#ifndef FILES_ROLLBACK_H
+#define FILES_ROLLBACK_H
+
+#include "files/journal.h"
+
+/* `record` is NULL for the task's beginning. Returns an enum onward_error. */
+int rollback_run(const void *record, size_t size, struct entries *view);
+
+#endif

@@ -1,0 +1,263 @@
+/* scratch.c - see scratch.h. */
+#include "files/scratch.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "files/alias.h"
+#include "files/kept.h"
+
+enum { MOST_LINKS = 40 };
+
+static struct table created;   /* by the task, before the copy */
+static struct table originals; /* that the task has moved or overwritten, with their new places */
+
+static bool fail(int reason)
+{
+    errno = reason;
+    return false;
+}
+
+bool scratch_begin(const struct entries *view)
+{
+    for (size_t i = 0; i < view->count; i++) {
+        const struct entry *entry = &view->at[i];
+        if ((entry->head.kind == ENTRY_CREATE && !table_add(&created, entry->path)) ||
+            (entry->head.kind == ENTRY_MOVE &&
+             !table_add_text(&originals, entry->path, entry->other)))
+            return false;
+    }
+    return true;
+}
+
+bool scratch_is_known(const char *path)
+{
+    return table_find(&created, path) || table_find(&originals, path);
+}
+
+static bool name_mark(char *mark, const char *path)
+{
+    return path_format(mark, "%s/removed/%016" PRIx64, files.own, table_hash(path));
+}
+
+static bool is_removed(const char *path)
+{
+    char above[PATH_MAX], mark[PATH_MAX];
+    if (!path_join(mark, files.own, "/removed") || !path_exists(mark) ||
+        !path_join(above, path, ""))
+        return false;
+    do
+        if (name_mark(mark, above) && path_exists(mark))
+            return true;
+    while (path_go_up(above));
+    return false;
+}
+
+static bool mark_removed(const char *path)
+{
+    char mark[PATH_MAX];
+    return name_mark(mark, path) && path_make_parents(mark) &&
+           (mkdir(mark, 0777) == 0 || errno == EEXIST);
+}
+
+bool scratch_shows_real(const char *path)
+{
+    return !(files.phase == FILES_REPEATED_SETUP && table_find_above(&created, path)) &&
+           !is_removed(path);
+}
+
+/* Returns what lies under the scratch tree at this path, or NULL. */
+static const char *find_real(const char *path, struct stat *status)
+{
+    const struct row *row =
+        files.phase == FILES_REPEATED_SETUP ? table_find(&originals, path) : NULL;
+    if (!scratch_shows_real(path))
+        return NULL;
+    if (row && lstat(row->value, status) == 0 && S_ISREG(status->st_mode))
+        return row->value;
+    return lstat(path, status) == 0 ? path : NULL;
+}
+
+bool scratch_has_real(const char *path)
+{
+    struct stat status;
+    return find_real(path, &status) != NULL;
+}
+
+const char *scratch_next_original(const char *directory, const struct row **cursor)
+{
+    while (files.phase == FILES_REPEATED_SETUP && (*cursor = table_next(&originals, *cursor))) {
+        const char *path = (*cursor)->path, *rest = path_below(path, directory);
+        if (rest && *rest && !strchr(rest + 1, '/') && !path_exists(path) && scratch_has_real(path))
+            return rest + 1;
+    }
+    return NULL;
+}
+
+bool scratch_locate(const char *path, char *place)
+{
+    struct stat upper, lower;
+    const char *real = find_real(path, &lower);
+    if (!path_join(place, files.scratch, path))
+        real = path;
+    else if (lstat(place, &upper) == 0 && real &&
+             !(S_ISDIR(upper.st_mode) && S_ISDIR(lower.st_mode)))
+        real = NULL;
+    if (real)
+        path_join(place, real, "");
+    return !real;
+}
+
+static bool read_visible_link(const char *path, char *target)
+{
+    char place[PATH_MAX];
+    if (!files_are_repeated())
+        return path_read_link(path, target);
+    /* Most names are no links, in either tree. */
+    if (!path_read_link(path, target) &&
+        !(path_join(place, files.scratch, path) && path_read_link(place, target)))
+        return false;
+    if (!files_follow(path))
+        return true;
+    scratch_locate(path, place);
+    return path_read_link(place, target);
+}
+
+static bool make_absolute(int directory, const char *given, char *path)
+{
+    char base[PATH_MAX] = "";
+    if (*given != '/' && !(directory == AT_FDCWD ? getcwd(base, sizeof base) != NULL
+                                                 : path_of_descriptor(directory, base)))
+        return false;
+    if (!path_format(path, "%s%s%s", base, *base ? "/" : "", given))
+        return false;
+    path_rebase(path, files.scratch, "");
+    return true;
+}
+
+bool scratch_canonical(int directory, const char *given, bool follows, char *path)
+{
+    char rest[PATH_MAX], target[PATH_MAX];
+    int links = 0;
+    if (!make_absolute(directory, given, rest))
+        return false;
+    *path = '\0';
+    for (char *name = rest; *(name += strspn(name, "/"));) {
+        size_t length = strcspn(name, "/"), end = strlen(path);
+        if (length == 2 && !strncmp(name, "..", 2))
+            path_go_up(path);
+        else if (length > 1 || *name != '.') {
+            if (end + length + 2 > PATH_MAX)
+                return fail(ENAMETOOLONG);
+            sprintf(path + end, "/%.*s", (int)length, name);
+            alias_apply(path);
+        }
+        name += length;
+        /* The links of /proc lead to descriptors, which need no path. */
+        if (strlen(path) <= end || (!follows && !name[strspn(name, "/")]) ||
+            path_below(path, "/proc") || path_below(path, "/dev") ||
+            !read_visible_link(path, target))
+            continue;
+        if (++links > MOST_LINKS || strlen(target) + strlen(name) >= PATH_MAX)
+            return fail(links > MOST_LINKS ? ELOOP : ENAMETOOLONG);
+        path[*target == '/' ? 0 : end] = '\0';
+        strcat(target, name);
+        name = strcpy(rest, target);
+    }
+    return *path || path_join(path, "/", "");
+}
+
+/* The scratch tree gets the path's parent if the program can see that directory, and may write. */
+static bool prepare(const char *path, char *place)
+{
+    char parent[PATH_MAX];
+    if (!path_join(parent, path, ""))
+        return false;
+    path_go_up(parent);
+    scratch_locate(*parent ? parent : "/", place);
+    return access(place, W_OK) == 0 && path_join(place, files.scratch, path) &&
+           path_make_parents(place);
+}
+
+bool scratch_create(const char *path, char *place)
+{
+    struct stat status;
+    return find_real(path, &status) ? fail(EEXIST) : prepare(path, place);
+}
+
+static bool make_sparse(const char *place, off_t size)
+{
+    int fd = open(place, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (fd < 0)
+        return errno == EEXIST; /* Another rank was faster. */
+    bool is_done = ftruncate(fd, size) == 0;
+    return close(fd) == 0 && is_done;
+}
+
+bool scratch_change(const char *path, int flags, char *place)
+{
+    char real[PATH_MAX];
+    struct stat status;
+    if (scratch_locate(path, real))
+        return path_exists(real) || !(flags & O_CREAT) ? path_join(place, real, "")
+                                                       : prepare(path, place);
+    if (lstat(real, &status) != 0 || (!S_ISREG(status.st_mode) && !S_ISLNK(status.st_mode)))
+        return path_join(place, real, "");
+    if (!path_join(place, files.scratch, path) || !path_make_parents(place))
+        return false;
+    /* Nobody reads a large log back, so its length is enough. */
+    if ((flags & O_TRUNC) || ((flags & O_APPEND) && status.st_size > KEPT_MOST_COPIED))
+        return make_sparse(place, flags & O_TRUNC ? 0 : status.st_size);
+    return path_copy(real, place);
+}
+
+static bool is_empty(const char *path, const char *place)
+{
+    char inner[PATH_MAX];
+    bool has_any = false;
+    DIR *directory = opendir(place);
+    for (struct dirent *entry; directory && !has_any && (entry = readdir(directory));)
+        has_any = strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+                  path_format(inner, "%s/%s", path, entry->d_name) && scratch_shows_real(inner);
+    if (directory)
+        closedir(directory);
+    return !has_any;
+}
+
+bool scratch_remove(const char *path, bool is_directory)
+{
+    char place[PATH_MAX];
+    struct stat status;
+    const char *real = find_real(path, &status);
+    if (real && S_ISDIR(status.st_mode) != is_directory)
+        return fail(is_directory ? ENOTDIR : EISDIR);
+    if (real && is_directory && !is_empty(path, real))
+        return fail(ENOTEMPTY);
+    if (!path_join(place, files.scratch, path) ||
+        ((is_directory ? rmdir(place) : unlink(place)) != 0 && !(real && errno == ENOENT)))
+        return false;
+    return !real || mark_removed(path);
+}
+
+/* A real directory leaves its files behind: a setup renames one to get it out of the way. */
+bool scratch_rename(const char *from, const char *to)
+{
+    char source[PATH_MAX], target[PATH_MAX];
+    struct stat status, replaced;
+    bool is_real = find_real(from, &status), replaces = find_real(to, &replaced);
+    if (!strcmp(from, to))
+        return true;
+    if (is_real && S_ISDIR(status.st_mode)
+            ? !prepare(from, source) || (mkdir(source, 0777) != 0 && errno != EEXIST)
+            : !scratch_change(from, 0, source))
+        return false;
+    if (replaces && S_ISDIR(replaced.st_mode) && !is_empty(to, to))
+        return fail(ENOTEMPTY);
+    return prepare(to, target) && rename(source, target) == 0 && (!is_real || mark_removed(from)) &&
+           (!replaces || mark_removed(to));
+}

@@ -1,0 +1,38 @@
+/* scratch.h - the files as a restoring start sees them until it arrives. The caller holds the lock.
+ *
+ * All ranks write to one tree, RUN/files/START/scratch, which mirrors the root directory and covers
+ * the real files. A real path that the start has removed has a mark in RUN/files/START/removed.
+ * Paths are canonical. Functions that return false have set errno. */
+#ifndef FILES_SCRATCH_H
+#define FILES_SCRATCH_H
+
+#include "files/journal.h"
+#include "files/table.h"
+
+/* Takes the view of rollback.h. Returns false if out of memory. */
+bool scratch_begin(const struct entries *view);
+/* Returns whether the task had created or moved this path by the time of the copy. */
+bool scratch_is_known(const char *path);
+
+/* Resolves the program's path to an absolute one without links, dots and aliases, in any phase.
+ * With `follows`, a link at the end is resolved too. */
+bool scratch_canonical(int directory, const char *given, bool follows, char *path);
+
+/* Returns whether the real path shows through the scratch tree. */
+bool scratch_shows_real(const char *path);
+/* The same, and a file or an original lies there. */
+bool scratch_has_real(const char *path);
+/* Returns the next original in `directory` that the task has removed since, or NULL. `*cursor`
+ * begins as NULL. */
+const char *scratch_next_original(const char *directory, const struct row **cursor);
+/* Finds where the path lies. A path that the start cannot see gets a place that does not exist.
+ * Returns whether the place is in the scratch tree. */
+bool scratch_locate(const char *path, char *place);
+/* Finds where to create the path, which fails if the path exists. */
+bool scratch_create(const char *path, char *place);
+/* Finds where to change the path's file. A real file is copied, unless `flags` empty it. */
+bool scratch_change(const char *path, int flags, char *place);
+bool scratch_remove(const char *path, bool is_directory);
+bool scratch_rename(const char *from, const char *to);
+
+#endif

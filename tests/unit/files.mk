@@ -1,0 +1,11 @@
+unit_tests += \
+	tests/unit/files/test_rollback \
+	tests/unit/files/test_setup
+files_test_cppflags = $(libfiles_la_CPPFLAGS) $(unit_cflags)
+files_test_ldadd = libfiles.la libbase.la $(CHECK_LIBS)
+tests_unit_files_test_rollback_SOURCES = tests/unit/files/test_rollback.c tests/unit/files/starts.h
+tests_unit_files_test_rollback_CPPFLAGS = $(files_test_cppflags)
+tests_unit_files_test_rollback_LDADD = $(files_test_ldadd)
+tests_unit_files_test_setup_SOURCES = tests/unit/files/test_setup.c tests/unit/files/starts.h
+tests_unit_files_test_setup_CPPFLAGS = $(files_test_cppflags)
+tests_unit_files_test_setup_LDADD = $(files_test_ldadd)
