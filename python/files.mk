@@ -143,6 +143,7 @@ python_files = \
 	python/onward/lightning/strategy.py \
 	python/onward/lightning/ways.py \
 	python/onward/lightning/writing.py \
+	python/onward/py.typed \
 	python/onward/pytorch_lightning.py \
 	python/onward/rehearsal/__init__.py \
 	python/onward/rehearsal/__main__.py \
