@@ -35,6 +35,8 @@ libbase_la_SOURCES = \
 	src/base/say.c \
 	src/base/say.h \
 	src/base/shield.h \
+	src/base/signal_handler.c \
+	src/base/signal_handler.h \
 	src/base/spawned.c \
 	src/base/spawned.h \
 	src/base/stack_dump.c \

@@ -2,6 +2,7 @@
  * nothing to do, and begins the next step. */
 #include "runtime/change.h"
 #include "runtime/controller/control.h"
+#include "runtime/member/deferred_signals.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
 #include "runtime/rounds.h"
@@ -44,6 +45,7 @@ static int begin_step(struct onward *ow, struct onward_role *role)
     ow->in_step = true;
     sums_start(ow);
     mark_step(ow, ow->role.step);
+    deferred_signals_begin_step();
     fault_at_step(ow);
     return ONWARD_STEP;
 }

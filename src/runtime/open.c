@@ -6,6 +6,7 @@
 
 #include "base/resident.h"
 #include "runtime/controller/control.h"
+#include "runtime/member/deferred_signals.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/options.h"
@@ -224,6 +225,7 @@ int onward_open_sized(MPI_Comm base, const struct onward_options *options, size_
         free(ow);
         return code;
     }
+    deferred_signals_open();
     load_hdf5_early(ow);
     code = transport_start(base, ow->spawned, &ow->transport, &ow->error);
     if (code == ONWARD_OK)

@@ -17,6 +17,7 @@
 
 #include "base/say.h"
 #include "mpi/world_calls.h"
+#include "runtime/member/deferred_signals.h"
 #include "runtime/rounds.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
@@ -100,6 +101,12 @@ __attribute__((constructor)) static void watch_exit(void)
 {
     if (on_exit(on_program_exit, NULL) != 0)
         fail(1, "no memory for an exit handler");
+}
+
+/* A program may install its handlers, and MPI starts its threads, before the task opens. */
+__attribute__((constructor)) static void defer_signals(void)
+{
+    deferred_signals_open();
 }
 
 static bool is_launched(const struct onward_options *options)

@@ -11,6 +11,7 @@ slurm_tests = \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/batch_host.slurm \
 	tests/slurm/preempted.slurm \
+	tests/slurm/world_preempted.slurm \
 	tests/slurm/templates.slurm \
 	tests/slurm/stops.slurm \
 	tests/slurm/time_limit.slurm \

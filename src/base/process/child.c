@@ -19,6 +19,7 @@
 
 #include "base/process/descendants.h"
 #include "base/say.h"
+#include "base/shield.h"
 
 extern char **environ;
 
@@ -74,17 +75,19 @@ static void forget_bystander(pid_t pid)
 
 /* exec resets the handlers by itself, and a call for each signal would slow a farm. But a pending
  * signal would run its handler before that, on the parent's memory. */
-static void reset_signals(bool keeps_ignored, bool blocks_sigterm)
+static void reset_signals(const struct child_plan *plan)
 {
     sigset_t blocked, pending;
     sigpending(&pending);
     for (int number = 1; number < NSIG; number++)
-        if (!keeps_ignored || number == SIGPIPE)
+        if (!plan->keeps_ignored_signals || number == SIGPIPE)
             signal(number, SIG_DFL);
         else if (sigismember(&pending, number) == 1 && signal(number, SIG_DFL) == SIG_IGN)
             signal(number, SIG_IGN);
+    if (plan->ignores_warnings)
+        shield_ignore_signals();
     sigemptyset(&blocked);
-    if (blocks_sigterm)
+    if (plan->blocks_sigterm)
         sigaddset(&blocked, SIGTERM);
     sigprocmask(SIG_SETMASK, &blocked, NULL);
 }
@@ -152,7 +155,7 @@ __attribute__((noinline)) static void become(const struct child_plan *plan, cons
         (!plan->directory || chdir(plan->directory) == 0)) {
         const char *name = plan->file ? plan->file : plan->arguments[0];
         const char *program = find_program(name, search_path(environment), path);
-        reset_signals(plan->keeps_ignored_signals, plan->blocks_sigterm);
+        reset_signals(plan);
         execvpe(program, plan->arguments, environment);
     }
     *problem = errno;

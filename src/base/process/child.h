@@ -36,7 +36,8 @@ struct child_plan {
     bool outlives_parent;            /* Otherwise SIGKILL follows the end of the calling thread. */
     bool keeps_ignored_signals;      /* as under nohup, except SIGPIPE. Otherwise all are reset. */
     bool blocks_sigterm;
-    const char *file; /* the program, if arguments[0] does not name it */
+    bool ignores_warnings; /* the signals of base/shield.h */
+    const char *file;      /* the program, if arguments[0] does not name it */
 };
 
 /* Makes this process a subreaper. Descendants that exist at the first call are never killed. */

@@ -44,6 +44,8 @@ static void export_real(const char *name, double number)
 static bool needs_shield(const struct task_record *record)
 {
     char path[PATH_MAX];
+    if (start_is_world(record))
+        return true;
     return batch_now() && !strcmp(record->program, "run") && record->argument_count > 0 &&
            find_program(record->arguments[0], path, sizeof path, NULL) == ONWARD_OK &&
            library_keep_is_used(path);

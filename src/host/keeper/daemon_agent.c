@@ -34,10 +34,8 @@ int daemon_agent_run(int count, char **words)
             DAEMON_AGENT_OPTION);
         return EXIT_USAGE;
     }
-    if (getenv(SHIELD_VARIABLE)) { /* mpirun takes the end of its agent for that of the daemon. */
-        signal(SIGTERM, SIG_IGN);
-        signal(SIGUSR1, SIG_IGN);
-    }
+    if (getenv(SHIELD_VARIABLE)) /* mpirun takes the end of its agent for that of the daemon. */
+        shield_ignore_signals();
     request[strlen(words[0])] = '\0';
     int fd = socket(AF_UNIX, SOCK_SEQPACKET, 0);
     if (fd < 0 ||

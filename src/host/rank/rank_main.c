@@ -37,6 +37,7 @@
 #include "base/process.h"
 #include "base/process/child.h"
 #include "base/say.h"
+#include "base/shield.h"
 #include "base/spawned.h"
 #include "host/programs/waiting.h"
 #include "host/rank/rank_report.h"
@@ -89,13 +90,17 @@ static void end_as(int status)
 static bool start(const struct program *program, struct child *child)
 {
     char *const shell[] = {(char *)"/bin/sh", (char *)"-c", (char *)program->restart_command, NULL};
+    /* A wrapper script must outlast a warning too. A fixed rank takes the signals over. */
+    bool is_shielded = getenv(SHIELD_VARIABLE) && getenv("ONWARD_FIXED_RANKS");
     const struct child_plan plan = {.file = program->file,
                                     .arguments =
                                         program->restart_command ? shell : program->arguments,
                                     .input = program->setup.input,
                                     .output = CHILD_INHERIT,
                                     .error_output = CHILD_INHERIT,
-                                    .keeps_ignored_signals = true};
+                                    .keeps_ignored_signals = true,
+                                    .blocks_sigterm = is_shielded,
+                                    .ignores_warnings = is_shielded};
     struct error error;
     if (child_launch(child, &plan, &error) == ONWARD_OK)
         return true;

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/quote.h"
+#include "base/shield.h"
 #include "host/keeper/succession.h"
 #include "host/leftovers.h"
 
@@ -87,7 +88,8 @@ static int launch(struct link *link, char *const *arguments, struct error *error
                               .output = CHILD_PIPE,
                               .error_output = CHILD_PIPE,
                               .own_session = true,
-                              .outlives_parent = true};
+                              .outlives_parent = true,
+                              .ignores_warnings = getenv(SHIELD_VARIABLE) != NULL};
     if (link->checks_job)
         setenv(LINK_CHECKS_JOB, "1", 1);
     int code = child_launch(&link->agent, &plan, error);

@@ -2,6 +2,8 @@
 libruntime_la_SOURCES += \
 	src/runtime/member/bell.c \
 	src/runtime/member/bell.h \
+	src/runtime/member/deferred_signals.c \
+	src/runtime/member/deferred_signals.h \
 	src/runtime/member/fault.c \
 	src/runtime/member/fault.h \
 	src/runtime/member/handle.c \

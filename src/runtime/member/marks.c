@@ -1,6 +1,7 @@
 /* marks.c - see marks.h. Each mark is a single store, because only the main thread writes marks. */
 #include "runtime/member/marks.h"
 
+#include "base/signal_handler.h"
 #include "base/stack_dump.h"
 #include "runtime/member/handle.h"
 #include "store/copies/local_strays.h"
@@ -40,8 +41,10 @@ void marks_ask_launcher(const struct onward *ow, enum notice_request request, in
     static const double output_s = 0.3, answer_s = 5;
     if (!marks_reach_launcher(ow))
         return;
-    if (request == NOTICE_ABORT)
+    if (request == NOTICE_ABORT) {
         sleep_s(output_s);
+        signal_handler_die_if_inside(); /* A crash is a loss, and no failure on purpose. */
+    }
     heart_tell_exit(ow->marks.heart, status, request);
     sleep_s(answer_s);
 }

@@ -20,6 +20,8 @@ static const char *which;
 static int rank, size, step, count, parity;
 static unsigned cells[SLOW_STEPS * MOST_RANKS], total, printed;
 
+static volatile sig_atomic_t is_warned;
+
 static bool is(const char *name)
 {
     return strcmp(which, name) == 0;
@@ -46,6 +48,41 @@ static void keep_state(void)
     }
 }
 
+static void note_warning(int number)
+{
+    is_warned = number;
+}
+
+/* PETSc answers a crash like this. */
+static void abort_all(int number)
+{
+    (void)number;
+    if (is("crash-exits"))
+        exit(59);
+    MPI_Abort(MPI_COMM_WORLD, 59);
+}
+
+static void catch_signals(void)
+{
+    if (is("gentle")) {
+        signal(SIGTERM, note_warning);
+        signal(SIGUSR1, note_warning);
+    }
+    if (is("crash-aborts") || is("crash-exits"))
+        sigaction(SIGBUS,
+                  &(struct sigaction){.sa_handler = abort_all,
+                                      .sa_flags = is("crash-exits") ? SA_NODEFER : 0},
+                  NULL);
+}
+
+static bool is_any_warned(void)
+{
+    int number = is_warned;
+    if (is("gentle"))
+        MPI_Allreduce(MPI_IN_PLACE, &number, 1, MPI_INT, MPI_MAX, MPI_COMM_WORLD);
+    return number != 0;
+}
+
 static void do_step(void)
 {
     unsigned own = (unsigned)(parity = !parity);
@@ -62,6 +99,8 @@ static void do_step(void)
     if (is("hang") && mkdir("has-hung", 0777) == 0)
         for (;;)
             pause();
+    if ((is("crash-aborts") || is("crash-exits")) && mkdir(which, 0777) == 0)
+        raise(SIGBUS);
     if (is("stop"))
         exit(0);
     if (is("two-blocks"))
@@ -106,7 +145,9 @@ int main(int argc, char **argv)
     MPI_Comm_get_attr(MPI_COMM_WORLD, MPI_TAG_UB, &most_tag, &has_tags);
     MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, on_finalize, &key, NULL);
     MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
-    for (; step < (argc > 2 ? SLOW_STEPS : STEPS) && size <= MOST_RANKS; step++) {
+    catch_signals();
+    for (; step < (argc > 2 ? SLOW_STEPS : STEPS) && size <= MOST_RANKS && !is_any_warned();
+         step++) {
         keep_state();
         do_step();
         if (argc > 2 && access(argv[2], F_OK) != 0)

@@ -2,4 +2,5 @@ mpi_tests += \
 	tests/mpi/world/world_drill.mpi \
 	tests/mpi/world/world_ends.mpi \
 	tests/mpi/world/world_languages.mpi \
+	tests/mpi/world/world_preempted.mpi \
 	tests/mpi/world/world_restores.mpi

@@ -1,0 +1,104 @@
+/* deferred_signals.c - see deferred_signals.h. */
+#include "runtime/member/deferred_signals.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/shield.h"
+
+/* A task that stops begins no step once both have passed. */
+enum { DELAY_STEPS = 8 };
+static const double delay_s = 10;
+/* A look at the handlers takes several system calls, which is too much for each short step. */
+static const double look_every_s = 0.01;
+
+static bool is_open;
+static double look_s;
+static struct deferred {
+    atomic_bool has_come;
+    int steps; /* since the signal came */
+    double due_s;
+    struct sigaction programs;
+} signals[SHIELD_SIGNAL_COUNT];
+
+static void defer(int number)
+{
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++)
+        if (shield_signal(i) == number)
+            signals[i].has_come = true;
+}
+
+static void mask(int how)
+{
+    sigset_t set;
+    sigemptyset(&set);
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++)
+        sigaddset(&set, shield_signal(i));
+    pthread_sigmask(how, &set, NULL);
+}
+
+static void take_handlers(void)
+{
+    const struct sigaction deferring = {.sa_handler = defer, .sa_flags = SA_RESTART};
+    struct sigaction before;
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++)
+        if (sigaction(shield_signal(i), &deferring, &before) == 0 && before.sa_handler != defer)
+            signals[i].programs = before;
+}
+
+/* A program may end its helper processes by a signal. */
+static void release_child(void)
+{
+    struct sigaction now;
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++)
+        if (sigaction(shield_signal(i), NULL, &now) == 0 && now.sa_handler == defer)
+            sigaction(shield_signal(i), &signals[i].programs, NULL);
+    mask(SIG_UNBLOCK);
+}
+
+void deferred_signals_open(void)
+{
+    if (is_open || !getenv(SHIELD_VARIABLE) || !getenv("ONWARD_FIXED_RANKS"))
+        return;
+    is_open = true;
+    mask(SIG_BLOCK);
+    take_handlers();
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++)
+        if (signals[i].programs.sa_handler == SIG_IGN) /* onward-rank has set that */
+            signals[i].programs.sa_handler = SIG_DFL;
+    pthread_atfork(NULL, NULL, release_child); /* Without it, children only inherit the mask. */
+}
+
+static void deliver(struct deferred *deferred, int number)
+{
+    const struct sigaction deadly = {.sa_handler = SIG_DFL};
+    deferred->has_come = false;
+    deferred->steps = 0;
+    sigaction(number, number == SIGTERM ? &deadly : &deferred->programs, NULL);
+    raise(number);
+    take_handlers();
+}
+
+void deferred_signals_begin_step(void)
+{
+    if (!is_open)
+        return;
+    double now_s = clock_now_s();
+    if (now_s >= look_s) {
+        look_s = now_s + look_every_s;
+        take_handlers();
+        mask(SIG_UNBLOCK);
+    }
+    for (int i = 0; i < SHIELD_SIGNAL_COUNT; i++) {
+        struct deferred *deferred = &signals[i];
+        if (!deferred->has_come)
+            continue;
+        if (deferred->steps++ == 0)
+            deferred->due_s = now_s + delay_s;
+        if (deferred->steps > DELAY_STEPS && now_s > deferred->due_s)
+            deliver(deferred, shield_signal(i));
+    }
+}
