@@ -136,6 +136,8 @@ struct aftermath cause_weigh(struct supervision *s)
     s->cause.is_bad_input =
         !timing_has_opened(s) && (mpirun_exited_with(&s->mpirun, EXIT_USAGE) ||
                                   (culprit && culprit->notice.exit_status == EXIT_USAGE));
+    if (s->timing.has_epoch || newest > s->starts.last_step)
+        s->starts.last_step = newest;
     if (newest > s->starts.best_step)
         s->starts.best_step = newest;
     if (status->checkpoint_step > s->starts.best_checkpoint)
@@ -152,6 +154,8 @@ struct aftermath cause_weigh(struct supervision *s)
                                   .step = s->watch.seen ? step : -1,
                                   .checkpoint_step = status->checkpoint_step,
                                   .ran_s = timing_ran_s(&s->timing)};
+    if (s->plain.settings && !s->plain.has_earned)
+        aftermath.ran_s = 0;
     if (culprit)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};

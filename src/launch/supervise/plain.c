@@ -19,7 +19,7 @@
 #include "store/rundir/rundir_request.h"
 
 static const double look_every_s = 0.2, report_limit_s = 3;
-/* A run of this length counts as progress if no restart files exist. */
+/* A run of this length is not taken for stuck if no restart files exist. */
 static const double long_run_s = 60;
 
 static int set(const char *name, const char *value, struct error *error)
@@ -117,6 +117,7 @@ int plain_prepare(struct supervision *s, int64_t incarnation, struct error *erro
     plain->look_s = plain->ended_s = 0;
     plain->files.rank_count = s->settings->allotment->rank_count;
     plain->newest_ns = restart_file_newest_ns(&plain->files);
+    restart_file_newest_sum(&plain->files, plain->newest_sum, sizeof plain->newest_sum);
     int code = ranks_init(&plain->ranks, s->settings->allotment->rank_count, error);
     if (code == ONWARD_OK)
         code = ranks_directory(rundir_path(s->settings->rundir), incarnation, plain->directory,
@@ -383,14 +384,24 @@ bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes
     return true;
 }
 
+/* Many programs dump their state as they start. That is no progress. */
+static bool has_rewritten_dump(const struct plain *plain)
+{
+    char sum[sizeof plain->newest_sum];
+    restart_file_newest_sum(&plain->files, sum, sizeof sum);
+    return *sum && !strcmp(sum, plain->newest_sum);
+}
+
 int64_t plain_account(struct supervision *s, bool has_lost_host)
 {
     struct plain *plain = &s->plain;
     int64_t newest_ns = restart_file_newest_ns(&plain->files);
     double seconds = plain->opened ? s->timing.down_s - plain->opened_s : 0;
-    bool is_new = newest_ns > plain->newest_ns;
+    bool is_new = newest_ns > plain->newest_ns && !has_rewritten_dump(plain);
+    /* A program that saves nothing and always fails late must run out of restarts. */
+    plain->has_earned = is_new || has_lost_host || plain->ranks.first_bad < 0;
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))
-        plain->gained_s += seconds < 1 ? 1 : (int64_t)seconds;
+        plain->gained_s += seconds < 1 || !plain->has_earned ? 1 : (int64_t)seconds;
     int status = plain->status =
         has_lost_host ? 0 : exit_status_of(&s->mpirun.child, &plain->ranks);
     bool has_aborted = status && s->mpirun.error_output.has_abort;

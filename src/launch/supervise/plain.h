@@ -37,13 +37,15 @@ struct plain {
     bool is_final;          /* the program has failed on purpose, and is not started again */
     bool no_room;           /* the completion record could not be written yet */
     double look_s, opened_s, stop_deadline_s;
-    double ended_s;     /* when all ranks had ended, or mpirun had; 0: not yet */
-    int64_t newest_ns;  /* time of the newest restart file when this incarnation began */
-    int64_t gained_s;   /* total run time of the incarnations that made progress */
-    uint32_t stale;     /* how many of the newest dumps to skip after failed starts */
-    bool has_older;     /* An older dump exists than the one that this start got. */
-    bool is_dump_whole; /* The start that wrote the newest dump ended by MPI_Abort, not by a crash.
-                         */
+    double ended_s;      /* when all ranks had ended, or mpirun had; 0: not yet */
+    int64_t newest_ns;   /* time of the newest restart file when this incarnation began */
+    char newest_sum[64]; /* of that file, or "" */
+    bool has_earned;     /* The run time of the last incarnation earns restarts back. */
+    int64_t gained_s;    /* total run time of the incarnations that made progress */
+    uint32_t stale;      /* how many of the newest dumps to skip after failed starts */
+    bool has_older;      /* An older dump exists than the one that this start got. */
+    bool is_dump_whole;  /* The start that wrote the newest dump ended by MPI_Abort, not by a crash.
+                          */
 };
 
 /* Creates the restart directory and exports the ranks' variables. Call this before the first

@@ -2,6 +2,7 @@
  * file is chosen, and how such a program is told from one that uses the library. */
 #include <check.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,9 @@
 #include "host/rank/ranks.h"
 #include "launch/programs/library_use.h"
 #include "launch/supervise/restart_file.h"
+#include "launch/supervise/supervision.h"
 #include "run_suite.h"
+#include "store/io/file.h"
 
 static char directory[] = "/tmp/onward-test-plain.XXXXXX";
 
@@ -113,7 +116,7 @@ static struct restart_files *matching(const char *pattern, uint32_t rank_count)
 /* The files of three ranks in the order of their writing, and the file of the second newest dump.
  */
 static const struct {
-    const char *names[6], *before;
+    const char *names[9], *before;
 } dumps[] = {
     {{"d.10.0", "d.10.2", "d.10.1", "d.20.1", "d.20.0"}, "d.10.1"},
     {{"d_r001_t9.h5", "d_r002_t9.h5", "d_r003_t9.h5", "d_r002_t10.h5", "d_r001_t10.h5"},
@@ -121,15 +124,55 @@ static const struct {
     {{"d.a.2", "d.b.0", "d.b.1", "d.b.2", "d.a.0", "d.a.1"}, "d.b.2"},
     {{"d.0", "d.1", "d.2"}, "d.1"},
     {{"d2.100", "d3.100", "d3.200", "d3.300"}, "d3.200"},
+    {{"p0/1/U", "p1/1/U", "p0/1/CO2", "p2/1/U", "p1/1/CO2", "p2/1/CO2", "p0/2/U", "p1/2/U",
+      "p0/2/CO2"},
+     "p2/1/CO2"},
+    {{"d.U.5.0", "d.T.5.0", "d.U.5.1", "d.T.5.1", "d.U.5.2", "d.T.5.2", "d.U.6.0", "d.T.6.0"},
+     "d.T.5.2"},
+    {{"s10/fU", "s10/fT", "s20/fU", "s20/fT"}, "s10/fT"},
+    {{"d.U.10", "d.T.10", "d.U.20", "d.T.20"}, "d.T.10"},
+    {{"s0/f.10", "s1/f.10", "s2/f.10", "s0/f.20", "s1/f.20"}, "s2/f.10"},
+    {{"s1/f.10", "s1/f.20", "s2/f.30", "s2/f.40"}, "s2/f.30"},
+    {{"d.0.5", "d.1.0", "d.1.5"}, "d.1.0"},
 };
 
 START_TEST(the_files_of_all_ranks_are_one_dump)
 {
     char path[64] = "";
-    for (int k = 0; k < 6 && dumps[_i].names[k]; k++)
+    for (int k = 0; k < 9 && dumps[_i].names[k]; k++) {
+        snprintf(path, sizeof path, "%s", dumps[_i].names[k]);
+        if (strchr(path, '/'))
+            ck_assert_int_eq(file_make_directories(dirname(path), NULL), ONWARD_OK);
         put(dumps[_i].names[k], "x", 1000 + k);
-    restart_file_pick(matching("d*", 3), 1, path, sizeof path);
+    }
+    restart_file_pick(matching("{d[._0-9]*,s*/f*,p*/*/*}", 3), 1, path, sizeof path);
     ck_assert_str_eq(path, dumps[_i].before);
+}
+END_TEST
+
+/* Each start fails after 62 s, and the program has no restart files. */
+START_TEST(a_late_failure_earns_a_restart_only_if_a_host_was_lost)
+{
+    static struct supervision s;
+    bool has_lost_host = _i == 1;
+    struct budget budget = {.max = 1};
+    s.plain =
+        (struct plain){.settings = &(struct plain_settings){.final_statuses = ""}, .opened = true};
+    s.timing = (struct timing){.seen_s = 0.001, .down_s = 62};
+    s.watch.seen = true;
+    s.supervisor.run.outcome = OUTCOME_ENDED;
+    strcpy(s.cause.lost_host, has_lost_host ? "host n1 was silent" : "");
+    s.detector.beats = beats_create(&(struct beats_settings){.detect_s = 5, .host = "n0"});
+    s.places = &(struct places){.is_alone = true};
+    s.settings = &(struct supervise_settings){.detect_s = 5};
+    read_ranks(&s.plain.ranks, 1, "ended 0 3 0 1000\n", "");
+    budget_take(&budget);
+    struct aftermath aftermath = cause_weigh(&s);
+    budget_account(&budget, aftermath.step, -1, aftermath.ran_s);
+    ck_assert_int_eq(budget_allows(&budget), has_lost_host);
+    ck_assert_int_eq(budget.stuck, 0);
+    ranks_clear(&s.plain.ranks);
+    beats_destroy(s.detector.beats);
 }
 END_TEST
 
@@ -205,6 +248,7 @@ int main(void)
     tcase_add_test(tcase, the_newest_restart_file_is_chosen);
     tcase_add_loop_test(tcase, the_files_of_all_ranks_are_one_dump, 0,
                         sizeof dumps / sizeof *dumps);
+    tcase_add_loop_test(tcase, a_late_failure_earns_a_restart_only_if_a_host_was_lost, 0, 2);
     tcase_add_test(tcase, a_rank_that_left_early_is_named);
     tcase_add_test(tcase, a_directory_of_any_name_is_looked_into);
     tcase_add_test(tcase, programs_are_told_by_their_file);
