@@ -79,6 +79,8 @@ static bool take_epoch(struct drill_costs *costs, const json_t *event, struct dr
     cost->step = event_number(event, "step");
     cost->steps_lost =
         json_object_get(event, "steps_lost") ? event_number(event, "steps_lost") : -1;
+    cost->is_least = json_is_true(json_object_get(event, "at_least"));
+    costs->is_least |= cost->is_least;
     cost->stall_s = json_number_value(json_object_get(event, "stall_s"));
     snprintf(cost->cause, sizeof cost->cause, "%s", event_text(event, "cause"));
     costs->epochs++;

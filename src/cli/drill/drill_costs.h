@@ -28,12 +28,14 @@ struct drill_costs {
     bool is_relaunched; /* the first epoch after a relaunch is still to come */
     int64_t epochs, relaunches;
     int64_t steps_lost; /* -1: unknown, as in a gang; the same in struct drill_cost */
+    bool is_least;      /* more steps may have been lost; likewise */
     double stall_s, longest_stall_s;
 };
 
 /* The cost of one epoch change, and the faults that it answers. */
 struct drill_cost {
     int64_t epoch, workers, step, steps_lost;
+    bool is_least;
     double stall_s;
     char cause[DRILL_CAUSE_BYTES];
     uint32_t fault_count;

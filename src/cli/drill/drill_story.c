@@ -64,7 +64,8 @@ void drill_story_cost_text(const struct drill_cost *cost, char *text, size_t tex
               cost->fault_count > 0 ? ": " : "", (long long)cost->epoch, cost->cause,
               (long long)cost->workers, (long long)cost->step, stall);
     if (cost->steps_lost >= 0)
-        words_add(&words, ", %lld steps lost", (long long)cost->steps_lost);
+        words_add(&words, ", %s%lld steps lost", cost->is_least ? "at least " : "",
+                  (long long)cost->steps_lost);
 }
 
 void drill_story_unanswered_text(const struct drill_costs *costs, char *text, size_t text_bytes)

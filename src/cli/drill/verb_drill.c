@@ -362,7 +362,8 @@ static int print_summary(const struct drill_run *run)
     progress_duration(costs->longest_stall_s, longest, sizeof longest);
     char lost[48] = "";
     if (costs->steps_lost >= 0)
-        snprintf(lost, sizeof lost, "%lld steps lost, ", (long long)costs->steps_lost);
+        snprintf(lost, sizeof lost, "%s%lld steps lost, ", costs->is_least ? "at least " : "",
+                 (long long)costs->steps_lost);
     printf("task %s %s after %s and %lld fault%s (seed %" PRIu64 "): %s%s of stall, "
            "at most %s at once, %lld relaunch%s\n",
            run->input->task.task, run->standing.state, duration, (long long)run->faults,

@@ -138,6 +138,8 @@ static void count_repeated(struct report_events *events, const json_t *event)
 {
     json_t *last = json_array_get(events->outages, json_array_size(events->outages) - 1);
     json_int_t repeated = event_number(event, "steps_lost");
+    if (last && json_is_true(json_object_get(event, "at_least")))
+        json_object_set_new(last, "at_least", json_true());
     if (!last || repeated <= 0)
         return;
     json_object_set_new(last, "steps_repeated",

@@ -117,6 +117,11 @@ static void remember_loss(struct progress_events *events, const json_t *event)
     words_add(&words, ")");
 }
 
+static bool is_least(const json_t *event)
+{
+    return json_is_true(json_object_get(event, "at_least"));
+}
+
 /* The step to resume from is not known yet, so the next epoch's line gives it. */
 static void describe_relaunch(const struct progress_events *events, const json_t *event,
                               struct words *words)
@@ -124,7 +129,9 @@ static void describe_relaunch(const struct progress_events *events, const json_t
     long long hosts = event_number(event, "hosts");
     words_add(words, "%s %s %lld%s: starting again", event_text(event, "cause"),
               events->in_seconds ? "after" : "at step", event_number(event, "step"),
-              events->in_seconds ? " s" : "");
+              events->in_seconds ? " s"
+              : is_least(event)  ? " or later"
+                                 : "");
     if (hosts > 0)
         words_add(words, " on %lld host%s", hosts, plural((uint64_t)hosts));
 }
@@ -187,8 +194,8 @@ static void describe_epoch(struct progress_events *events, const json_t *event, 
     if (first && events->restart_s > 0) {
         char pause[32];
         progress_duration(stall_s > 0 ? stall_s : events->restart_s, pause, sizeof pause);
-        words_add(words, " after %s, %lld step%s lost", pause, lost > 0 ? lost : 0,
-                  plural(lost > 0 ? (uint64_t)lost : 0));
+        words_add(words, " after %s, %s%lld step%s lost", pause, is_least(event) ? "at least " : "",
+                  lost > 0 ? lost : 0, plural(lost > 0 ? (uint64_t)lost : 0));
         add_source(words, event);
         events->restart_s = 0;
     } else if (!first) {

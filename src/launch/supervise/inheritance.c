@@ -142,7 +142,7 @@ static void take_counts(struct supervision *s, const json_t *root)
         supervise_tell_type(s, SUPERVISOR_SPLIT);
     if (rundir_read_status(s->settings->rundir, &status, NULL) != ONWARD_OK)
         return;
-    s->starts.best_step = status.step;
+    s->starts.best_step = s->starts.last_step = status.step;
     s->starts.best_checkpoint = status.checkpoint_step;
     end_time_parse(status.time, 0, &s->watch.stepped_at_s); /* Otherwise no pause is reported. */
 }

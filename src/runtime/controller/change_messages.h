@@ -17,6 +17,7 @@ struct dead_trace {
 struct dead_traces {
     uint32_t count;
     struct dead_trace list[REPORT_TRACES];
+    int64_t previous_step; /* how far the previous incarnation got on this host; -1: unknown */
 };
 
 /* What becomes of a member's state when its process ends. */

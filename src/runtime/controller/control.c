@@ -329,8 +329,10 @@ void control_decide(struct onward *ow, const struct change_report *reports, int 
                     struct opening *opening, struct seat *seats)
 {
     struct control *control = ow->control;
-    if (!control->started)
+    if (!control->started) {
+        control_find_reached_step(ow, reports, count);
         start_core(ow, count);
+    }
     control_find_checkpoint(ow);
     control_identify(ow, reports, count, seats);
     control_lose_missing(ow, reports, count, seats);

@@ -57,9 +57,9 @@ static void tell_steps_lost(const struct onward *ow, const struct controller_act
                  hosts == 1 ? "" : "s");
     snprintf(
         text, WARNING_BYTES,
-        "%u complete steps are done again, from %sstep %lld: no copy of a newer state is left%s",
-        action->count, limit[0] && action->step > 0 ? "the checkpoint of " : "",
-        (long long)action->step, limit);
+        "%s%u complete steps are done again, from %sstep %lld: no copy of a newer state is left%s",
+        control_knows_reached_step(ow) ? "" : "at least ", action->count,
+        limit[0] && action->step > 0 ? "the checkpoint of " : "", (long long)action->step, limit);
 }
 
 static void note(struct onward *ow, const struct controller_action *action)

@@ -37,9 +37,9 @@ void control_fill_start(const struct onward *ow, struct controller_event *start)
 {
     const struct run_status *before = &ow->control->before;
     start->end_us = end_us(ow);
+    start->step = before->step > 0 ? before->step : 0;
     if (before->task[0] == '\0')
         return;
-    start->step = before->step > 0 ? before->step : 0;
     start->cost_us = us_of(before->interval.cost_s);
     start->observed_us = us_of(before->interval.observed_s);
     start->count = before->interval.failures + (before->exit_code < 0);

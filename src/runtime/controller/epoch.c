@@ -18,13 +18,37 @@ static double restart_stall_s(void)
     return stepped_at_s > 0 && stall_s > 0 ? stall_s : 0;
 }
 
-/* Counts the complete steps that are repeated. Only the launcher knows how far the previous
- * incarnation got, because the status lags behind. */
-static int64_t steps_lost(const struct onward *ow, const struct opening *opening)
+/* The status lags behind. The launcher's heartbeats are newer, and traces are exact. */
+void control_find_reached_step(struct onward *ow, const struct change_report *reports, int count)
 {
-    const char *text = ow->role.epoch > 0 || ow->spawned ? NULL : getenv("ONWARD_REACHED_STEP");
-    int64_t lost = text ? strtoll(text, NULL, 10) - opening->step : 0;
-    return lost > opening->steps_lost ? lost : opening->steps_lost;
+    const char *text = getenv("ONWARD_REACHED_STEP");
+    int64_t *step = &ow->control->before.step, heard = text ? strtoll(text, NULL, 10) : 0;
+    *step = heard > *step ? heard : *step;
+    for (int i = 0; i < count; i++) {
+        int64_t traced = reports[i].traces.previous_step;
+        if (traced >= 0 && (!ow->epoch->is_traced || traced < *step))
+            *step = traced;
+        ow->epoch->is_traced |= traced >= 0;
+    }
+}
+
+bool control_knows_reached_step(const struct onward *ow)
+{
+    const struct run_status *before = &ow->control->before;
+    bool was_saved = (before->exit_code >= 0 && before->step == before->checkpoint_step) ||
+                     !strcmp(before->state, "restarting");
+    bool has_begun = before->epoch > 0 || before->step > 0;
+    return ow->control->told.epoch > 0 || !has_begun || was_saved || ow->epoch->is_traced;
+}
+
+/* A state that is kept after each step tells by itself how far the task got. */
+static bool may_have_lost_more(const struct onward *ow)
+{
+    const struct epoch *story = ow->epoch;
+    bool is_of_each_step =
+        !story->is_of_copies || ow->options.host_failures > 0 || ow->occupant.is_relay;
+    return !control_knows_reached_step(ow) && story->action.source != SOURCE_MEMBER &&
+           !(story->action.source == SOURCE_HELD && is_of_each_step);
 }
 
 /* Returns whether any worker of the previous epoch is still a worker. */
@@ -79,7 +103,7 @@ void epoch_remember(struct onward *ow, const struct opening *opening, const stru
                                                .size = opening->size,
                                                .epoch = opening->epoch,
                                                .step = opening->step,
-                                               .steps_lost = steps_lost(ow, opening)};
+                                               .steps_lost = opening->steps_lost};
     memcpy(story->cause, opening->cause, sizeof story->cause);
     story->is_of_copies = opening->copy.shard_count > 0;
     story->stall_s = known_stall_s(ow);
@@ -124,6 +148,7 @@ void control_report_epoch(struct onward *ow, double stall_s)
     const struct controller_action *opened = &story->action;
     if (control_has_told_epoch(ow))
         return;
+    bool is_least = may_have_lost_more(ow);
     control->told.epoch = story->action.epoch;
     json_t *extra =
         json_pack("{s:I, s:o, s:s, s:f, s:I, s:I, s:s}", "workers", (json_int_t)opened->size,
@@ -132,6 +157,8 @@ void control_report_epoch(struct onward *ow, double stall_s)
                   (json_int_t)opened->step, "source", control_source_name(opened->source));
     if (ow->options.service && ow->options.step_count >= RUNDIR_ENDLESS_STEPS)
         json_object_del(extra, "steps_lost"); /* only the script of a gang knows them */
+    else if (is_least)
+        json_object_set_new(extra, "at_least", json_true());
     if (story->is_of_copies)
         control_tell_copies(ow, extra);
     else if (opened->source == SOURCE_HELD || opened->source == SOURCE_MEMBER)

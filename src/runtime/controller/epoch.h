@@ -12,6 +12,7 @@ struct epoch {
     struct controller_action action; /* what the controller decided */
     char cause[CAUSE_BYTES];
     bool is_of_copies;     /* the state was restored from shard copies */
+    bool is_traced;        /* a trace has told how far the previous incarnation got */
     double stall_s;        /* stall before the epoch opened, as far as this member knows */
     double untold_stall_s; /* stall to send in the next report; -1: none */
     int64_t step_end_ns;   /* when the last complete step ended */
@@ -19,6 +20,11 @@ struct epoch {
     int64_t wait_ns;       /* when the stall began, while the members wait for programs; or 0 */
     int64_t newest;        /* the newest epoch named in an opening, agreed to or not */
 };
+
+/* Corrects the step of the previous incarnation's status, from which lost steps are counted. */
+void control_find_reached_step(struct onward *ow, const struct change_report *reports, int count);
+/* Returns false for the first lineup after an incarnation that may have got further than that. */
+bool control_knows_reached_step(const struct onward *ow);
 
 void epoch_begin_change(struct onward *ow);
 /* Records that the change has ended, with a new epoch or with an error. */

@@ -32,6 +32,9 @@ void traces_of_dead(const struct onward *ow, struct change_report *report)
 {
     struct local_id id = marks_trace_id(ow);
     uint32_t looks_left = CLOSE_LOOKS;
+    /* Other programs keep copies of each step, or count only the steps that have one. */
+    bool is_wanted = ow->role.epoch == 0 && ow->options.fixed_ranks > 0;
+    report->traces.previous_step = is_wanted ? trace_read_previous_step(&id) : -1;
     for (uint32_t i = 0; i < ow->seats.count && report->traces.count < REPORT_TRACES; i++) {
         const struct seat *seat = &ow->seats.list[i];
         struct dead_trace *dead = &report->traces.list[report->traces.count];

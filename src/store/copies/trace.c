@@ -120,3 +120,21 @@ int trace_read(const struct local_id *id, int32_t pid, struct trace_point *point
     *point = (struct trace_point){atomic_load(&file.step), atomic_load(&file.subtask)};
     return ONWARD_OK;
 }
+
+int64_t trace_read_previous_step(const struct local_id *id)
+{
+    struct local_id previous = {.place = id->place, .incarnation = id->incarnation - 1};
+    struct saved_list list = {0};
+    struct trace_point point;
+    int64_t step = -1;
+    saved_list(&id->place, SAVED_TRACE, &list, NULL); /* Without a list, the step is unknown. */
+    for (uint32_t i = 0; i < list.count; i++) {
+        const char *pid = strchr(list.files[i].name, '.');
+        if (pid && list.files[i].id.incarnation == previous.incarnation &&
+            trace_read(&previous, (int32_t)strtol(pid + 1, NULL, 10), &point) == ONWARD_OK &&
+            point.step > 0 && (step < 0 || point.step < step)) /* A spare stays at 0. */
+            step = point.step;
+    }
+    free(list.files);
+    return step;
+}

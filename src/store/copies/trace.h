@@ -32,4 +32,8 @@ void trace_subtask(struct trace *trace, int64_t subtask);
 /* Reads the last recorded position of a process of this host, or returns ONWARD_ERR_NOT_FOUND. */
 int trace_read(const struct local_id *id, int32_t pid, struct trace_point *point);
 
+/* Returns the steps that all workers of this host completed in the incarnation before that of `id`,
+ * or -1. Call it before trace_open. */
+int64_t trace_read_previous_step(const struct local_id *id);
+
 #endif

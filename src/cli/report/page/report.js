@@ -45,8 +45,9 @@ function loss_sentence(task) {
     if (!outages) return task.state === "failed" || task.gang_restarts ? "" : "Nothing was lost.";
     const verb = /^1 \w+$/.test(what) ? "was" : "were";
     if (!what) return `It was started again ${times(outages)}, which cost ${duration(events.recovery_s)}.`;
-    const steps = unit_of(task) === "step"
-        ? `, and ${events.steps_repeated ? plural(events.steps_repeated, "step") : "no step"} had to be repeated` : "";
+    const count = events.outages.some(outage => outage.at_least) ? `at least ${plural(events.steps_repeated, "step")}`
+        : events.steps_repeated ? plural(events.steps_repeated, "step") : "no step";
+    const steps = unit_of(task) === "step" ? `, and ${count} had to be repeated` : "";
     return `${capital(what)} ${verb} lost, which cost ${duration(events.recovery_s)}${steps}.`;
 }
 

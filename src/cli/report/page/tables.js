@@ -70,7 +70,8 @@ function losses_section(task) {
     const rows = outages.map(outage => [
         element("time", {}, moment(outage.time_ms)), ...(has_steps ? [grouped.format(outage.step)] : []), lost_words(outage),
         cause_words(outage), outage.stall_s === undefined ? "the task ended" : duration(outage.stall_s),
-        ...(has_steps ? [outage.steps_repeated === undefined ? "" : grouped.format(outage.steps_repeated)] : []),
+        ...(has_steps ? [outage.steps_repeated === undefined ? ""
+            : (outage.at_least ? "at least " : "") + grouped.format(outage.steps_repeated)] : []),
         outage.workers === undefined ? "" : plural(outage.workers, "worker")]);
     return element("section", {}, element("h2", {}, "What was lost"), losses_summary(outages),
         table(["Time", ...(has_steps ? ["Step"] : []), "Lost", "Cause", "Pause", ...(has_steps ? ["Steps repeated"] : []),

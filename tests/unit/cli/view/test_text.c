@@ -105,6 +105,8 @@ static const struct {
      "mpirun went down (signal 9) at step 40: starting again"},
     {{"{\"event\":\"relaunch\",\"cause\":\"mpirun went down\",\"step\":40,\"hosts\":3}"},
      "mpirun went down at step 40: starting again on 3 hosts"},
+    {{"{\"event\":\"relaunch\",\"cause\":\"mpirun went down\",\"step\":40,\"at_least\":true}"},
+     "mpirun went down at step 40 or later: starting again"},
     {{"{\"event\":\"request\",\"request\":\"hosts\",\"by\":\"ann@n1\",\"count\":6,"
       "\"hosts\":\"n2:2\",\"accepted\":true}"},
      "hosts 6 (n2:2) was asked for by ann@n1"},
