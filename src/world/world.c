@@ -11,6 +11,7 @@
  * one more restart. */
 #include "onward_world.h"
 
+#include <dlfcn.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -21,6 +22,7 @@
 #include "runtime/rounds.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
+#include "world/device_memory.h"
 #include "world/items.h"
 
 enum phase {
@@ -107,6 +109,15 @@ __attribute__((constructor)) static void watch_exit(void)
 __attribute__((constructor)) static void defer_signals(void)
 {
     deferred_signals_open();
+}
+
+/* No header can stop the compilation of Fortran. MPICH's descendants all export this symbol. */
+__attribute__((constructor)) static void refuse_other_mpi(void)
+{
+    if (dlsym(RTLD_DEFAULT, "MPIR_Dup_fn"))
+        fail(EXIT_USAGE,
+             "the program is linked with MPICH or a descendant of it, and onward_world.h "
+             "needs Open MPI: expected Open MPI's mpicc, mpicxx or mpifort");
 }
 
 static bool is_launched(const struct onward_options *options)
@@ -217,8 +228,13 @@ void onward_world_keep(const char *name, void *data, size_t size)
                              : "it inside of ONWARD_STATE");
         fail(EXIT_USAGE, text);
     }
-    check(onward_world_loads() ? items_load(&world.items, world.ow, name, data, size)
-                               : items_save(&world.items, world.ow, name, data, size));
+    bool loads = onward_world_loads();
+    void *bytes = device_memory_open(data, size, !loads);
+    if (!bytes && size > 0)
+        fail(1, "ONWARD_STATE: no memory on the host for an item of the GPU");
+    check(loads ? items_load(&world.items, world.ow, name, bytes, size)
+                : items_save(&world.items, world.ow, name, bytes, size));
+    device_memory_close(data, bytes, size, loads);
 }
 
 void world_finalize(void)
@@ -234,6 +250,7 @@ void world_finalize(void)
         fail(EXIT_USAGE,
              "MPI_Finalize: expected all ranks to have reached ONWARD_STATE equally often");
     ow->options.step_count = step_count;
+    mark_step(ow, step_count); /* A loss in the final work costs the last step too. */
     if (onward_next(ow, &role) != ONWARD_FINISH)
         leave();
     world.phase = PHASE_FINALIZED;

@@ -2,6 +2,7 @@
 gpu_tests = \
 	tests/gpu/losses.mpi \
 	tests/gpu/peers.mpi \
+	tests/gpu/world.mpi \
 	tests/gpu/memory.mpi \
 	tests/gpu/lineups.mpi \
 	tests/gpu/ddp.mpi
@@ -36,6 +37,7 @@ EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/programs/common.py \
 	tests/gpu/programs/control_device.py \
 	tests/gpu/programs/ddp.py \
+	tests/gpu/programs/field.c \
 	tests/gpu/programs/lightning_fit.py \
 	tests/gpu/programs/lora.py \
 	tests/gpu/programs/losses.py \

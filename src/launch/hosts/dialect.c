@@ -74,7 +74,7 @@ const struct dialect *dialect_ask(const char *path)
     long major = major_version(output, "(Open MPI) ");
     if (major == 4 || major_version(output, "(OpenRTE) ") == 4)
         return &orte;
-    if (strstr(output, "HYDRA"))
+    if (strstr(output, "HYDRA") || strstr(output, "Intel(R) MPI Library")) /* which uses Hydra */
         return &hydra;
     if (major >= 6 || (prterun && major_version(ask_version(prterun), "(PRRTE) ") >= 5))
         return newer_prrte(major >= 6);

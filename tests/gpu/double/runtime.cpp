@@ -65,6 +65,7 @@ struct Process {
 } &the = *new Process; // Threads outlive the destructors.
 
 thread_local int current;
+thread_local std::vector<int> pushed; // the devices below the current context
 thread_local cudaError_t last_error;
 
 size_t capacity()
@@ -548,6 +549,47 @@ CUresult cuDevicePrimaryCtxGetState(CUdevice device, unsigned *flags, int *is_ac
 CUresult cuCtxGetCurrent(CUcontext *context)
 {
     *context = the.has_context[current] ? CUcontext(&the.used[current]) : nullptr;
+    return CUDA_SUCCESS;
+}
+CUresult cuCtxPushCurrent(CUcontext context)
+{
+    pushed.push_back(current);
+    current = (size_t *)context - the.used;
+    return CUDA_SUCCESS;
+}
+CUresult cuCtxPopCurrent(CUcontext *context)
+{
+    if (pushed.empty())
+        return CUDA_ERROR_INVALID_CONTEXT;
+    cuCtxGetCurrent(context);
+    current = pushed.back();
+    pushed.pop_back();
+    return CUDA_SUCCESS;
+}
+CUresult cuCtxSynchronize()
+{
+    return CUresult(cudaDeviceSynchronize());
+}
+CUresult cuMemcpy(CUdeviceptr to, CUdeviceptr from, size_t size)
+{
+    return CUresult(cudaMemcpy((void *)to, (void *)from, size, cudaMemcpyDefault));
+}
+// An address that CUDA does not know is no error, and gets zeros.
+CUresult cuPointerGetAttributes(unsigned count, CUpointer_attribute *attributes, void **values,
+                                CUdeviceptr address)
+{
+    if (!the.pid)
+        return CUDA_ERROR_NOT_INITIALIZED;
+    int device = owner((void *)address);
+    for (unsigned i = 0; i < count; i++)
+        if (attributes[i] == CU_POINTER_ATTRIBUTE_CONTEXT)
+            *(CUcontext *)values[i] = device >= 0 ? CUcontext(&the.used[device]) : nullptr;
+        else if (attributes[i] == CU_POINTER_ATTRIBUTE_MEMORY_TYPE)
+            *(unsigned *)values[i] = device >= 0    ? CU_MEMORYTYPE_DEVICE
+                                     : device == -1 ? CU_MEMORYTYPE_HOST
+                                                    : 0;
+        else
+            return CUresult(gpu_double_lacks("an attribute of cuPointerGetAttributes"));
     return CUDA_SUCCESS;
 }
 CUresult cuDeviceGetAttribute(int *value, CUdevice_attribute, CUdevice)

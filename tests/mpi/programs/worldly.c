@@ -92,8 +92,12 @@ static void do_step(void)
         own = own * 31 + cells[i];
     MPI_Allreduce(&own, &total, 1, MPI_UNSIGNED, MPI_SUM, MPI_COMM_WORLD);
     printed += total;
+    if (is("dies-twice") && rank == 1 && step == AT_STEP + 4 && mkdir("died", 0777) == 0)
+        raise(SIGKILL);
     if (step != AT_STEP || rank != 1)
         return;
+    if (is("dies-twice") && mkdir("died/again", 0777) == 0)
+        raise(SIGKILL);
     if (is("abort"))
         MPI_Abort(MPI_COMM_WORLD, 42);
     if (is("hang") && mkdir("has-hung", 0777) == 0)

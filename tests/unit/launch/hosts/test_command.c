@@ -150,6 +150,8 @@ static const struct {
      "oob_tcp_keepalive_intvl 1 --mca oob_tcp_keepalive_probes 2 --mca orte_launch_agent env "
      "ONWARD_TASK=t 'ONWARD_DIR=/a' ONWARD_INCARNATION=0 orted --mca mpi_yield_when_idle 1 prog"},
     {"HYDRA build details:", "-n 3 -hosts n0:2,n1:1 -launcher rsh -launcher-exec ssh prog"},
+    {"Intel(R) MPI Library for Linux* OS, Version 2021.6 Build 20220227 (id: 28877f3f32)",
+     "-n 3 -hosts n0:2,n1:1 -launcher rsh -launcher-exec ssh prog"},
 };
 
 /* A program that says this of its version. */
