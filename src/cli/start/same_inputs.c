@@ -10,6 +10,7 @@
 #include "base/say.h"
 #include "base/words.h"
 #include "launch/programs/find.h"
+#include "launch/programs/library_use.h"
 #include "launch/programs/python_use.h"
 #include "store/rundir/rundir_completion.h"
 
@@ -21,6 +22,19 @@ static bool is_kind(const struct task_record *record, const char *kind)
 static void add_module(void *inputs, const char *name, const char *path)
 {
     inputs_add_module(inputs, name, path);
+}
+
+static void add_library(void *inputs, const char *name, const char *path)
+{
+    if (library_is_users(path))
+        inputs_add_module(inputs, name, path);
+}
+
+static void add_libraries(void *inputs, const char *word, const char *path, const json_t *entry)
+{
+    (void)word;
+    if (json_object_get(entry, "word") && library_of_mpi_is_used(path))
+        library_visit(path, NULL, add_library, inputs);
 }
 
 /* A farm's arguments are options of onward-farm. A gang's are, too, up to the first "--". */
@@ -72,6 +86,7 @@ static void add_variables(struct inputs *inputs, const struct task_mpirun *mpiru
 static void collect(struct same_inputs *same, const struct launch_options *options,
                     const struct task_record *record, bool again)
 {
+    first_versions_destroy(same->versions);
     inputs_destroy(same->inputs);
     same->inputs = inputs_create(record->program, record->config);
     add_command(same->inputs, record);
@@ -84,6 +99,22 @@ static void collect(struct same_inputs *same, const struct launch_options *optio
     if (!again &&
         (is_kind(record, "run") || is_kind(record, "plain") || task_record_has_ranks(record)))
         inputs_add_standard_input(same->inputs);
+    same->versions = first_versions_create(same->inputs);
+    inputs_visit_files(same->inputs, add_libraries, same->inputs);
+}
+
+/* A Python program has read its inputs long ago, and waits for this launcher. */
+void same_inputs_recall(struct same_inputs *same, const struct launch_options *options,
+                        const struct task_record *record, const struct rundir *rundir)
+{
+    struct inputs_verdict verdict;
+    if ((!is_kind(record, "run") && !is_kind(record, "plain")) ||
+        python_is_resident(record->arguments, record->argument_count))
+        return;
+    collect(same, options, record, true);
+    if (inputs_judge(same->inputs, rundir, false, &verdict, NULL) == ONWARD_OK &&
+        verdict.is_changed)
+        say("warning: task %s goes on with other inputs: %s", record->task, verdict.changes);
 }
 
 /* A farm compares its commands itself, when it puts them into the run directory. */
@@ -206,6 +237,7 @@ void same_inputs_close(struct same_inputs *same)
 {
     if (same->rundir)
         inputs_watch(same->inputs, same->rundir, true);
+    first_versions_destroy(same->versions);
     inputs_destroy(same->inputs);
     *same = (struct same_inputs){.inputs = NULL};
 }

@@ -3,11 +3,13 @@
 #define LAUNCH_SAME_INPUTS_H
 
 #include "cli/options/launch_options.h"
+#include "launch/programs/first_versions.h"
 #include "store/inputs/inputs.h"
 
 /* Starts as all zero. */
 struct same_inputs {
     struct inputs *inputs;
+    struct first_versions *versions;
     enum inputs_rule rule;
     bool runs_again; /* the task is complete, but has to write its outputs again */
     const struct rundir *rundir;
@@ -19,6 +21,10 @@ struct same_inputs {
 int same_inputs_collect(struct same_inputs *same, const struct launch_options *options,
                         const char *base, struct task_record *record, bool *again,
                         struct error *error);
+
+/* Collects them for a launcher that takes a running task over, and warns of changes. */
+void same_inputs_recall(struct same_inputs *same, const struct launch_options *options,
+                        const struct task_record *record, const struct rundir *rundir);
 
 /* Refuses a task of other inputs. Takes the record's number of steps from the task, if the record
  * has none. */

@@ -232,6 +232,9 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         (!is_successor &&
          same_inputs_keep(&paths->same, rundir, record, &watching.hooks, &error) != ONWARD_OK))
         return say_error(&error);
+    if (is_successor)
+        same_inputs_recall(&paths->same, options, record, rundir);
+    allotment->versions = paths->same.versions;
     drop_stale_requests(rundir, is_successor);
     batch_record_task(rundir);
     if (options->step_count >= 0 &&
@@ -401,10 +404,11 @@ static int choose_mpirun(const struct launch_options *options, const struct task
             start_is_world(record) || (record->recovery && !strcmp(record->recovery, "restart")),
         .in_allocation = batch_now() != NULL};
     if (paths->command.dialect->is_hydra && !paths->command.is_plain)
-        return error_set(error, ONWARD_ERR_INPUT,
-                         "%s is of MPICH, and onward's own programs need Open MPI: name its mpirun "
-                         "with --mpirun",
-                         paths->mpirun);
+        return error_set(
+            error, ONWARD_ERR_INPUT,
+            "%s is of MPICH or Intel MPI, and onward's own programs need Open MPI: name its mpirun "
+            "with --mpirun",
+            paths->mpirun);
     return ONWARD_OK;
 }
 

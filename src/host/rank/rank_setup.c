@@ -10,6 +10,7 @@
 #include "base/match.h"
 #include "base/say.h"
 #include "host/setup/core_sets.h"
+#include "host/setup/local_ranks.h"
 #include "host/setup/stored_input.h"
 
 static long number_in(const char *variable, long otherwise)
@@ -18,13 +19,11 @@ static long number_in(const char *variable, long otherwise)
     return text && *text ? strtol(text, NULL, 10) : otherwise;
 }
 
-/* The controller is rank 0, on the first host. Only there are local ranks the same as ranks. */
-static void take_cores(struct rank_setup *setup, int32_t rank, bool is_elastic)
+static void take_cores(struct rank_setup *setup, int32_t rank, long local, bool is_elastic)
 {
     cpu_set_t cpus;
     const char *sets = getenv(CORE_SETS_VARIABLE);
-    long local = number_in("OMPI_COMM_WORLD_LOCAL_RANK", 0);
-    int index = rank < 0 ? CORE_SETS_ANY : (int)local - (is_elastic && local == rank);
+    int index = rank < 0 ? CORE_SETS_ANY : (int)local;
     if (!sets || (is_elastic && rank == 0))
         return;
     setup->lacks_cores = core_sets_take(sets, index, &cpus) < 0;
@@ -60,11 +59,24 @@ static void put_users_path_first(void)
     free(path);
 }
 
+static void put_first_libraries_first(void)
+{
+    const char *first = getenv(FIRST_LIBRARIES_VARIABLE), *now = getenv("LD_LIBRARY_PATH");
+    char *path;
+    if (!first || asprintf(&path, "%s%s%s", first, now && *now ? ":" : "", now ? now : "") < 0)
+        return;
+    setenv("LD_LIBRARY_PATH", path, 1);
+    free(path);
+}
+
 bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon)
 {
     const char *path = getenv(INPUT_VARIABLE);
-    take_cores(setup, rank, is_elastic);
+    long local = is_elastic && rank >= 0 ? local_ranks_renumber()
+                                         : number_in("OMPI_COMM_WORLD_LOCAL_RANK", 0);
+    take_cores(setup, rank, local, is_elastic);
     put_users_path_first();
+    put_first_libraries_first();
     if (rank == (is_elastic ? 1 : 0) && number_in("ONWARD_START", 1) == 1)
         warn_of_threads(daemon);
     if (!path || number_in(INPUT_RANK_VARIABLE, rank) != rank)

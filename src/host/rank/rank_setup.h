@@ -6,6 +6,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+/* A directory with the libraries that the task began with (launch/programs/first_versions.h). */
+#define FIRST_LIBRARIES_VARIABLE "ONWARD_FIRST_LIBRARIES"
+
 struct rank_setup {
     int input;        /* the program's standard input, if the task has one for this rank */
     bool lacks_cores; /* The rank waits for the cores of a worker that is lost. */

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/words.h"
+#include "host/setup/local_ranks.h"
+
 /* Returns whether any host has more ranks than cores. The controller counts on the first host. */
 static bool is_crowded(const struct places *places, uint32_t members, bool has_controller)
 {
@@ -69,6 +72,25 @@ static int export_hosts(const struct allotment *allotment, struct hosts *hosts, 
     return code == ONWARD_OK ? set_text("ONWARD_HOST_NAMES", places_names(places), error) : code;
 }
 
+/* `hosts` has the hosts of this start, with the controller's first. See host/setup/local_ranks.h.
+ */
+static int export_local_ranks(const struct places *places, const struct hosts *hosts,
+                              struct error *error)
+{
+    size_t bytes = 1 + (size_t)hosts->count * (HOSTS_NAME_BYTES + 16);
+    char *text = malloc(bytes);
+    if (!text)
+        return set_text(LOCAL_RANKS_VARIABLE, NULL, error);
+    struct words words = words_start(text, bytes);
+    for (uint32_t i = 0; i < hosts->count; i++) {
+        const struct place *place = places_find(places, hosts->list[i].name);
+        if (place && (i == 0 || place->share > place->host.slots))
+            words_add(&words, "%s %u ", *place->own_name ? place->own_name : place->host.name,
+                      place->host.slots);
+    }
+    return set_text(LOCAL_RANKS_VARIABLE, text, error);
+}
+
 /* With fewer members than were asked for, spares take the place of the workers that are missing. */
 static int set_spares(const struct allotment *allotment, uint32_t members, struct error *error)
 {
@@ -129,6 +151,9 @@ int allot_command(struct allotment *allotment, int64_t incarnation, struct error
     list_hosts(&allotment->places, true, &hosts);
     if (!allotment->command.is_plain)
         put_own_host_first(&hosts);
+    unsetenv(LOCAL_RANKS_VARIABLE);
+    if (code == ONWARD_OK && !allotment->places.is_alone && !allotment->command.is_plain)
+        code = export_local_ranks(&allotment->places, &hosts, error);
     if (code == ONWARD_OK)
         code = build(allotment, &hosts, incarnation, error);
     hosts_clear(&hosts);

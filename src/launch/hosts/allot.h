@@ -6,7 +6,10 @@
 #include "launch/hosts/command.h"
 #include "launch/hosts/places.h"
 
+struct first_versions;
+
 struct allotment {
+    struct first_versions *versions; /* of the command's files, or NULL */
     struct places places;
     struct command_settings command; /* allot_command() supplies rank_count, core_count and over. */
     uint32_t member_count;           /* workers and spares that were asked for */

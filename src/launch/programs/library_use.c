@@ -4,11 +4,15 @@
 
 #include <elf.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/process/captured_command.h"
 
 static const double list_limit_s = 10;
@@ -34,33 +38,97 @@ static const char *linker_of(const unsigned char *bytes, size_t size)
     return NULL;
 }
 
-static bool is_among_libraries(const char *linker, const char *path, const char *library)
+/* Returns the dynamic linker's list of the program's libraries, or "". */
+static char *list_libraries(const char *linker, const char *path, const char *first_directory)
 {
     static struct captured_result result;
-    char *const command[] = {(char *)linker, (char *)"--list", (char *)path, NULL};
-    return captured_run(command, list_limit_s, &result, NULL) == ONWARD_OK &&
-           strstr(result.output, library) != NULL;
+    char search[2 * PATH_MAX];
+    const char *users = getenv("LD_LIBRARY_PATH");
+    snprintf(search, sizeof search, "%s%s%s", first_directory ? first_directory : "",
+             users ? ":" : "", users ? users : "");
+    char *const usual[] = {(char *)linker, (char *)"--list", (char *)path, NULL};
+    char *const other[] = {
+        (char *)linker, (char *)"--library-path", search, (char *)"--list", (char *)path, NULL};
+    if (!linker ||
+        captured_run(first_directory ? other : usual, list_limit_s, &result, NULL) != ONWARD_OK)
+        result.output[0] = '\0';
+    return result.output;
+}
+
+/* Returns MAP_FAILED for a file that cannot be read. */
+static void *map_file(const char *path, size_t *size)
+{
+    struct stat status;
+    void *bytes = MAP_FAILED;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return bytes;
+    if (fstat(fd, &status) == 0 && (*size = (size_t)status.st_size) > 0)
+        bytes = mmap(NULL, *size, PROT_READ, MAP_PRIVATE, fd, 0);
+    close(fd);
+    return bytes;
 }
 
 static bool uses(const char *path, const char *library)
 {
-    struct stat status;
-    bool is_used = false;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    void *bytes = MAP_FAILED;
-    if (fstat(fd, &status) == 0 && status.st_size > 0)
-        bytes = mmap(NULL, (size_t)status.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
-    close(fd);
+    size_t size = 0;
+    void *bytes = map_file(path, &size);
     if (bytes == MAP_FAILED)
         return false;
-    size_t size = (size_t)status.st_size;
-    const char *linker = linker_of(bytes, size);
-    is_used = memmem(bytes, size, library, strlen(library)) ||
-              (linker && is_among_libraries(linker, path, library));
+    bool is_used = memmem(bytes, size, library, strlen(library)) ||
+                   strstr(list_libraries(linker_of(bytes, size), path, NULL), library);
     munmap(bytes, size);
     return is_used;
+}
+
+/* The lines have the form "\tNAME => PATH (ADDRESS)". */
+void library_visit(const char *path, const char *first_directory, library_visitor *visit,
+                   void *context)
+{
+    size_t size = 0;
+    struct stat status;
+    bool is_program =
+        stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, X_OK) == 0;
+    void *bytes = is_program ? map_file(path, &size) : MAP_FAILED;
+    if (bytes == MAP_FAILED)
+        return;
+    char *lines = strdup(list_libraries(linker_of(bytes, size), path, first_directory)), *rest;
+    munmap(bytes, size);
+    for (char *line = lines ? strtok_r(lines, "\t\n", &rest) : NULL; line;
+         line = strtok_r(NULL, "\t\n", &rest)) {
+        char *arrow = strstr(line, " => "), *address = arrow ? strstr(arrow, " (0x") : NULL;
+        if (!address || address < arrow + 4)
+            continue;
+        *arrow = *address = '\0';
+        visit(context, line, arrow + 4);
+    }
+    free(lines);
+}
+
+bool library_is_of_the_system(const char *path)
+{
+    static const char *const folders[] = {"/lib/", "/lib64/", "/usr/lib/", "/usr/lib64/", NULL};
+    return begins_with_any(path, folders);
+}
+
+bool library_is_users(const char *path)
+{
+    struct stat status;
+    return !library_is_of_the_system(path) && !strstr(path, "/libonward") &&
+           stat(path, &status) == 0 && status.st_uid == geteuid();
+}
+
+static void find_mpi(void *is_found, const char *name, const char *path)
+{
+    (void)path;
+    *(bool *)is_found |= begins_with(name, "libmpi");
+}
+
+bool library_of_mpi_is_used(const char *path)
+{
+    bool is_found = false;
+    library_visit(path, NULL, find_mpi, &is_found);
+    return is_found;
 }
 
 bool library_is_used(const char *path)

@@ -11,5 +11,16 @@ bool library_is_used(const char *path);
 bool library_of_world_is_used(const char *path);
 /* The same for the name onward_keep. */
 bool library_keep_is_used(const char *path);
+/* Returns true for a program that loads a library of any MPI. */
+bool library_of_mpi_is_used(const char *path);
+
+/* Visits the libraries that a program loads as it starts. They are sought in `first_directory`
+ * before LD_LIBRARY_PATH, unless that is NULL. Any other file has no libraries. */
+typedef void library_visitor(void *context, const char *name, const char *path);
+void library_visit(const char *path, const char *first_directory, library_visitor *visit,
+                   void *context);
+bool library_is_of_the_system(const char *path);
+/* Returns true for a library that the user may rebuild. onward's own do not count. */
+bool library_is_users(const char *path);
 
 #endif

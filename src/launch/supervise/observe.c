@@ -185,6 +185,8 @@ static void take_event(void *context, const json_t *logged)
     json_t *event = json_copy((json_t *)logged);
     if (!strcmp(what, "lost") && json_object_get(event, "host"))
         add_end(s, event);
+    if (!strcmp(what, "lost")) /* A replacement starts without a new mpirun. */
+        starts_look_at_files(s);
     /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
     timing_see_event(s, event);
     if (!strcmp(what, "slow"))

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/say.h"
+#include "launch/programs/first_versions.h"
 #include "launch/supervise/inheritance.h"
 #include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
@@ -45,18 +46,21 @@ static void tell_relaunch(struct supervision *s)
 {
     char cause[CAUSE_BYTES];
     json_t *lost = json_array();
+    /* Without fault tolerance all members die at once, and their last heartbeats may be old. */
+    bool is_least = s->settings->allotment->command.restarts && !s->supervisor.next.is_planned;
     cause_describe_with_hosts(s, cause, sizeof cause, lost);
     s->result->restarts++;
     s->result->hosts_lost += (uint32_t)json_array_size(lost);
-    json_t *extra = json_pack("{s:s, s:i, s:O}", "cause", cause, "restarts", s->result->restarts,
-                              "hosts_lost", lost);
-    rundir_event(s->settings->rundir, "relaunch", s->watch.status.epoch, s->starts.best_step, extra,
+    json_t *extra =
+        json_pack("{s:s, s:i, s:O, s:o*}", "cause", cause, "restarts", s->result->restarts,
+                  "hosts_lost", lost, "at_least", is_least ? json_true() : NULL);
+    rundir_event(s->settings->rundir, "relaunch", s->watch.status.epoch, s->starts.last_step, extra,
                  NULL);
     notify_of_hosts(s, cause, lost);
-    json_t *event =
-        json_pack("{s:s, s:I, s:I, s:s, s:I}", "event", "relaunch", "incarnation",
-                  (json_int_t)s->incarnation, "step", (json_int_t)s->starts.best_step, "cause",
-                  cause, "hosts", (json_int_t)(s->places->is_alone ? 0 : count_planned(s)));
+    json_t *event = json_pack("{s:s, s:I, s:I, s:b, s:s, s:I}", "event", "relaunch", "incarnation",
+                              (json_int_t)s->incarnation, "step", (json_int_t)s->starts.last_step,
+                              "at_least", is_least, "cause", cause, "hosts",
+                              (json_int_t)(s->places->is_alone ? 0 : count_planned(s)));
     timing_show_event(s, event);
     json_decref(event);
     json_decref(extra);
@@ -113,7 +117,7 @@ static void take_plan(struct supervision *s)
 static void hand_on_progress(const struct supervision *s, bool is_standby)
 {
     char text[32];
-    export_number("ONWARD_REACHED_STEP", s->starts.best_step);
+    export_number("ONWARD_REACHED_STEP", is_standby ? 0 : s->starts.last_step);
     snprintf(text, sizeof text, "%.3f", s->watch.stepped_at_s);
     if (is_standby)
         unsetenv("ONWARD_STEPPED_AT");
@@ -121,6 +125,17 @@ static void hand_on_progress(const struct supervision *s, bool is_standby)
         setenv("ONWARD_STEPPED_AT", text, 1);
     rehearsal_hand_on(s->settings->rundir, s->settings->incarnation, s->incarnation,
                       s->disk.problem == 0);
+}
+
+static void warn(void *context, const char *text)
+{
+    supervise_warn(context, text);
+}
+
+void starts_look_at_files(struct supervision *s)
+{
+    first_versions_look(s->settings->allotment->versions, rundir_path(s->settings->rundir),
+                        (struct first_versions_listener){s, warn});
 }
 
 /* Only mpirun gets ONWARD_INCARNATION, by which the keepers know the processes to kill. */
@@ -132,6 +147,9 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     take_plan(s);
     if (s->supervisor.stop.lacks_hosts)
         export_number("ONWARD_MIN_WORKERS", 1);
+    starts_look_at_files(s);
+    allotment->command.program =
+        first_versions_apply(allotment->versions, command.program, command.program_count);
     residents_prepare(s, &allotment->command);
     export_number("ONWARD_INCARNATION", incarnation);
     export_number("ONWARD_START", ++s->starts.count);

@@ -82,6 +82,7 @@ struct inputs *inputs_create(const char *kind, const char *config)
                              inputs_string(getcwd(here, sizeof here) ? here : ""), "inputs");
     inputs->entries = json_object_get(inputs->root, "inputs");
     inputs->files = json_array();
+    inputs->described = json_array();
     add(inputs, KIND_NAME, kind);
     if (config)
         add(inputs, CONFIG_NAME, config);
@@ -94,6 +95,7 @@ void inputs_destroy(struct inputs *inputs)
         return;
     json_decref(inputs->root);
     json_decref(inputs->files);
+    json_decref(inputs->described);
     free(inputs);
 }
 
@@ -137,6 +139,18 @@ static void describe(struct inputs *inputs, json_t *entry, const char *role, con
 {
     set(inputs, entry, "role", json_string(role));
     inputs->summed_bytes += content_describe(entry, path, most_summed_bytes - inputs->summed_bytes);
+    json_t *file = json_pack("[o, o]", json_copy(entry), json_string_nocheck(path));
+    inputs->has_failed |= json_array_append_new(inputs->described, file) != 0;
+}
+
+void inputs_visit_files(const struct inputs *inputs, inputs_visitor *visit, void *context)
+{
+    for (size_t i = 0; inputs && i < json_array_size(inputs->described); i++) {
+        const json_t *file = json_array_get(inputs->described, i), *entry = json_array_get(file, 0);
+        if (json_object_get(entry, "text")) /* Standard input has none. */
+            visit(context, entry_text(entry, "text"), json_string_value(json_array_get(file, 1)),
+                  entry);
+    }
 }
 
 static bool is_python_file(const char *path)

@@ -40,10 +40,15 @@ void inputs_add_text(struct inputs *inputs, const char *word);
 /* Adds the files that a text of several words mentions, such as a script of `sh -c`. That is a
  * guess, so a change of such a file counts as the edit of a Python file does. */
 void inputs_add_mentioned(struct inputs *inputs, const char *text);
-/* Adds a Python file that the program imports. */
+/* Adds a Python file that the program imports, or a library that it loads. */
 void inputs_add_module(struct inputs *inputs, const char *name, const char *path);
 /* Adds standard input, if it is a pipe, or a file that nobody has begun to read. */
 void inputs_add_standard_input(struct inputs *inputs);
+
+/* Visits the files that have been added. `entry` has their contents as in content.h, and lives as
+ * long as the inputs. */
+typedef void inputs_visitor(void *context, const char *word, const char *path, const json_t *entry);
+void inputs_visit_files(const struct inputs *inputs, inputs_visitor *visit, void *context);
 
 struct inputs_verdict {
     bool is_changed;   /* the stored state is not of these inputs */

@@ -23,6 +23,7 @@
 struct inputs {
     json_t *root, *entries; /* root owns entries */
     json_t *files;          /* [[ENTRY, PATH, NEXT_LOOK_NS]]: the files of role data and output */
+    json_t *described;      /* [[ENTRY, PATH]]: all files, as they were at first */
     uint32_t word_count, mentioned_count;
     uint64_t summed_bytes;
     bool has_standard_input;

@@ -9,4 +9,5 @@ mpi_tests += \
 	tests/mpi/launch/localhost.mpi \
 	tests/mpi/launch/moved.mpi \
 	tests/mpi/launch/one_of_hosts.mpi \
+	tests/mpi/launch/rebuilt.mpi \
 	tests/mpi/launch/run_plain.mpi
