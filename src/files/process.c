@@ -89,8 +89,9 @@ static bool matches(const char *name, const char *const *patterns, size_t count)
 /* These names belong to libraries and to onward, wherever they stand in a path. */
 static bool has_foreign_name(const char *path)
 {
-    static const char *const folders[] = {"/__pycache__/",   "/wandb/",         "/site-packages/",
-                                          "/dist-packages/", "/torchinductor_", "/onward-runs/"};
+    static const char *const folders[] = {"/__pycache__/",   "/wandb/",         "/mlruns/",
+                                          "/site-packages/", "/dist-packages/", "/torchinductor_",
+                                          "/onward-runs/"};
     static const char *const names[] = {"*.lock", "*-journal", "*-wal", "*-shm", ".nfs*"};
     char closed[PATH_MAX];
     /* A task that runs inside such a folder has its outputs there. */

@@ -8,6 +8,8 @@ import os
 import weakref
 from typing import Any, Iterator, List, Optional
 
+from .._ranks.imports import after_import
+
 _library: Any = ctypes.CDLL(None)  # The member has preloaded it.
 _buffered: Any = weakref.WeakSet()
 
@@ -24,8 +26,31 @@ def _open_watched(plain: Any, *arguments: Any, **options: Any) -> Any:
     return file
 
 
-def watch_open() -> None:
-    """A partial, like the built-in function, does not become a method in a class."""
+def _hook_safetensors(module: Any) -> None:
+    """safetensors renames its file by a system call of its own, which the library would not see."""
+    plain = module.serialize_file
+
+    @functools.wraps(plain)
+    def serialize_file(data: Any, filename: Any, *arguments: Any, **options: Any) -> Any:
+        unfinished = f"{os.fspath(filename)}.{os.urandom(4).hex()}"
+        with open(unfinished, "xb") as file:
+            real = os.readlink(f"/proc/self/fd/{file.fileno()}")  # A repeated setup writes elsewhere.
+        try:
+            with suspended():
+                plain(data, real, *arguments, **options)
+            os.replace(unfinished, filename)
+        except BaseException:
+            os.remove(unfinished)
+            raise
+
+    module.serialize_file = serialize_file
+
+
+def watch_writers() -> None:
+    """Call this before any library is imported."""
+    for name in ("safetensors.torch", "safetensors.numpy"):
+        after_import(name, _hook_safetensors)
+    # A partial, like the built-in function, does not become a method in a class.
     watched = functools.update_wrapper(functools.partial(_open_watched, io.open), io.open)
     vars(builtins)["open"] = vars(io)["open"] = watched
 

@@ -136,7 +136,7 @@ def ask(words: List[str]) -> List[str]:
                     connection.settimeout(None)
                     _stand_in(connection, _NUMBER.unpack(answer)[0])
     _hide_own_variables()
-    files.watch_open()
+    files.watch_writers()
     return words
 
 
@@ -313,7 +313,7 @@ def serve(run: str, library: str) -> List[str]:
                  {"PYTHONHASHSEED": _OWN_HASH_SEED, **os.environ, **imports["variables"], "LD_PRELOAD": preloaded})
     preloader = _Preloader(run, plan)
     _hide_own_variables()
-    files.watch_open()
+    files.watch_writers()
     rewriting.learned.update(rewriting.read_learned(run))
     preloader.load(imports)
     return preloader.serve()

@@ -160,7 +160,7 @@ class Training:
         loss = complete[-1].loss if complete and complete[-1].loss == complete[-1].loss else None
         verdict, flag = self._member.end_step(self._iterators.step, turns,
                                               can_save and is_trusted and not self._place.is_lost, loss)
-        self._is_wanted = flag and verdict == member.GO
+        self._is_wanted = flag or verdict == member.SAVE
         if verdict == member.SAVE:
             self._save(holds=flag)
         self._start.signals.end_step()

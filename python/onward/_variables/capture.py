@@ -4,11 +4,12 @@ A value becomes a *node*: a scalar of JSON, or a list that begins with a tag.
 
     ["keep"]                                  the loading process keeps what it has there
     ["base", PATH]  ["id", PATH]              an object of the baseline, or its id()
-    ["same", N]                               an object that an earlier node has described
-    ["value", CLASS, NODE]  ["tuple", NODES]  ["class", NAME]  ["method", NODE, NAME]
-    ["object", N, CLASS, ITEMS, FIELDS]       ITEMS: None, or ["flat" | "list" | "set" | "map", ...]
-    ["tensor", N, CLASS, VIEW, FIELDS]        VIEW: None, or [STORAGE, type, offset, shape, strides]
-    ["array", N, TYPE, SHAPE, BLOB]  ["calls", N, CLASS, NODE]  ["iterator", N]
+    ["value", CLASS, NODE]  ["tuple", NODES]  ["class", NAME]  ["method", NODE, NAME]  ["iterator", N]
+    ["new", N]                                an object that is younger than the baseline, in one of these forms:
+
+    ["object", CLASS, ITEMS, FIELDS]          ITEMS: None, or ["flat" | "list" | "set" | "map", ...]
+    ["tensor", CLASS, VIEW, FIELDS]           VIEW: None, or [STORAGE, type, offset, shape, strides]
+    ["array", TYPE, SHAPE, BLOB]  ["calls", CLASS, NODE]
 
 A *light* capture leaves out models, optimizers and large data. It suffices to steer a loop, and is cheap.
 """
@@ -39,7 +40,8 @@ class Capture:
         self._is_light, self._light_bytes = is_light, 0
         self._paths: List[Any] = []
         self._path_numbers: Dict[int, int] = {}
-        self._seen: Dict[int, Tuple[int, Any]] = {}
+        self._seen: Dict[int, Tuple[Any, Any]] = {}  # the node of each new object, which must stay alive
+        self._objects: List[Any] = []
         self._iterators: List[Any] = []
         self._where: Tuple[Optional[Entry], Any] = (None, "")
 
@@ -57,7 +59,7 @@ class Capture:
         variables = {name: self._fields(values, baseline.roots.get(name)) for name, values in scopes.items()}
         constants = [[self.path(entry), checksum] for entry, _, checksum in self.constants.values()]
         return {"memories": memories, "changes": changes, "scopes": variables, "extra": self.node(extra),
-                "constants": constants, "iterators": self._iterators, "paths": self._paths,
+                "constants": constants, "iterators": self._iterators, "paths": self._paths, "objects": self._objects,
                 "is_light": self._is_light}
 
     def objects(self) -> List[Any]:
@@ -215,7 +217,7 @@ class Capture:
         number = len(self._iterators)
         self._iterators.append(None)
         if not entry:
-            self._seen[id(value)] = -1 - number, value
+            self._seen[id(value)] = ["iterator", number], value
         origin = place.pop("origin")
         self._iterators[number] = {"path": entry and self.path(entry), "place": self.node(place)}
         self._iterators[number]["origin"] = self.node(origin)
@@ -230,8 +232,7 @@ class Capture:
         if entry:
             return ["base", self.path(entry)]
         if id(value) in self._seen:
-            number = self._seen[id(value)][0]
-            return ["same", number] if number >= 0 else ["iterator", -1 - number]
+            return self._seen[id(value)][0]
         how = Kind.ALONE if id(value) in self._ignored else kind_of(kind)
         if how is Kind.VALUE:
             return ["value", name_class(kind), self.node(rules.value_row(kind).split(value))]
@@ -252,15 +253,21 @@ class Capture:
             if not self._is_light:
                 self._name(value)
             return KEEP
-        number, name = len(self._seen), name_class(type(value))
-        self._seen[id(value)] = number, value
+        number = len(self._objects)
+        self._seen[id(value)] = ["new", number], value
+        self._objects.append(None)
+        self._objects[number] = self._describe(value, how)
+        return ["new", number]
+
+    def _describe(self, value: Any, how: Kind) -> List[Any]:
+        name = name_class(type(value))
         if how is Kind.ARRAY:
-            return ["array", number, value.dtype.str, list(value.shape), self._blob(memory.array_bytes(value))]
+            return ["array", value.dtype.str, list(value.shape), self._blob(memory.array_bytes(value))]
         if how is Kind.CALLS:
-            return ["calls", number, name, self.node(rules.calls_row(type(value)).get(value))]
+            return ["calls", name, self.node(rules.calls_row(type(value)).get(value))]
         named = fields.read(value)
         if how is Kind.TENSOR:
-            return ["tensor", number, name, self._view(value), self._fields(named, None)]
+            return ["tensor", name, self._view(value), self._fields(named, None)]
         if isinstance(value, collections.defaultdict):
             named = {**named, "default_factory": value.default_factory}
-        return ["object", number, name, self._items(value, None), self._fields(named, None)]
+        return ["object", name, self._items(value, None), self._fields(named, None)]

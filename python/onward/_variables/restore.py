@@ -276,8 +276,7 @@ class Restore:
         is_claimed = self._claim(live, name)
         value = live if is_claimed else ABSENT if items == ["keep"] else _make(kind)
         self._made[number] = live if value is ABSENT else value
-        if value is ABSENT:  # Later nodes may refer to objects inside of this one.
-            self._field_values(fields.read(donor) if is_alike else {}, nodes, None)
+        if value is ABSENT:
             return live
         if isinstance(value, collections.deque) and not is_claimed:
             collections.deque.__init__(value, maxlen=items[2])
@@ -300,7 +299,7 @@ class Restore:
             row.put(live, state)
         return self._made.setdefault(number, live)
 
-    def _array(self, number: int, dtype: str, shape: List[int], blob: int) -> Any:
+    def _array(self, _live: Any, number: int, dtype: str, shape: List[int], blob: int) -> Any:
         numpy = sys.modules["numpy"]
         return self._made.setdefault(number, self._blob(blob).numpy().view(numpy.dtype(dtype)).reshape(shape).copy())
 
@@ -309,14 +308,13 @@ class Restore:
         if type(node) is not list:
             return node
         tag = node[0]
-        if tag == "object":
-            return self._object(live, *node[1:])
-        if tag == "tensor":
-            return self._tensor(live, *node[1:])
-        if tag == "calls":
-            return self._calls(live, *node[1:])
-        if tag == "array":
-            return self._array(*node[1:])
+        if tag == "new":
+            if node[1] in self._made:
+                return self._made[node[1]]
+            form, *parts = self._tree["objects"][node[1]]
+            makers: Dict[str, Any] = {"object": self._object, "tensor": self._tensor, "calls": self._calls,
+                                      "array": self._array}
+            return makers[form](live, node[1], *parts)
         if tag == "tuple":
             values = self._item_values(live if type(live) is tuple else None, ["list", node[1]])
             return tuple(values)
@@ -328,8 +326,8 @@ class Restore:
         if tag in ("base", "id"):
             found = self.base(node[1])
             return id(found) if tag == "id" and found is not ABSENT else found
-        if tag in ("same", "iterator"):
-            return (self._made if tag == "same" else self.iterators).get(node[1], ABSENT)
+        if tag == "iterator":
+            return self.iterators.get(node[1], ABSENT)
         if tag == "method":
             owner = self.value(node[1], getattr(live, "__self__", ABSENT))
             function = getattr(type(owner), node[2], None)

@@ -150,7 +150,8 @@ _ALONE = tuple(name + "." for name in """
     aim clearml comet_ml fsspec h5py loguru mlflow neptune psutil pyarrow rich sentencepiece swanlab sympy
     tensorboard tensorboardX tiktoken tokenizers triton wandb datasets.arrow_dataset datasets.dataset_dict
     datasets.iterable_dataset transformers.tokenization_utils_base.PreTrainedTokenizerBase
-    transformers.utils.import_utils deepspeed.utils.timer""".split())
+    transformers.utils.import_utils deepspeed.utils.timer lightning.pytorch.callbacks.progress
+    pytorch_lightning.callbacks.progress""".split())
 _ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeType, types.FrameType,
                 types.TracebackType, types.MappingProxyType, types.GenericAlias, types.MemberDescriptorType,
                 types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
@@ -187,7 +188,7 @@ def slot_descriptors(kind: type) -> Dict[str, Any]:
 
 def _is_alone(kind: type) -> bool:
     names = (f"{each.__module__}.{each.__name__}." for each in kind.__mro__)
-    handles = ("threading.", "logging.", "multiprocessing.", "transformers.", "argparse.")
+    handles = ("threading.", "logging.", "multiprocessing.", "transformers.", "argparse.", "lightning.", "pytorch_lightning.")
     return issubclass(kind, _ALONE_TYPES) or next(names).startswith(_ALONE) or \
         any(name.startswith(_ALONE) and name.startswith(handles) for name in names)
 

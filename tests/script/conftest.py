@@ -1,0 +1,120 @@
+"""Runs scripts in forks of this process, which has done the imports, and plays their member.
+
+tests/mpi/torchrun/script_units.mpi starts pytest here, with libonward-files preloaded.
+"""
+import builtins
+import itertools
+import json
+import os
+import runpy
+import signal
+import socket
+import sys
+import traceback
+import types
+
+import pytest
+import torch._dynamo  # noqa: F401  (The first optimizer would import it in each fork.)
+
+from onward._runtime.wire import HEAD
+from onward._script import entry, files, member, rewriting
+
+SHAPES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "shapes.py")
+_addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.count())
+builtins.__onward_on__ = bool
+rewriting.install()
+
+
+def _fork(folder, variables, work):
+    child = os.fork()
+    if child:
+        return child
+    status = 1
+    try:
+        os.chdir(folder)
+        os.environ.update(variables)
+        for stream, name in ((1, "out"), (2, "err")):
+            os.dup2(os.open(f"../{folder.name}.{name}", os.O_WRONLY | os.O_CREAT | os.O_APPEND), stream)
+        sys.stdout, sys.stderr = (open(stream, "w", buffering=1, closefd=False) for stream in (1, 2))
+        signal.alarm(600)
+        work()
+        status = 0
+    except SystemExit:
+        pass
+    except BaseException:
+        traceback.print_exc()
+    finally:
+        os._exit(status)
+
+
+class Task:
+    """One shape of shapes.py. `snapshots` has what the script has saved, by the step."""
+
+    def __init__(self, folder, shape):
+        self.shape, self.snapshots, self._starts = shape, {}, 0
+        self.plain, self.work, self.run = (folder / name for name in ("plain", "work", "run"))
+        for each in (self.plain, self.work, self.run / "logs"):
+            each.mkdir(parents=True)
+
+    def text(self, name):
+        return (self.work.parent / name).read_text()
+
+    def _result(self, folder):
+        path = folder.parent / f"{folder.name}.result"
+        result = json.loads(path.read_text()) if path.exists() else {}
+        path.unlink(missing_ok=True)
+        return result
+
+    def run_plain(self, **variables):
+        def work():
+            sys.argv = [SHAPES, self.shape]
+            runpy.run_path(SHAPES, run_name="__main__")
+
+        assert os.waitpid(_fork(self.plain, variables, work), 0)[1] == 0, self.text("plain.err")
+        return self._result(self.plain)
+
+    def start(self, step=0, saves=lambda step: True, is_careful=False, **variables):
+        """Restores `step`, and returns the script's result and messages."""
+        def work():
+            files.watch_writers()
+            entry._run_rank(address, str(self.run), [SHAPES, self.shape])
+
+        address, memory = next(_addresses), os.memfd_create("snapshot")
+        os.write(memory, self.snapshots.get(step, b""))
+        self._starts += 1
+        facts = {"rank": 0, "ranks": 1, "start": self._starts, "is_careful": is_careful, "is_unchecked": False}
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
+            listener.bind("\0" + address)
+            listener.listen()
+            listener.settimeout(600)
+            child = _fork(self.work, variables, work)
+            with listener.accept()[0] as connection:
+                socket.send_fds(connection, [HEAD.pack(member.WELCOME, 1, step, 0, 0) + json.dumps(facts).encode()],
+                                [memory])
+                outcome = self._serve(connection, memory, saves)
+        outcome.status, outcome.result = os.waitpid(child, 0)[1], self._result(self.work)
+        os.close(memory)
+        return outcome
+
+    def _serve(self, connection, memory, saves):
+        outcome = types.SimpleNamespace(steps=[], warnings=[], difference=None, restart=None)
+        for data in iter(lambda: connection.recv(4096), b""):
+            (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
+            if kind == member.STEP:
+                outcome.steps.append(step)
+                verdict = member.SAVE if code and saves(step) else member.GO
+                connection.send(HEAD.pack(verdict, 0, step, verdict == member.GO, 0))
+            elif kind == member.SAVED and code:
+                size = int.from_bytes(os.pread(memory, 8, 16), "little")
+                self.snapshots[step] = os.pread(memory, size, 0)
+            elif kind == member.WARNING:
+                outcome.warnings.append(text)
+            elif kind in (member.DIFFERS, member.RESTART):
+                setattr(outcome, "difference" if kind == member.DIFFERS else "restart", text)
+                break
+        return outcome
+
+
+@pytest.fixture
+def task(tmp_path):
+    return lambda shape: Task(tmp_path, shape)
