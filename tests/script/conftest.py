@@ -53,7 +53,7 @@ class Task:
     def __init__(self, folder, shape):
         self.shape, self.snapshots, self._starts = shape, {}, 0
         self.plain, self.work, self.run = (folder / name for name in ("plain", "work", "run"))
-        for each in (self.plain, self.work, self.run / "logs"):
+        for each in (self.plain, self.work, self.run / "logs", self.run / "ckpt"):
             each.mkdir(parents=True)
 
     def text(self, name):
@@ -107,6 +107,7 @@ class Task:
             elif kind == member.SAVED and code:
                 size = int.from_bytes(os.pread(memory, 8, 16), "little")
                 self.snapshots[step] = os.pread(memory, size, 0)
+                (self.run / "ckpt" / f"step-{step:08}.h5").touch()  # Otherwise old files are not kept.
             elif kind == member.WARNING:
                 outcome.warnings.append(text)
             elif kind in (member.DIFFERS, member.RESTART):

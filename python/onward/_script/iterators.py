@@ -58,7 +58,7 @@ class Record:
         self.notes: Dict[int, Any] = {}  # those before each pull that changed them
         self.fetches: Dict[int, int] = {}  # the batches that its pulls have loaded, by the dataset's id
         self.loader: Callable[[], Any] = lambda: None  # the newest loader's iterator
-        self.loader_count = 0
+        self.loader_count = self.most_ahead = 0  # A wrapper holds fewer batches once the stream has ended.
         self.is_indexed = itertools.cycle not in map(type, _sources(iterator))  # That keeps the batches.
 
     def get(self) -> Any:
@@ -157,7 +157,8 @@ class Iterators:
                 if record.loader() is not iterator:
                     record.loader, record.loader_count = weakref.ref(iterator), record.loader_count + 1
                     record.is_indexed &= loaders.is_indexed(iterator)
-                if record.fetches[id(iterator._dataset)] > record.count + 1 and loaders.stream_of(iterator) is not None:
+                record.most_ahead = max(record.most_ahead, record.fetches[id(iterator._dataset)] - record.count - 1)
+                if record.most_ahead > 0 and loaders.stream_of(iterator) is not None:
                     self.loaders.remember_states(iterator)
             return batch
 
@@ -212,7 +213,7 @@ class Iterators:
 
     def describe_record(self, record: Record) -> Dict[str, Any]:
         ahead, loader, stream = record.ahead(), record.loader(), []
-        if ahead is not None and record.loader_count == 1 and loader is not None and loaders.stream_of(loader) is not None:
+        if ahead == record.most_ahead and record.loader_count == 1 and loader is not None and loaders.stream_of(loader) is not None:
             stream = self.loaders.stream_state(loader, ahead)
         is_bare = not record.fetches and record.count > 0 and not record.has_ended and loaders.has_state(record.origin)
         return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,

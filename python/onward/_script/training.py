@@ -299,6 +299,7 @@ class Training:
                 else:
                     restore.load_memory(path, data)
         self._take_counts(counts)
+        self._name_omissions({})
         self._iterators.loaders.stand_ins = self._start.manifest = None
         self._start.trackers.is_on_the_way, self._repeated_steps, self._has_looked = False, 0, True
         self._collector.forget()
