@@ -27,6 +27,10 @@ module onward_world
         logical(c_bool) function onward_loads() bind(c, name="onward_world_loads")
             import c_bool
         end function
+        subroutine onward_world_set_units(find, move) bind(c)
+            import c_funptr
+            type(c_funptr), value :: find, move
+        end subroutine
         subroutine onward_world_keep(name, data, size) bind(c)
             import c_char, c_ptr, c_size_t
             character(kind=c_char), intent(in) :: name(*)
@@ -43,9 +47,32 @@ module onward_world
 contains
 
     logical function onward_state()
+        call onward_world_set_units(c_funloc(find_unit), c_funloc(move_unit))
         onward_state = onward_world_state(0_c_int)
         if (onward_state) flush (output_unit) ! A restart does not print the earlier steps again.
     end function
+
+    integer(c_int) function find_unit(descriptor) bind(c, name="onward_fortran_find_unit")
+        integer(c_int), value :: descriptor
+        character(32) :: path
+        integer :: unit, status
+        write (path, "(a, i0)") "/proc/self/fd/", descriptor
+        inquire (file=path, number=unit, iostat=status)
+        find_unit = int(merge(unit, -1, status == 0), c_int)
+    end function
+
+    ! A stream counts its position a second time.
+    subroutine move_unit(unit, offset) bind(c, name="onward_fortran_move_unit")
+        integer(c_int), value :: unit
+        integer(c_int64_t), value :: offset
+        character(16) :: access, form
+        inquire (unit=unit, access=access, form=form)
+        if (access == "STREAM" .and. form == "FORMATTED") then
+            write (unit, "()", advance="no", pos=offset + 1)
+        else if (access == "STREAM") then
+            write (unit, pos=offset + 1)
+        end if
+    end subroutine
 
     subroutine onward_keep_bytes(name, data, bytes)
         character(*), intent(in) :: name

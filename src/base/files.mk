@@ -32,6 +32,7 @@ libbase_la_SOURCES = \
 	src/base/quote.c \
 	src/base/quote.h \
 	src/base/resident.h \
+	src/base/sandbox.h \
 	src/base/say.c \
 	src/base/say.h \
 	src/base/shield.h \

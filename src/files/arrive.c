@@ -70,7 +70,7 @@ static bool adopt(int fd, const char *path)
         fstat(fd, &status) != 0)
         return true;
     if (position && status.st_size < position->head.number)
-        files_warn(path, "was open in HDF5 or netCDF, and begins anew: %.200s/cut has the old file",
+        files_warn(path, "was open in a library, and begins anew: %.200s/cut has the old file",
                    files.own);
     bool is_done = (!path_exists(path) || undo_file(path, &lost)) && lost.count == 0 &&
                    follow_create(path) && path_copy(place, path);

@@ -9,6 +9,7 @@
 #include "files/alias.h"
 #include "files/arrive.h"
 #include "files/follow.h"
+#include "files/sandbox.h"
 #include "files/scratch.h"
 #include "files/undo.h"
 
@@ -159,7 +160,7 @@ static bool begin_followed(struct call *call)
 static bool is_redirected(const char *path)
 {
     return files.progress->phase >= FILES_REPEATED_SETUP || files_are_repeated() ||
-           alias_is_any() || (*files.scratch && path_below(path, files.scratch));
+           alias_is_any() || sandbox_is_on() || (*files.scratch && path_below(path, files.scratch));
 }
 
 static bool begin_locked(struct call *call, int directory, bool follows)
@@ -171,6 +172,10 @@ static bool begin_locked(struct call *call, int directory, bool follows)
         call->path = call->canonical;
     if (makes_temporary(call) || (call->intent == INTENT_OPEN && opens_database(call->flags)))
         files_leave_alone(call->canonical, true);
+    if (!sandbox_map(call->canonical, call->intent != INTENT_LOOK,
+                     call->intent != INTENT_OPEN || !(call->flags & O_TRUNC) ||
+                         !(call->flags & O_CREAT)))
+        return finish(call, false);
     call->is_followed = files_follow(call->canonical);
     if (call->is_followed)
         return files_are_repeated() ? begin_repeated(call) : begin_followed(call);
@@ -302,6 +307,8 @@ int call_rename(int from_directory, const char *from, int to_directory, const ch
     if (!scratch_canonical(from_directory, from, false, source) ||
         !scratch_canonical(to_directory, to, false, target))
         result = next(from_directory, from, to_directory, to, flags);
+    else if (!sandbox_map(source, true, true) || !sandbox_map(target, true, false))
+        result = -1;
     else if (!files_follow(source) && !files_follow(target)) {
         alias_apply_all(source);
         alias_apply_all(target);

@@ -15,6 +15,7 @@
 #include "files/follow.h"
 #include "files/kept.h"
 #include "files/rollback.h"
+#include "files/sandbox.h"
 #include "files/scratch.h"
 
 static struct bytes newest_record;
@@ -43,7 +44,7 @@ static int describe_task(const char *run_directory)
     files.pid = getpid();
     files.task_begin_s = time(NULL);
     files_find_unfollowed();
-    return ONWARD_OK;
+    return sandbox_begin();
 }
 
 static int restore(const void *bytes, size_t size)

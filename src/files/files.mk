@@ -24,12 +24,15 @@ libfiles_la_SOURCES = \
 	src/files/process.h \
 	src/files/rollback.c \
 	src/files/rollback.h \
+	src/files/sandbox.c \
+	src/files/sandbox.h \
 	src/files/scratch.c \
 	src/files/scratch.h \
 	src/files/table.c \
 	src/files/table.h \
 	src/files/undo.c \
 	src/files/undo.h \
+	src/files/wrap_death.c \
 	src/files/wrap_listing.c \
 	src/files/wrap_open.c \
 	src/files/wrap_paths.c

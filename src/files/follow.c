@@ -54,11 +54,16 @@ struct descriptor {
 
 static struct table active;
 static struct descriptor descriptors[FOLLOW_DESCRIPTORS];
-static int descriptor_end;
+static atomic_int descriptor_end;
 
 bool follow_may_know(int fd)
 {
     return fd >= 0 && fd < FOLLOW_DESCRIPTORS && descriptors[fd].row;
+}
+
+int follow_descriptor_end(void)
+{
+    return descriptor_end;
 }
 
 /* close is not wrapped, so a descriptor is checked before anything depends on it. */
@@ -78,6 +83,11 @@ const char *follow_path(int fd)
     struct stat status;
     const struct row *row = row_of(fd, &status);
     return row ? row->path : NULL;
+}
+
+bool follow_is_changed(int fd)
+{
+    return follow_may_know(fd) && ((const struct file *)descriptors[fd].row->value)->is_changed;
 }
 
 FILE *follow_stream(int fd)
@@ -354,10 +364,12 @@ void follow_renamed(const char *from, const char *to, bool is_directory)
         table_rename_one(&active, table_find(&active, from), to);
 }
 
-/* HDF5 and netCDF keep a part of an open file in memory, which no copy holds. */
+/* HDF5, netCDF and compressors keep a part of an open file in memory, which no copy holds. */
 static bool is_opaque(int fd, const char *path)
 {
     char head[4];
+    if (fnmatch("*.@(gz|bz2|xz|zst|zip)", path, FNM_EXTMATCH) == 0)
+        return true;
     if (pread(fd, head, sizeof head, 0) == sizeof head)
         return !memcmp(head, "\211HDF", 4) || (!memcmp(head, "CDF", 3) && head[3] <= 5);
     return fnmatch("*.@(h5|hdf5|nc)", path, FNM_EXTMATCH) == 0;
@@ -381,8 +393,8 @@ static void note_descriptor(int fd, struct bytes *record)
     if (!is_opaque(fd, row->path))
         return;
     entry_encode(record, entry_head(ENTRY_OPAQUE, 0), row->path, "");
-    files_warn(row->path, "stays open in HDF5 or netCDF from step to step, so a restart cannot put "
-                          "it back: close it after each write");
+    files_warn(row->path, "stays open from step to step in HDF5, netCDF or a compressor, so a "
+                          "restart cannot put it back: close it after each write");
 }
 
 void follow_note(struct bytes *record)

@@ -14,8 +14,12 @@ enum { FOLLOW_DESCRIPTORS = 1 << 16 };
 
 /* Returns whether the descriptor may be one of an active file. Needs no lock. */
 bool follow_may_know(int fd);
+/* Returns a number above all such descriptors. Needs no lock. */
+int follow_descriptor_end(void);
 /* Returns the path of the descriptor's active file, or NULL. */
 const char *follow_path(int fd);
+/* Returns whether the task has written to the descriptor's file. */
+bool follow_is_changed(int fd);
 /* The stream of stdio that has the descriptor, if a wrapper has opened it. */
 FILE *follow_stream(int fd);
 void follow_set_stream(int fd, FILE *stream);

@@ -1,6 +1,7 @@
 /* journal.c - see journal.h. */
 #include "files/journal.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,7 +14,14 @@
 #include "base/grow.h"
 #include "files/table.h"
 
+enum { MARK_NS = 5000000 };
+
+/* The processor time of this thread at its newest ENTRY_CREATE, or 0. */
+static _Thread_local int64_t created_ns __attribute__((tls_model("initial-exec")));
+
 static struct {
+    char created[PATH_MAX]; /* by the newest entry, or "" */
+    int64_t created_step;
     int fd;
     ino_t inode;
     off_t size, size_before;
@@ -206,12 +214,18 @@ bool entry_is_reachable(const struct entry *entry)
     return entry->head.host == 0 || entry->head.host == table_hash(files.host);
 }
 
+static int64_t read_clock_ns(clockid_t clock)
+{
+    struct timespec now = {0};
+    clock_gettime(clock, &now);
+    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+}
+
 bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number)
 {
     struct entry_head head = entry_head(kind, number);
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    int64_t now_ns = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
+    int64_t now_ns = read_clock_ns(CLOCK_REALTIME);
+    *journal.created = '\0';
     /* The order of one process's entries holds even if the clock is set back. */
     head.time_ns = journal.time_ns = now_ns > journal.time_ns ? now_ns : journal.time_ns + 1;
     head.host = entry_host(path);
@@ -224,6 +238,10 @@ bool journal_add(enum entry_kind kind, const char *path, const char *other, int6
     if (is_open && !journal.bytes.has_failed &&
         write_all(journal.fd, journal.bytes.data, journal.bytes.size)) {
         journal.size += (off_t)journal.bytes.size;
+        if (kind == ENTRY_CREATE && path_join(journal.created, path, "")) {
+            journal.created_step = files.step;
+            created_ns = read_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+        }
         return true;
     }
     int reason = errno;
@@ -237,14 +255,40 @@ bool journal_add(enum entry_kind kind, const char *path, const char *other, int6
 
 void journal_retract(void)
 {
+    *journal.created = '\0';
     if (journal.fd >= 0 && ftruncate(journal.fd, journal.size_before) == 0)
         journal.size = journal.size_before;
     else
         journal_close(); /* No entry may follow a torn one. */
 }
 
+bool journal_may_have_mark(void)
+{
+    return created_ns > 0 && read_clock_ns(CLOCK_THREAD_CPUTIME_ID) - created_ns < MARK_NS;
+}
+
+static bool is_empty(const char *path)
+{
+    struct stat status;
+    int count = 0;
+    DIR *directory = opendir(path);
+    if (!directory)
+        return lstat(path, &status) == 0 && status.st_size == 0;
+    while (count <= 2 && readdir(directory))
+        count++;
+    closedir(directory);
+    return count <= 2;
+}
+
+void journal_spare_mark(void)
+{
+    if (*journal.created && journal.created_step == files.step && is_empty(journal.created))
+        journal_retract();
+}
+
 void journal_close(void)
 {
+    *journal.created = '\0';
     if (is_journal_open())
         close(journal.fd);
     journal.fd = -1;

@@ -66,6 +66,10 @@ int entries_publish(const char *name, const void *bytes, size_t size);
 bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number);
 /* Takes back the newest entry, whose operation has failed. */
 void journal_retract(void);
+/* A *mark* is an empty file or directory that the newest entry has created, if this thread has
+ * hardly computed since. The first call needs no lock. The second takes the mark's entry back. */
+bool journal_may_have_mark(void);
+void journal_spare_mark(void);
 /* The next entry begins a new journal. For a forked child. */
 void journal_close(void);
 /* Returns the field `host` for an entry about this path. */

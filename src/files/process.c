@@ -96,6 +96,7 @@ static bool has_foreign_name(const char *path)
     char closed[PATH_MAX];
     /* A task that runs inside such a folder has its outputs there. */
     const char *rest = path_below(path, files.first_directory);
+    rest = rest ? rest : path_below(path, files.sandbox);
     if (!path_join(closed, rest ? rest : path, "/"))
         return true;
     for (size_t i = 0; i < COUNT(folders); i++)

@@ -38,6 +38,7 @@ struct files_process {
     char own[PATH_MAX];     /* RUN/files/START */
     char scratch[PATH_MAX]; /* RUN/files/START/scratch in a restoring start, or "" */
     char first_directory[PATH_MAX];
+    char sandbox[PATH_MAX]; /* see sandbox.h; or "" */
     dev_t run_device;
     bool is_run_on_network;
     struct error error;

@@ -32,6 +32,55 @@ bool world_calls_agree(long long number)
     return range[0] == -range[1];
 }
 
+/* Returns NULL unless the program has such a file open for writing. */
+static MPI_File written_file(int index)
+{
+    int mode;
+    MPI_File file = MPI_File_f2c(index + 1);
+    return file && file != MPI_FILE_NULL && MPI_File_get_amode(file, &mode) == MPI_SUCCESS &&
+                   !(mode & (MPI_MODE_RDONLY | MPI_MODE_SEQUENTIAL))
+               ? file
+               : NULL;
+}
+
+/* Not every file system offers a shared pointer, and the program may have made errors fatal. */
+static int64_t shared_pointer(MPI_File file)
+{
+    MPI_Errhandler handler;
+    MPI_Offset offset;
+    if (MPI_File_get_errhandler(file, &handler) != MPI_SUCCESS)
+        return -1;
+    MPI_File_set_errhandler(file, MPI_ERRORS_RETURN);
+    int code = MPI_File_get_position_shared(file, &offset);
+    MPI_File_set_errhandler(file, handler);
+    MPI_Errhandler_free(&handler);
+    return code == MPI_SUCCESS ? offset : -1;
+}
+
+void world_calls_get_pointers(struct world_pointers *pointers)
+{
+    for (int i = 0; i < WORLD_FILES; i++) {
+        MPI_File file = written_file(i);
+        MPI_Offset offset;
+        pointers->own[i] =
+            file && MPI_File_get_position(file, &offset) == MPI_SUCCESS ? offset : -1;
+        pointers->shared[i] = file ? shared_pointer(file) : -1;
+    }
+}
+
+bool world_calls_set_pointers(const struct world_pointers *pointers)
+{
+    bool is_done = true;
+    for (int i = 0; i < WORLD_FILES; i++) {
+        MPI_File file = written_file(i);
+        if (file && pointers->own[i] >= 0)
+            is_done &= MPI_File_seek(file, pointers->own[i], MPI_SEEK_SET) == MPI_SUCCESS;
+        if (file && pointers->shared[i] >= 0)
+            is_done &= MPI_File_seek_shared(file, pointers->shared[i], MPI_SEEK_SET) == MPI_SUCCESS;
+    }
+    return is_done;
+}
+
 void world_calls_end(void)
 {
     program_replace_world(NULL, NULL);

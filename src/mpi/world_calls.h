@@ -5,6 +5,7 @@
 
 #include <mpi.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* The wrappers call these two, which src/world defines: the first once MPI has started, and the
  * second in place of MPI_Finalize after world_calls_begin. */
@@ -15,6 +16,19 @@ void world_finalize(void);
 void world_calls_begin(MPI_Comm team);
 /* Waits for all ranks, and returns whether they have the same number. */
 bool world_calls_agree(long long number);
+
+enum { WORLD_FILES = 16 };
+
+/* The pointers of the open MPI files, by their handles in Fortran, which are the same in each
+ * start. -1 stands for no file. The struct is stored. */
+struct world_pointers {
+    int64_t own[WORLD_FILES], shared[WORLD_FILES];
+};
+
+void world_calls_get_pointers(struct world_pointers *pointers);
+/* Collective over the files. Returns whether it has succeeded. */
+bool world_calls_set_pointers(const struct world_pointers *pointers);
+
 /* Really finalizes MPI. */
 void world_calls_end(void);
 

@@ -1,48 +1,34 @@
 /* items.c - see items.h. */
 #include "world/items.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/digests.h"
 #include "runtime/state/own_state.h"
-#include "store/io/hash.h"
+#include "world/drilled.h"
 
 int items_open(struct items *items, struct onward *ow)
 {
-    char path[sizeof ow->run.path + 64];
     items->next = own_state_restored(ow, &items->left_bytes);
-    if (!getenv(DIGESTS_VARIABLE))
-        return ONWARD_OK;
-    snprintf(path, sizeof path, DIGESTS_PATH_FORMAT, ow->run.path, (long long)ow->run.incarnation,
-             ow->role.rank);
-    items->digests = fopen(path, "we");
-    return items->digests ? ONWARD_OK
-                          : error_set_errno(&ow->error, ONWARD_ERR_IO, errno, "%.500s", path);
+    return drilled_open(ow);
 }
 
-int items_save(struct items *items, struct onward *ow, const char *name, const void *data,
-               uint64_t size)
+int items_save(struct onward *ow, const char *name, const void *data, uint64_t size)
 {
     int code = own_state_add(ow, name, strlen(name) + 1);
     if (code == ONWARD_OK)
         code = own_state_add(ow, &size, sizeof size);
     if (code == ONWARD_OK)
         code = own_state_add(ow, data, size);
-    if (code == ONWARD_OK && items->digests)
-        fprintf(items->digests, "%" PRId64 " %016" PRIx64 " %.*s\n", ow->complete_step,
-                (uint64_t)XXH3_64bits(data, size), (int)strcspn(name, "\n"), name);
+    if (code == ONWARD_OK)
+        drilled_note_item(ow, name, data, size);
     return code;
 }
 
-int items_end_save(struct items *items, struct onward *ow)
+int items_end_save(struct onward *ow)
 {
-    if (items->digests && (fflush(items->digests) != 0 || ferror(items->digests)))
-        return error_set_errno(&ow->error, ONWARD_ERR_IO, errno, "the checksums in %.500s/logs",
-                               ow->run.path);
-    return own_state_add(ow, "", 1);
+    int code = drilled_end_save(ow);
+    return code == ONWARD_OK ? own_state_add(ow, "", 1) : code;
 }
 
 static bool take(struct items *items, void *data, uint64_t size)
@@ -60,6 +46,18 @@ static const char *take_name(struct items *items)
 {
     const char *name = items->next;
     return take(items, NULL, strnlen(name, items->left_bytes) + 1) ? name : "";
+}
+
+const char *items_find_rest(const struct items *items, uint64_t *size)
+{
+    struct items rest = *items;
+    uint64_t item_bytes;
+    *size = 0;
+    while (rest.next && *take_name(&rest))
+        if (!take(&rest, &item_bytes, sizeof item_bytes) || !take(&rest, NULL, item_bytes))
+            return NULL;
+    *size = rest.next ? rest.left_bytes : 0;
+    return rest.next;
 }
 
 int items_load(struct items *items, struct onward *ow, const char *name, void *data, uint64_t size)

@@ -16,14 +16,26 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/inject.h"
 #include "base/say.h"
+#include "files/files.h"
 #include "mpi/world_calls.h"
 #include "runtime/member/deferred_signals.h"
+#include "runtime/member/watchdog.h"
 #include "runtime/rounds.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify.h"
 #include "world/device_memory.h"
+#include "world/drilled.h"
 #include "world/items.h"
+#include "world/libraries.h"
+#include "world/outputs.h"
+
+enum {
+    CLOSING_LIMIT_S = 60,
+    MOST_FAULTS = 32,
+    COPIES_BEFORE_FAULT = 8 /* in a trial with --inject */
+};
 
 enum phase {
     PHASE_BEFORE_INIT,
@@ -75,10 +87,18 @@ static int close_task(void)
     return onward_exit_code(code);
 }
 
-/* The program's exit handlers must not run: they expect its normal end, and may call MPI. */
+/* The program's exit handlers must not run: they expect its normal end, and may call MPI. Only
+ * an orderly end brings all ranks here, as closing a parallel file needs. */
 _Noreturn static void leave(void)
 {
-    fflush(NULL);
+    struct onward *ow = world.ow;
+    libraries_flush();
+    if (world.phase >= PHASE_SETUP && ow->end.is_known &&
+        (ow->end.code == ONWARD_OK || ow->end.code == ONWARD_ERR_STOPPED)) {
+        mark_place(ow, BEAT_FINAL);
+        watchdog_arm(ow->marks.watchdog, CLOSING_LIMIT_S, onward_exit_code(ow->end.code));
+        libraries_close();
+    }
     _exit(close_task());
 }
 
@@ -89,6 +109,9 @@ static void on_program_exit(int status, void *context)
     if (getpid() != world.process || !world.ow) /* A forked child inherits this handler. */
         return;
     fflush(NULL);
+    if (status == 0) /* After an error a library may still hold the lock of a file. */
+        libraries_flush();
+    outputs_warn(world.ow);
     if (status != 0)
         marks_ask_launcher(world.ow, NOTICE_ABORT, status);
     else if (world.phase != PHASE_FINALIZED)
@@ -103,6 +126,7 @@ __attribute__((constructor)) static void watch_exit(void)
 {
     if (on_exit(on_program_exit, NULL) != 0)
         fail(1, "no memory for an exit handler");
+    outputs_note_inherited();
 }
 
 /* A program may install its handlers, and MPI starts its threads, before the task opens. */
@@ -133,6 +157,22 @@ static bool is_launched(const struct onward_options *options)
     return false;
 }
 
+/* The usual interval between copies is longer than a short trial, whose fault would then take the
+ * program back to its first step. The launcher drops --inject once all faults have happened. */
+static int64_t trial_interval(const char *inject)
+{
+    struct inject_fault faults[MOST_FAULTS];
+    int count = 0;
+    int64_t last_step = -1;
+    if (inject && *inject && inject_parse(inject, faults, MOST_FAULTS, &count, NULL) != ONWARD_OK)
+        return 0; /* onward_open reports it. */
+    for (int i = 0; i < count; i++)
+        if (faults[i].trigger == INJECT_AT_STEP && !faults[i].is_lasting &&
+            faults[i].step > last_step)
+            last_step = faults[i].step;
+    return last_step < 0 ? 0 : last_step / COPIES_BEFORE_FAULT + 1;
+}
+
 void world_open(void)
 {
     struct onward_options options;
@@ -144,6 +184,8 @@ void world_open(void)
     options.step_count = ONWARD_UNTIL_FINISH;
     options.wants_finish = true;
     options.wants_ft = false;
+    if (options.host_failures == CADENCE_AUTO && options.local_steps <= 0)
+        options.local_steps = trial_interval(options.inject);
     if (options.host_failures == CADENCE_AUTO) /* A restart costs more than a few steps. */
         options.host_failures = 0;
     check(onward_open(MPI_COMM_NULL, &options, &world.ow));
@@ -160,21 +202,43 @@ void world_open(void)
     world.process = getpid();
     world.thread = pthread_self();
     mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
+    check(outputs_open(ow, &world.items));
+}
+
+static void end_save(void)
+{
+    check(items_end_save(world.ow));
+    check(outputs_save(world.ow));
+    own_state_end(world.ow);
+}
+
+/* What onward does between two steps is not the program's doing, not even a rehearsed death. */
+static int next(struct onward_role *role)
+{
+    onward_files_suspend();
+    int verdict = onward_next(world.ow, role);
+    onward_files_resume();
+    return verdict;
 }
 
 /* Returns true if the block has to save before the next step. */
 static bool begin_step(void)
 {
     struct onward_role role;
-    int verdict = onward_next(world.ow, &role);
+    int verdict = next(&role);
+    while (verdict == OWN_STATE_WANTED && drilled_skips_block(world.ow)) {
+        own_state_begin(world.ow);
+        end_save();
+        verdict = next(&role);
+    }
     if (verdict == ONWARD_FINISH) /* --steps ends the program here. */
-        verdict = onward_next(world.ow, &role);
+        verdict = next(&role);
     if (verdict <= ONWARD_DONE)
         leave();
     world.phase = verdict == ONWARD_STEP ? PHASE_STEP : PHASE_SAVING;
     if (world.phase == PHASE_SAVING) {
-        fflush(NULL); /* A restart from this copy does not write the earlier steps' output again. */
         own_state_begin(world.ow);
+        libraries_flush(); /* The block may keep the lengths of the program's files. */
     }
     return world.phase == PHASE_SAVING;
 }
@@ -196,6 +260,8 @@ bool onward_world_state(int place)
     if (world.phase == PHASE_ALONE)
         return false;
     check_block(place);
+    if (world.phase == PHASE_SETUP)
+        check(outputs_end_setup(world.ow));
     if (world.phase == PHASE_SETUP && world.items.next) {
         world.phase = PHASE_LOADING;
         return true;
@@ -206,15 +272,16 @@ bool onward_world_state(int place)
         world_calls_agree(0); /* A rank with a long setup must not seem to hang in a step. */
         copies_restart_clock(world.ow);
     }
-    if (world.phase == PHASE_SAVING) {
-        check(items_end_save(&world.items, world.ow));
-        own_state_end(world.ow);
-    }
+    if (world.phase == PHASE_SAVING)
+        end_save();
     return begin_step();
 }
 
+/* A setup that asks knows about restores, and expects the files of the earlier start. */
 bool onward_world_loads(void)
 {
+    if (world.phase == PHASE_SETUP)
+        outputs_show();
     return world.items.next != NULL;
 }
 
@@ -233,7 +300,7 @@ void onward_world_keep(const char *name, void *data, size_t size)
     if (!bytes && size > 0)
         fail(1, "ONWARD_STATE: no memory on the host for an item of the GPU");
     check(loads ? items_load(&world.items, world.ow, name, bytes, size)
-                : items_save(&world.items, world.ow, name, bytes, size));
+                : items_save(world.ow, name, bytes, size));
     device_memory_close(data, bytes, size, loads);
 }
 
@@ -242,13 +309,14 @@ void world_finalize(void)
     struct onward *ow = world.ow;
     struct onward_role role;
     int64_t step_count = ow->complete_step + ow->in_step;
-    fflush(NULL);
+    libraries_flush();
     if (world.phase == PHASE_LOADING || world.phase == PHASE_SAVING || world.items.next)
         fail(EXIT_USAGE, "MPI_Finalize: expected the block ONWARD_STATE to have run to its end");
     mark_place(ow, BEAT_FINAL);
     if (!world_calls_agree(step_count + 1))
         fail(EXIT_USAGE,
              "MPI_Finalize: expected all ranks to have reached ONWARD_STATE equally often");
+    check(drilled_finalize(ow));
     ow->options.step_count = step_count;
     mark_step(ow, step_count); /* A loss in the final work costs the last step too. */
     if (onward_next(ow, &role) != ONWARD_FINISH)

@@ -21,6 +21,7 @@ unit_tests += \
 	tests/unit/launch/slurm/test_slurm_ask \
 	tests/unit/launch/slurm/test_slurm_news \
 	tests/unit/launch/slurm/test_slurm_reach \
+	tests/unit/cli/drill/test_output_files \
 	tests/unit/cli/drill/test_strike \
 	tests/unit/cli/base/test_nearest \
 	tests/unit/cli/top/test_screen \
@@ -35,6 +36,8 @@ tests_unit_cli_view_test_answer_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_drill_test_drill_SOURCES = tests/unit/cli/drill/test_drill.c tests/unit/store/rundir_fixture.h
 tests_unit_cli_drill_test_drill_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_drill_test_drill_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_drill_test_output_files_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_drill_test_output_files_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_drill_test_drill_parts_SOURCES = tests/unit/cli/drill/test_drill_parts.c
 tests_unit_cli_drill_test_drill_parts_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_drill_test_drill_parts_LDADD = libcli.la $(store_test_ldadd)

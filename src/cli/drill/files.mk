@@ -10,10 +10,16 @@ libcli_la_SOURCES += \
 	src/cli/drill/drill_options.h \
 	src/cli/drill/drill_story.c \
 	src/cli/drill/drill_story.h \
+	src/cli/drill/masked_text.c \
+	src/cli/drill/masked_text.h \
+	src/cli/drill/output_files.c \
+	src/cli/drill/output_files.h \
 	src/cli/drill/restore_compare.c \
 	src/cli/drill/restore_compare.h \
 	src/cli/drill/restore_drill.c \
 	src/cli/drill/restore_drill.h \
+	src/cli/drill/sandbox.c \
+	src/cli/drill/sandbox.h \
 	src/cli/drill/strike.c \
 	src/cli/drill/strike.h \
 	src/cli/drill/verb_drill.c

@@ -9,7 +9,7 @@
 
 #include "base/digests.h"
 
-enum { SHOWN_LINES = 8 };
+enum { SHOWN_POINTERS = 8 };
 
 struct digests {
     FILE *file;
@@ -21,7 +21,7 @@ struct digests {
 static struct digests open_digests(const char *run, long long incarnation, int rank)
 {
     char path[PATH_MAX];
-    snprintf(path, sizeof path, DIGESTS_PATH_FORMAT, run, incarnation, rank);
+    snprintf(path, sizeof path, DRILL_PATH_FORMAT, run, "digests", incarnation, rank);
     return (struct digests){.file = fopen(path, "re"),
                             .item = {.is_found = true, .step = -1, .rank = rank}};
 }
@@ -60,74 +60,88 @@ static bool is_before(const struct item_difference *a, const struct item_differe
     return a->step != b->step ? a->step < b->step : a->place < b->place;
 }
 
-/* Keeps the first difference in *first. The names in `unsteady` do not count. With `learns`, the
- * names that differ are added to them. */
-static void compare_rank(struct digests *expected, struct digests *got, json_t *unsteady,
-                         bool learns, struct item_difference *first)
+static void note_first(struct item_difference *first, const struct item_difference *item)
+{
+    if (!first->is_found || is_before(item, first))
+        *first = *item;
+}
+
+/* What one pair of files is compared for. The items whose names are in `unsteady` do not count,
+ * unless the pass `learns` them. */
+struct pass {
+    json_t *unsteady;
+    bool learns;
+    long long last_step;
+    struct item_difference *first, *lasting;
+};
+
+static void compare_rank(struct digests *expected, struct digests *got, const struct pass *pass)
 {
     while (read_item(got)) {
         while (!expected->line || is_before(&expected->item, &got->item))
             if (!read_item(expected))
                 return;
         if (!strcmp(expected->line, got->line) ||
-            (!learns && json_object_get(unsteady, got->item.name)))
+            (!pass->learns && json_object_get(pass->unsteady, got->item.name)))
             continue;
-        if (learns)
-            json_object_set_new_nocheck(unsteady, got->item.name, json_true());
-        if (!first->is_found || is_before(&got->item, first))
-            *first = got->item;
+        if (pass->learns)
+            json_object_set_new_nocheck(pass->unsteady, got->item.name, json_true());
+        else if (got->item.step == pass->last_step)
+            note_first(pass->lasting, &got->item);
+        note_first(pass->first, &got->item);
     }
 }
 
-struct restore_comparison restore_compare(const char *undisturbed, const char *restored)
+static void compare_ranks(const char *undisturbed, const char *run, long long incarnation,
+                          const struct pass *pass)
 {
-    struct restore_comparison comparison = {.unsteady.is_found = false};
+    bool has_rank = true;
+    for (int rank = 0; has_rank; rank++) {
+        struct digests expected = open_digests(undisturbed, 1, rank),
+                       got = open_digests(run, incarnation, rank);
+        has_rank = expected.file != NULL;
+        compare_rank(&expected, &got, pass);
+        close_digests(&expected);
+        close_digests(&got);
+    }
+}
+
+struct restore_comparison restore_compare(const char *undisturbed, const char *restored,
+                                          const char *unsaved)
+{
+    struct restore_comparison found = {.unsteady.is_found = false};
+    struct item_difference ignored = {.is_found = false};
     json_t *unsteady = json_object();
-    for (long long incarnation = 1; restore_last_step(restored, incarnation) >= 0; incarnation++) {
-        bool has_rank = true, is_first = incarnation == 1;
-        for (int rank = 0; has_rank; rank++) {
-            struct digests expected = open_digests(undisturbed, 1, rank),
-                           got = open_digests(restored, incarnation, rank);
-            has_rank = expected.file != NULL;
-            compare_rank(&expected, &got, unsteady, is_first,
-                         is_first ? &comparison.unsteady : &comparison.restored);
-            close_digests(&expected);
-            close_digests(&got);
-        }
-    }
+    long long last = restore_last_step(undisturbed, 1);
+    compare_ranks(undisturbed, restored, 1,
+                  &(struct pass){unsteady, true, last, &found.unsteady, NULL});
+    for (long long incarnation = 2; restore_last_step(restored, incarnation) >= 0; incarnation++)
+        compare_ranks(undisturbed, restored, incarnation,
+                      &(struct pass){unsteady, false, last, &found.restored, &found.lasting});
+    compare_ranks(undisturbed, unsaved, 1,
+                  &(struct pass){unsteady, false, last, &ignored, &found.saved});
     json_decref(unsteady);
-    return comparison;
+    return found;
 }
 
-/* Returns the file's lines as the keys of an object, which keeps their order. */
-static json_t *read_lines(const char *path)
+void restore_show_pointers(const char *run)
 {
-    json_t *lines = json_object();
-    char *line = NULL;
-    size_t room = 0;
-    FILE *file = fopen(path, "re");
-    while (file && getline(&line, &room, file) >= 0) {
-        line[strcspn(line, "\n")] = '\0';
-        json_object_set_new_nocheck(lines, line, json_true());
-    }
-    if (file)
+    char path[PATH_MAX], name[128];
+    unsigned long long offset;
+    json_t *named = json_object();
+    for (int rank = 0;; rank++) {
+        snprintf(path, sizeof path, DRILL_PATH_FORMAT, run, "pointers", 1LL, rank);
+        FILE *file = fopen(path, "re");
+        if (!file)
+            break;
+        while (fscanf(file, "%llu %127[^\n]", &offset, name) == 2) {
+            if (!json_object_get(named, name) && json_object_size(named) < SHOWN_POINTERS)
+                printf("%s holds a pointer at byte %llu, on rank %d: it is invalid after a "
+                       "restore, unless the block sets it again\n",
+                       name, offset, rank);
+            json_object_set_new_nocheck(named, name, json_true());
+        }
         fclose(file);
-    free(line);
-    return lines;
-}
-
-void restore_show_missing_lines(const char *expected, const char *got)
-{
-    json_t *missing = read_lines(expected), *printed = read_lines(got);
-    for (void *at = json_object_iter(printed); at; at = json_object_iter_next(printed, at))
-        json_object_del(missing, json_object_iter_key(at));
-    size_t left = json_object_size(missing);
-    if (left > 0)
-        printf("%zu line%s of the output changed. Unless that is a time, keep what is printed:\n",
-               left, left == 1 ? "" : "s");
-    for (void *at = json_object_iter(missing); at; at = json_object_iter_next(missing, at))
-        if (left-- <= SHOWN_LINES)
-            printf("    %.200s\n", json_object_iter_key(at));
-    json_decref(missing);
-    json_decref(printed);
+    }
+    json_decref(named);
 }

@@ -1,5 +1,13 @@
-/* restore_drill.c - runs the program undisturbed, and then with restores in its middle,
- * at two steps in a row, because a variable that alternates has its first value at one of them. */
+/* restore_drill.c - runs the program up to four times, each in a sandbox:
+ *
+ *     undisturbed   saves at each step
+ *     restored      the same, with restores at two steps in a row in its middle, because a variable
+ *                   that alternates has its first value at one of them
+ *     unsaved       never runs the block. Its output and its files are the right result
+ *     slowed        the same but more slowly, if results differ: it shows which numbers are times
+ *
+ * The result decides, and the kept items explain. Without a result, as under --steps, the items of
+ * the last step decide; `unsaved` then saves at that step. */
 #include "cli/drill/restore_drill.h"
 
 #include <errno.h>
@@ -14,26 +22,44 @@
 #include "base/digests.h"
 #include "base/process/child.h"
 #include "base/say.h"
+#include "cli/drill/masked_text.h"
+#include "cli/drill/output_files.h"
 #include "cli/drill/restore_compare.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir.h"
 
-enum { LEAST_STEPS = 4, LAST_INCARNATION = 3, NAME_BYTES = 32 };
+enum {
+    LEAST_STEPS = 4,
+    LAST_INCARNATION = 3,
+    NAME_BYTES = 32,
+    SLOWED_NS = 1200000000 /* in all, so that times in whole seconds differ too */
+};
 
 struct trial {
     const char *task;
     char run[PATH_MAX + NAME_BYTES], output[PATH_MAX + NAME_BYTES];
     char inject[128], steps[NAME_BYTES]; /* further options, or "" */
+    struct sandbox sandbox;
+    bool has_run;
+    int status;
 };
 
-static int launch(struct child *child, const struct trial *trial, const char *base,
-                  char *const *words, int input, struct error *error)
+struct restore_drill {
+    const char *base;
+    char *const *words;
+    long long last; /* step */
+    bool has_result;
+    struct trial undisturbed, restored, unsaved, slowed;
+};
+
+static int launch(struct child *child, const struct restore_drill *drill, const struct trial *trial,
+                  int input, struct error *error)
 {
     char self[PATH_MAX];
-    const char *own[] = {self,     "run",       "--quiet",           "--dir",       base,
+    const char *own[] = {self,     "run",       "--quiet",           "--dir",       drill->base,
                          "--task", trial->task, "--host-failures=1", trial->inject, trial->steps};
     size_t own_count = sizeof own / sizeof *own - (*trial->inject ? 0 : 2), count = 0;
-    while (words[count])
+    while (drill->words[count])
         count++;
     char **arguments = calloc(own_count + count + 1, sizeof *arguments);
     int output = arguments && realpath("/proc/self/exe", self)
@@ -45,9 +71,10 @@ static int launch(struct child *child, const struct trial *trial, const char *ba
         return code;
     }
     memcpy(arguments, own, own_count * sizeof *own);
-    memcpy(arguments + own_count, words, count * sizeof *words);
+    memcpy(arguments + own_count, drill->words, count * sizeof *drill->words);
     int code = child_launch(child,
                             &(struct child_plan){.arguments = arguments,
+                                                 .directory = trial->sandbox.directory,
                                                  .input = input,
                                                  .output = output,
                                                  .error_output = CHILD_INHERIT,
@@ -58,103 +85,209 @@ static int launch(struct child *child, const struct trial *trial, const char *ba
     return code;
 }
 
-/* Returns the exit status of `onward run`, whose own limits bound the wait. */
-static int run(struct trial *trial, const char *base, char *const *words, int input)
+/* Later runs get the input that the first run has stored. The limits of `onward run` bound the
+ * wait. Returns 0, or the exit status of the drill; trial->status is that of the run. */
+static int run(struct restore_drill *drill, struct trial *trial, const char *digests)
 {
+    char path[sizeof trial->run + NAME_BYTES], name[NAME_BYTES];
     struct child child = {0};
     struct error error;
-    snprintf(trial->run, sizeof trial->run, "%s/%s", base, trial->task);
-    snprintf(trial->output, sizeof trial->output, "%s/%s.out", base, trial->task);
+    snprintf(trial->run, sizeof trial->run, "%s/%s", drill->base, trial->task);
+    snprintf(trial->output, sizeof trial->output, "%s/%s.out", drill->base, trial->task);
+    snprintf(path, sizeof path, "%s/stdin", drill->undisturbed.run);
+    snprintf(name, sizeof name, "%s.files", trial->task);
     fflush(stdout);
-    if (launch(&child, trial, base, words, input, &error) != ONWARD_OK)
-        return say_error(&error);
-    while (waitpid(child.pid, &child.status, 0) < 0)
+    int stored = open(path, O_RDONLY | O_CLOEXEC);
+    int input = trial == &drill->undisturbed ? CHILD_INHERIT : stored >= 0 ? stored : CHILD_NULL;
+    int code = setenv(DIGESTS_VARIABLE, digests, 1) == 0
+                   ? sandbox_make(&trial->sandbox, drill->base, &error)
+                   : error_set(&error, ONWARD_ERR_MEMORY, "drill: out of memory");
+    if (code == ONWARD_OK)
+        code = launch(&child, drill, trial, input, &error);
+    if (stored >= 0)
+        close(stored);
+    while (code == ONWARD_OK && waitpid(child.pid, &child.status, 0) < 0)
         if (errno != EINTR)
-            return 1;
-    return WIFEXITED(child.status) ? WEXITSTATUS(child.status) : 128 + WTERMSIG(child.status);
+            code = error_set_errno(&error, ONWARD_ERR_IO, errno, "drill: waiting for onward run");
+    if (code == ONWARD_OK)
+        code = sandbox_keep(&trial->sandbox, drill->base, name, &error);
+    trial->has_run = code == ONWARD_OK;
+    trial->status =
+        WIFEXITED(child.status) ? WEXITSTATUS(child.status) : 128 + WTERMSIG(child.status);
+    return code == ONWARD_OK ? 0 : say_error(&error);
 }
 
-/* The program gets the input that the first run has stored. A lost counter must not make it
- * endless. */
-static int run_restored(struct trial *trial, const char *base, char *const *words,
-                        const struct trial *first, long long last)
+/* A lost counter must not make the run endless. */
+static int run_restored(struct restore_drill *drill)
 {
-    char path[sizeof first->run + NAME_BYTES];
+    struct trial *trial = &drill->restored;
+    long long last = drill->last;
     snprintf(trial->inject, sizeof trial->inject,
              "--inject=kill:worker=0@step=%lld,kill:worker=0@step=%lld", last / 2, last / 2 + 1);
     snprintf(trial->steps, sizeof trial->steps, "--steps=%lld", last + 2);
-    snprintf(path, sizeof path, "%s/stdin", first->run);
     printf("running it with restores at steps %lld and %lld of %lld\n", last / 2, last / 2 + 1,
            last + 1);
-    int input = open(path, O_RDONLY | O_CLOEXEC);
-    int status = run(trial, base, words, input >= 0 ? input : CHILD_NULL);
-    if (input >= 0)
-        close(input);
-    return status;
+    return run(drill, trial, "1");
 }
 
-/* Prints the findings, and returns whether there are none. */
-static bool judge(const struct trial *first, const struct trial *second, int status, long long last)
+static int run_unsaved(struct restore_drill *drill, struct trial *trial, long long pause_ns)
 {
-    struct restore_comparison found = restore_compare(first->run, second->run);
-    long long reached = restore_last_step(second->run, LAST_INCARNATION);
-    if (found.unsteady.is_found)
-        printf("%s differs even without a restore, on rank %d at step %lld: such items cannot be "
-               "judged\n",
-               found.unsteady.name, found.unsteady.rank, found.unsteady.step);
-    if (found.restored.is_found)
-        printf("%s differs first, on rank %d at step %lld: it depends on a variable that is not "
-               "kept\n",
-               found.restored.name, found.restored.rank, found.restored.step);
-    else if (status != 0)
-        printf("after a restore the program fails, with exit status %d\n", status);
-    else if (reached != last)
+    char digests[64];
+    snprintf(digests, sizeof digests, DIGESTS_ONE_STEP_FORMAT, drill->has_result ? -1 : drill->last,
+             pause_ns);
+    printf("running it without saves%s\n",
+           pause_ns > 0 ? " again, to tell times from results" : "");
+    int status = run(drill, trial, digests);
+    if (status == 0 && trial->status != 0)
+        printf("without saves the program fails, with exit status %d\n", trial->status);
+    return status != 0 ? status : trial->status != 0;
+}
+
+/* Returns whether the trial has the right result. Prints the differences if `report` is set. */
+static bool has_right_result(const struct restore_drill *drill, const struct trial *trial,
+                             FILE *report)
+{
+    const struct trial *right = &drill->unsaved,
+                       *twin = drill->slowed.has_run ? &drill->slowed : NULL;
+    struct text_difference output =
+        masked_text_compare(right->output, twin ? twin->output : NULL, trial->output, true);
+    long unsteady =
+        twin ? masked_text_compare(right->output, twin->output, twin->output, true).missing : 0;
+    if (report && output.missing > unsteady)
+        fprintf(report, "    the output lacks %ld line%s, such as: %s\n", output.missing,
+                output.missing == 1 ? "" : "s", output.line);
+    struct output_files files = output_files_compare(&right->sandbox, twin ? &twin->sandbox : NULL,
+                                                     &trial->sandbox, report);
+    return output.missing <= unsteady && files.different == 0;
+}
+
+static void show_item(const struct item_difference *item, const char *verb, const char *meaning)
+{
+    if (item->is_found)
+        printf("%s %s, on rank %d at step %lld: %s\n", item->name, verb, item->rank, item->step,
+               meaning);
+}
+
+static bool judge_saves(const struct restore_drill *drill, const struct restore_comparison *items)
+{
+    if (has_right_result(drill, &drill->undisturbed, NULL) && !items->saved.is_found)
+        return true;
+    printf("the block changes the result, even without a restore: a save must leave the program's "
+           "state as it is\n");
+    has_right_result(drill, &drill->undisturbed, stdout);
+    show_item(&items->saved, "differs", "the run without saves has other bits");
+    return false;
+}
+
+static bool judge_restores(const struct restore_drill *drill,
+                           const struct restore_comparison *items)
+{
+    long long reached = restore_last_step(drill->restored.run, LAST_INCARNATION);
+    if (drill->restored.status != 0)
+        printf("after a restore the program fails, with exit status %d\n", drill->restored.status);
+    else if (reached != drill->last)
         printf("after a restore the loop makes %s than %lld steps: its end depends on a variable "
                "that is not kept\n",
-               reached > last ? "more" : "fewer", last + 1);
-    if (found.restored.is_found || status != 0 || reached != last)
-        return false;
-    restore_show_missing_lines(first->output, second->output);
-    printf("all %skept items have the same bits after a restore\n",
-           found.unsteady.is_found ? "other " : "");
-    return !found.unsteady.is_found;
+               reached > drill->last ? "more" : "fewer", drill->last + 1);
+    else if (!has_right_result(drill, &drill->restored, NULL)) {
+        printf("after a restore the result differs%s\n",
+               items->restored.is_found ? ""
+                                        : ", though no kept item does: keep what it is made of");
+        has_right_result(drill, &drill->restored, stdout);
+    } else if (drill->has_result || !items->lasting.is_found)
+        return true;
+    show_item(&items->restored, "differs first", "it depends on a variable that is not kept");
+    return false;
 }
 
-static int drill(const char *base, char *const *words)
+/* Prints the findings, and returns whether the program is right. */
+static bool judge(const struct restore_drill *drill)
 {
-    struct trial first = {.task = "undisturbed"}, second = {.task = "restored"};
-    printf("running the program undisturbed\n");
-    int status = run(&first, base, words, CHILD_INHERIT);
-    if (status != 0)
-        return status;
-    long long last = restore_last_step(first.run, 1);
-    if (last + 1 < LEAST_STEPS || restore_last_step(first.run, 2) >= 0) {
+    struct restore_comparison items =
+        restore_compare(drill->undisturbed.run, drill->restored.run, drill->unsaved.run);
+    bool is_right = judge_saves(drill, &items) && judge_restores(drill, &items);
+    restore_show_pointers(drill->undisturbed.run);
+    show_item(&items.unsteady, "differs even without a restore",
+              "such items are not judged, and may hold spare room");
+    if (!is_right)
+        return false;
+    show_item(&items.restored, "differs after a restore",
+              drill->has_result ? "those bytes never reach the result"
+                                : "it has the same bits again at the last step");
+    has_right_result(drill, &drill->restored,
+                     stdout); /* It names the files that it cannot judge. */
+    const struct sandbox *right = &drill->unsaved.sandbox;
+    struct output_files files = output_files_compare(right, NULL, right, NULL);
+    if (files.written > 0)
+        printf("the output and the files are the same after a restore, times aside: %s\n",
+               files.names);
+    else if (drill->has_result)
+        printf("the output is the same after a restore, times aside\n");
+    if (!items.restored.is_found)
+        printf("all %skept items have the same bits after a restore\n",
+               items.unsteady.is_found ? "other " : "");
+    return true;
+}
+
+/* A run that --steps ends has left out what the program prints and writes at its end. */
+static bool has_result(const struct restore_drill *drill)
+{
+    const struct trial *first = &drill->undisturbed;
+    char path[sizeof first->run + NAME_BYTES];
+    snprintf(path, sizeof path, DRILL_PATH_FORMAT, first->run, "finalized", 1LL, 0);
+    return access(path, F_OK) == 0 &&
+           (masked_text_compare(first->output, NULL, first->output, true).numbers > 0 ||
+            output_files_compare(&first->sandbox, NULL, &first->sandbox, NULL).written > 0);
+}
+
+static int run_all(struct restore_drill *drill)
+{
+    struct trial *first = &drill->undisturbed;
+    printf("running the program undisturbed, in a copy of this directory\n");
+    int status = run(drill, first, "1");
+    if (status != 0 || first->status != 0)
+        return status != 0 ? status : first->status;
+    drill->last = restore_last_step(first->run, 1);
+    if (drill->last + 1 < LEAST_STEPS || restore_last_step(first->run, 2) >= 0) {
         say("drill: --restore: expected a program with onward_world.h that makes %d steps or more "
             "without a loss, and no --task, --dir or --inject behind --restore",
             LEAST_STEPS);
         return EXIT_USAGE;
     }
-    status = run_restored(&second, base, words, &first, last);
-    if (judge(&first, &second, status, last))
+    drill->has_result = has_result(drill);
+    status = run_restored(drill);
+    if (status == 0)
+        status = run_unsaved(drill, &drill->unsaved, 0);
+    if (status == 0 &&
+        (!has_right_result(drill, first, NULL) ||
+         (drill->restored.status == 0 && !has_right_result(drill, &drill->restored, NULL))))
+        status = run_unsaved(drill, &drill->slowed, SLOWED_NS / drill->last + 1);
+    if (status == 0 && judge(drill))
         return 0;
-    printf("both runs and their output are in %s\n", base);
-    return 1;
+    printf("the runs, their output and their files are in %s\n", drill->base);
+    return status != 0 ? status : 1;
 }
 
 int restore_drill_run(char *const *words, const char *directory)
 {
-    char runs[PATH_MAX], base[PATH_MAX];
+    char runs[PATH_MAX], made[PATH_MAX], base[PATH_MAX];
     struct error error;
     int code = rundir_base(directory, runs, sizeof runs, &error);
     if (code == ONWARD_OK)
         code = file_make_directories(runs, &error);
     if (code == ONWARD_OK)
-        code = file_join(base, sizeof base, runs, ".drill-XXXXXX", &error);
-    if (code == ONWARD_OK && (!mkdtemp(base) || setenv(DIGESTS_VARIABLE, "1", 1) != 0))
-        code = error_set_errno(&error, ONWARD_ERR_IO, errno, "drill: %.500s", base);
+        code = file_join(made, sizeof made, runs, ".drill-XXXXXX", &error);
+    if (code == ONWARD_OK && (!mkdtemp(made) || !realpath(made, base)))
+        code = error_set_errno(&error, ONWARD_ERR_IO, errno, "drill: %.500s", made);
     if (code != ONWARD_OK)
         return say_error(&error);
-    int status = drill(base, words);
+    struct restore_drill drill = {.base = base,
+                                  .words = words,
+                                  .undisturbed.task = "undisturbed",
+                                  .restored.task = "restored",
+                                  .unsaved.task = "unsaved",
+                                  .slowed.task = "slowed"};
+    int status = run_all(&drill);
     if (status == 0 || status == EXIT_USAGE)
         file_remove_tree(base);
     return finish_output(status);

@@ -73,13 +73,23 @@ void control_end_in_change(struct onward *ow, int code, const char *text)
     control_write_end(ow, code, ow->control->end.text);
 }
 
+/* Fixed ranks wait at their block once a stop has its checkpoint. They close their files if they
+ * hear of the end, and are otherwise killed with mpirun. */
+static bool ranks_await_end(const struct onward *ow, int code)
+{
+    const struct controller *core = ow->control->core;
+    return ow->options.fixed_ranks > 0 && code == ONWARD_ERR_STOPPED &&
+           controller_checkpoint_step(core) >= 0 &&
+           controller_checkpoint_step(core) >= controller_best_step(core);
+}
+
 void control_end(struct onward *ow, int code, const char *text)
 {
     control_end_in_change(ow, code, text);
     if (epoch_is_changing(ow))
         return;
     /* The workers of a service wait for no peer, so an order reaches them where no change can. */
-    if (ow->options.service && !transport_can_change(ow->transport))
+    if ((ow->options.service || ranks_await_end(ow, code)) && !transport_can_change(ow->transport))
         order_end(ow, control_end_error(ow));
     else
         transport_interrupt(ow->transport);

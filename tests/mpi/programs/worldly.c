@@ -17,7 +17,7 @@
 enum { STEPS = 20, SLOW_STEPS = 3000, AT_STEP = 10, MOST_RANKS = 8 };
 
 static const char *which;
-static int rank, size, step, count, parity;
+static int rank, size, step, count, parity, ghost, unkept;
 static unsigned cells[SLOW_STEPS * MOST_RANKS], total, printed;
 
 static volatile sig_atomic_t is_warned;
@@ -30,17 +30,22 @@ static bool is(const char *name)
 static void keep_state(void)
 {
     int process = getpid();
+    struct {
+        long length;
+        const int *place;
+    } list = {1, &process};
     ONWARD_STATE {
+        if (is("harmless"))
+            ONWARD_KEEP(process, list, ghost);
+        if (is("changes") && !onward_world_loads())
+            parity = 0;
         if (!is("no-step"))
             ONWARD_KEEP(step);
         if (!is("no-count"))
             ONWARD_KEEP(count);
         if (!is("no-parity"))
             ONWARD_KEEP(parity);
-        if (!is("no-printed"))
-            ONWARD_KEEP(printed);
-        if (is("unsteady"))
-            ONWARD_KEEP(process);
+        ONWARD_KEEP(printed);
         ONWARD_KEEP(total);
         ONWARD_KEEP_ARRAY(cells, count);
         if (is("tells") && rank == 0)
@@ -94,13 +99,14 @@ static void do_step(void)
     printed += total;
     if (is("dies-twice") && rank == 1 && step == AT_STEP + 4 && mkdir("died", 0777) == 0)
         raise(SIGKILL);
+    ghost = unkept++;
     if (step != AT_STEP || rank != 1)
         return;
     if (is("dies-twice") && mkdir("died/again", 0777) == 0)
         raise(SIGKILL);
     if (is("abort"))
         MPI_Abort(MPI_COMM_WORLD, 42);
-    if (is("hang") && mkdir("has-hung", 0777) == 0)
+    if (is("hang") && mkdir("has-hung.lock", 0777) == 0) /* A restore leaves a lock alone. */
         for (;;)
             pause();
     if ((is("crash-aborts") || is("crash-exits")) && mkdir(which, 0777) == 0)
@@ -131,6 +137,16 @@ static void write_file(void)
     MPI_Win_free(&window);
 }
 
+/* The program's result is in a file that it names by its whole path. */
+static void write_result(void)
+{
+    FILE *file = fopen(getenv("WORLDLY_RESULT"), "a");
+    if (file) {
+        fprintf(file, "%.9f %d\n", MPI_Wtime(), is("no-result") ? unkept : count);
+        fclose(file);
+    }
+}
+
 /* Libraries clean up like this. */
 static int on_finalize(MPI_Comm comm, int key, void *value, void *extra)
 {
@@ -159,6 +175,8 @@ int main(int argc, char **argv)
     }
     if (is("io"))
         write_file();
+    if (getenv("WORLDLY_RESULT") && rank == 0)
+        write_result();
     MPI_Finalize();
     MPI_Finalized(&is_finalized);
     if (is("dies-late") && is_first && rank == 0)

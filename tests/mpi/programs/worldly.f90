@@ -1,9 +1,11 @@
 ! worldly.f90 - the module onward_world with mpi_f08, and a library with the older bindings.
+! Rank 0 writes to units of each kind, and never flushes them.
 program worldly
     use mpi_f08
     use onward_world
     implicit none
-    integer :: rank, step = 0, length = 0
+    integer :: rank, step = 0, length = 0, log, text
+    character(16) :: name
     integer, allocatable :: history(:)
     double precision :: field(4, 3) = 1
     logical :: odd = .false., found
@@ -12,6 +14,18 @@ program worldly
     call MPI_Comm_rank(MPI_COMM_WORLD, rank)
     call MPI_Comm_get_attr(MPI_COMM_WORLD, MPI_TAG_UB, most_tag, found)
     allocate (history(0))
+    if (rank == 0) then
+        write (name, "(a)") "out/log"
+        open (newunit=log, file=name)
+        write (log, *) "head"
+        write (name, "(a)") "out/text"
+        open (newunit=text, file=name, access="stream", form="formatted")
+        write (name, "(a)") "out/records"
+        open (11, file=name, form="unformatted")
+        open (12, file="out/direct", access="direct", recl=4)
+        open (13, file="out/status")
+        open (20014, file="out/stream", access="stream")
+    end if
     do while (step < 20)
         do while (onward_state())
             call onward_keep("step", step)
@@ -27,6 +41,14 @@ program worldly
         length = length + 1
         call weigh(history(length))
         step = step + 1
+        if (rank /= 0) cycle
+        write (log, *) history
+        write (text, "(i0)") step
+        write (11) spread(step, 1, 50000)
+        write (12, rec=1 + mod(step - 1, 7)) step
+        write (13, *) step
+        rewind (13)
+        write (20014) step
     end do
     if (rank == 0) print *, found, history
     call MPI_Finalize()

@@ -325,6 +325,23 @@ START_TEST(a_copied_project_leaves_the_first_one_alone)
 }
 END_TEST
 
+START_TEST(the_mark_of_a_rehearsed_failure_stays)
+{
+    START (1, FRESH) {
+        signal(SIGUSR1, SIG_IGN);
+        note(1);
+        put("done", "w", "");
+        put("dump", "w", "bytes");
+        raise(SIGUSR1);
+        if (fopen("died-once", "wx"))
+            raise(SIGUSR1);
+    }
+    START (2, 1) {
+    }
+    ck_assert_str_eq(matching("d*"), "died-once ");
+}
+END_TEST
+
 START_TEST(misuse_is_an_error_with_a_text)
 {
     ck_assert_int_eq(onward_files_arrive(), ONWARD_ERR_ORDER);
@@ -349,6 +366,7 @@ int main(void)
                             a_forked_child_is_followed,
                             files_of_others_are_left_alone,
                             a_copied_project_leaves_the_first_one_alone,
+                            the_mark_of_a_rehearsed_failure_stays,
                             misuse_is_an_error_with_a_text};
     return run_tests("rollback", tests, sizeof tests / sizeof *tests);
 }

@@ -1,0 +1,12 @@
+/* sandbox.h - the folder in which a drill runs a program, so that no file of the user's changes.
+ *
+ *     SANDBOX/inside/PATH     a copy of the working directory, which the drill makes
+ *     SANDBOX/outside/PATH    what the program writes anywhere else; src/files leads it here */
+#ifndef BASE_SANDBOX_H
+#define BASE_SANDBOX_H
+
+#define SANDBOX_VARIABLE "ONWARD_SANDBOX"
+#define SANDBOX_INSIDE "/inside"
+#define SANDBOX_OUTSIDE "/outside"
+
+#endif
