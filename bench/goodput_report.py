@@ -4,6 +4,7 @@
 """
 import itertools
 import json
+import math
 import statistics
 import sys
 from pathlib import Path
@@ -11,9 +12,10 @@ from typing import Callable, Dict, List, NamedTuple, Sequence, Set, Tuple
 
 HOSTS = 4
 LAG_S = 1  # Workers note the same step at most so much more than a step apart.
+STARVED = 1.5
 TITLES = {"kill": "kill", "error": "exception", "hang": "hang", "wrong": "wrong bits", "link": "dead link",
           "crash": "host crash", "power": "power cut", "first": "first host"}
-COLORS = {"onward": "#1f5fc8", "torchrun": "#666", "torchft": "#c2620a"}
+COLORS = {"onward": "#1f5fc8", "onward-torchrun": "#1a8a55", "torchrun": "#666", "torchft": "#c2620a"}
 
 
 class Step(NamedTuple):
@@ -54,20 +56,27 @@ class Run:
         return steps
 
     def pauses_s(self, kind: str) -> List[float]:
-        """For each such fault, the longest wait for a new step until the next fault, less a usual step."""
+        """For each such fault, the longest wait for a new step until the next fault, less a usual step.
+
+        The pause is NaN if the system was still down from the fault before.
+        """
         newest = itertools.accumulate((step.number for step in self.steps), max, initial=-1)
         times = [*(step.time for step, before in zip(self.steps, newest) if step.number > before), self.end]
         begins = [fault["time"] - 3 * self.usual_s for fault in self.faults]  # A wait begins earlier.
-        return [max(waits) - self.usual_s
-                for fault, begin, end in zip(self.faults, begins, [*begins[1:], self.end])
-                if fault["kind"] == kind
-                and (waits := [b - a for a, b in zip(times, times[1:]) if begin <= a < end])]
+        pauses = []
+        for fault, begin, end in zip(self.faults, begins, [*begins[1:], self.end]):
+            waits = [b - a for a, b in zip(times, times[1:]) if begin <= a < end]
+            if fault["kind"] == kind:
+                was_up = any(begin <= each <= fault["time"] + self.usual_s for each in times)
+                pauses.append(max(0, max(waits) - self.usual_s) if waits and was_up else math.nan)
+        return pauses
 
     def batches(self) -> int:
         return self.steps[-1].batches - self.steps[0].batches
 
     def goodput_percent(self) -> float:
-        return float(100 * self.batches() / HOSTS * self.usual_s / (self.end - self.begin))
+        """All systems have one yardstick, the step's sleep, so a slow step counts as a loss."""
+        return float(100 * self.batches() / HOSTS * self.step_s / (self.end - self.begin))
 
     def repeated(self) -> int:
         return sum(max(0, a.number + 1 - b.number) for a, b in zip(self.steps, self.steps[1:]))
@@ -85,10 +94,14 @@ TOTALS: Dict[str, Callable[[Run], float]] = {
 }
 
 
-def median_and_range(values: Sequence[float]) -> str:
+def median_and_range(measured: Sequence[float]) -> str:
+    values = [each for each in measured if not math.isnan(each)]
+    note = f"still down in {len(measured) - len(values)} of {len(measured)}" if len(values) < len(measured) else ""
+    if not values:
+        return note or "not tried"
     middle, least, most = (f"{value:,.0f}" if value >= 10 else f"{value:.2g}"
                            for value in (statistics.median(values), min(values), max(values)))
-    return middle if least == most else f"{middle} ({least}–{most})"
+    return (middle if least == most else f"{middle} ({least}–{most})") + (note and f"; {note}")
 
 
 def print_table(systems: Dict[str, List[Run]]) -> None:
@@ -100,8 +113,12 @@ def print_table(systems: Dict[str, List[Run]]) -> None:
         rows[title] = [[total(run) for run in runs] for runs in systems.values()]
     print("| |", " | ".join(systems), "|\n|" + " --- |" * (len(systems) + 1))
     for title, cells in rows.items():
-        if all(cells):
+        if any(cells):
             print("|", title, "|", " | ".join(map(median_and_range, cells)), "|")
+    for system, runs in systems.items():
+        if any(run.usual_s > STARVED * run.step_s for run in runs):
+            print(f"\nThe usual step of {system} took over {STARVED} times its sleep: this machine is too slow or "
+                  "too busy for these figures. Try a larger STEP_S.")
 
 
 def draw(runs: List[Run], path: Path) -> None:

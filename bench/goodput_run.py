@@ -1,7 +1,7 @@
 """One run of bench/goodput: starts a system on the lab's hosts, and strikes them by a fixed schedule.
 
 The coordinators (onward's launcher and controller, torchft's lighthouse, torchrun's rendezvous) begin on n0.
-DIRECTORY/run.json gets the times of the faults. The other systems of the round lie beside DIRECTORY.
+DIRECTORY/run.json gets the times of the faults.
 """
 import argparse
 import json
@@ -18,8 +18,7 @@ VICTIMS = {"kill": "n3", "error": "n2", "crash": "n3", "hang": "n1", "power": "n
 SILENCE_S = 2  # Each system waits so long for a silent host, or for a worker that hangs.
 WRONG_STEPS = 250
 FIRST_FAULT_S = 3
-# The systems share the cores, so their faults do not come at the same moment.
-DELAYS_S = {"torchft": 0, "onward": 4, "torchrun": 8}
+SYSTEMS = ("onward", "onward-torchrun", "torchft", "torchrun")
 
 
 def sleep_until(moment: float) -> None:
@@ -68,18 +67,19 @@ class Run:
                 "--rdzv-id=goodput", *self.program])
 
     def start_all(self) -> None:
-        if self.options.system == "onward":
+        if self.options.system.startswith("onward"):
+            verb, command = ("run", ["--", sys.executable]) if self.options.system == "onward" else ("torchrun", [])
+            # A restore would take back the notes and the faults, unless their folder counts as a cache.
             self.start("n0", "onward", shlex.join([
-                self.options.onward, "run", "--dir", str(self.directory), "--task", "task",
-                "--hosts", "n[0-3]:1", "--agent", self.options.agent, "--max-restarts", "100",
-                "--detect", str(SILENCE_S), "--hang", str(SILENCE_S), "--", sys.executable, *self.program]))
+                "env", f"PYTHON_EXEC={sys.executable}", f"XDG_CACHE_HOME={self.directory}", self.options.onward, verb, "--dir", str(self.directory),
+                "--task", "task", "--hosts", "n[0-3]:1", "--agent", self.options.agent, "--max-restarts", "100",
+                "--detect", str(SILENCE_S), "--hang", str(SILENCE_S if command else 0), *command, *self.program]))
         for host in HOSTS:
             self.start_peer(host)
 
     def await_training(self) -> None:
-        """Waits for all systems of the round."""
         deadline = time.time() + 3 * self.options.start + 10 * self.options.step + 180
-        for log in (run / f"{host}.steps" for run in self.directory.parent.iterdir() for host in HOSTS):
+        for log in (self.directory / f"{host}.steps" for host in HOSTS):
             while not log.exists() or log.read_text().count("step") < 5:
                 if time.time() > deadline:
                     sys.exit(f"goodput: a host does not train: see {log}")
@@ -102,14 +102,14 @@ class Run:
             self.start_peer(host)
         elif kind == "wrong":
             (self.directory / f"{host}.fault").unlink()
-        if self.options.system == "onward" and kind in ("link", "wrong"):  # An operator ends the quarantine.
+        if self.options.system.startswith("onward") and kind in ("link", "wrong"):  # This ends the quarantine.
             for each in "n2", host:
                 subprocess.run([self.options.onward, "undrain", "--no-wait", "--dir", self.directory, "task",
                                 each], stdout=subprocess.DEVNULL, check=False, timeout=60)
 
     def measure(self) -> Dict[str, Any]:
         options, faults = self.options, []
-        begin = time.time() + DELAYS_S[options.system]
+        begin = time.time()
         moment = begin + FIRST_FAULT_S
         for kind in options.faults:
             sleep_until(moment)
@@ -125,7 +125,7 @@ class Run:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("system", choices=DELAYS_S)
+    parser.add_argument("system", choices=SYSTEMS)
     parser.add_argument("directory", type=Path)
     parser.add_argument("--faults", nargs="+", choices=VICTIMS, required=True)
     for name in "onward", "lab", "agent", "sshd-config":

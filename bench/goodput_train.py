@@ -1,5 +1,7 @@
 """The training of bench/goodput: one model, with the loop of onward, torchrun or torchft.
 
+onward torchrun runs the loop of torchrun, without its checkpoints.
+
     goodput_train.py SYSTEM DIRECTORY STEP_S START_S SILENCE_S
 
 Sleep stands for most of the start and of each step, because four hosts share this machine's cores.
@@ -129,8 +131,10 @@ def with_torchrun() -> None:
     while True:
         is_wrong = train(parallel, optimizer, load(step, dist.get_rank()))
         step += 1
-        note("step", step, HOSTS, HOSTS * step, int(is_wrong))
-        save_if_due(step, model, optimizer)
+        if step > 1:  # onward torchrun computes the first step in each start, and then jumps.
+            note("step", step, HOSTS, HOSTS * step, int(is_wrong))
+        if SYSTEM == "torchrun":
+            save_if_due(step, model, optimizer)
 
 
 def with_torchft() -> None:
@@ -177,4 +181,4 @@ def with_torchft() -> None:
         manager.shutdown(wait=False)
 
 
-{"onward": with_onward, "torchrun": with_torchrun, "torchft": with_torchft}[SYSTEM]()
+{"onward": with_onward, "torchft": with_torchft}.get(SYSTEM, with_torchrun)()

@@ -1,5 +1,6 @@
 # man: the pages. Each verb of onward has one, man/onward-VERB.man, which takes the options that several
-# verbs share from man/part-*.man: `.so FILE' stands for the text of that file.
+# verbs share from man/part-*.man: `.so FILE' stands for the text of that file, and
+# `.so FILE NAME...' for that text without those options.
 dist_man_MANS = man/onward.1 man/onward.h.3 man/onward_world.h.3 man/onward-files.5 man/onward-recovery.7
 man_parts = \
 	man/part-asking.man \
@@ -10,11 +11,14 @@ man_parts = \
 	man/part-output.man \
 	man/part-steps.man \
 	man/part-task.man \
+	man/part-torchrun.man \
 	man/part-trials.man
 verb_pages = \
+	man/onward-accelerate.1 \
 	man/onward-attach.1 \
 	man/onward-checkpoint.1 \
 	man/onward-ckpt.1 \
+	man/onward-deepspeed.1 \
 	man/onward-doctor.1 \
 	man/onward-drain.1 \
 	man/onward-drill.1 \
@@ -34,6 +38,7 @@ verb_pages = \
 	man/onward-stop.1 \
 	man/onward-submit.1 \
 	man/onward-top.1 \
+	man/onward-torchrun.1 \
 	man/onward-train.1 \
 	man/onward-undrain.1
 man_MANS = $(verb_pages)
@@ -44,5 +49,9 @@ $(verb_pages): $(man_parts)
 .man.1:
 	@$(MKDIR_P) man
 	$(AM_V_GEN)awk -v parts='$(srcdir)/man/' '$$1 != ".so" { print; next } \
-		{ while ((got = (getline line < (parts $$2))) > 0) print line; close(parts $$2) } \
+		{ skips = 0; while ((got = (getline line < (parts $$2))) > 0) { \
+			if (line == ".TP" && (getline tag < (parts $$2)) > 0) { \
+				name = tag; gsub(/\\-/, "-", name); skips = 0; line = line "\n" tag; \
+				for (i = 3; i <= NF; i++) skips += name ~ ("--" $$i "([^a-z-]|$$)") } \
+			if (!skips) print line } close(parts $$2) } \
 		got < 0 { print parts $$2 ": cannot be read" >"/dev/stderr"; exit 1 }' $< >$@.new && mv $@.new $@

@@ -41,11 +41,14 @@ python_files = \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
 	python/onward/_script/chance.py \
+	python/onward/_script/drill.py \
 	python/onward/_script/entry.py \
+	python/onward/_script/export.py \
 	python/onward/_script/files.py \
 	python/onward/_script/fingerprints.py \
 	python/onward/_script/generators.py \
 	python/onward/_script/iterators.py \
+	python/onward/_script/launchers.py \
 	python/onward/_script/loaders.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \

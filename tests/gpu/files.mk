@@ -7,6 +7,7 @@ gpu_tests = \
 	tests/gpu/lineups.mpi \
 	tests/gpu/ddp.mpi
 gpu_more_tests = \
+	tests/gpu/script.mpi \
 	tests/gpu/sharded.mpi \
 	tests/gpu/sick.mpi \
 	tests/gpu/trainers.mpi \
@@ -43,6 +44,7 @@ EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/programs/losses.py \
 	tests/gpu/programs/memory.py \
 	tests/gpu/programs/peers.py \
+	tests/gpu/programs/script.py \
 	tests/gpu/requirements-older.txt \
 	tests/gpu/requirements.txt \
 	tests/gpu/with-double

@@ -1,6 +1,7 @@
 # mpi_tests: the scenarios under mpirun (README.md). They run beside each other (make -j). idle.mpi
 # comes last, when the cores are least busy.
 mpi_tests =
+include tests/mpi/torchrun/files.mk
 include tests/mpi/python/files.mk
 include tests/mpi/checkpoints/files.mk
 include tests/mpi/copies/files.mk

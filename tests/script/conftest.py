@@ -82,7 +82,8 @@ class Task:
         address, memory = next(_addresses), os.memfd_create("snapshot")
         os.write(memory, self.snapshots.get(step, b""))
         self._starts += 1
-        facts = {"rank": 0, "ranks": 1, "start": self._starts, "is_careful": is_careful, "is_unchecked": False}
+        facts = {"rank": 0, "ranks": 1, "start": self._starts, "is_careful": is_careful, "is_unchecked": False,
+                 "drill": None}
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
             listener.bind("\0" + address)
             listener.listen()

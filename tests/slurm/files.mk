@@ -6,6 +6,7 @@ slurm_quick_tests = tests/slurm/quick.slurm
 slurm_tests = \
 	tests/slurm/grow.slurm \
 	tests/slurm/trainers.slurm \
+	tests/slurm/script.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \
 	tests/slurm/node_loss.slurm \

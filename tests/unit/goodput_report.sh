@@ -10,7 +10,8 @@ steps() { # FIRST LAST LATE_S WORKERS BATCHES_LEFT_OUT WRONG: one a second
     seq "$1" "$2" | awk "{ print \"step\", \$1 + $3, \$1, $4, 4 * \$1 - $5, $6 }"
 }
 # A worker is killed after step 10, which costs as many seconds as the round's number. Steps 27 to 30 are wrong.
-# After a crash another host does the last two again. After step 40 a host loses power, and no step follows.
+# After a crash another host does the last two again. After step 40 a host loses power, and no step follows,
+# so a later hang cannot be measured.
 for round in 2 3 4; do
     run=$round/torchft
     mkdir -p $run
@@ -18,13 +19,14 @@ for round in 2 3 4; do
     { steps 1 10 0 4 0 0; steps 27 30 4.1 4 10 1; } >$run/n1.steps
     steps 29 40 10 4 10 0 >$run/n2.steps
     echo '{"system": "torchft", "step_s": 1, "begin": 5, "end": 58, "faults": [{"kind": "kill", "time": 10.2},
-        {"kind": "crash", "time": 34.5}, {"kind": "power", "time": 50.7}]}' >$run/run.json
+        {"kind": "crash", "time": 34.5}, {"kind": "power", "time": 50.7}, {"kind": "hang", "time": 56}]}' >$run/run.json
 done
 PYTHONUTF8=1 python3 -B "$report" . >table
 diff - table <<END
 | | torchft |
 | --- | --- |
 | kill, s | 3 (2–4) |
+| hang, s | still down in 3 of 3 |
 | host crash, s | 6 |
 | power cut, s | 7 |
 | goodput, % | 61 |
@@ -34,3 +36,8 @@ diff - table <<END
 | wrong steps in the model | 2 |
 END
 grep -q '>2 wrong steps kept<' goodput.svg
+
+# Steps of twice their sleep halve the goodput, and a line says so.
+sed -i 's/"step_s": 1/"step_s": 0.5/' ./*/torchft/run.json
+PYTHONUTF8=1 python3 -B "$report" . >table
+grep -q '^| goodput, % | 31 |$' table && grep -q 'usual step of torchft took over 1.5 times' table

@@ -27,10 +27,10 @@ from typing import Any, Dict, List, NoReturn, Optional, Set
 from .._variables.ownership import is_own_file
 from . import files, rewriting
 
-_OF_RANK = ("RANK", "LOCAL_RANK", "GROUP_RANK", "ROLE_RANK", "MASTER_ADDR", "MASTER_PORT", "ONWARD_",
+_OF_RANK = ("RANK", "LOCAL_RANK", "GROUP_RANK", "ROLE_RANK", "MASTER_ADDR", "MASTER_PORT", "ONWARD_", "CROSS_RANK",
             "TORCHELASTIC_RESTART_COUNT", "TORCHELASTIC_ERROR_FILE")
 _OF_TASK = ("WORLD_SIZE", "LOCAL_WORLD_SIZE", "GROUP_WORLD_SIZE", "ROLE_", "TORCHELASTIC_", "TORCH_NCCL_ASYNC_",
-            "OMP_NUM_THREADS", "PYTHONHASHSEED")  # The member adds these to the keeper's environment.
+            "OMP_NUM_THREADS", "PYTHONHASHSEED", "ACCELERATE_", "FSDP_", "KMP_", "LOCAL_SIZE", "CROSS_SIZE")  # The member adds these to the keeper's environment.
 _NATIVE = ("OMP_", "MKL_", "OPENBLAS_", "KMP_", "GOMP_", "ATEN_", "TORCH_", "PYTORCH_", "PYTHON", "MALLOC_", "LD_PRELOAD")
 _OWN_HASH_SEED = "20261"
 _ANSWER_S, _LOOK_S, _MOST_TRIES = 600.0, 1.0, 16
@@ -91,7 +91,7 @@ class Recorder:
         # The script may have put a secret into its environment.
         with contextlib.suppress(OSError):
             with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
-                json.dump({"steps": steps, "variables": variables,
+                json.dump({"steps": steps, "variables": variables, "uses_gpus": sys.modules["torch"].cuda.is_initialized(),
                            "origins": {name: origins[name] for name in steps if isinstance(name, str) and "." not in name}}, file)
             os.replace(path + ".new", path)
 
@@ -153,21 +153,26 @@ class _Preloader:
         self._environment = dict(os.environ)
         self._read: Set[str] = set()
         self._written: Dict[str, str] = {}  # by the libraries
-        self._is_unfit = False
+        self._guarded: Dict[str, Any] = {}  # the functions of PyTorch that would start a GPU
+        self._is_unfit = self._has_gpus = False
 
     def _refuse(self, *_: Any) -> NoReturn:
         self._is_unfit = True
         raise _Unfit
 
+    def _count_gpus(self) -> int:
+        """A process that has asked CUDA's driver cannot fork users of it. NVML does no such harm."""
+        count: int = getattr(sys.modules["torch"].cuda, "_device_count_nvml", lambda: -1)()
+        return count if count >= 0 else self._refuse()
+
     def _import(self, name: str) -> None:
         with contextlib.suppress(Exception, _Unfit):
             importlib.import_module(name)
         torch = sys.modules.get("torch")
-        if name == "torch" and torch:
-            for guarded in ("_cuda_getDeviceCount", "_cuda_init") if glob.glob("/dev/nvidia[0-9]*") or \
-                    os.path.exists("/dev/kfd") or os.path.exists("/dev/dxg") or torch.cuda._device_count_nvml() > 0 else ():
+        if name == "torch" and torch and self._has_gpus:
+            for guarded, answer in (("_cuda_getDeviceCount", self._count_gpus), ("_cuda_init", self._refuse)):
                 self._guarded[guarded] = getattr(torch._C, guarded, None)
-                setattr(torch._C, guarded, self._refuse)
+                setattr(torch._C, guarded, answer)
         if self._is_unfit or threading.active_count() > 1 or torch and torch.cuda.is_initialized():
             self._plan["left_out"].append(name.partition(".")[0])
             _execute(self._plan, self._environment)
@@ -187,7 +192,7 @@ class _Preloader:
             self._written[os.fsdecode(name)] = os.fsdecode(value)
             plain_set(environment, name, value)
 
-        self._guarded: Dict[str, Any] = {}
+        self._has_gpus = imports["uses_gpus"] or bool(glob.glob("/dev/nvidia[0-9]*") or glob.glob("/dev/kfd"))
         kind.__getitem__, kind.__setitem__ = get, put
         for step in imports["steps"]:
             if isinstance(step, dict):

@@ -54,7 +54,7 @@ class Start:
         self.imports = preload.Recorder()
         self.trackers = Trackers(self.own_file("trackers"))
         self.trackers.is_on_the_way = bool(self.manifest)
-        self.chance = Chance(self.manifest and self.manifest["chance"])
+        self.chance = Chance(self.manifest["chance"] if self.manifest else self._read_shared_chance())
         choices.is_used = True
         stack_dump.offer()
         files.begin(run, self.rank, self.ranks, self.member.facts["start"], record)
@@ -69,6 +69,25 @@ class Start:
 
     def own_file(self, name: str) -> str:
         return os.path.join(self.run, "script", f"{name}.{self.rank}")
+
+    def _shared_chance(self) -> str:
+        return os.path.join(os.path.dirname(self.run), f"chance.{self.rank}")
+
+    def _read_shared_chance(self) -> Any:
+        """All runs of a drill get the seeds and the clock of the first."""
+        if not self.member.facts["drill"] or not os.path.exists(self._shared_chance()):
+            return None
+        with open(self._shared_chance()) as file:
+            return json.load(file)
+
+    def end_setup(self) -> None:
+        self.chance.end()
+        self.signals.begin()
+        self.imports.end(self.run, self.rank)
+        if self.member.facts["drill"]:
+            with files.suspended(), open(self._shared_chance(), "w") as file:
+                json.dump(self.chance.record, file)
+        files.end_setup()
 
     def _leave_child(self) -> None:
         place.switch(False)

@@ -70,8 +70,8 @@ class State:
                 variables.clear()  # The frame's copy would keep this step's tensors alive.
         return scopes
 
-    def take_baseline(self, loop: Loop) -> None:
-        self.baseline = Baseline(self._scopes(loop), set(choices.ignored))
+    def walk(self, loop: Loop) -> Baseline:
+        return Baseline(self._scopes(loop), set(choices.ignored))
 
     def copy(self, loop: Loop, is_light: bool, counts: Dict[str, Any]) -> Tuple[Copy, Capture]:
         assert self.baseline

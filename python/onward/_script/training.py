@@ -14,6 +14,7 @@ from torch.optim.optimizer import register_optimizer_step_pre_hook
 from .._variables import memory
 from .._variables.restore import Mismatch
 from . import files, member, model, place, rewriting
+from .drill import Drill
 from .fingerprints import Collector, Fingerprint, Journal, Judge
 from .iterators import Iterators
 from .place import Loop, Place
@@ -42,6 +43,7 @@ class Training:
                                     self._tell, start.show_life)
         self._state = State(self._iterators, lambda: start.outermost_frame)
         self._transfer = Transfer(start.snapshot)
+        self._drill = Drill(self._member.facts["drill"], start) if self._member.facts["drill"] else None
         self._optimizers: Any = weakref.WeakSet()
         self._rate: Any = None
         self._gradients = 0
@@ -134,12 +136,11 @@ class Training:
         return self._collector.end_step(self._iterators.step, self._rate, self._start.output.sizes(), waits)
 
     def _end_setup(self) -> None:
-        self._start.chance.end()
-        self._start.signals.begin()
-        self._start.imports.end(self._start.run, self._start.rank)
-        files.end_setup()
+        self._start.end_setup()
         with undisturbed():
-            self._state.take_baseline(self._place.stack[-1])
+            self._state.baseline = self._state.walk(self._place.stack[-1])
+            if self._drill:
+                self._drill.note_first_step(self._state.baseline)
 
     def end_step(self, can_save: bool) -> None:
         self._finish_saving()
@@ -158,12 +159,18 @@ class Training:
         is_trusted = self._repeated_steps is None or self._repeated_steps >= _TRUSTED_STEPS
         turns = zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
         loss = complete[-1].loss if complete and complete[-1].loss == complete[-1].loss else None
-        verdict, flag = self._member.end_step(self._iterators.step, turns,
-                                              can_save and is_trusted and not self._place.is_lost, loss)
+        can_save &= is_trusted and not self._place.is_lost
+        can_save &= not self._drill or self._drill.may_save(self._iterators.step)
+        verdict, flag = self._member.end_step(self._iterators.step, turns, can_save, loss)
         self._is_wanted = flag or verdict == member.SAVE
         if verdict == member.SAVE:
             self._save(holds=flag)
         self._start.signals.end_step()
+        if self._drill:
+            if verdict == member.SAVE:
+                self._drill.note_saved(self._iterators.step)
+            with undisturbed():
+                self._drill.end_step(self._iterators.step, lambda: self._state.walk(self._place.stack[-1]))
 
     def end(self) -> None:
         self._finish_saving()

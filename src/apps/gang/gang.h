@@ -16,6 +16,7 @@
 enum {
     GANG_MAX_PER_WORKER = 256,
     GANG_MAX_MEMBERS = 16384, /* the same limit as in src/core */
+    GANG_MAX_VARIABLES = 160,
     GANG_ADDRESS_BYTES = 256,
     GANG_TEXT_BYTES = 256
 };
@@ -33,6 +34,7 @@ struct gang_settings {
     const char *run_id; /* NULL: the task */
     bool by_node;       /* The line is torchrun's: only one worker of each host gets ranks. */
     bool has_virtual_ranks;
+    const char *variables[GANG_MAX_VARIABLES + 1]; /* of --env; they end with NULL */
 
     /* If `nodes` is not 0, this task is only one of them, and other launchers start the rest. */
     uint32_t nodes, node_rank;

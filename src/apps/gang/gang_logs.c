@@ -41,6 +41,10 @@ void gang_fill_names(const struct gang_settings *settings, const struct gang_ord
             words_add(&words, "%u", order->local_rank);
         } else if (all && begins_with(at, "${rank}")) {
             words_add(&words, "%u", order->name.id);
+        } else if (all && begins_with(at, "${group_rank}")) {
+            words_add(&words, "%u", order->group_rank);
+        } else if (all && begins_with(at, "${group_world_size}")) {
+            words_add(&words, "%u", order->group_world_size);
         } else if (all && (begins_with(at, "${role_name}") || begins_with(at, "${hostname}"))) {
             words_add(&words, "%s", at[2] == 'r' ? settings->role : host);
         } else {

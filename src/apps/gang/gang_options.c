@@ -18,6 +18,7 @@ enum {
     KEY_NODES,
     KEY_NODE_RANK,
     KEY_PORT,
+    KEY_VARIABLE,
     KEY_TEXTS /* the options from here on are listed in take_text() */
 };
 
@@ -31,6 +32,7 @@ static const struct argp_option option_table[] = {
     {"nodes", KEY_NODES, "N", 0, "this task is one of N nodes", 0},
     {"node-rank", KEY_NODE_RANK, "R", 0, "which of them", 0},
     {"master-port", KEY_PORT, "PORT", 0, "MASTER_PORT", 0},
+    {"env", KEY_VARIABLE, "NAME[=VALUE]", 0, "set or remove a variable (onward-torchrun)", 0},
     {"master-addr", KEY_TEXTS, "HOST", 0, "MASTER_ADDR", 0},
     {"role", KEY_TEXTS + 1, "NAME", 0, "ROLE_NAME", 0},
     {"run-id", KEY_TEXTS + 2, "ID", 0, "TORCHELASTIC_RUN_ID", 0},
@@ -49,6 +51,17 @@ static error_t take_text(struct gang_settings *settings, int key, const char *va
     if (key < KEY_TEXTS || key >= KEY_TEXTS + (int)(sizeof texts / sizeof *texts))
         return ARGP_ERR_UNKNOWN;
     *texts[key - KEY_TEXTS] = value;
+    return 0;
+}
+
+static error_t add_variable(struct gang_settings *settings, const char *text)
+{
+    size_t count = 0;
+    while (settings->variables[count])
+        count++;
+    if (count == GANG_MAX_VARIABLES)
+        return E2BIG;
+    settings->variables[count] = text;
     return 0;
 }
 
@@ -82,6 +95,8 @@ static error_t parse_option(int key, char *value, struct argp_state *state)
     case KEY_PORT:
         settings->port = member_option_count(state, value, 1, UINT16_MAX);
         return 0;
+    case KEY_VARIABLE:
+        return add_variable(settings, value);
     case ARGP_KEY_ARGS:
         settings->command = state->argv + state->next;
         return 0;
@@ -110,6 +125,7 @@ struct gang_settings gang_options_parse(int argc, char **argv)
         .per_worker = 1, .max_restarts = 3, .grace_s = 10, .role = "default"};
     argp_err_exit_status = 2;
     argp_program_version_hook = print_version;
-    argp_parse(&parser, argc, argv, ARGP_IN_ORDER, NULL, &settings);
+    if (argp_parse(&parser, argc, argv, ARGP_IN_ORDER, NULL, &settings) != 0)
+        exit(argp_err_exit_status);
     return settings;
 }

@@ -138,10 +138,10 @@ static void welcome(struct member *member)
 {
     struct onward *ow = member->ow;
     const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
-    json_t *facts = json_pack("{s:i, s:i, s:I, s:b, s:b}", "rank", ow->role.rank, "ranks",
-                              ow->role.size, "start", (json_int_t)ow->run.incarnation, "is_careful",
-                              member->retries.attempt > 0, "is_unchecked",
-                              unchecked && !strcmp(unchecked, "1"));
+    json_t *facts = json_pack(
+        "{s:i, s:i, s:I, s:b, s:b, s:s?}", "rank", ow->role.rank, "ranks", ow->role.size, "start",
+        (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0, "is_unchecked",
+        unchecked && !strcmp(unchecked, "1"), "drill", getenv(SCRIPT_DRILL_VARIABLE));
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)

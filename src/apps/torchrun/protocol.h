@@ -7,8 +7,10 @@
 #define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
 #define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
 #define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S"  /* for the replacement of a lost host */
-#define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED" /* The user accepts a restore that differs.   \
-                                                      */
+#define SCRIPT_UNCHECKED_VARIABLE                                                                  \
+    "ONWARD_UNCHECKED"                              /* The user accepts a restore that differs.    \
+                                                     */
+#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL" /* the step to save or 0, and the last step */
 
 enum { SCRIPT_VERSION = 1 };
 

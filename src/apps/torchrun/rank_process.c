@@ -12,15 +12,17 @@
 #include "apps/gang/gang_logs.h"
 #include "apps/torchrun/protocol.h"
 #include "base/clock.h"
+#include "base/sandbox.h"
 
-enum { KILL_S = 3, LOOK_NS = 20000000, ENTRY_WORDS = 3 };
+enum { KILL_S = 3, LOOK_NS = 20000000, ENTRY_WORDS = 3, MOST_VARIABLES = 16384 };
 
 /* The runner's context: the gang's command, with onward's entry before the script. */
 struct launch_context {
+    const struct gang_settings *settings;
     struct gang_command *command;
     char *entry, *files_library; /* entry NULL: the command is no script of Python */
     char address[WIRE_ADDRESS_BYTES];
-    char **arguments, **environment;
+    char **arguments;
 };
 
 static size_t count_words(char *const *words)
@@ -36,23 +38,47 @@ static void take_setup(void *context, const void *run, size_t size)
     gang_command_setup(((struct launch_context *)context)->command, run, size);
 }
 
-/* The entry gives the script the user's values back. A fixed PYTHONHASHSEED makes sets of strings
- * keep their order in a new start. */
-static bool add_variables(struct launch_context *context, char *const *given)
+/* Replaces the variable that `text` names. A text without a value removes it. */
+static void put_variable(char **list, char *text)
 {
+    size_t length = strcspn(text, "="), count = 0;
+    for (char **each = list; *each; each++)
+        if (strncmp(*each, text, length) != 0 || (*each)[length] != '=')
+            list[count++] = *each;
+    list[count] = text[length] ? text : NULL;
+    list[count + 1] = NULL;
+}
+
+/* The runner prepares one command in its life, so nothing is freed. The entry gives the script the
+ * user's values of LD_PRELOAD and PYTHONHASHSEED back. A fixed PYTHONHASHSEED makes sets of strings
+ * keep their order in a new start. */
+static char **list_variables(const struct launch_context *context, const struct gang_order *order,
+                             char *const *given)
+{
+    static char *list[MOST_VARIABLES + GANG_MAX_VARIABLES + 8],
+        filled[GANG_MAX_VARIABLES][RUNNER_PATH_BYTES];
     static char preload[2 * RUNNER_PATH_BYTES], seed[] = "PYTHONHASHSEED=20261";
+    static char sandbox[2 * RUNNER_PATH_BYTES];
     const char *users = getenv("LD_PRELOAD");
-    char **list = context->environment = calloc(count_words(given) + 3, sizeof *list);
-    if (!list)
-        return false;
-    for (; *given; given++)
-        if (strncmp(*given, "LD_PRELOAD=", strlen("LD_PRELOAD=")) != 0)
-            *list++ = *given;
+    if (count_words(given) > MOST_VARIABLES)
+        return NULL;
+    memcpy(list, given, count_words(given) * sizeof *list);
+    for (size_t i = 0; context->settings->variables[i]; i++) {
+        gang_fill_names(context->settings, order, context->settings->variables[i], true, filled[i],
+                        sizeof filled[i]);
+        put_variable(list, filled[i]);
+    }
+    if (!context->entry)
+        return list;
     snprintf(preload, sizeof preload, "LD_PRELOAD=%s%s%s", users ? users : "", users ? ":" : "",
              context->files_library);
-    *list++ = preload;
-    *list = getenv("PYTHONHASHSEED") ? NULL : seed;
-    return true;
+    put_variable(list, preload);
+    if (getenv(SANDBOX_VARIABLE) &&
+        snprintf(sandbox, sizeof sandbox, SANDBOX_VARIABLE "=%s", getenv(SANDBOX_VARIABLE)) > 0)
+        put_variable(list, sandbox);
+    if (!getenv("PYTHONHASHSEED"))
+        put_variable(list, seed);
+    return list;
 }
 
 /* `python -u SCRIPT...` becomes `python -u ENTRY ADDRESS RUN SCRIPT...`. */
@@ -62,11 +88,15 @@ static int prepare(void *launch_context, const void *order, struct runner_launch
     static char run[RUNNER_PATH_BYTES];
     struct launch_context *context = launch_context;
     int code = gang_command_prepare(context->command, order, launch, error);
+    if (code == ONWARD_OK &&
+        !(launch->environment = list_variables(context, order, launch->environment)))
+        code = error_set(error, ONWARD_ERR_LIMIT, "the environment: expected at most %d variables",
+                         MOST_VARIABLES);
     if (code != ONWARD_OK || !context->entry)
         return code;
     size_t count = count_words(launch->arguments);
     context->arguments = calloc(count + ENTRY_WORDS + 1, sizeof *context->arguments);
-    if (!context->arguments || !add_variables(context, launch->environment))
+    if (!context->arguments)
         return error_set(error, ONWARD_ERR_MEMORY, "the command: out of memory");
     snprintf(run, sizeof run, "%s/%s", getenv("ONWARD_DIR"), getenv("ONWARD_TASK"));
     char *const first[] = {launch->arguments[0], launch->arguments[1], context->entry,
@@ -75,19 +105,16 @@ static int prepare(void *launch_context, const void *order, struct runner_launch
     memcpy(context->arguments + 2 + ENTRY_WORDS, launch->arguments + 2,
            (count - 2) * sizeof(char *));
     launch->arguments = context->arguments;
-    launch->environment = context->environment;
     return ONWARD_OK;
 }
 
 int rank_process_open(struct rank_process *process, const struct gang_settings *settings,
                       struct error *error)
 {
-    struct launch_context context = {gang_command_create(settings),
-                                     getenv(SCRIPT_ENTRY_VARIABLE),
-                                     getenv(SCRIPT_FILES_VARIABLE),
-                                     "",
-                                     NULL,
-                                     NULL};
+    struct launch_context context = {.settings = settings,
+                                     .command = gang_command_create(settings),
+                                     .entry = getenv(SCRIPT_ENTRY_VARIABLE),
+                                     .files_library = getenv(SCRIPT_FILES_VARIABLE)};
     struct runner_settings runner = {.order_bytes = sizeof(struct gang_order),
                                      .grace_s = settings->grace_s,
                                      .background_s = GANG_BACKGROUND_S,

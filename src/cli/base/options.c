@@ -144,6 +144,8 @@ void options_pass(struct passed_options *passed, const char *name, char *value)
     for (uint32_t i = 0; i < passed->count; i++)
         if (!strcmp(passed->words[i], name))
             options_refuse("%s: %s is given twice", passed->verb, name);
+    if (passed->count + 2 > OPTIONS_MAX_PASSED)
+        options_refuse("%s: %s: expected fewer options", passed->verb, name);
     passed->words[passed->count++] = (char *)name;
     if (value)
         passed->words[passed->count++] = value;

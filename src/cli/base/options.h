@@ -32,7 +32,7 @@ int64_t options_number(const char *option, const char *text, int64_t low, int64_
 double options_seconds(const char *option, const char *text, double high);
 
 /* The options that a verb hands on to the program that it launches. */
-enum { OPTIONS_MAX_PASSED = 48 };
+enum { OPTIONS_MAX_PASSED = 160 };
 struct passed_options {
     const char *verb; /* for messages */
     char *words[OPTIONS_MAX_PASSED];

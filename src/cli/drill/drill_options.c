@@ -1,6 +1,8 @@
 /* drill_options.c - the options of onward drill. */
 #include "cli/drill/drill_options.h"
+#include "base/match.h"
 #include "cli/base/options.h"
+#include "cli/drill/script_drill.h"
 
 #include <string.h>
 #include <time.h>
@@ -14,6 +16,7 @@ enum {
     KEY_AGENT,
     KEY_HOST_COMMAND,
     KEY_REHEARSE,
+    KEY_STEPS,
     KEY_RESTORE,
     MAX_FAULTS = 1000000
 };
@@ -67,12 +70,26 @@ static void check_input(const struct drill_input *input)
                             input->mtbf_s > 0 || input->task.json))
         options_refuse("drill: --restore: expected the options and the program of `onward run' "
                        "behind it, and only --dir before it");
-    if (!input->rehearsed && !input->restored && !(input->mtbf_s > 0))
+    if (input->script && (input->rehearsed || input->task.task || input->task.json))
+        options_refuse("drill: %s: expected only --dir and --steps before it", input->script[0]);
+    if (input->steps && !input->script)
+        options_refuse("drill: --steps: expected torchrun and its arguments behind it");
+    if (!input->rehearsed && !input->restored && !input->script && !(input->mtbf_s > 0))
         options_refuse("drill: expected --mtbf SECONDS, the mean time between faults");
     if (wants(input, DRILL_CUT) && !input->strike.host_command)
         options_refuse(
             "drill: --kind cut: expected --host-command, which cuts a host's network and "
             "heals it");
+}
+
+/* A task may be called torchrun too, and then comes with --mtbf. */
+static bool begins_script(const struct drill_input *input, char *const *words)
+{
+    static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed", NULL};
+    bool is_script = is_one_of(words[0], verbs) && words[1] && !(input->mtbf_s > 0);
+    for (; is_script && *words; words++)
+        is_script = !begins_with(*words, "--mtbf");
+    return is_script;
 }
 
 static error_t parse_drill(int key, char *text, struct argp_state *state)
@@ -109,11 +126,19 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
         input->restored = state->argv + state->next;
         state->next = state->argc;
         return 0;
+    case KEY_STEPS:
+        input->steps = options_number("--steps", text, SCRIPT_DRILL_LEAST_STEPS, INT32_MAX);
+        return 0;
     case 'y':
         input->yes = true;
         return 0;
     default:
-        if (key == ARGP_KEY_SUCCESS && (input->rehearsed || input->restored))
+        if (key == ARGP_KEY_ARG && begins_script(input, state->argv + state->next - 1)) {
+            input->script = state->argv + state->next - 1;
+            state->next = state->argc;
+            return 0;
+        }
+        if (key == ARGP_KEY_SUCCESS && (input->rehearsed || input->restored || input->script))
             return 0;
         return task_parse_one("drill", key, text, state, &input->task);
     }
@@ -137,14 +162,17 @@ static const struct argp_option table[] = {
      "instead, find a variable that a program with onward_world.h does not keep; the arguments of "
      "`onward run' follow",
      0},
+    {"steps", KEY_STEPS, "N", 0, "with torchrun: how many steps of the script to run (default 24)",
+     0},
     {"yes", 'y', NULL, 0, "do not ask before it begins", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
 static const struct argp drill_argp = {
     .options = table,
     .parser = parse_drill,
-    .args_doc = "TASK",
-    .doc = "Lets random faults happen to a running TASK, and says what each of them cost.",
+    .args_doc = "TASK\ntorchrun ARGUMENT...",
+    .doc = "Lets random faults happen to a running TASK, and says what each of them cost. With "
+           "torchrun, shows whether that script comes back right.",
     .children = children,
 };
 

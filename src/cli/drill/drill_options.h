@@ -18,6 +18,8 @@ struct drill_input {
     bool yes;
     const char *rehearsed; /* the backend of --rehearse, or NULL */
     char **restored;       /* the words behind --restore, or NULL */
+    char **script;         /* the words from torchrun, accelerate or deepspeed on, or NULL */
+    int64_t steps;         /* of a script; 0: not given */
 };
 
 /* Parses the command line. Exits with status 2 on a usage error. */

@@ -270,16 +270,9 @@ static int run_all(struct restore_drill *drill)
 
 int restore_drill_run(char *const *words, const char *directory)
 {
-    char runs[PATH_MAX], made[PATH_MAX], base[PATH_MAX];
+    char base[PATH_MAX];
     struct error error;
-    int code = rundir_base(directory, runs, sizeof runs, &error);
-    if (code == ONWARD_OK)
-        code = file_make_directories(runs, &error);
-    if (code == ONWARD_OK)
-        code = file_join(made, sizeof made, runs, ".drill-XXXXXX", &error);
-    if (code == ONWARD_OK && (!mkdtemp(made) || !realpath(made, base)))
-        code = error_set_errno(&error, ONWARD_ERR_IO, errno, "drill: %.500s", made);
-    if (code != ONWARD_OK)
+    if (sandbox_make_base(directory, base, &error) != ONWARD_OK)
         return say_error(&error);
     struct restore_drill drill = {.base = base,
                                   .words = words,

@@ -12,6 +12,7 @@
 
 #include "base/sandbox.h"
 #include "store/io/file.h"
+#include "store/rundir/rundir.h"
 
 enum {
     LARGEST_COPY_BYTES = 16 << 20,
@@ -96,6 +97,19 @@ static int copy_entries(struct copying *copying, const char *from, int depth_lef
     }
     if (directory)
         closedir(directory);
+    return code;
+}
+
+int sandbox_make_base(const char *directory, char base[PATH_MAX], struct error *error)
+{
+    char runs[PATH_MAX], made[PATH_MAX];
+    int code = rundir_base(directory, runs, sizeof runs, error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(runs, error);
+    if (code == ONWARD_OK)
+        code = file_join(made, sizeof made, runs, ".drill-XXXXXX", error);
+    if (code == ONWARD_OK && (!mkdtemp(made) || !realpath(made, base)))
+        code = error_set_errno(error, ONWARD_ERR_IO, errno, "drill: %.500s", made);
     return code;
 }
 

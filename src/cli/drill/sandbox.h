@@ -16,6 +16,9 @@ struct sandbox {
     time_t made;              /* by the file system's clock; each copied file is older */
 };
 
+/* Makes a hidden folder among the run directories of --dir, for all runs of one drill. */
+int sandbox_make_base(const char *directory, char base[PATH_MAX], struct error *error);
+
 /* Makes BASE/sandbox, and sets SANDBOX_VARIABLE and PWD for the programs that start in its
  * directory. `base` is absolute. Every run gets the same path, since programs print theirs. */
 int sandbox_make(struct sandbox *sandbox, const char *base, struct error *error);

@@ -20,6 +20,7 @@
 #include "cli/drill/drill_options.h"
 #include "cli/drill/drill_story.h"
 #include "cli/drill/restore_drill.h"
+#include "cli/drill/script_drill.h"
 #include "cli/start/start.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/verb.h"
@@ -447,6 +448,9 @@ static int drill_main(int argc, char **argv)
     drill_options_parse(argc, argv, &input);
     if (input.restored)
         return restore_drill_run(input.restored, input.task.directory);
+    if (input.script)
+        return script_drill_run(input.script, input.task.directory,
+                                input.steps ? input.steps : SCRIPT_DRILL_STEPS);
     if (input.rehearsed)
         return rehearsal_run("drill", (const char *[REHEARSAL_MAX_ARGUMENTS]){input.rehearsed});
     struct drill_run *run = calloc(1, sizeof *run);

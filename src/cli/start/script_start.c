@@ -9,10 +9,9 @@
 #include "launch/programs/find.h"
 #include "launch/programs/python_use.h"
 
-/* Returns the Python of a command of the form `PYTHON -u SCRIPT`, or NULL. */
-static const char *find_python(const struct task_record *record)
+const char *script_start_python(const struct task_record *record)
 {
-    uint32_t at = 0;
+    uint32_t at = strcmp(record->program, "torchrun") == 0 ? 0 : record->argument_count;
     while (at < record->argument_count && strcmp(record->arguments[at], "--") != 0)
         at++;
     bool has_form = at + 3 < record->argument_count && !strcmp(record->arguments[at + 2], "-u");
@@ -25,7 +24,7 @@ int script_start_prepare(struct script_start *start, const struct task_record *r
 {
     char wait_s[32];
     bool is_script = !strcmp(record->program, "torchrun");
-    const char *python = is_script ? find_python(record) : NULL;
+    const char *python = script_start_python(record);
     snprintf(wait_s, sizeof wait_s, "%g", record->lost_hosts.wait_s);
     unsetenv(SCRIPT_ENTRY_VARIABLE);
     if (is_script)

@@ -11,6 +11,10 @@ struct script_start {
     const char *preloader[7]; /* the command for the keepers; the first word is NULL without one */
 };
 
+/* Returns the Python of a task of `onward torchrun` whose command is `PYTHON -u SCRIPT`, or NULL.
+ */
+const char *script_start_python(const struct task_record *record);
+
 /* Sets or clears the variables of apps/torchrun/protocol.h. The record and `run` are borrowed. */
 int script_start_prepare(struct script_start *start, const struct task_record *record,
                          const char *run, struct error *error);

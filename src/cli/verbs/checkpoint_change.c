@@ -11,8 +11,10 @@
 #include "base/process/captured_command.h"
 #include "base/say.h"
 #include "cli/base/json_output.h"
+#include "cli/start/script_start.h"
 #include "cli/verbs/checkpoint_verb.h"
 #include "launch/programs/find.h"
+#include "launch/programs/python_use.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/io/file.h"
 
@@ -181,12 +183,47 @@ static int export_model(const struct ckpt_input *input, const char *run, const c
     return code;
 }
 
-static int export_step(const struct ckpt_input *input, const char *run, const char *place,
-                       int64_t *step, struct error *error)
+/* The script's own Python joins the ranks' pieces, which it reads from a plain copy beside `place`.
+ */
+static int export_script(const struct ckpt_input *input, const char *python, const char *run,
+                         int64_t step, const char *place, struct error *error)
 {
+    char entry[PATH_MAX], copy[PATH_MAX + 32];
+    snprintf(copy, sizeof copy, "%s.%ld.npz", place, (long)getpid());
+    int code = python_find_entry(entry, sizeof entry, error);
+    if (code == ONWARD_OK)
+        code = checkpoint_export(run, step, copy, false, error);
+    if (code != ONWARD_OK)
+        return code;
+    char *command[] = {(char *)python, entry,         (char *)"--export",   (char *)run,
+                       copy,           (char *)place, (char *)input->model, NULL};
+    code = captured_run_own(command, export_limit_s, "the model could not be exported", error);
+    unlink(copy);
+    return code;
+}
+
+static int export_safetensors(const struct ckpt_input *input, const struct rundir *rundir,
+                              int64_t step, const char *place, struct error *error)
+{
+    struct task_record record;
+    const char *run = rundir_path(rundir);
+    int code = rundir_read_task(rundir, &record, error);
+    if (code != ONWARD_OK)
+        return code;
+    const char *python = script_start_python(&record);
+    code = python ? export_script(input, python, run, step, place, error)
+                  : checkpoint_export_model(run, step, input->model, place, input->force, error);
+    task_record_clear(&record);
+    return code;
+}
+
+static int export_step(const struct ckpt_input *input, const struct rundir *rundir,
+                       const char *place, int64_t *step, struct error *error)
+{
+    const char *run = rundir_path(rundir);
     int code = ckpt_choose_step(input, run, step, error);
     if (code == ONWARD_OK && ckpt_is_safetensors(input->output))
-        return checkpoint_export_model(run, *step, input->model, place, input->force, error);
+        return export_safetensors(input, rundir, *step, place, error);
     return code == ONWARD_OK ? checkpoint_export(run, *step, input->output, input->force, error)
                              : code;
 }
@@ -204,7 +241,7 @@ int ckpt_export(const struct ckpt_input *input, const struct rundir *rundir)
     int code = checkpoint_export_place(place, input->output, input->force, &error);
     if (code == ONWARD_OK)
         code = ends_in(place, ".onnx") ? export_model(input, run, place, &error)
-                                       : export_step(input, run, place, &step, &error);
+                                       : export_step(input, rundir, place, &step, &error);
     if (code != ONWARD_OK && is_folder_new)
         rmdir(folder);
     if (code != ONWARD_OK)

@@ -24,7 +24,7 @@
 #include "launch/programs/find.h"
 #include "store/io/file.h"
 
-enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, MAX_PER_WORKER = 256 };
+enum { KEY_PER_WORKER = 1024, KEY_RESTARTS, KEY_GRACE, KEY_VARIABLE, MAX_PER_WORKER = 256 };
 enum { MAX_GANG_RESTARTS = 1000000, NUMBER_BYTES = 16 };
 
 static const double max_seconds = 1e6, default_wait_s = 300;
@@ -64,6 +64,13 @@ static error_t parse_gang(int key, char *text, struct argp_state *state)
         options_seconds("--grace", text, max_seconds);
         options_pass(&options->passed, "--grace", text);
         options->has_grace = true;
+        return 0;
+    case KEY_VARIABLE:
+        if (strcspn(text, "=") == 0)
+            torchrun_refuse("--env %s: expected NAME=VALUE or NAME", text);
+        if (asprintf(&text, "--env=%s", text) < 0) /* The word lasts as long as the process. */
+            torchrun_refuse("out of memory");
+        options_pass(&options->passed, text, NULL);
         return 0;
     case ARGP_KEY_ARGS:
         options->command_at = state->next;
@@ -107,6 +114,8 @@ static const struct argp_option script_option_table[] = {
     OPTIONS_WITHOUT("steps workers min max verify replace recovery " TORCHRUN_UNLISTED),
     {"grace", KEY_GRACE, "SECONDS", 0,
      "between SIGTERM and SIGKILL, for a script that does not train (default 30)", 0},
+    {"env", KEY_VARIABLE, "NAME[=VALUE]", 0,
+     "set this variable for the ranks, or remove it; a resume does so, too", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp script_argp = {
     .options = script_option_table,

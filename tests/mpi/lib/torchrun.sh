@@ -1,0 +1,18 @@
+# shellcheck shell=sh disable=SC2154
+# torchrun.sh - what the scenarios of `onward torchrun' share, after lib.sh of tests/mpi or tests/slurm.
+[ -e "$builddir/pypi/installed" ] || { echo "skipped: scripts/setup-pypi has not installed a PyTorch from 2.1 on"; exit 77; }
+python=$(cd "$builddir" && pwd)/pypi/bin/python
+script=$(cd "$srcdir/tests/mpi/torchrun" && pwd)/train.py
+PYTHON_EXEC=$python PYTHONPATH=$(cd "$srcdir/python" && pwd) PYTHONDONTWRITEBYTECODE=1 CUES=$work/onward-runs/cues
+export PYTHON_EXEC PYTHONPATH PYTHONDONTWRITEBYTECODE CUES
+outputs=$work/outputs # onward follows these files, and none in a folder called onward-runs.
+mkdir -p "$CUES" "$outputs/plain"
+
+under_torchrun() { # The oracle.
+    (cd "$outputs/plain" && CUES=/nonexistent OMP_NUM_THREADS=1 timeout 600 "$python" -m torch.distributed.run --standalone \
+        --nproc-per-node 2 "$script" >out 2>"$work/plain.log" </dev/null) || fail "the script fails under torchrun"
+}
+is_as_under_torchrun() { # TASK OUTPUT: each line of the files and of the output is there once
+    for file in log.0 log.1; do cmp "$outputs/plain/$file" "$outputs/$1/$file" || fail "$1: $file differs"; done
+    grep '^step [0-9]* [0-9a-f]*$' "$2" | diff "$outputs/plain/out" - || fail "$1: the output differs"
+}
