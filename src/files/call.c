@@ -8,6 +8,7 @@
 
 #include "files/alias.h"
 #include "files/arrive.h"
+#include "files/first_inputs.h"
 #include "files/follow.h"
 #include "files/sandbox.h"
 #include "files/scratch.h"
@@ -185,6 +186,22 @@ static bool begin_locked(struct call *call, int directory, bool follows)
     return true;
 }
 
+/* Outside of a repeated setup, a later write would go to the first version. */
+static void take_first_input(struct call *call, bool opens)
+{
+    char copy[PATH_MAX];
+    bool looks = call->intent == INTENT_LOOK;
+    bool is_tasks = call->is_created || scratch_is_known(call->canonical) ||
+                    (path_below(call->path, files.scratch) && path_exists(call->path));
+    if (is_tasks || (!looks && (!opens || !may_only_read(call->flags))))
+        return;
+    const char *place = call->path == call->place ? call->place : call->canonical;
+    if (first_inputs_find(call->canonical, place, opens,
+                          looks || files_are_repeated() ? copy : NULL) &&
+        path_join(call->place, copy, ""))
+        call->path = call->place;
+}
+
 bool call_begin(struct call *call, enum intent intent, int directory, const char *path, int flags)
 {
     bool follows = intent == INTENT_OPEN
@@ -197,10 +214,12 @@ bool call_begin(struct call *call, enum intent intent, int directory, const char
     call->stream = NULL;
     call->is_locked = call->is_created = call->is_followed = false;
     if (!call_is_watched() || !path || !*path ||
-        (call->intent <= INTENT_ALTER && !is_redirected(path)))
+        (call->intent <= INTENT_ALTER && !is_redirected(path) && !first_inputs_are_wanted()))
         return true;
     call_lock();
     bool goes_on = begin_locked(call, directory, follows);
+    if (goes_on && call->is_followed && first_inputs_are_wanted())
+        take_first_input(call, intent == INTENT_OPEN);
     /* The lock is not held across a call that may wait, as the opening of a pipe does. */
     call->is_locked = call->is_followed && call->intent > INTENT_ALTER &&
                       !(goes_on && call->intent == INTENT_OPEN && stat(call->path, &status) == 0 &&

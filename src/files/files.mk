@@ -12,6 +12,8 @@ libfiles_la_SOURCES = \
 	src/files/call.h \
 	src/files/files.c \
 	src/files/files.h \
+	src/files/first_inputs.c \
+	src/files/first_inputs.h \
 	src/files/follow.c \
 	src/files/follow.h \
 	src/files/journal.c \

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/grow.h"
+#include "files/first_inputs.h"
 #include "files/table.h"
 
 enum { MARK_NS = 5000000 };
@@ -229,6 +230,7 @@ bool journal_add(enum entry_kind kind, const char *path, const char *other, int6
     /* The order of one process's entries holds even if the clock is set back. */
     head.time_ns = journal.time_ns = now_ns > journal.time_ns ? now_ns : journal.time_ns + 1;
     head.host = entry_host(path);
+    first_inputs_exclude(kind, path, other);
     bool is_open = is_journal_open() || open_journal();
     entries_begin(&journal.bytes);
     if (journal.size > 0)

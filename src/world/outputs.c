@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "files/files.h"
+#include "files/first_inputs.h"
 #include "files/process.h"
 #include "mpi/world_calls.h"
 #include "runtime/state/own_state.h"
+#include "store/inputs/inputs.h"
 #include "world/libraries.h"
 #include "world/units.h"
 
@@ -57,6 +59,14 @@ void outputs_warn(struct onward *ow)
     }
 }
 
+/* A user who resumes a task may have changed an input on purpose. Without a state nothing can mix.
+ */
+static bool takes_new_inputs(void)
+{
+    const char *start = getenv("ONWARD_START"), *rule = getenv(INPUTS_RULE_VARIABLE);
+    return start && !strcmp(start, "1") && (!outputs.restores || (rule && !strcmp(rule, "go-on")));
+}
+
 int outputs_open(struct onward *ow, const struct items *items)
 {
     const char *wanted = getenv("ONWARD_FILES");
@@ -74,6 +84,9 @@ int outputs_open(struct onward *ow, const struct items *items)
         record += sizeof outputs.pointers;
         size -= sizeof outputs.pointers;
     }
+    /* After a task's first start, the other ranks wait for rank 0 in onward_files_begin. */
+    first_inputs_begin(ow->run.path,
+                       ow->role.rank == 0 && ow->run.incarnation > 1 && takes_new_inputs());
     int code =
         check(ow, onward_files_begin(ow->run.path, ow->role.rank, ow->role.size,
                                      ow->run.incarnation, outputs.restores ? record : NULL, size));

@@ -1,4 +1,5 @@
 unit_tests += \
+	tests/unit/files/test_first_inputs \
 	tests/unit/files/test_rollback \
 	tests/unit/files/test_setup
 files_test_cppflags = $(libfiles_la_CPPFLAGS) $(unit_cflags)
@@ -9,3 +10,6 @@ tests_unit_files_test_rollback_LDADD = $(files_test_ldadd)
 tests_unit_files_test_setup_SOURCES = tests/unit/files/test_setup.c tests/unit/files/starts.h
 tests_unit_files_test_setup_CPPFLAGS = $(files_test_cppflags)
 tests_unit_files_test_setup_LDADD = $(files_test_ldadd)
+tests_unit_files_test_first_inputs_SOURCES = tests/unit/files/test_first_inputs.c tests/unit/files/starts.h
+tests_unit_files_test_first_inputs_CPPFLAGS = $(files_test_cppflags)
+tests_unit_files_test_first_inputs_LDADD = $(files_test_ldadd)

@@ -147,6 +147,15 @@ static void write_result(void)
     }
 }
 
+static int read_steps(void)
+{
+    int steps = 0;
+    FILE *file = fopen("steps.in", "r");
+    if (!file || fscanf(file, "%d", &steps) != 1 || fclose(file) != 0)
+        MPI_Abort(MPI_COMM_WORLD, 2);
+    return steps;
+}
+
 /* Libraries clean up like this. */
 static int on_finalize(MPI_Comm comm, int key, void *value, void *extra)
 {
@@ -166,8 +175,8 @@ int main(int argc, char **argv)
     MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, on_finalize, &key, NULL);
     MPI_Comm_set_attr(MPI_COMM_SELF, key, NULL);
     catch_signals();
-    for (; step < (argc > 2 ? SLOW_STEPS : STEPS) && size <= MOST_RANKS && !is_any_warned();
-         step++) {
+    int steps = is("reads") ? read_steps() : argc > 2 ? SLOW_STEPS : STEPS;
+    for (; step < steps && size <= MOST_RANKS && !is_any_warned(); step++) {
         keep_state();
         do_step();
         if (argc > 2 && access(argv[2], F_OK) != 0)
