@@ -261,7 +261,7 @@ void first_versions_look(struct first_versions *versions, const char *run,
         snprintf(text, sizeof text, "%.300s has changed since the task began: %s%s", each->path,
                  is_kept         ? "a restart runs its first version"
                  : each->fd >= 0 ? "a restart runs the new version, because "
-                                 : "unless it is an output, its first version should be put back",
+                                 : "either it is an output, or it was edited",
                  error.text);
         listener.warn(listener.context, text);
     }

@@ -185,7 +185,8 @@ static void take_event(void *context, const json_t *logged)
     json_t *event = json_copy((json_t *)logged);
     if (!strcmp(what, "lost") && json_object_get(event, "host"))
         add_end(s, event);
-    if (!strcmp(what, "lost")) /* A replacement starts without a new mpirun. */
+    /* A replacement starts without a new mpirun. After the end, nobody would show the warning. */
+    if (!strcmp(what, "lost") && supervisor_is_running(&s->supervisor))
         starts_look_at_files(s);
     /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
     timing_see_event(s, event);
