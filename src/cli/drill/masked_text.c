@@ -10,7 +10,7 @@
 
 #include "store/io/hash.h"
 
-enum { WORDS_BEFORE = 4, KEY_BYTES = 24 };
+enum { WORDS_BEFORE = 4, NEARBY_LINES = 3, COARSE_DIGITS = 3, KEY_BYTES = 24 };
 
 struct word {
     const char *text;
@@ -80,6 +80,10 @@ static uint64_t add(json_t *table, uint64_t hash, uint64_t amount)
 struct comparison {
     json_t *places; /* the sum is not 0 where the numbers of the twins differ */
     json_t *lines;  /* how often each masked line is expected, less how often it was got */
+    json_t *fine;   /* places that have a whole number, or one with many digits */
+    json_t *timed;  /* shapes of the lines around one whose numbers differ in the twins */
+    uint64_t recent[NEARBY_LINES]; /* shapes */
+    long line_count, timed_until;
     bool may_repeat;
     struct text_difference found;
 };
@@ -92,13 +96,46 @@ static void add_numbers(struct comparison *comparison, const char *line, int sig
             add(comparison->places, place, (uint64_t)sign * mix(0, word.text, word.length));
 }
 
+static bool is_coarse(const struct word *word)
+{
+    size_t digits = 0;
+    for (size_t i = 0; i < word->length && !isalpha((unsigned char)word->text[i]); i++)
+        digits += isdigit((unsigned char)word->text[i]) && (digits > 0 || word->text[i] != '0');
+    return digits <= COARSE_DIGITS && memchr(word->text, '.', word->length - 1);
+}
+
+/* In a table of times, a short one is often equal in the twins by chance. */
+static void find_timed(struct comparison *comparison, const char *line, int sign)
+{
+    uint64_t shape = shape_of(line), place = shape;
+    bool has_number = false, differs = false;
+    (void)sign;
+    for (struct word word; next_word(&line, &word); place++) {
+        has_number |= word.is_number;
+        differs |= word.is_number && add(comparison->places, place, 0) != 0;
+        if (word.is_number && !is_coarse(&word))
+            add(comparison->fine, place, 1);
+    }
+    if (!has_number)
+        return;
+    for (int i = 0; differs && i < NEARBY_LINES; i++)
+        add(comparison->timed, comparison->recent[i], 1);
+    if (differs)
+        comparison->timed_until = comparison->line_count + 1 + NEARBY_LINES;
+    if (comparison->line_count < comparison->timed_until)
+        add(comparison->timed, shape, 1);
+    comparison->recent[comparison->line_count++ % NEARBY_LINES] = shape;
+}
+
 static uint64_t masked(const struct comparison *comparison, const char *line, long *numbers)
 {
     uint64_t place = shape_of(line), hash = place;
     int since_measure = WORDS_BEFORE;
+    bool is_timed = add(comparison->timed, place, 0) != 0;
     for (struct word word; next_word(&line, &word); place++) {
         if (word.is_number && since_measure >= WORDS_BEFORE && !is_unit(line) &&
-            add(comparison->places, place, 0) == 0) {
+            add(comparison->places, place, 0) == 0 &&
+            (!is_timed || add(comparison->fine, place, 0) != 0)) {
             hash = mix(hash, word.text, word.length);
             ++*numbers;
         }
@@ -151,10 +188,15 @@ static void each_line(struct comparison *comparison, const char *path, int sign,
 struct text_difference masked_text_compare(const char *expected, const char *twin, const char *got,
                                            bool may_repeat)
 {
-    struct comparison comparison = {json_object(), json_object(), may_repeat, {0}};
+    struct comparison comparison = {.places = json_object(),
+                                    .lines = json_object(),
+                                    .fine = json_object(),
+                                    .timed = json_object(),
+                                    .may_repeat = may_repeat};
     if (twin) {
         each_line(&comparison, expected, 1, add_numbers);
         each_line(&comparison, twin, -1, add_numbers);
+        each_line(&comparison, expected, 1, find_timed);
     }
     each_line(&comparison, expected, 1, count_line);
     each_line(&comparison, got, -1, count_line);
@@ -162,5 +204,7 @@ struct text_difference masked_text_compare(const char *expected, const char *twi
     each_line(&comparison, got, -1, find_line);
     json_decref(comparison.places);
     json_decref(comparison.lines);
+    json_decref(comparison.fine);
+    json_decref(comparison.timed);
     return comparison.found;
 }

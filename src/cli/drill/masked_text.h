@@ -2,7 +2,8 @@
  *
  * A *number* is a word with a digit in it. A line's *shape* is the line without its numbers. A
  * number is masked if the words around it speak of time or memory. So is a number at a place of a
- * shape that differs between two runs which should be equal. */
+ * shape that differs between two runs which should be equal, and a fraction of up to three digits
+ * in the lines around such a place. */
 #ifndef CLI_DRILL_MASKED_TEXT_H
 #define CLI_DRILL_MASKED_TEXT_H
 
