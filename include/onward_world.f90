@@ -52,6 +52,7 @@ contains
         if (onward_state) flush (output_unit) ! A restart does not print the earlier steps again.
     end function
 
+    ! The unit is flushed here too, since the library can do that only for a shared libgfortran.
     integer(c_int) function find_unit(descriptor) bind(c, name="onward_fortran_find_unit")
         integer(c_int), value :: descriptor
         character(32) :: path
@@ -59,6 +60,7 @@ contains
         write (path, "(a, i0)") "/proc/self/fd/", descriptor
         inquire (file=path, number=unit, iostat=status)
         find_unit = int(merge(unit, -1, status == 0), c_int)
+        if (find_unit /= -1) flush (unit, iostat=status)
     end function
 
     ! A stream counts its position a second time.

@@ -90,6 +90,15 @@ bool follow_is_changed(int fd)
     return follow_may_know(fd) && ((const struct file *)descriptors[fd].row->value)->is_changed;
 }
 
+void follow_warn(int fd, const char *text)
+{
+    files_lock();
+    const char *path = follow_path(fd);
+    if (path && follow_is_changed(fd))
+        files_warn(path, "%s", text);
+    files_unlock();
+}
+
 FILE *follow_stream(int fd)
 {
     return follow_may_know(fd) ? descriptors[fd].stream : NULL;

@@ -18,6 +18,8 @@ bool follow_may_know(int fd);
 int follow_descriptor_end(void);
 /* Returns the path of the descriptor's active file, or NULL. */
 const char *follow_path(int fd);
+/* Warns of the descriptor's file if the task has written to it. Takes the lock itself. */
+void follow_warn(int fd, const char *text);
 /* Returns whether the task has written to the descriptor's file. */
 bool follow_is_changed(int fd);
 /* The stream of stdio that has the descriptor, if a wrapper has opened it. */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "files/call.h"
+#include "files/follow.h"
 #include "world/units.h"
 
 /* The addresses are NULL unless the program has the library, shared or static. */
@@ -81,8 +82,24 @@ WRAPPER(void, _ZNSt12__basic_fileIcED1Ev, char *file)
     NEXT_CXX(_ZNSt12__basic_fileIcED1Ev)(file);
 }
 
+/* A static libstdc++ replaces the wrappers, and libc++ has other names. */
+static bool has_unknown_streams(void)
+{
+    static int answer = -1;
+    Dl_info used, own;
+    if (answer < 0)
+        answer = dlsym(RTLD_DEFAULT, "_ZNSt3__14coutE") ||
+                 (dladdr(dlsym(RTLD_DEFAULT, "_ZNSt12__basic_fileIcED1Ev"), &used) &&
+                  dladdr(&filebufs, &own) && used.dli_fbase != own.dli_fbase && filebufs.room == 0);
+    return answer;
+}
+
 void libraries_flush(void)
 {
+    for (int fd = 0; fd < follow_descriptor_end() && has_unknown_streams(); fd++)
+        if (follow_stream(fd))
+            follow_warn(fd, "may lack lines after a restart, unless the block flushes it: onward "
+                            "can flush the streams of a shared libstdc++ only");
     pthread_mutex_lock(&filebufs.mutex);
     for (size_t i = 0; i < filebufs.count; i++) {
         int (**functions)(void *) = *(int (***)(void *))(void *)filebufs.at[i];

@@ -50,6 +50,14 @@ static int number_of(int fd, ino_t inode)
     return number != NO_UNIT && _gfortran_fnum_i4(&number) == fd ? number : NO_UNIT;
 }
 
+static void name_units(void)
+{
+    for (int fd = 0; module_find && fd < follow_descriptor_end(); fd++)
+        if (follow_may_know(fd) && module_find(fd) != NO_UNIT)
+            follow_warn(fd, "stays open in a Fortran library other than the shared libgfortran, so "
+                            "a restart may write to a wrong position in it");
+}
+
 void units_flush(void)
 {
     struct stat status;
@@ -57,8 +65,10 @@ void units_flush(void)
     if (_gfortran_flush_i4)
         _gfortran_flush_i4(NULL); /* This leaves out the units of NEWUNIT. */
     if (!_gfortran_flush_i4 || !_gfortran_fnum_i4 || !_gfortran_ftell_i8_sub ||
-        !_gfortran_fseek_sub)
+        !_gfortran_fseek_sub) {
+        name_units();
         return;
+    }
     for (int fd = 0; fd < follow_descriptor_end() && listed.count < MOST_UNITS; fd++) {
         int number =
             follow_may_know(fd) && fstat(fd, &status) == 0 ? number_of(fd, status.st_ino) : NO_UNIT;

@@ -108,9 +108,7 @@ static void on_program_exit(int status, void *context)
     (void)context;
     if (getpid() != world.process || !world.ow) /* A forked child inherits this handler. */
         return;
-    fflush(NULL);
-    if (status == 0) /* After an error a library may still hold the lock of a file. */
-        libraries_flush();
+    fflush(NULL); /* The destructors of the other libraries have already run. */
     outputs_warn(world.ow);
     if (status != 0)
         marks_ask_launcher(world.ow, NOTICE_ABORT, status);
