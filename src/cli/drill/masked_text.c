@@ -108,19 +108,19 @@ static bool is_coarse(const struct word *word)
 static void find_timed(struct comparison *comparison, const char *line, int sign)
 {
     uint64_t shape = shape_of(line), place = shape;
-    bool has_number = false, differs = false;
+    bool has_number = false, has_fine = false, differs = false;
     (void)sign;
     for (struct word word; next_word(&line, &word); place++) {
         has_number |= word.is_number;
         differs |= word.is_number && add(comparison->places, place, 0) != 0;
         if (word.is_number && !is_coarse(&word))
-            add(comparison->fine, place, 1);
+            has_fine = add(comparison->fine, place, 1) != 0;
     }
     if (!has_number)
         return;
     for (int i = 0; differs && i < NEARBY_LINES; i++)
         add(comparison->timed, comparison->recent[i], 1);
-    if (differs)
+    if (differs || (!has_fine && comparison->line_count < comparison->timed_until))
         comparison->timed_until = comparison->line_count + 1 + NEARBY_LINES;
     if (comparison->line_count < comparison->timed_until)
         add(comparison->timed, shape, 1);

@@ -162,6 +162,7 @@ START_TEST(a_large_file_is_renamed_and_not_copied)
     }
     DO(stat("model", &after));
     ck_assert(after.st_mode == before.st_mode && after.st_size == 3);
+    ck_assert(after.st_ino != before.st_ino);
     START (2, 1) {
     }
     DO(stat("model", &after));
