@@ -11,7 +11,7 @@ from .._runtime.wire import HEAD
 
 _VERSION = 1
 WELCOME, GO, SAVE = 1, 2, 3
-ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART = range(16, 24)
+ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS = range(16, 25)
 _TEXT_BYTES = 255
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.

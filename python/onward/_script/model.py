@@ -75,7 +75,7 @@ def write_frozen(capture: Capture, tensors: Dict[str, Any], run: str, rank: int,
     """Each rank begins at another file, so that ranks with equal weights share the writing."""
     names = {each[0] for each in tensors.values() if each}
     wanted = sorted({checksum: data for entry, data, checksum in capture.constants.values()
-                     if checksum in names or entry.is_heavy and "._parameters[" in entry.name()}.items())
+                     if checksum in names or isinstance(entry.get(), torch.nn.Parameter)}.items())
     folder, first = frozen_file.folder_of(run), len(wanted) * rank // ranks
     for name, data in wanted[first:] + wanted[:first]:
         if not os.path.exists(os.path.join(folder, name)):

@@ -132,6 +132,8 @@ class Start:
     def end(self, is_well: bool) -> None:
         if os.getpid() != self._process:
             return
+        if not is_well:
+            self.member.send(member.FAILS)
         was_on_the_way = self.place.is_on_the_way
         if was_on_the_way and is_well:
             self.differ(f"rank {self.rank} has ended without coming to step {self.member.restored_step} again")

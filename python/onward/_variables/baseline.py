@@ -34,7 +34,7 @@ def is_flat(values: Iterable[Any]) -> bool:
 
 
 def is_heavy(value: Any) -> bool:
-    return issubclass(type(value), (torch.nn.Module, torch.optim.Optimizer))
+    return issubclass(type(value), (torch.nn.Module, torch.nn.Parameter, torch.optim.Optimizer))
 
 
 def items_of(value: Any) -> Any:

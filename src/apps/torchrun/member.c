@@ -43,14 +43,17 @@ struct member {
     uint64_t restored_bytes; /* of the part that is still in the runtime's buffer; 0: none */
     int64_t restored_step;
     int64_t rest_ns; /* when to ask for a checkpoint of the restored step again */
+    double failed_s; /* when an exception reached the script's top, or 0 */
     bool is_welcomed, has_arrived, has_stepped, is_over;
-    bool is_apart; /* The ranks have been at different places after the same step. */
+    bool is_stopped; /* before the task's first step */
+    bool is_apart;   /* The ranks have been at different places after the same step. */
     struct wire_message message;
 };
 
 /* The values of a meeting. The members learn the maximum of each. */
 enum {
     MEET_RUNS,
+    MEET_IS_STOPPED,
     MEET_LACKS_SNAPSHOT,
     MEET_PLACE,
     MEET_NEGATED_PLACE,
@@ -61,8 +64,10 @@ enum {
 _Noreturn static void die(struct member *member, int signal_number, int exit_status)
 {
     rank_process_close(member->process, false);
-    if (signal_number == 0)
+    if (signal_number == 0) {
         marks_tell_exit(member->ow, exit_status);
+        _exit(exit_status);
+    }
     if (signal_number == SIGSEGV || signal_number == SIGABRT || signal_number == SIGBUS) {
         setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
         signal(signal_number, SIG_DFL);
@@ -117,10 +122,12 @@ _Noreturn static void take_difference(struct member *member, const char *text)
 static void look_at_end(struct member *member)
 {
     const struct runner_result *result = &member->process->result;
-    if (!member->process->has_ended || (result->exit_status == 0 && result->signal == 0))
+    if (!member->process->has_ended || member->is_stopped ||
+        (result->exit_status == 0 && result->signal == 0))
         return;
-    if (result->signal == 0)
-        sleep_s(others_first_s);
+    double wait_s = others_first_s - (member->failed_s > 0 ? clock_now_s() - member->failed_s : 0);
+    if (result->signal == 0 && wait_s > 0)
+        sleep_s(wait_s);
     if (result->signal == 0 && member->ow->complete_step == 0 &&
         member->process->settings->max_restarts == 0)
         abort_task(member, result->exit_status);
@@ -152,8 +159,8 @@ static void welcome(struct member *member)
               1);
     free(text);
     member->is_welcomed = true;
-    atomic_store(&ow->marks.now.program,
-                 member->process->pid); /* for `onward stacks`, and SIGSTOP */
+    /* `onward stacks` and the search for stopped processes look at this process. */
+    atomic_store(&ow->marks.now.program, member->process->pid);
 }
 
 /* Returns false once the task has ended. */
@@ -202,8 +209,7 @@ static void rest(struct member *member, bool wants_checkpoint)
 {
     struct onward *ow = member->ow;
     bool stops = worker_checkpoint_stops(ow);
-    if (stops && ow->complete_step == 0)
-        onward_give_up(ow, ONWARD_ERR_STOPPED, "stopped before the script's first step");
+    member->is_stopped |= stops && ow->complete_step == 0;
     if (ow->in_step || ow->complete_step == 0)
         return;
     if (worker_checkpoint_is_due(ow)) {
@@ -237,6 +243,9 @@ static bool take_message(struct member *member)
             retries_succeed(ow->run.path, member->retries);
         member->retries.attempt = 0;
         return false;
+    case SCRIPT_FAILS:
+        member->failed_s = clock_now_s();
+        return false;
     case SCRIPT_DIFFERS:
         take_difference(member, member->message.bytes);
     case SCRIPT_RESTART:
@@ -255,6 +264,10 @@ static bool await_message(struct member *member, enum script_message kind)
         has_ended = process->has_ended;
         if (!member->has_stepped)
             rest(member, false);
+        if (member->is_stopped) {
+            rank_process_close(process, true);
+            break;
+        }
         rank_process_wait(process, has_ended ? 0 : IDLE_NS, true);
         if (process->socket >= 0 && !member->is_welcomed)
             welcome(member);
@@ -318,11 +331,15 @@ static bool follow_step(struct member *member)
 {
     struct onward *ow = member->ow;
     bool runs = await_message(member, SCRIPT_STEP);
-    int64_t values[MEET_COUNT] = {runs, true, INT64_MIN, INT64_MIN, 0};
+    int64_t values[MEET_COUNT] = {runs, member->is_stopped, true, INT64_MIN, INT64_MIN, 0};
     bool holds = runs && serve_step(member, values);
     uint64_t size = 0;
     if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
         return check(member, ONWARD_ERR_LOST);
+    if (values[MEET_IS_STOPPED]) { /* Only now, since mpirun kills all when one member exits. */
+        onward_give_up(ow, ONWARD_ERR_STOPPED, "stopped before the script's first step");
+        return check(member, ONWARD_ERR_LOST);
+    }
     if (!runs)
         begin_first_step(member);
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
@@ -348,8 +365,7 @@ static void await_replacement(struct member *member)
     char text[WARNING_BYTES];
     snprintf(text, sizeof text,
              "too few hosts are left for the ranks: the task saves step %lld, and waits %g s for "
-             "another "
-             "host (--wait)",
+             "another host (--wait)",
              (long long)ow->complete_step, wait_s);
     if (ow->role.rank == 0)
         onward_warn(ow, text);
@@ -358,7 +374,8 @@ static void await_replacement(struct member *member)
                         ow->state->copies.saved_step >= ow->complete_step;
         mark_place(ow, BEAT_FINAL);
         rest(member, !is_saved);
-        if (clock_now_s() > end_s + (is_saved ? 0 : ow->options.reform_limit_s + 600))
+        if (member->is_stopped ||
+            clock_now_s() > end_s + (is_saved ? 0 : ow->options.reform_limit_s + 600))
             onward_give_up(ow, ONWARD_ERR_STOPPED, "too few hosts are left for the ranks");
     }
 }
@@ -396,7 +413,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
     else if (start(&member, &order))
         while (follow_step(&member))
             ;
-    rank_process_close(process, ow->complete_step == 0);
+    rank_process_close(process, false);
     atomic_store(&ow->marks.now.program, 0);
     if (!member.is_over)
         onward_finish(ow);

@@ -7,10 +7,10 @@
 #define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
 #define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
 #define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S"  /* for the replacement of a lost host */
-#define SCRIPT_UNCHECKED_VARIABLE                                                                  \
-    "ONWARD_UNCHECKED"                              /* The user accepts a restore that differs.    \
-                                                     */
-#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL" /* the step to save or 0, and the last step */
+#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the step to save or 0, and the last step */
+
+/* With this the user accepts a restore that differs. */
+#define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED"
 
 enum { SCRIPT_VERSION = 1 };
 
@@ -28,7 +28,8 @@ enum script_message {
     SCRIPT_WARNING,      /* the text */
     SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
     SCRIPT_DIFFERS,      /* They have not; the text */
-    SCRIPT_RESTART       /* The script has to start again; the reason */
+    SCRIPT_RESTART,      /* The script has to start again; the reason */
+    SCRIPT_FAILS /* The script is about to exit with an error, which its peers will follow. */
 };
 
 #endif

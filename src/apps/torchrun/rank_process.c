@@ -200,6 +200,7 @@ void rank_process_close(struct rank_process *process, bool with_grace)
         rank_process_wait(process, LOOK_NS, true);
     runner_stop(process->runner, false);
     process->runner = NULL;
+    process->has_ended = true;
     for (int i = 0; i < 2; i++) {
         gang_tee_look(&process->tees[i], true);
         gang_tee_close(&process->tees[i]);

@@ -179,8 +179,8 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.grace_s = settings_export_grace(record);
     settings.job.give_back = options->job.give_back || options->job.nodes.most > 0;
     settings.job.nodes = options->job.nodes;
-    settings.relay = *paths->relay ? paths->relay : NULL;
-    settings.preloader = paths->script.preloader[0] ? paths->script.preloader : NULL;
+    settings.residents.relay = *paths->relay ? paths->relay : NULL;
+    settings.residents.preloader = paths->script.preloader[0] ? paths->script.preloader : NULL;
     settings.variables = &paths->line.variables;
     struct plain_settings plain = {.restart_command = record->plain.restart_command,
                                    .restart_file = record->plain.restart_file,

@@ -117,6 +117,9 @@ static int tell_answer(const struct ask_input *input, const struct answer *answe
     }
     if (stops && now->status.step_count >= RUNDIR_ENDLESS_STEPS)
         snprintf(text, sizeof text, "is %s", now->state);
+    else if (stops && now->status.checkpoint_step < 0)
+        snprintf(text, sizeof text, "%s at step %lld, without a checkpoint", now->state,
+                 (long long)now->status.step);
     else if (stops)
         snprintf(text, sizeof text, "%s at step %lld, checkpoint of step %lld", now->state,
                  (long long)now->status.step, (long long)now->status.checkpoint_step);

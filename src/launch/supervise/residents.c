@@ -37,12 +37,12 @@ static json_t *encode_directory(void)
 /* Hosts without ranks get a preloader too, since they may replace a lost host. */
 static void order_preloaders(const struct supervision *s)
 {
-    for (uint32_t host = 0; s->settings->preloader && host < s->places->count; host++) {
+    for (uint32_t host = 0; s->settings->residents.preloader && host < s->places->count; host++) {
         struct link *link = s->keepers.links[host];
         if (!link || link->has_failed)
             continue;
         json_t *arguments = json_array();
-        for (const char *const *word = s->settings->preloader; *word; word++)
+        for (const char *const *word = s->settings->residents.preloader; *word; word++)
             add(arguments, *word);
         link_send(link, json_pack("{s:s, s:o, s:o*}", "order", "preloader", "arguments", arguments,
                                   "directory", encode_directory()));
@@ -57,7 +57,7 @@ void residents_prepare(struct supervision *s, struct command_settings *command)
     order_preloaders(s);
     if (!s->supervisor.policy.is_resident)
         return;
-    command->program = &s->settings->relay;
+    command->program = &s->settings->residents.relay;
     command->program_count = 1;
     command->has_relays = true;
     setenv("ONWARD_NO_SPAWN", "1", 1);

@@ -106,7 +106,7 @@ static void open_supervisor(struct supervision *s)
         .job_end_s = settings->end_time_s > 0 ? now_s + left_s : 0,
         .is_new = settings->incarnation <= 1,
         .is_plain = settings->plain != NULL,
-        .is_resident = settings->relay != NULL,
+        .is_resident = settings->residents.relay != NULL,
         .refills = settings->respawns && !settings->has_commands,
         .refills_soon = settings->waits_for_members,
         .takes_back = !settings->has_commands,

@@ -44,8 +44,10 @@ struct supervise_settings {
         bool give_back;          /* hosts that are drained go back to Slurm */
         struct node_range nodes; /* of --grow */
     } job;
-    const char *relay;            /* the path of onward-relay if the program is resident, or NULL */
-    const char *const *preloader; /* a command that each keeper runs beside mpirun, or NULL */
+    struct {
+        const char *relay; /* the path of onward-relay if the program is resident, or NULL */
+        const char *const *preloader;   /* a command that each keeper runs beside mpirun, or NULL */
+    } residents;                        /* These processes outlive mpirun. */
     const struct word_list *variables;  /* NAME=VALUE from -x, for resident programs */
     const struct plain_settings *plain; /* NULL if the program uses libonward */
     const struct viewer *viewer;
