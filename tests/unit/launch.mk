@@ -106,3 +106,6 @@ EXTRA_DIST += tests/unit/cli/report/report_lib.sh
 unit_tests += tests/unit/host/keeper/test_channel
 tests_unit_host_keeper_test_channel_CPPFLAGS = $(libhost_la_CPPFLAGS) $(unit_cflags)
 tests_unit_host_keeper_test_channel_LDADD = libhost.la $(store_test_ldadd)
+unit_tests += tests/unit/host/setup/test_local_ranks
+tests_unit_host_setup_test_local_ranks_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_host_setup_test_local_ranks_LDADD = libcli.la $(store_test_ldadd)
