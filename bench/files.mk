@@ -82,3 +82,6 @@ EXTRA_DIST += bench/relay bench/python_frozen.py bench/relay_train.py
 
 # Lightning and Hugging Face beside their own DDP; see doc/users/bench.md.
 EXTRA_DIST += bench/trainers.py bench/trainers_train.py
+
+# An unchanged script under onward torchrun; see doc/users/bench.md.
+EXTRA_DIST += bench/scripts.py bench/scripts_train.py

@@ -96,7 +96,11 @@ TOTALS: Dict[str, Callable[[Run], float]] = {
 
 def median_and_range(measured: Sequence[float]) -> str:
     values = [each for each in measured if not math.isnan(each)]
-    note = f"still down in {len(measured) - len(values)} of {len(measured)}" if len(values) < len(measured) else ""
+    note = (
+        f"still down in {len(measured) - len(values)} of {len(measured)}"
+        if len(values) < len(measured)
+        else ""
+    )
     if not values:
         return note or "not tried"
     middle, least, most = (f"{value:,.0f}" if value >= 10 else f"{value:.2g}"
@@ -117,8 +121,10 @@ def print_table(systems: Dict[str, List[Run]]) -> None:
             print("|", title, "|", " | ".join(map(median_and_range, cells)), "|")
     for system, runs in systems.items():
         if any(run.usual_s > STARVED * run.step_s for run in runs):
-            print(f"\nThe usual step of {system} took over {STARVED} times its sleep: this machine is too slow or "
-                  "too busy for these figures. Try a larger STEP_S.")
+            print(
+                f"\nThe usual step of {system} took over {STARVED} times its sleep: this machine is "
+                "too slow or too busy for these figures. Try a larger STEP_S."
+            )
 
 
 def draw(runs: List[Run], path: Path) -> None:

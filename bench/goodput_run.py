@@ -68,12 +68,16 @@ class Run:
 
     def start_all(self) -> None:
         if self.options.system.startswith("onward"):
-            verb, command = ("run", ["--", sys.executable]) if self.options.system == "onward" else ("torchrun", [])
+            verb, command = (
+                ("run", ["--", sys.executable]) if self.options.system == "onward" else ("torchrun", [])
+            )
             # A restore would take back the notes and the faults, unless their folder counts as a cache.
             self.start("n0", "onward", shlex.join([
-                "env", f"PYTHON_EXEC={sys.executable}", f"XDG_CACHE_HOME={self.directory}", self.options.onward, verb, "--dir", str(self.directory),
-                "--task", "task", "--hosts", "n[0-3]:1", "--agent", self.options.agent, "--max-restarts", "100",
-                "--detect", str(SILENCE_S), "--hang", str(SILENCE_S if command else 0), *command, *self.program]))
+                "env", f"PYTHON_EXEC={sys.executable}", f"XDG_CACHE_HOME={self.directory}",
+                self.options.onward, verb, "--dir", str(self.directory), "--task", "task",
+                "--hosts", "n[0-3]:1", "--agent", self.options.agent, "--max-restarts", "100",
+                "--detect", str(SILENCE_S), "--hang", str(SILENCE_S if command else 0),
+                *command, *self.program]))
         for host in HOSTS:
             self.start_peer(host)
 
@@ -102,7 +106,8 @@ class Run:
             self.start_peer(host)
         elif kind == "wrong":
             (self.directory / f"{host}.fault").unlink()
-        if self.options.system.startswith("onward") and kind in ("link", "wrong"):  # This ends the quarantine.
+        # onward keeps such a host in quarantine until it is told of the repair.
+        if self.options.system.startswith("onward") and kind in ("link", "wrong"):
             for each in "n2", host:
                 subprocess.run([self.options.onward, "undrain", "--no-wait", "--dir", self.directory, "task",
                                 each], stdout=subprocess.DEVNULL, check=False, timeout=60)

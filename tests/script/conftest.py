@@ -82,16 +82,25 @@ class Task:
         address, memory = next(_addresses), os.memfd_create("snapshot")
         os.write(memory, self.snapshots.get(step, b""))
         self._starts += 1
-        facts = {"rank": 0, "ranks": 1, "start": self._starts, "is_careful": is_careful, "is_unchecked": False,
-                 "drill": None}
+        facts = {
+            "rank": 0,
+            "ranks": 1,
+            "start": self._starts,
+            "is_careful": is_careful,
+            "is_unchecked": False,
+            "drill": None,
+        }
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
             listener.bind("\0" + address)
             listener.listen()
             listener.settimeout(600)
             child = _fork(self.work, variables, work)
             with listener.accept()[0] as connection:
-                socket.send_fds(connection, [HEAD.pack(member.WELCOME, 1, step, 0, 0) + json.dumps(facts).encode()],
-                                [memory])
+                socket.send_fds(
+                    connection,
+                    [HEAD.pack(member.WELCOME, 1, step, 0, 0) + json.dumps(facts).encode()],
+                    [memory],
+                )
                 outcome = self._serve(connection, memory, saves)
         outcome.status, outcome.result = os.waitpid(child, 0)[1], self._result(self.work)
         os.close(memory)

@@ -38,7 +38,9 @@ def tick():
 
 
 def network():
-    return nn.Sequential(nn.Linear(4, 40), nn.BatchNorm1d(40), nn.Dropout(0.2), nn.Linear(40, 40), nn.Linear(40, 1))
+    return nn.Sequential(
+        nn.Linear(4, 40), nn.BatchNorm1d(40), nn.Dropout(0.2), nn.Linear(40, 40), nn.Linear(40, 1)
+    )
 
 
 def begin():
@@ -375,7 +377,10 @@ def compiled():
             x = layer(x)
         return x + next(model.parameters()).sum()
 
-    whole, step = torch.compile(layers, backend="eager", fullgraph=True), torch.compile(optimizer.step, backend="eager")
+    whole, step = (
+        torch.compile(layers, backend="eager", fullgraph=True),
+        torch.compile(optimizer.step, backend="eager"),
+    )
     for _ in range(12):
         whole(torch.randn(4, 4)).square().mean().backward()
         step()
@@ -403,7 +408,11 @@ def writing():
             logging.info("step %d", step)
             print("ends", step, file=late)
     late.close()
-    texts = [open(path).read() for name in ("log.csv", "log.txt", "late.txt") for path in glob.glob(f"run-*/{name}")]
+    texts = [
+        open(path).read()
+        for name in ("log.csv", "log.txt", "late.txt")
+        for path in glob.glob(f"run-*/{name}")
+    ]
     return model, texts, torch.load(f"{folder}/last.pt")
 
 
@@ -415,8 +424,12 @@ def tensorboard():
     for step in range(STEPS):
         writer.add_scalar("loss", update(model, optimizer, torch.randn(4, 4)), step)
     writer.close()
-    return len(glob.glob("runs/*")), [(event.step, value.simple_value) for path in sorted(glob.glob("runs/*/*"))
-                                      for event in LegacyEventFileLoader(path).Load() for value in event.summary.value]
+    return len(glob.glob("runs/*")), [
+        (event.step, value.simple_value)
+        for path in sorted(glob.glob("runs/*/*"))
+        for event in LegacyEventFileLoader(path).Load()
+        for value in event.summary.value
+    ]
 
 
 def mlflow_run():
@@ -461,7 +474,11 @@ def hugging_face():
         save_total_limit=2, logging_steps=4, use_cpu=True, report_to=[], remove_unused_columns=False),
         train_dataset=Items(), data_collator=collate)
     trainer.train()
-    return trainer.model, [each.get("loss") for each in trainer.state.log_history], sorted(glob.glob("out/*/*"))
+    return (
+        trainer.model,
+        [each.get("loss") for each in trainer.state.log_history],
+        sorted(glob.glob("out/*/*")),
+    )
 
 
 def lightning():
@@ -485,8 +502,9 @@ def lightning():
             return torch.optim.AdamW(self.parameters(), 1e-2)
 
     model = Model()
-    lightning.Trainer(max_epochs=3, accelerator="cpu", logger=lightning.pytorch.loggers.CSVLogger("."),
-                      log_every_n_steps=2).fit(model, DataLoader(Items(), 4, shuffle=True), DataLoader(Items(8), 4))
+    lightning.Trainer(
+        max_epochs=3, accelerator="cpu", logger=lightning.pytorch.loggers.CSVLogger("."), log_every_n_steps=2
+    ).fit(model, DataLoader(Items(), 4, shuffle=True), DataLoader(Items(8), 4))
     return model, [open(path).read() for path in glob.glob("*/*/metrics.csv")], glob.glob("*/*/checkpoints/*")
 
 
@@ -550,7 +568,11 @@ def describe(value):
         return [(repr(key), describe(each)) for key, each in value.items()]
     if isinstance(value, (list, tuple)):
         return [describe(each) for each in value]
-    return hashlib.sha256(value.detach().numpy().tobytes()).hexdigest()[:8] if torch.is_tensor(value) else repr(value)
+    return (
+        hashlib.sha256(value.detach().numpy().tobytes()).hexdigest()[:8]
+        if torch.is_tensor(value)
+        else repr(value)
+    )
 
 
 if __name__ == "__main__":

@@ -37,7 +37,9 @@ def test_comes_back(task, shape):
         assert again.result["ticks"] <= expected["ticks"] - step + 6 or not expected["ticks"], step
 
 
-@pytest.mark.parametrize("shape", ["epochs", "opened_again", "sliced", "phases", "odd_variables", "prefetched"])
+@pytest.mark.parametrize(
+    "shape", ["epochs", "opened_again", "sliced", "phases", "odd_variables", "prefetched"]
+)
 def test_comes_back_from_a_restored_start(task, shape):
     made = task(shape)
     expected = made.run_plain()
@@ -47,7 +49,9 @@ def test_comes_back_from_a_restored_start(task, shape):
     assert made.start(max(made.snapshots)).result["value"] == expected["value"]
 
 
-@pytest.mark.parametrize("shape", ["long_loader", "stateful_stream", "stateful_stream_ahead", "stateful_loader"])
+@pytest.mark.parametrize(
+    "shape", ["long_loader", "stateful_stream", "stateful_stream_ahead", "stateful_loader"]
+)
 def test_loads_no_skipped_batch(task, shape):
     needs(LIBRARIES.get(shape, "torch"))
     made, expected, _ = begun(task, shape)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# An unchanged script under onward torchrun loses a node and takes the spare, is preempted WAYS times at random moments,
+# An unchanged script under onward torchrun loses a node and takes the spare, is preempted PREEMPTIONS times at random moments,
 # loses another node and waits for it, and ends as under torchrun.
 # shellcheck source=tests/slurm/lib.sh
 . "${srcdir:-.}/tests/slurm/lib.sh"
@@ -42,6 +42,7 @@ await 120 status_is job ".checkpoint_step == $waiting_at"
 ! on n0 'pgrep -f "onward-rank/.*train.py"' || fail "a script runs on the crowded host"
 rm "$CUES/slow"
 "$slurm" boot n2
-job_ends 900 "$job" COMPLETED 0:0
+# Slurm remembers the preemption, and requeues the job once more after its end.
+await 900 status_is job '.state == "complete" and (.owned | not)'
 is_as_under_torchrun job "$work/job.log"
 nothing_runs n0 n2

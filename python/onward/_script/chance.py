@@ -1,8 +1,8 @@
 """Makes the setup of a new start repeat the first one: the same seeds, the same clock, the same names.
 
-Until the first step has ended, each function of the table notes its results by the line that calls it. A later
-start gets those results again. So a script without a seed splits its data alike, and a folder that is named
-by the clock keeps its name.
+Until the first step has ended, each function of the table notes its results by the line that calls it. A
+later start gets those results again. So a script without a seed splits its data alike, and a folder that
+is named by the clock keeps its name.
 """
 import ctypes
 import datetime
@@ -88,7 +88,10 @@ class Chance:
         frame = sys._getframe(2)
         if not self.is_on or not (for_libraries or is_own_file(frame.f_code.co_filename)):
             return value
-        key, results = f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}:{name}", self.record["results"]
+        key, results = (
+            f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}:{name}",
+            self.record["results"],
+        )
         count = self._counts[key] = self._counts.get(key, -1) + 1
         if count < len(results.get(key, ())):
             return results[key][count]
@@ -129,7 +132,11 @@ class Chance:
 
     def _wrap_clock(self) -> None:
         """A subclass in the place of datetime would break isinstance(), so the class itself is changed."""
-        for kind, name in ((datetime.datetime, "now"), (datetime.datetime, "utcnow"), (datetime.date, "today")):
+        for kind, name in (
+            (datetime.datetime, "now"),
+            (datetime.datetime, "utcnow"),
+            (datetime.date, "today"),
+        ):
             def read(asking: Any, *zone: Any, plain: Any = vars(kind)[name], **named: Any) -> Any:
                 value = plain(asking, *zone, **named)
                 if not place.is_on() or asking not in (datetime.datetime, datetime.date):

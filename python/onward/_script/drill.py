@@ -1,5 +1,5 @@
-"""A rank's part in `onward drill torchrun` (src/cli/drill/script_drill.c): one copy, one kill, and a description
-of all variables after the last step."""
+"""A rank's part in `onward drill torchrun` (src/cli/drill/script_drill.c): one copy, one kill, and a
+description of all variables after the last step."""
 import hashlib
 import json
 import math
@@ -51,7 +51,7 @@ def _describe(entry: Entry, name: str) -> Iterator[Tuple[str, Tuple[str, Optiona
 
 
 def _describe_all(baseline: Baseline) -> Dict[str, Tuple[str, Optional[float]]]:
-    found = {}
+    found: Dict[str, Tuple[str, Optional[float]]] = {}
     for entry in (*(each for name, each in baseline.roots.items() if ":" in name), *baseline.entries):
         root = entry
         while root.parent:
@@ -92,7 +92,8 @@ class Drill:
             json.dump({"is_restored": self._is_restored, "variables": variables}, file)
         files.flush()
         output.flush()
-        self._start.member.end_step(step + 1, 0, False, None)  # The answer comes once all ranks have ended `step`.
+        # The answer comes once all ranks have ended `step`.
+        self._start.member.end_step(step + 1, 0, False, None)
         for child in multiprocessing.active_children():
             child.kill()
         os._exit(0)

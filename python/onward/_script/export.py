@@ -1,4 +1,4 @@
-"""Writes the model in a checkpoint of `onward torchrun` as a .safetensors file, from the pieces of all ranks."""
+"""Joins the pieces of a model in a checkpoint of `onward torchrun` into a .safetensors file."""
 import json
 import mmap
 import os
@@ -12,9 +12,9 @@ import torch
 from .._variables import memory
 from . import model, snapshot
 
-_TYPES = {"float64": "F64", "float32": "F32", "float16": "F16", "bfloat16": "BF16", "int64": "I64", "int32": "I32",
-          "int16": "I16", "int8": "I8", "uint8": "U8", "bool": "BOOL", "float8_e4m3fn": "F8_E4M3",
-          "float8_e5m2": "F8_E5M2", "complex64": "C64"}
+_TYPES = {"float64": "F64", "float32": "F32", "float16": "F16", "bfloat16": "BF16", "int64": "I64",
+          "int32": "I32", "int16": "I16", "int8": "I8", "uint8": "U8", "bool": "BOOL",
+          "float8_e4m3fn": "F8_E4M3", "float8_e5m2": "F8_E5M2", "complex64": "C64"}
 
 
 def _map_array(path: str) -> Tuple[mmap.mmap, int, int]:
@@ -35,7 +35,9 @@ class _Ranks:
         self._tables: List[List[Tuple[bytes, int, int]]] = []
         while start < end:
             size, table = snapshot.read_table(self._mapped, start)
-            self._tables.append([(digest, offset and start + offset, length) for digest, offset, length in table])
+            self._tables.append(
+                [(digest, offset and start + offset, length) for digest, offset, length in table]
+            )
             start += size
         self._stored = {digest: offset for table in self._tables for digest, offset, _ in table if offset}
         self.models = [json.loads(bytes(memory.as_buffer(self._blob(rank, snapshot.MANIFEST))))["model"]
@@ -43,8 +45,13 @@ class _Ranks:
 
     def _blob(self, rank: int, index: int) -> Any:
         digest, offset, size = self._tables[rank][index]
-        return torch.frombuffer(self._mapped, dtype=torch.uint8, offset=offset or self._stored[digest], count=size) \
-            if size else torch.empty(0, dtype=torch.uint8)
+        return (
+            torch.frombuffer(
+                self._mapped, dtype=torch.uint8, offset=offset or self._stored[digest], count=size
+            )
+            if size
+            else torch.empty(0, dtype=torch.uint8)
+        )
 
     def piece(self, rank: int, name: str) -> Any:
         found = self.models[rank][name]
@@ -59,11 +66,15 @@ class _Ranks:
         first = self.piece(ranks[0], name)
         shape, place, is_buffer = self.models[ranks[0]][name][5:]
         if place == "flat":
-            return torch.cat([self.piece(rank, name) for rank in ranks])[:torch.Size(shape).numel()].view(shape)
+            return torch.cat([self.piece(rank, name) for rank in ranks])[: torch.Size(shape).numel()].view(
+                shape
+            )
         if place is None:
             if not is_buffer and any(not _has_same_bits(first, self.piece(rank, name)) for rank in ranks[1:]):
-                raise ValueError(f"the ranks have different values of {name}, and nothing says how they join; "
-                                 "expected replicas, DTensors or ZeRO")
+                raise ValueError(
+                    f"the ranks have different values of {name}, and nothing says how they join; "
+                    "expected replicas, DTensors or ZeRO"
+                )
             return first
         whole = torch.zeros(shape, dtype=first.dtype)
         for rank in ranks:
@@ -102,8 +113,11 @@ def _write(ranks: _Ranks, variable: Optional[str], path: str) -> None:
         if not found[name]:
             raise ValueError(f"{name} is no ordinary tensor")
         size = torch.Size(found[name][5]).numel() * _dtype(found[name][1]).itemsize
-        header[name[len(prefix):]] = {"dtype": _TYPES[found[name][1].rpartition(".")[2]], "shape": found[name][5],
-                                      "data_offsets": [end, end + size]}
+        header[name[len(prefix):]] = {
+            "dtype": _TYPES[found[name][1].rpartition(".")[2]],
+            "shape": found[name][5],
+            "data_offsets": [end, end + size],
+        }
         end += size
     text = json.dumps(header).encode()
     text += b" " * (-len(text) % 8)
@@ -117,7 +131,7 @@ def _write(ranks: _Ranks, variable: Optional[str], path: str) -> None:
 
 
 def main(words: List[str]) -> None:
-    """The words are the run directory, the checkpoint as an .npz file, the new file, and a model's variable."""
+    """The words are the run directory, the checkpoint as .npz, the new file, and a model's variable."""
     run, source, path, *variable = words
     unfinished = f"{source}.safetensors"
     try:

@@ -91,7 +91,8 @@ def note(step: int) -> bytes:
 
 def warnings() -> List[str]:
     _library.onward_files_warning.restype = ctypes.c_char_p
-    return [os.fsdecode(text) for text in iter(_library.onward_files_warning, None)]
+    texts: Iterator[bytes] = iter(_library.onward_files_warning, None)
+    return [os.fsdecode(text) for text in texts]
 
 
 @contextlib.contextmanager

@@ -54,13 +54,15 @@ class Journal:
 
     def write(self, fingerprint: Fingerprint) -> None:
         try:
-            os.pwrite(self._descriptor, _RECORD.pack(*fingerprint), fingerprint.step % _RING_STEPS * _RECORD.size)
+            os.pwrite(
+                self._descriptor, _RECORD.pack(*fingerprint), fingerprint.step % _RING_STEPS * _RECORD.size
+            )
         except OSError:  # A full disk only leaves fewer steps to compare.
             pass
 
 
 class Collector:
-    """Gathers the running step's fingerprint. A loss on a GPU is read once it is there, so that no step waits."""
+    """Gathers the running step's fingerprint. A loss on a GPU is read later, so that no step waits."""
 
     def __init__(self) -> None:
         self.has_gpu = False
@@ -70,8 +72,13 @@ class Collector:
 
     def note_batch(self, batch: Any, _iterator: Any) -> None:
         for tensor in _tensors(batch):
-            if type(tensor) is torch.Tensor and tensor.device.type == "cpu" and tensor.layout is torch.strided \
-                    and not tensor.is_nested and tensor.is_contiguous():
+            if (
+                type(tensor) is torch.Tensor
+                and tensor.device.type == "cpu"
+                and tensor.layout is torch.strided
+                and not tensor.is_nested
+                and tensor.is_contiguous()
+            ):
                 flat = tensor.detach().view(-1)
                 sample = flat[::len(flat) // _SAMPLE + 1].contiguous()
                 self._batch = zlib.crc32(as_buffer(sample.view(torch.uint8)), self._batch)
@@ -94,10 +101,14 @@ class Collector:
             event = torch.cuda.current_stream(loss.device)
             loss, event = loss.to("cpu", non_blocking=True), event.record_event()
         rate = float(rate) if isinstance(rate, (int, float)) or getattr(rate, "is_cpu", False) else math.nan
-        self._on_the_way.append((Fingerprint(step, rate, math.nan, self._batch, self._indices, *sizes), loss, event))
+        self._on_the_way.append(
+            (Fingerprint(step, rate, math.nan, self._batch, self._indices, *sizes), loss, event)
+        )
         self._batch = self._indices = 0
         complete = []
-        while self._on_the_way and (waits or self._on_the_way[0][2] is None or self._on_the_way[0][2].query()):
+        while self._on_the_way and (
+            waits or self._on_the_way[0][2] is None or self._on_the_way[0][2].query()
+        ):
             fingerprint, loss, event = self._on_the_way.popleft()
             if event:
                 event.synchronize()
@@ -116,7 +127,9 @@ class Judge:
         self._drifted_steps: Optional[int] = None
         self._has_other_batches = False
 
-    def compare(self, old: Fingerprint, new: Fingerprint, has_gpu: bool, has_random_workers: bool) -> Optional[str]:
+    def compare(
+        self, old: Fingerprint, new: Fingerprint, has_gpu: bool, has_random_workers: bool
+    ) -> Optional[str]:
         """Returns what differs, or None."""
         if self._drifted_steps is not None:
             self._drifted_steps += 1
@@ -138,7 +151,9 @@ class Judge:
             return f"its loss is {new.loss:.9g}, and was {old.loss:.9g}"
         if _differ(old.loss, new.loss, 0) and self._drifted_steps is None:
             self._drifted_steps = 0
-            self.remarks.append("the repeated steps agree up to rounding, and not to the bit: some kernels vary")
+            self.remarks.append(
+                "the repeated steps agree up to rounding, and not to the bit: some kernels vary"
+            )
         return None
 
     def give_up(self) -> None:
@@ -150,6 +165,8 @@ class Judge:
 
     def _allow_other_batches(self) -> None:
         if not self._has_other_batches:
-            self.remarks.append("the loading processes draw random numbers, so the rest of this epoch has the same "
-                                "samples with other augmentations. Its losses are not compared")
+            self.remarks.append(
+                "the loading processes draw random numbers, so the rest of this epoch has the same "
+                "samples with other augmentations. Its losses are not compared"
+            )
         self._has_other_batches, self._drifted_steps = True, self._drifted_steps or 0

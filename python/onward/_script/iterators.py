@@ -1,4 +1,4 @@
-"""Counts the items that a script takes from its iterators, and brings a new start's iterators to those counts.
+"""Counts the items that a script takes from its iterators, and brings a new start to those counts.
 
 An iterator cannot be copied, so its items are taken again. A pull that has drawn random numbers, as at the
 start of a shuffled epoch, gets the same state of the generators again.
@@ -9,9 +9,11 @@ import inspect
 import itertools
 import sys
 import time
-import types
 import weakref
+from types import GeneratorType
 from typing import Any, Callable, Dict, List, Optional
+
+from torch.utils.data import DataLoader
 
 from .._variables.fields import ABSENT
 from .._variables.restore import Mismatch
@@ -19,8 +21,8 @@ from .._variables.rules import Kind, kind_of
 from . import generators, loaders
 from .loaders import MOST_AHEAD, Loaders, is_loader_iterator
 
-_PLAIN = frozenset(type(iter(each)) for each in ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(),
-                                                 set(), "a", "ä", b"")) | {type(reversed([])), reversed}
+_SAMPLES: Any = ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(), set(), "a", "ä", b"")
+_PLAIN = frozenset(type(iter(each)) for each in _SAMPLES) | {type(reversed([])), reversed}
 _TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
 _MOST_NOTES, _MOST_RECORDS, _PROGRESS_S = 64, 256, 5.0
 
@@ -28,13 +30,15 @@ _MOST_NOTES, _MOST_RECORDS, _PROGRESS_S = 64, 256, 5.0
 def _sources(iterator: Any) -> List[Any]:
     if type(iterator) not in _TRANSPARENT:
         return [iterator]
-    inner = [each for part in gc.get_referents(iterator) for each in (part if type(part) is tuple else (part,))]
+    inner = [
+        each for part in gc.get_referents(iterator) for each in (part if type(part) is tuple else (part,))
+    ]
     return [source for each in inner if hasattr(type(each), "__next__") for source in _sources(each)]
 
 
 def _call_of(generator: Any) -> Any:
     """Returns the function and the arguments that have made a generator, if it has not begun."""
-    if type(generator) is not types.GeneratorType or inspect.getgeneratorstate(generator) != inspect.GEN_CREATED:
+    if type(generator) is not GeneratorType or inspect.getgeneratorstate(generator) != inspect.GEN_CREATED:
         return None
     code = generator.gi_code
     functions = [each for each in gc.get_referents(generator) if getattr(each, "__code__", None) is code]
@@ -118,8 +122,11 @@ class Iterators:
         return self._find(iterator) or self._add(iterator, _call_of(iterator))
 
     def forget_dead(self) -> None:
-        self._records = {key: record for key, record in self._records.items()
-                         if (record.weak() is not None if record.weak else sys.getrefcount(record.strong) > 2)}
+        self._records = {
+            key: record
+            for key, record in self._records.items()
+            if (record.weak() is not None if record.weak else sys.getrefcount(record.strong) > 2)
+        }
 
     def _records_of(self, iterator: Any) -> List[Record]:
         shared = [each for each in _sources(iterator) if each is not iterator
@@ -157,7 +164,9 @@ class Iterators:
                 if record.loader() is not iterator:
                     record.loader, record.loader_count = weakref.ref(iterator), record.loader_count + 1
                     record.is_indexed &= loaders.is_indexed(iterator)
-                record.most_ahead = max(record.most_ahead, record.fetches[id(iterator._dataset)] - record.count - 1)
+                record.most_ahead = max(
+                    record.most_ahead, record.fetches[id(iterator._dataset)] - record.count - 1
+                )
                 if record.most_ahead > 0 and loaders.stream_of(iterator) is not None:
                     self.loaders.remember_states(iterator)
             return batch
@@ -166,7 +175,7 @@ class Iterators:
 
     @staticmethod
     def _generators_of(source: Any) -> List[Any]:
-        owners = (source, getattr(source, "sampler", None)) if isinstance(source, loaders.DataLoader) else ()
+        owners = (source, getattr(source, "sampler", None)) if isinstance(source, DataLoader) else ()
         return [*generators.on_host(), *(getattr(each, "generator", None) for each in owners)]
 
     def _open(self, source: Any, make: Callable[[], Any]) -> Any:
@@ -190,12 +199,14 @@ class Iterators:
             raise
 
     def _iter(self, source: Any, *more: Any) -> Any:
-        if more or type(source).__dict__.get("__iter__") is loaders.DataLoader.__iter__:
+        if more or type(source).__dict__.get("__iter__") is DataLoader.__iter__:
             return iter(source, *more)
         return self._open(source, lambda: iter(source))
 
     def counted(self, function: Any) -> Any:
-        return self._next if function is builtins.next else self._iter if function is builtins.iter else function
+        return (
+            self._next if function is builtins.next else self._iter if function is builtins.iter else function
+        )
 
     def follow(self, loop: Any, items: Any) -> None:
         iterator = loop.iterator = iter(items)
@@ -213,9 +224,19 @@ class Iterators:
 
     def describe_record(self, record: Record) -> Dict[str, Any]:
         ahead, loader, stream = record.ahead(), record.loader(), []
-        if ahead == record.most_ahead and record.loader_count == 1 and loader is not None and loaders.stream_of(loader) is not None:
+        if (
+            ahead == record.most_ahead
+            and record.loader_count == 1
+            and loader is not None
+            and loaders.stream_of(loader) is not None
+        ):
             stream = self.loaders.stream_state(loader, ahead)
-        is_bare = not record.fetches and record.count > 0 and not record.has_ended and loaders.has_state(record.origin)
+        is_bare = (
+            not record.fetches
+            and record.count > 0
+            and not record.has_ended
+            and loaders.has_state(record.origin)
+        )
         return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,
                 "ahead": ahead if record.is_indexed or stream else None, "has_ended": record.has_ended,
                 "bare_stream": [record.origin.state_dict()] if is_bare else []}
@@ -228,9 +249,15 @@ class Iterators:
         record = self._find(iterator)
         if not record:
             return None
-        return {**self.describe_record(record), "step": record.step, "name": record.name, "origin": record.origin,
-                "twin": self._twins(record.step, record.name).index(record), "is_nested": record.is_nested,
-                "opening": record.opening}
+        return {
+            **self.describe_record(record),
+            "step": record.step,
+            "name": record.name,
+            "origin": record.origin,
+            "twin": self._twins(record.step, record.name).index(record),
+            "is_nested": record.is_nested,
+            "opening": record.opening,
+        }
 
     # ---- restoring
 
@@ -273,8 +300,8 @@ class Iterators:
             if count > 0 and next(itertools.islice(loop.iterator, count - 1, None), self) is self:
                 raise Mismatch(f"the loop {loop.site} has fewer than {turn} items in this start")
         elif saved["bare_stream"]:
-            record = loop.pulls.records[0]
-            self.pending.append(lambda: record.origin.load_state_dict(saved["bare_stream"][0]))
+            record, state = loop.pulls.records[0], saved["bare_stream"][0]
+            self.pending.append(lambda: record.origin.load_state_dict(state))
             loop.iterator, record.count = loaders.resumed(record.origin), turn
         else:
             self._advance(loop.iterator, loop.pulls.records, {**saved, "count": turn})
@@ -282,7 +309,9 @@ class Iterators:
     def _advance(self, iterator: Any, records: List[Record], saved: Dict[str, Any]) -> None:
         record, goal, ahead, notes = records[0], saved["count"], saved["ahead"], dict(saved["notes"])
         if record.count > goal:
-            raise Mismatch(f"this start has taken {record.count} items from {record.name}, and the first {goal}")
+            raise Mismatch(
+                f"this start has taken {record.count} items from {record.name}, and the first {goal}"
+            )
         if ahead is not None and self.loaders.stand_ins is not None and record.count < goal - ahead:
             if saved["stream"] and record.loader() is None:
                 self._take_until(iterator, records, record.count + 1, notes)

@@ -11,13 +11,19 @@ class _Line:
     def __init__(self, onward: str, own: List[str]) -> None:
         self.own, self._onward, self._environment = own, onward, dict(os.environ)
 
-    def execute(self, options: List[str], command: List[str], variables: Mapping[str, Optional[str]]) -> NoReturn:
+    def execute(
+        self, options: List[str], command: List[str], variables: Mapping[str, Optional[str]]
+    ) -> NoReturn:
         """The variables become options, so that a resume has them too. None removes one."""
         changed = [f"--env={name}" if value is None else f"--env={name}={value}"
                    for name, value in sorted(variables.items())
                    if value is None or self._environment.get(name) != value]
         sys.stdout.flush()
-        os.execve(self._onward, [self._onward, "torchrun", *self.own, *changed, *options, *command], self._environment)
+        os.execve(
+            self._onward,
+            [self._onward, "torchrun", *self.own, *changed, *options, *command],
+            self._environment,
+        )
 
 
 def _accelerate(line: _Line, words: List[str]) -> None:
@@ -51,7 +57,7 @@ def _accelerate(line: _Line, words: List[str]) -> None:
     sys.exit("onward: accelerate has started no ranks on this machine; expected a line for CPUs or GPUs")
 
 
-def _find_devices(given: Any, runner: Any, accelerator: Any) -> Dict[str, List[int]]:
+def _find_devices(given: Any, runner: Any, accelerator: Any) -> Dict[str, List[Any]]:
     pool = runner.fetch_hostfile(given.hostfile) if os.path.exists(given.hostfile) else None
     visible = os.environ.get(accelerator.visible_devices_envs()[0])
     if not pool and visible and not (given.include or given.exclude or given.num_gpus > 0):
@@ -59,7 +65,9 @@ def _find_devices(given: Any, runner: Any, accelerator: Any) -> Dict[str, List[i
     slots = pool or {"localhost": max(accelerator.device_count(), given.num_gpus, *(
         int(each) + 1 for each in given.include.partition(":")[2].split(",") if each.isdigit()))}
     active = runner.parse_inclusion_exclusion(slots, given.include, given.exclude)
-    return {host: list(range(given.num_gpus)) if given.num_gpus > 0 else each for host, each in active.items()}
+    return {
+        host: list(range(given.num_gpus)) if given.num_gpus > 0 else each for host, each in active.items()
+    }
 
 
 def _deepspeed(line: _Line, words: List[str]) -> None:
@@ -76,17 +84,26 @@ def _deepspeed(line: _Line, words: List[str]) -> None:
     devices = _find_devices(given, runner, get_accelerator())
     first = next(iter(devices.values()))
     if not first or any(each != first for each in devices.values()):
-        sys.exit(f"onward: deepspeed: the hosts have the devices {devices}; expected the same on each, and some")
-    options = [f"--nproc-per-node={len(first)}", *([f"--nnodes={given.num_nodes}"] if given.num_nodes > 0 else [])]
+        sys.exit(
+            f"onward: deepspeed: the hosts have the devices {devices}; expected the same on each, and some"
+        )
+    options = [
+        f"--nproc-per-node={len(first)}",
+        *([f"--nnodes={given.num_nodes}"] if given.num_nodes > 0 else []),
+    ]
     options += ["--hosts=" + ",".join(devices)] if list(devices) != ["localhost"] else []
     options += ["--module"] * given.module + ["--no-python"] * given.no_python
-    variables = {"LOCAL_SIZE": str(len(first)), "CROSS_RANK": "${group_rank}", "CROSS_SIZE": "${group_world_size}"}
+    variables = {
+        "LOCAL_SIZE": str(len(first)),
+        "CROSS_RANK": "${group_rank}",
+        "CROSS_SIZE": "${group_world_size}",
+    }
     if given.include or given.exclude:
         variables.update(dict.fromkeys(get_accelerator().visible_devices_envs(), ",".join(map(str, first))))
     for folder in runner.DEEPSPEED_ENVIRONMENT_PATHS if len(devices) > 1 else ():
         if os.path.isfile(path := os.path.join(folder, runner.DEEPSPEED_ENVIRONMENT_NAME)):
             with open(path) as file:
-                variables.update(each.strip().split("=", 1) for each in file if "=" in each)
+                variables.update(each.strip().partition("=")[::2] for each in file if "=" in each)
     local_rank = [] if given.no_local_rank else ["--local_rank=${local_rank}"]
     line.execute(options, [given.user_script, *local_rank, *given.user_args], variables)
 

@@ -1,8 +1,8 @@
 """Hooks in PyTorch's DataLoader: counts its batches, and skips them without loading.
 
-Libraries wrap a loader in generators that cannot be moved from outside. So a new start takes the skipped items
-from the outermost wrapper, while the loader only advances its sampler and hands out a *stand-in*: a batch that
-it has loaded before.
+Libraries wrap a loader in generators that cannot be moved from outside. So a new start takes the skipped
+items from the outermost wrapper, while the loader only advances its sampler and hands out a *stand-in*: a
+batch that it has loaded before.
 """
 import collections
 import copy
@@ -75,7 +75,9 @@ class Loaders:
 
         base._next_index, base.__next__ = next_index, functools.wraps(self._plain_next)(fetch)
         self._hook_opening(DataLoader)
-        after_import("torchdata.stateful_dataloader", lambda module: self._hook_opening(module.StatefulDataLoader))
+        after_import(
+            "torchdata.stateful_dataloader", lambda module: self._hook_opening(module.StatefulDataLoader)
+        )
 
     def _hook_opening(self, kind: Any) -> None:
         plain = kind.__iter__
@@ -93,9 +95,14 @@ class Loaders:
         kind.__iter__ = open_loader
 
     def _skips_whole(self, loader: Any) -> bool:
-        return bool(self.to_skip) and id(loader.dataset) in (self.stand_ins or ()) and \
-            not isinstance(loader.dataset, IterableDataset) and hasattr(loader._index_sampler, "__len__") and \
-            hasattr(loader.sampler, "__len__") and len(loader) + MOST_AHEAD < self.to_skip
+        return (
+            bool(self.to_skip)
+            and id(loader.dataset) in (self.stand_ins or ())
+            and not isinstance(loader.dataset, IterableDataset)
+            and hasattr(loader._index_sampler, "__len__")
+            and hasattr(loader.sampler, "__len__")
+            and len(loader) + MOST_AHEAD < self.to_skip
+        )
 
     def _skip_whole(self, loader: Any) -> Iterator[Any]:
         """An epoch that is skipped whole needs no processes. The loader's generator is used as usual."""

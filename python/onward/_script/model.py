@@ -42,7 +42,11 @@ def _tensors(model: Any) -> Iterator[Tuple[str, Any, bool]]:
     for prefix, module in model.named_modules(remove_duplicate=False):
         for name, tensor in (*module._parameters.items(), *module._buffers.items()):
             if tensor is not None and name not in module._non_persistent_buffers_set:
-                yield _WRAPPERS.sub("", f"{prefix}.{name}" if prefix else name), tensor, name in module._buffers
+                yield (
+                    _WRAPPERS.sub("", f"{prefix}.{name}" if prefix else name),
+                    tensor,
+                    name in module._buffers,
+                )
 
 
 def _locate(tensor: Any) -> Tuple[Any, List[int], Any]:
@@ -64,10 +68,27 @@ def index(capture: Capture, updated: Set[int]) -> Dict[str, Any]:
             piece, shape, place = _locate(tensor)
             key = piece.untyped_storage()._cdata if memory.has_storage(piece) else None
             storage = capture.storages.get(key, ())
-            source = storage[2] if len(storage) > 2 else capture.constants[key][2] if key in capture.constants else None
-            found[f"{variable}.{name}" if len(models) > 1 else name] = [
-                source, str(piece.dtype), piece.storage_offset(), list(piece.shape), list(piece.stride()), shape,
-                place, is_buffer] if source is not None else None
+            source = (
+                storage[2]
+                if len(storage) > 2
+                else capture.constants[key][2]
+                if key in capture.constants
+                else None
+            )
+            found[f"{variable}.{name}" if len(models) > 1 else name] = (
+                [
+                    source,
+                    str(piece.dtype),
+                    piece.storage_offset(),
+                    list(piece.shape),
+                    list(piece.stride()),
+                    shape,
+                    place,
+                    is_buffer,
+                ]
+                if source is not None
+                else None
+            )
     return found
 
 

@@ -102,7 +102,9 @@ class Place:
         if saved:
             self.stack[0].goal, self.stack[0].exits = self._goals[0], self._goals[0]["exits"]
 
-    def attach(self, listener: Listener, follow: Callable[[Loop, Any], None], counted: Callable[[Any], Any]) -> None:
+    def attach(
+        self, listener: Listener, follow: Callable[[Loop, Any], None], counted: Callable[[Any], Any]
+    ) -> None:
         """No loop can train before PyTorch is imported, which the listener needs."""
         self._listener, self._follow, self.counted = listener, follow, counted
 
@@ -126,8 +128,12 @@ class Place:
         loops = [{"key": loop.key, "turn": loop.turn, "top_copy": loop.top_copy, "exits": loop.exits,
                   "first_step_turn": loop.first_step_turn, "has_inner_steps": loop.has_inner_steps,
                   "entries": loop.entries} for loop in self.stack]
-        return {"loops": loops, "step_sites": sorted(self._step_sites), "early_sites": sorted(self._early_sites),
-                "updates_by_hand": self.updates_by_hand}
+        return {
+            "loops": loops,
+            "step_sites": sorted(self._step_sites),
+            "early_sites": sorted(self._early_sites),
+            "updates_by_hand": self.updates_by_hand,
+        }
 
     # ---- called by the script
 
@@ -243,8 +249,10 @@ class Place:
             if loop.goal and loop.turn == loop.goal["turn"]:
                 continue
             if loop.goal and loop.turn > loop.goal["turn"]:
-                self._listener.lose_way(f"the loop {loop.site} has passed its turn {loop.goal['turn']} without "
-                                        "entering the loop that the saved state is from")
+                self._listener.lose_way(
+                    f"the loop {loop.site} has passed its turn {loop.goal['turn']} without "
+                    "entering the loop that the saved state is from"
+                )
             loop.skips, loop.leaves, self._target = bool(loop.goal), not loop.goal, loop
             if loop is not current:
                 raise Jump
@@ -274,7 +282,9 @@ class Place:
     def _arrive(self) -> None:
         assert self._saved
         for loop, goal in zip(self.stack, self._goals):
-            vars(loop).update({name: goal[name] for name in ("exits", "entries", "first_step_turn", "has_inner_steps")})
+            vars(loop).update(
+                {name: goal[name] for name in ("exits", "entries", "first_step_turn", "has_inner_steps")}
+            )
             loop.goal = None
         self._step_sites, self._early_sites = set(self._saved["step_sites"]), set(self._saved["early_sites"])
         self.updates_by_hand, self._goals = self._saved["updates_by_hand"], []

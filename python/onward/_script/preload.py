@@ -27,11 +27,14 @@ from typing import Any, Dict, List, NoReturn, Optional, Set
 from .._variables.ownership import is_own_file
 from . import files, rewriting
 
-_OF_RANK = ("RANK", "LOCAL_RANK", "GROUP_RANK", "ROLE_RANK", "MASTER_ADDR", "MASTER_PORT", "ONWARD_", "CROSS_RANK",
-            "TORCHELASTIC_RESTART_COUNT", "TORCHELASTIC_ERROR_FILE")
-_OF_TASK = ("WORLD_SIZE", "LOCAL_WORLD_SIZE", "GROUP_WORLD_SIZE", "ROLE_", "TORCHELASTIC_", "TORCH_NCCL_ASYNC_",
-            "OMP_NUM_THREADS", "PYTHONHASHSEED", "ACCELERATE_", "FSDP_", "KMP_", "LOCAL_SIZE", "CROSS_SIZE")  # The member adds these to the keeper's environment.
-_NATIVE = ("OMP_", "MKL_", "OPENBLAS_", "KMP_", "GOMP_", "ATEN_", "TORCH_", "PYTORCH_", "PYTHON", "MALLOC_", "LD_PRELOAD")
+_OF_RANK = ("RANK", "LOCAL_RANK", "GROUP_RANK", "ROLE_RANK", "MASTER_ADDR", "MASTER_PORT", "ONWARD_",
+            "CROSS_RANK", "TORCHELASTIC_RESTART_COUNT", "TORCHELASTIC_ERROR_FILE")
+# The member adds these to the keeper's environment.
+_OF_TASK = ("WORLD_SIZE", "LOCAL_WORLD_SIZE", "GROUP_WORLD_SIZE", "ROLE_", "TORCHELASTIC_",
+            "TORCH_NCCL_ASYNC_", "OMP_NUM_THREADS", "PYTHONHASHSEED", "ACCELERATE_", "FSDP_", "KMP_",
+            "LOCAL_SIZE", "CROSS_SIZE")
+_NATIVE = ("OMP_", "MKL_", "OPENBLAS_", "KMP_", "GOMP_", "ATEN_", "TORCH_", "PYTORCH_", "PYTHON", "MALLOC_",
+           "LD_PRELOAD")
 _OWN_HASH_SEED = "20261"
 _ANSWER_S, _LOOK_S, _MOST_TRIES = 600.0, 1.0, 16
 _PLAN, _SET_DEATH_SIGNAL = "ONWARD_PRELOAD", 1
@@ -40,7 +43,10 @@ _FORWARDED = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT)
 
 
 def _address(run: str) -> str:
-    return "\0onward-preloader/" + hashlib.blake2b(os.fsencode(os.path.realpath(run)), digest_size=16).hexdigest()
+    return (
+        "\0onward-preloader/"
+        + hashlib.blake2b(os.fsencode(os.path.realpath(run)), digest_size=16).hexdigest()
+    )
 
 
 def _is_own_user(connection: socket.socket) -> bool:
@@ -57,6 +63,12 @@ def _hide_own_variables() -> None:
         del os.environ["PYTHONHASHSEED"]
 
 
+def _is_importing_library() -> bool:
+    specs = [module.__spec__ for module in list(sys.modules.values()) if type(module) is type(sys)]
+    return any(getattr(spec, "_initializing", False) and not is_own_file(spec.origin or "<")
+               for spec in specs if spec)
+
+
 class Recorder:
     """Notes the modules of libraries as they are first looked for, and how the script has changed the
     environment by then."""
@@ -70,8 +82,7 @@ class Recorder:
     def find_spec(self, name: str, _path: Any = None, _target: Any = None) -> None:
         if vars(os.environ)["_data"] != self._known:
             now = dict(vars(os.environ)["_data"])
-            if not any(getattr(module.__spec__, "_initializing", False) and not is_own_file(module.__spec__.origin or "<")
-                       for module in list(sys.modules.values()) if type(module) is type(sys) and module.__spec__):
+            if not _is_importing_library():
                 self._steps.append({os.fsdecode(key): os.fsdecode(value) for key, value in now.items()
                                     if self._known.get(key) != value})
             self._known = now
@@ -83,16 +94,21 @@ class Recorder:
         path = os.path.join(run, "script", "imports.json")
         if rank > 0 or os.path.exists(path):
             return
-        origins = {name: getattr(module, "__dict__", {}).get("__file__") for name, module in sys.modules.copy().items()}
+        origins = {
+            name: getattr(module, "__dict__", {}).get("__file__")
+            for name, module in sys.modules.copy().items()
+        }
         steps = [each for each in self._steps if isinstance(each, dict) or origins.get(each) and not any(
             is_own_file(origins.get(name) or "<") for name in (each, each.partition(".")[0]))]
         variables = {name: value for name, value in self._environment.items()
                      if name.startswith(_OF_TASK) and not name.startswith(_OF_RANK)}
+        packages = {name: origins[name] for name in steps if isinstance(name, str) and "." not in name}
+        uses_gpus = sys.modules["torch"].cuda.is_initialized()
+        imports = {"steps": steps, "variables": variables, "uses_gpus": uses_gpus, "origins": packages}
         # The script may have put a secret into its environment.
         with contextlib.suppress(OSError):
             with open(os.open(path + ".new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
-                json.dump({"steps": steps, "variables": variables, "uses_gpus": sys.modules["torch"].cuda.is_initialized(),
-                           "origins": {name: origins[name] for name in steps if isinstance(name, str) and "." not in name}}, file)
+                json.dump(imports, file)
             os.replace(path + ".new", path)
 
 
@@ -203,7 +219,10 @@ class _Preloader:
         kind.__getitem__, kind.__setitem__ = plain_get, plain_set
         for name, plain in self._guarded.items():
             setattr(sys.modules["torch"]._C, name, plain)
-        if any(getattr(sys.modules.get(name), "__file__", origin) != origin for name, origin in imports["origins"].items()):
+        if any(
+            getattr(sys.modules.get(name), "__file__", origin) != origin
+            for name, origin in imports["origins"].items()
+        ):
             self._listener.close()  # The script finds other modules, by a sys.path of its own.
             _rest()
 
@@ -211,14 +230,18 @@ class _Preloader:
         names = self._read | {name for name in (*environment, *self._environment) if name.startswith(_NATIVE)}
         if rewriting.read_learned(self._run) - rewriting.learned:
             return False
-        return all(environment.get(name) == self._environment.get(name) for name in names - {"PATH", "LD_LIBRARY_PATH"})
+        return all(
+            environment.get(name) == self._environment.get(name)
+            for name in names - {"PATH", "LD_LIBRARY_PATH"}
+        )
 
     def serve(self) -> List[str]:
         """Returns only in a rank."""
         while True:
             connection = self._listener.accept()[0]
             with warnings.catch_warnings():
-                warnings.simplefilter("ignore")  # Libraries of C have idle threads, which they renew in a fork.
+                # Libraries of C have idle threads, which they renew in a fork.
+                warnings.simplefilter("ignore")
                 first = os.fork() if _is_own_user(connection) else -1
             if first == 0:
                 self._listener.close()
@@ -293,12 +316,15 @@ def _execute(plan: Dict[str, Any], environment: Dict[str, str]) -> NoReturn:
     if len(plan["left_out"]) > _MOST_TRIES or "torch" in plan["left_out"]:
         os.close(plan["listener"])
         _rest()
-    os.execve(sys.executable, [sys.executable, "-u", *plan["command"]], {**environment, _PLAN: json.dumps(plan)})
+    os.execve(
+        sys.executable, [sys.executable, "-u", *plan["command"]], {**environment, _PLAN: json.dumps(plan)}
+    )
 
 
 def _await_imports(run: str) -> Dict[str, Any]:
+    path = os.path.join(run, "script", "imports.json")
     while True:
-        with contextlib.suppress(OSError, ValueError), open(os.path.join(run, "script", "imports.json")) as file:
+        with contextlib.suppress(OSError, ValueError), open(path) as file:
             return dict(json.load(file))
         time.sleep(_LOOK_S)
 
@@ -314,8 +340,10 @@ def serve(run: str, library: str) -> List[str]:
         listener.listen(socket.SOMAXCONN)
         listener.set_inheritable(True)
         preloaded = ":".join(filter(None, (os.environ.get("LD_PRELOAD"), library)))
-        _execute({"listener": listener.fileno(), "left_out": [], "command": sys.argv},
-                 {"PYTHONHASHSEED": _OWN_HASH_SEED, **os.environ, **imports["variables"], "LD_PRELOAD": preloaded})
+        _execute(
+            {"listener": listener.fileno(), "left_out": [], "command": sys.argv},
+            {"PYTHONHASHSEED": _OWN_HASH_SEED, **os.environ, **imports["variables"], "LD_PRELOAD": preloaded},
+        )
     preloader = _Preloader(run, plan)
     _hide_own_variables()
     files.watch_writers()

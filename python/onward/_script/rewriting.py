@@ -32,7 +32,8 @@ from .._variables.ownership import is_own_file
 
 # These files of libraries usually have a training loop. Another one is learned, at the price of a restart.
 _TRAINERS = re.compile(r"/(\w*trainer|train|\w*loops?|\w*runner|combined_loader)\.py$")
-_NEVER = re.compile(r"-packages/(torch|deepspeed|numpy|datasets|wandb|mlflow|click|_pytest)/|/lib/python[\d.]+/(?!\w+-p)")
+_NEVER = re.compile(r"-packages/(torch|deepspeed|numpy|datasets|wandb|mlflow|click|_pytest)/"
+                    r"|/lib/python[\d.]+/(?!\w+-p)")
 _COMPILERS = re.compile(r"jit|vectorize|kernel|compile|script|cuda|stencil")
 _WORDS = re.compile(rb"backward|step|train|update|optim|epoch|fit|next\(")
 _CACHE_TAG = "onward1"  # Change this with the form of the code.
@@ -112,8 +113,8 @@ class _Scope:
         loop, turn = _with_blocks(node, self._followed), outer.body[0]
         turn.body, loop.body, outer.body = loop.body, [turn], [loop]
         if isinstance(loop, ast.For):
-            items, loop.iter = loop.iter, _parse("__onward__.over()", node).value
-            loop.iter.args = [items]
+            call = _parse("__onward__.over()", node).value
+            call.args, loop.iter = [loop.iter], call
         else:
             test, loop.test = loop.test, _parse("__onward__.top() and 1", node).value
             loop.test.values[1] = test
@@ -161,7 +162,8 @@ def compile_followed(source: bytes, path: str) -> types.CodeType:
 
 def _compile_cached(source: bytes, path: str) -> types.CodeType:
     cache = importlib.util.cache_from_source(path, optimization=f"{_CACHE_TAG}o{sys.flags.optimize}")
-    head = importlib.util.MAGIC_NUMBER + importlib.util.source_hash(os.fsencode(path) + source)
+    digest: Any = importlib.util.source_hash(os.fsencode(path) + source)
+    head = importlib.util.MAGIC_NUMBER + digest
     with contextlib.suppress(OSError, ValueError, EOFError, TypeError), open(cache, "rb") as file:
         if file.read(len(head)) == head:
             code = marshal.load(file)

@@ -1,7 +1,8 @@
 """Lets a training outlive a batch system's warning until its step is saved.
 
-Slurm may signal every process of a job, and a script's own handler would end it in the middle of a step. So the
-signal is put off. If the task does not stop meanwhile, the signal was meant for this rank, and takes effect.
+Slurm may signal every process of a job, and a script's own handler would end it in the middle of a step.
+So the signal is put off. If the task does not stop meanwhile, the signal was meant for this rank, and
+takes effect.
 """
 import os
 import signal

@@ -20,7 +20,8 @@ def read_table(memory: Any, start: int = 0) -> Tuple[int, List[Tuple[bytes, int,
     magic, size, count = HEAD.unpack_from(memory, start)
     if magic != MAGIC:
         raise ValueError(f"the saved state begins with {magic!r}; expected {MAGIC!r}")
-    return size, [BLOB.unpack_from(memory, start + HEAD.size + index * BLOB.size) for index in range(count)]
+    table: List[Any] = list(BLOB.iter_unpack(memory[start + HEAD.size:start + HEAD.size + count * BLOB.size]))
+    return size, table
 
 
 def _align(offset: int) -> int:
@@ -58,6 +59,8 @@ class Snapshot:
             # Reserving the pages gives an error where touching them would give SIGBUS.
             os.posix_fallocate(self._descriptor, 0, _align(end + end // 32 + (1 << 20)))
             memory = self._map()
-        head = HEAD.pack(MAGIC, _align(end), len(self.table)) + b"".join(BLOB.pack(*each) for each in self.table)
+        head = HEAD.pack(MAGIC, _align(end), len(self.table)) + b"".join(
+            BLOB.pack(*each) for each in self.table
+        )
         for data, offset in ((head, 0), (text, self.table[MANIFEST][1]), (files, self.table[FILES][1])):
             memory[offset:offset + len(data)] = data

@@ -20,7 +20,7 @@ _LEAST_TORCH = (2, 1)
 
 
 def _hide_from_compiler(eval_frame: Any) -> None:
-    """If torch.compile gives up on a function with a loop, it must not go on to compile onward's calls there."""
+    """If torch.compile gives up on a function with a loop, it must not compile onward's calls there."""
     def skip(code: types.CodeType) -> None:
         eval_frame.skip_code(code)
         for each in code.co_consts:
@@ -31,7 +31,9 @@ def _hide_from_compiler(eval_frame: Any) -> None:
         for value in list(vars(module).values()) if name.startswith(__package__) else ():
             for each in vars(value).values() if isinstance(value, type) else (value,):
                 code = getattr(getattr(each, "fget", getattr(each, "__func__", each)), "__code__", None)
-                if isinstance(code, types.CodeType) and code.co_filename.startswith(os.path.dirname(__file__)):
+                if isinstance(code, types.CodeType) and code.co_filename.startswith(
+                    os.path.dirname(__file__)
+                ):
                     skip(code)
 
 
@@ -61,7 +63,9 @@ class Start:
         if self.manifest:
             self.signals.begin()
             self.output.mute()
-        self.place = vars(builtins)["__onward__"] = place.Place(self.show_life, self.manifest and self.manifest["place"])
+        self.place = vars(builtins)["__onward__"] = place.Place(
+            self.show_life, self.manifest and self.manifest["place"]
+        )
         vars(builtins)["__onward_on__"] = place.is_on
         os.register_at_fork(after_in_child=self._leave_child)
         place.switch(True)
@@ -116,8 +120,11 @@ class Start:
         """Starts the task again, with the loops of these files followed."""
         with open(self.own_file("learned"), "w") as file:
             json.dump(sorted({*rewriting.learned, *paths}), file)
-        self.member.say(member.RESTART, f"the training loop is in {', '.join(paths)}: the script starts once more, "
-                                        "so that onward can follow that loop")
+        self.member.say(
+            member.RESTART,
+            f"the training loop is in {', '.join(paths)}: the script starts once more, "
+            "so that onward can follow that loop",
+        )
         self.member.await_end()
 
     def differ(self, text: str) -> None:
@@ -136,11 +143,15 @@ class Start:
             self.member.send(member.FAILS)
         was_on_the_way = self.place.is_on_the_way
         if was_on_the_way and is_well:
-            self.differ(f"rank {self.rank} has ended without coming to step {self.member.restored_step} again")
+            self.differ(
+                f"rank {self.rank} has ended without coming to step {self.member.restored_step} again"
+            )
         self.output.unmute()
         if was_on_the_way:
-            self.output.write(f"rank {self.rank} has failed on its way back to step {self.member.restored_step}; "
-                              f"its output until then is in {self.run}/logs/rank-{self.rank}.repeated")
+            self.output.write(
+                f"rank {self.rank} has failed on its way back to step {self.member.restored_step}; "
+                f"its output until then is in {self.run}/logs/rank-{self.rank}.repeated"
+            )
         elif self.training:
             self.training.end()
         self.signals.end()

@@ -13,8 +13,8 @@ from .._ranks.imports import after_import
 from . import files, place
 
 _COUNT = struct.Struct("<q")
-_MLFLOW_CALLS = ("log_batch", "log_metric", "log_param", "log_inputs", "log_artifact", "log_artifacts", "set_tag",
-                 "set_terminated")
+_MLFLOW_CALLS = ("log_batch", "log_metric", "log_param", "log_inputs", "log_artifact", "log_artifacts",
+                 "set_tag", "set_terminated")
 _WANDB_CALLS = ("log", "log_artifact")
 
 

@@ -2,6 +2,7 @@
 import contextlib
 import dis
 import functools
+import importlib
 import inspect
 import time
 import weakref
@@ -9,7 +10,6 @@ import zlib
 from typing import Any, Dict, Iterator, List, Optional, Set
 
 import torch
-from torch.optim.optimizer import register_optimizer_step_pre_hook
 
 from .._variables import memory
 from .._variables.restore import Mismatch
@@ -54,7 +54,9 @@ class Training:
         self._is_wanted = self._has_frozen = self._has_looked = False
         self._begin_s, self._light_s = time.monotonic(), 0.0
         if start.manifest and start.manifest["format"] != _FORMAT:
-            raise SystemExit(f"onward: the saved state has format {start.manifest['format']}; expected {_FORMAT}")
+            raise SystemExit(
+                f"onward: the saved state has format {start.manifest['format']}; expected {_FORMAT}"
+            )
         if start.manifest and not self._member.facts["is_careful"]:
             self._iterators.loaders.stand_ins = {}
         where.attach(self, self._iterators.follow, self._iterators.counted)
@@ -85,7 +87,7 @@ class Training:
         torch.autograd.backward = watched(torch.autograd.backward, "tensors")
         torch.autograd.grad = watched(torch.autograd.grad, "outputs")
         torch.optim.Optimizer.__init__ = init
-        register_optimizer_step_pre_hook(self._note_update)
+        importlib.import_module("torch.optim.optimizer").register_optimizer_step_pre_hook(self._note_update)
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
         self._place.has_update = True
@@ -110,19 +112,28 @@ class Training:
         if self._unfollowed is not None and not self._place.count_updates():
             return
         followed = {loop.frame for loop in self._place.stack}
-        frames = [each for each in running_frames(inspect.currentframe(), self._start.outermost_frame)
-                  if each not in followed and rewriting.can_learn(each.f_code.co_filename) and _is_in_loop(each)]
+        frames = [
+            each
+            for each in running_frames(inspect.currentframe(), self._start.outermost_frame)
+            if each not in followed and rewriting.can_learn(each.f_code.co_filename) and _is_in_loop(each)
+        ]
         if self._unfollowed is None:
             self._unfollowed = frames
             return
-        frames, self._unfollowed, self._has_looked = [each for each in frames if each in self._unfollowed], [], True
+        frames, self._unfollowed, self._has_looked = (
+            [each for each in frames if each in self._unfollowed],
+            [],
+            True,
+        )
         paths = sorted({each.f_code.co_filename for each in frames} - rewriting.followed - rewriting.learned)
         if paths:
             self._start.learn(paths)
         if frames:
             code = frames[0].f_code
-            self._start.warn(f"no state is saved, and a failure begins anew: onward cannot follow the training loop "
-                             f"in {code.co_name} ({code.co_filename}), as in a generator or a compiled function")
+            self._start.warn(
+                f"no state is saved, and a failure begins anew: onward cannot follow the training loop "
+                f"in {code.co_name} ({code.co_filename}), as in a generator or a compiled function"
+            )
             self._place.is_lost = True
 
     # ---- steps
@@ -198,17 +209,31 @@ class Training:
             self._start.warn(f"a copy of the script's state has failed: {type(error).__name__}: {error}")
 
     def _list_updated(self) -> Set[int]:
-        tensors = [each for optimizer in self._optimizers for group in optimizer.param_groups
-                   for weight in group["params"] for each in (weight, *optimizer.state.get(weight, {}).values())]
+        tensors = [
+            each
+            for optimizer in self._optimizers
+            for group in optimizer.param_groups
+            for weight in group["params"]
+            for each in (weight, *optimizer.state.get(weight, {}).values())
+        ]
         local = [getattr(each, "_local_tensor", each) for each in tensors if isinstance(each, torch.Tensor)]
-        return {each.untyped_storage().data_ptr() for each in local if each.is_cuda and memory.has_storage(each)}
+        return {
+            each.untyped_storage().data_ptr() for each in local if each.is_cuda and memory.has_storage(each)
+        }
 
     def _save(self, holds: bool) -> None:
         begin_ns, is_under_way = time.monotonic_ns(), False
         with self._surviving(), undisturbed():
             copy, capture = self._state.copy(self._place.stack[-1], False, self._counts())
-            tensors = model.index(capture, {id(weight) for optimizer in self._optimizers
-                                            for group in optimizer.param_groups for weight in group["params"]})
+            tensors = model.index(
+                capture,
+                {
+                    id(weight)
+                    for optimizer in self._optimizers
+                    for group in optimizer.param_groups
+                    for weight in group["params"]
+                },
+            )
             if not self._has_frozen:
                 begin_ns -= time.monotonic_ns()
                 model.write_frozen(capture, tensors, self._start.run, self._start.rank, self._start.ranks)
@@ -217,8 +242,12 @@ class Training:
             manifest = {"format": _FORMAT, "state": copy.tree, "place": _pack(self._place.describe(), blobs),
                         "chance": self._start.chance.record, "learned": sorted(rewriting.learned),
                         "first_step": self._first, "model": tensors}
-            self._start.snapshot.lay_out(manifest, files.note(self._iterators.step), [each.numel() for each in blobs])
-            is_under_way = self._transfer.begin(blobs, self._list_updated() if self._collector.has_gpu else None)
+            self._start.snapshot.lay_out(
+                manifest, files.note(self._iterators.step), [each.numel() for each in blobs]
+            )
+            is_under_way = self._transfer.begin(
+                blobs, self._list_updated() if self._collector.has_gpu else None
+            )
             self._saving_ns = time.monotonic_ns() - begin_ns
             self._name_omissions(capture.uncopyable)
         if self._saving_ns is None:
@@ -237,15 +266,19 @@ class Training:
 
     def _name_omissions(self, uncopyable: Dict[str, str]) -> None:
         for name, kind in list(uncopyable.items())[:8]:
-            self._start.warn(f"{name[-80:]} changes, and onward cannot copy a {kind}: a restart would miss that. "
-                             "onward.keep() in the script saves it, and onward.ignore() ends this warning")
+            self._start.warn(
+                f"{name[-80:]} changes, and onward cannot copy a {kind}: a restart would miss that. "
+                "onward.keep() in the script saves it, and onward.ignore() ends this warning"
+            )
         for text in files.warnings():
             self._start.warn(text)
 
     # ---- restoring
 
     def lose_way(self, text: str) -> None:
-        self._start.differ(f"rank {self._start.rank} cannot come back to step {self._member.restored_step}: {text}")
+        self._start.differ(
+            f"rank {self._start.rank} cannot come back to step {self._member.restored_step}: {text}"
+        )
 
     @contextlib.contextmanager
     def _finding_way(self) -> Iterator[None]:
@@ -255,7 +288,9 @@ class Training:
             self.lose_way(str(error))
 
     def _check(self, old: Fingerprint, new: Fingerprint) -> None:
-        difference = self._judge.compare(old, new, self._collector.has_gpu, self._iterators.loaders.has_random_workers)
+        difference = self._judge.compare(
+            old, new, self._collector.has_gpu, self._iterators.loaders.has_random_workers
+        )
         if difference and new.step == 1 and self._member.facts["is_unchecked"]:
             self._start.warn(f"rank {self._start.rank} does not repeat step 1: {difference}")
         elif difference:
@@ -275,7 +310,10 @@ class Training:
                                      for index in range(packed["count"])])
 
     def _full_copy(self) -> Copy:
-        return Copy(self._start.manifest["state"], [self._transfer.blob(index) for index in range(len(self._start.snapshot.table) - FIRST_DATA)])
+        return Copy(
+            self._start.manifest["state"],
+            [self._transfer.blob(index) for index in range(len(self._start.snapshot.table) - FIRST_DATA)],
+        )
 
     def skip(self, loop: Loop, copy: Any) -> None:
         assert loop.goal
@@ -318,7 +356,9 @@ class Training:
         old = self._journal.read(new.step)
         if old:
             self._check(old, new)
-        self._journal.write(new._replace(output_bytes=old.output_bytes, error_bytes=old.error_bytes) if old else new)
+        self._journal.write(
+            new._replace(output_bytes=old.output_bytes, error_bytes=old.error_bytes) if old else new
+        )
         self._repeated_steps = (self._repeated_steps or 0) + 1
         self._end_comparing_if_due()
 
@@ -327,7 +367,9 @@ class Training:
         if self._journal.read(step + 1):
             return
         last, self._repeated_steps = self._journal.read(step), None
-        self._start.output.hold_back([last.output_bytes, last.error_bytes] if last else self._start.output.sizes())
+        self._start.output.hold_back(
+            [last.output_bytes, last.error_bytes] if last else self._start.output.sizes()
+        )
         self._member.send(member.VERIFIED)
 
 
@@ -340,5 +382,7 @@ def _pack(described: Dict[str, Any], blobs: List[Any]) -> Dict[str, Any]:
         return {"tree": copy.tree, "first": len(blobs) - len(copy.blobs), "count": len(copy.blobs)}
 
     for loop in described["loops"]:
-        loop.update(top_copy=pack(loop["top_copy"]), exits={key: pack(each) for key, each in loop["exits"].items()})
+        loop.update(
+            top_copy=pack(loop["top_copy"]), exits={key: pack(each) for key, each in loop["exits"].items()}
+        )
     return described

@@ -1,4 +1,4 @@
-"""Moves the bytes of tensors into a snapshot. From a GPU that needs no memory there, and no step waits for it.
+"""Moves the bytes of tensors into a snapshot. A GPU needs no memory for that, and no step waits.
 
 The weights and the optimizer's state change only in an update. A second stream copies them beside the next
 step, and the update waits for it. Sums on the device prove that nothing else has written meanwhile. All other
@@ -41,7 +41,9 @@ class Transfer:
         """Memory that cannot be pinned only makes the copies wait."""
         whole = self._show_mapping()
         if not self._is_pinned:
-            self._is_pinned = int(torch.cuda.cudart().cudaHostRegister(whole.data_ptr(), whole.numel(), 0)) == 0
+            self._is_pinned = (
+                int(torch.cuda.cudart().cudaHostRegister(whole.data_ptr(), whole.numel(), 0)) == 0
+            )
 
     def begin(self, blobs: Sequence[Any], updated: Optional[Set[int]]) -> bool:
         """`updated` has the addresses that only an update writes. Returns whether finish() can wait."""

@@ -37,11 +37,16 @@ def is_heavy(value: Any) -> bool:
     return issubclass(type(value), (torch.nn.Module, torch.nn.Parameter, torch.optim.Optimizer))
 
 
+def _base_of_map(kind: type) -> Any:
+    return collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict
+
+
 def items_of(value: Any) -> Any:
     """Returns the values of a container in their order, or None for another object."""
     kind = type(value)
     if issubclass(kind, dict):
-        return (collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict).values(value)
+        return _base_of_map(kind).values(value)
+    base: Any
     for base in (list, tuple, collections.deque):
         if issubclass(kind, base):
             return value if kind is base else list(base.__iter__(value))
@@ -49,7 +54,7 @@ def items_of(value: Any) -> Any:
 
 
 def keys_of(value: Any) -> Any:
-    return (collections.OrderedDict if isinstance(value, collections.OrderedDict) else dict).keys(value)
+    return _base_of_map(type(value)).keys(value)
 
 
 def describe_opaque(value: Any) -> bytes:
@@ -94,7 +99,8 @@ _EMPTY = Contents([], [], [])
 
 
 class Entry:
-    __slots__ = ("parent", "step", "kind", "is_heavy", "identity", "weak", "strong", "items", "fields", "mark")
+    __slots__ = ("parent", "step", "kind", "is_heavy", "identity", "weak", "strong", "items", "fields",
+                 "mark")
 
     def __init__(self, parent: Optional["Entry"], step: Tuple[str, Any], value: Any, kind: Kind) -> None:
         self.parent, self.step, self.kind, self.identity = parent, step, kind, id(value)
@@ -144,7 +150,9 @@ class Baseline:
         while any(self._queues):  # An object that a model merely refers to must not count as heavy.
             self._visit((self._queues[0] or self._queues[1]).popleft())
 
-    def _add(self, parent: Optional[Entry], step: Tuple[str, Any], value: Any, in_data: bool = False) -> Entry:
+    def _add(
+        self, parent: Optional[Entry], step: Tuple[str, Any], value: Any, in_data: bool = False
+    ) -> Entry:
         kind = kind_of(type(value))
         if id(value) in self._ignored:
             kind = Kind.ALONE
@@ -190,7 +198,9 @@ class Baseline:
         named, items = fields.read(value), items_of(value)
         entry.fields = self._note(entry, FIELD, list(named), named.values())
         if items is not None:
-            entry.items = self._note(entry, ITEM, list(keys_of(value)) if isinstance(value, dict) else None, items)
+            entry.items = self._note(
+                entry, ITEM, list(keys_of(value)) if isinstance(value, dict) else None, items
+            )
         elif issubclass(type(value), set):
             entry.mark = set(map(id, value)) if not is_flat(value) else set(value)
 
@@ -224,4 +234,6 @@ def is_watched(array: Any) -> bool:
 
 
 def has_members(entry: Entry, members: Any) -> bool:
-    return len(members) == len(entry.mark) and entry.mark == (members if is_flat(members) else set(map(id, members)))
+    return len(members) == len(entry.mark) and entry.mark == (
+        members if is_flat(members) else set(map(id, members))
+    )

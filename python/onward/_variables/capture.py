@@ -5,7 +5,7 @@ A value becomes a *node*: a scalar of JSON, or a list that begins with a tag.
     ["keep"]                                  the loading process keeps what it has there
     ["base", PATH]  ["id", PATH]              an object of the baseline, or its id()
     ["value", CLASS, NODE]  ["tuple", NODES]  ["class", NAME]  ["method", NODE, NAME]  ["iterator", N]
-    ["new", N]                                an object that is younger than the baseline, in one of these forms:
+    ["new", N]                                an object younger than the baseline, in one of these forms:
 
     ["object", CLASS, ITEMS, FIELDS]          ITEMS: None, or ["flat" | "list" | "set" | "map", ...]
     ["tensor", CLASS, VIEW, FIELDS]           VIEW: None, or [STORAGE, type, offset, shape, strides]
@@ -14,7 +14,7 @@ A value becomes a *node*: a scalar of JSON, or a list that begins with a tag.
 A *light* capture leaves out models, optimizers and large data. It suffices to steer a loop, and is cheap.
 """
 import collections
-import types
+from types import MethodType
 from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
 from . import fields, memory, rules
@@ -55,12 +55,20 @@ class Capture:
             entries = [each for each in entries if not self._is_ignored(each)]
         memories = [found for each in entries if each.kind in (Kind.TENSOR, Kind.ARRAY)
                     if (found := self._memory(each))]
-        changes = [[self.path(each), found] for each in entries if (found := self._changes(each))]
+        changes = [[self.path(each), changed] for each in entries if (changed := self._changes(each))]
         variables = {name: self._fields(values, baseline.roots.get(name)) for name, values in scopes.items()}
         constants = [[self.path(entry), checksum] for entry, _, checksum in self.constants.values()]
-        return {"memories": memories, "changes": changes, "scopes": variables, "extra": self.node(extra),
-                "constants": constants, "iterators": self._iterators, "paths": self._paths, "objects": self._objects,
-                "is_light": self._is_light}
+        return {
+            "memories": memories,
+            "changes": changes,
+            "scopes": variables,
+            "extra": self.node(extra),
+            "constants": constants,
+            "iterators": self._iterators,
+            "paths": self._paths,
+            "objects": self._objects,
+            "is_light": self._is_light,
+        }
 
     def objects(self) -> List[Any]:
         """Returns the objects that the capture has met, each with its entry of the baseline or None."""
@@ -160,7 +168,9 @@ class Capture:
         found: Dict[str, Any] = {name: [] for name in before if name not in named}
         outer = self._where
         for name, value in list(named.items()):
-            if type(name) is str and not (entry and name in before and entry.fields.holds(before[name], value)):
+            if type(name) is str and not (
+                entry and name in before and entry.fields.holds(before[name], value)
+            ):
                 self._where = (entry, name) if entry or not outer[1] else outer
                 found[name] = self.node(value)
         self._where = outer
@@ -181,7 +191,9 @@ class Capture:
             return ["list", [self.node(each) for each in items],
                     value.maxlen if isinstance(value, collections.deque) else None]
         old_keys = before.keys or [] if before else []
-        places = {key if is_name(key) or type(key) is int else id(key): index for index, key in enumerate(old_keys)}
+        places = {
+            key if is_name(key) or type(key) is int else id(key): index for index, key in enumerate(old_keys)
+        }
         pairs = []
         for key, each in list(zip(keys_of(value), items)):
             index = places.get(key if is_name(key) or type(key) is int else id(key))
@@ -238,7 +250,7 @@ class Capture:
             return ["value", name_class(kind), self.node(rules.value_row(kind).split(value))]
         if kind is tuple:
             return ["tuple", list(value) if is_flat(value) else [self.node(each) for each in value]]
-        if kind is types.MethodType:
+        if kind is MethodType:
             return ["method", self.node(value.__self__), getattr(value, "__name__", "")]
         if how is Kind.ITERATOR:
             return self._iterator(value, None)

@@ -41,7 +41,9 @@ def ignore(value: Value) -> Value:
         value: A container, array, tensor or other object. A number or text has no identity to go by.
     """
     if isinstance(value, (int, float, str, bytes, type(None))):
-        raise TypeError(f"onward.ignore: got the {type(value).__name__} {value!r}; expected an object that holds it")
+        raise TypeError(
+            f"onward.ignore: got the {type(value).__name__} {value!r}; expected an object that holds it"
+        )
     if is_used:
         ignored[id(value)] = value
     return value

@@ -1,7 +1,7 @@
 """Reads and writes the named parts of any object, without calling the object's own code."""
 import functools
 import sys
-import types
+from types import FunctionType, MethodType, ModuleType
 from typing import Any, Dict
 
 import torch
@@ -22,11 +22,13 @@ def is_own_class(value: Any) -> bool:
         not hasattr(value, "_member_map_")
 
 
-def _cells(function: types.FunctionType) -> Dict[str, Any]:
-    return {_CELL + name: cell for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ())}
+def _cells(function: FunctionType) -> Dict[str, Any]:
+    return {
+        _CELL + name: cell for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ())
+    }
 
 
-def _read_function(function: types.FunctionType) -> Dict[str, Any]:
+def _read_function(function: FunctionType) -> Dict[str, Any]:
     """A library's decorators close over its registries, which are no state of the program."""
     if not is_own_file(function.__code__.co_filename):
         if "__wrapped__" in vars(function):
@@ -49,15 +51,15 @@ def _own_dictionary(value: Any) -> Any:
 def read(value: Any) -> Dict[str, Any]:
     """The result may be the object's own dictionary: do not change it."""
     kind = type(value)
-    if kind is types.FunctionType:
+    if kind is FunctionType:
         return _read_function(value)
-    if kind is types.MethodType:
+    if kind is MethodType:
         return {"__self__": value.__self__, "__func__": value.__func__}
     if kind in (staticmethod, classmethod):
         return {"__func__": value.__func__}
     if kind is functools.partial:
         return {"func": value.func, "args": value.args, "keywords": value.keywords}
-    if issubclass(kind, (type, types.ModuleType)):
+    if issubclass(kind, (type, ModuleType)):
         return _public(vars(value))
     found = _own_dictionary(value)
     for name, slot in slot_descriptors(kind).items():
@@ -73,9 +75,9 @@ def read(value: Any) -> Dict[str, Any]:
 def write(value: Any, name: str, new: Any) -> None:
     """ABSENT removes the field. A field that cannot be assigned stays as it is."""
     kind = type(value)
-    if kind in (types.MethodType, staticmethod, classmethod, functools.partial):
+    if kind in (MethodType, staticmethod, classmethod, functools.partial):
         return
-    if kind is types.FunctionType and name.startswith(_CELL):
+    if kind is FunctionType and name.startswith(_CELL):
         if new is not ABSENT and name in _cells(value):
             _cells(value)[name].cell_contents = new
     elif name == "__defaults__" or issubclass(kind, torch.Tensor) and name in ("requires_grad", "grad"):

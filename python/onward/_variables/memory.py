@@ -23,7 +23,13 @@ def has_storage(tensor: Any) -> bool:
 def geometry(tensor: Any) -> Optional[Geometry]:
     if not has_storage(tensor):
         return None
-    return tensor.untyped_storage()._cdata, tensor.storage_offset(), tensor.shape, tensor.stride(), tensor.dtype
+    return (
+        tensor.untyped_storage()._cdata,
+        tensor.storage_offset(),
+        tensor.shape,
+        tensor.stride(),
+        tensor.dtype,
+    )
 
 
 def storage_bytes(storage: Any) -> Any:

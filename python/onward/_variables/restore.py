@@ -6,7 +6,7 @@ imported, and no function is taken from a capture.
 """
 import collections
 import sys
-import types
+from types import FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, Callable, Dict, List, Optional, Set
 
 import torch
@@ -16,6 +16,7 @@ from .baseline import Baseline, Contents, Entry, has_members, is_name, items_of,
 from .fields import ABSENT
 from .rules import Kind, find_class, kind_of, name_class
 
+_BASES: Any = (collections.OrderedDict, collections.defaultdict, *rules.CONTAINERS, SimpleNamespace, object)
 _FACTORIES = (list, dict, set, int, float, str, tuple)
 
 
@@ -32,15 +33,16 @@ def _make(kind: Any) -> Any:
     """A class with a finalizer could act on made-up fields."""
     if kind is None or kind_of(kind) is not Kind.OBJECT or hasattr(kind, "__del__"):
         return ABSENT
-    bases = (collections.OrderedDict, collections.defaultdict, *rules.CONTAINERS, types.SimpleNamespace, object)
     try:
-        return next(each for each in bases if issubclass(kind, each)).__new__(kind)
+        return next(each for each in _BASES if issubclass(kind, each)).__new__(kind)
     except TypeError:  # A class of C needs its own constructor.
         return ABSENT
 
 
 def _fill(container: Any, values: List[Any], keys: Optional[List[Any]] = None) -> None:
-    base: Any = next(each for each in (collections.OrderedDict, *rules.CONTAINERS) if isinstance(container, each))
+    base: Any = next(
+        each for each in (collections.OrderedDict, *rules.CONTAINERS) if isinstance(container, each)
+    )
     if base in (tuple, frozenset):
         return
     base.clear(container)
@@ -60,7 +62,9 @@ class Restore:
         self._entries: List[Optional[Entry]] = []
         for parent, how, key in tree["paths"]:
             above = None if parent is None else self._entries[parent]
-            self._entries.append(baseline.roots.get(key) if parent is None else above and above.child(how, key))
+            self._entries.append(
+                baseline.roots.get(key) if parent is None else above and above.child(how, key)
+            )
         self._made: Dict[int, Any] = {}
         self._storages: Dict[int, Any] = {}
         self._claimed: Set[int] = set()
@@ -144,7 +148,9 @@ class Restore:
             if "fields" in found or not entry.fields.has_values(named.values()):
                 self._load_fields(value, named, found.get("fields", {}), entry)
 
-    def _field_values(self, named: Dict[str, Any], nodes: Dict[str, Any], entry: Optional[Entry]) -> Dict[str, Any]:
+    def _field_values(
+        self, named: Dict[str, Any], nodes: Dict[str, Any], entry: Optional[Entry]
+    ) -> Dict[str, Any]:
         wanted = {}
         if entry:
             for name, held in zip(entry.fields.keys or (), entry.fields.held):
@@ -164,7 +170,7 @@ class Restore:
         for name in nodes if is_made else ():
             wanted.setdefault(name, None)
         for name in present.keys() - wanted.keys():
-            if not self._tree["is_light"] and not isinstance(value, (type, types.ModuleType)):
+            if not self._tree["is_light"] and not isinstance(value, (type, ModuleType)):
                 fields.write(value, name, ABSENT)
         for name, each in wanted.items():
             if name == "default_factory" and isinstance(value, collections.defaultdict):
@@ -225,9 +231,19 @@ class Restore:
         _, device, blob = node
         if blob not in self._storages:
             data = self._blob(blob)
-            own = live.untyped_storage() if isinstance(live, torch.Tensor) and memory.has_storage(live) else None
-            if own is None or own.nbytes() != data.numel() or str(own.device) != device or not own.resizable() \
-                    or own._cdata in self._baseline.checksums or own._cdata in self._claimed:
+            own = (
+                live.untyped_storage()
+                if isinstance(live, torch.Tensor) and memory.has_storage(live)
+                else None
+            )
+            if (
+                own is None
+                or own.nbytes() != data.numel()
+                or str(own.device) != device
+                or not own.resizable()
+                or own._cdata in self._baseline.checksums
+                or own._cdata in self._claimed
+            ):
                 own = torch.empty(data.numel(), dtype=torch.uint8, device=device).untyped_storage()
             self._claimed.add(own._cdata)
             memory.storage_bytes(own).copy_(data)
@@ -253,8 +269,12 @@ class Restore:
                 return self._made.setdefault(number, live)
             tensor = live if self._claim(live, name) else live.detach().clone()
             named = fields.read(tensor)
-        elif isinstance(live, torch.Tensor) and live.is_leaf and memory.geometry(live) == memory.geometry(new) \
-                and self._claim(live, name):
+        elif (
+            isinstance(live, torch.Tensor)
+            and live.is_leaf
+            and memory.geometry(live) == memory.geometry(new)
+            and self._claim(live, name)
+        ):
             tensor = live
         else:
             kind = find_class(name)
@@ -301,7 +321,9 @@ class Restore:
 
     def _array(self, _live: Any, number: int, dtype: str, shape: List[int], blob: int) -> Any:
         numpy = sys.modules["numpy"]
-        return self._made.setdefault(number, self._blob(blob).numpy().view(numpy.dtype(dtype)).reshape(shape).copy())
+        return self._made.setdefault(
+            number, self._blob(blob).numpy().view(numpy.dtype(dtype)).reshape(shape).copy()
+        )
 
     def value(self, node: Any, live: Any = ABSENT) -> Any:
         """Returns what a spot is to hold, given what it holds now. The result is ABSENT for nothing."""
@@ -331,8 +353,8 @@ class Restore:
         if tag == "method":
             owner = self.value(node[1], getattr(live, "__self__", ABSENT))
             function = getattr(type(owner), node[2], None)
-            is_kept = type(live) is types.MethodType and live.__self__ is owner and live.__name__ == node[2]
-            return types.MethodType(function, owner) if not is_kept and type(function) is types.FunctionType \
+            is_kept = type(live) is MethodType and live.__self__ is owner and live.__name__ == node[2]
+            return MethodType(function, owner) if not is_kept and type(function) is FunctionType \
                 else ABSENT
         kind = find_class(node[1]) if tag in ("class", "value") else None
         if tag == "class":

@@ -14,11 +14,12 @@ import random
 import sys
 import types
 import weakref
-from typing import Any, Callable, Dict, NamedTuple, Optional
+from typing import Any, Callable, Dict, NamedTuple, Optional, TypeVar
 
 import torch
 
 SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
+Result = TypeVar("Result")
 
 
 class Kind(enum.Enum):
@@ -58,6 +59,8 @@ def _put_slice(target: Any, state: Any) -> None:
 
 
 def _put_buffer(buffer: Any, state: Any) -> None:
+    if not state:
+        return
     buffer.seek(0)
     buffer.truncate()
     buffer.write(state[0])
@@ -132,7 +135,7 @@ CALLS: Dict[Any, Calls] = {
                        lambda kind, state: array.array(state[0])),
     **dict.fromkeys((io.StringIO, io.BytesIO), Calls(
         lambda buffer: None if buffer.closed else (buffer.getvalue(), buffer.tell()),
-        lambda buffer, state: state and _put_buffer(buffer, state), lambda kind, _: kind())),
+        _put_buffer, lambda kind, _: kind())),
     **dict.fromkeys((io.TextIOWrapper, io.BufferedReader, io.BufferedWriter, io.BufferedRandom, io.FileIO),
                     Calls(_get_file, _put_file, _make_file)),
 }
@@ -155,11 +158,15 @@ _ALONE = tuple(name + "." for name in """
 _ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeType, types.FrameType,
                 types.TracebackType, types.MappingProxyType, types.GenericAlias, types.MemberDescriptorType,
                 types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
-                types.MethodWrapperType, property, memoryview, BaseException, random.SystemRandom, weakref.ref,
-                *weakref.ProxyTypes, type(...), type(NotImplemented), type({}.keys()), type({}.values()),
-                type({}.items()), type(functools.lru_cache(len)))
+                types.MethodWrapperType, property, memoryview, BaseException, random.SystemRandom,
+                weakref.ref, *weakref.ProxyTypes, type(...), type(NotImplemented), type({}.keys()),
+                type({}.values()), type({}.items()), type(functools.lru_cache(len)))
 CONTAINERS = (dict, list, tuple, collections.deque, set, frozenset)
 _WALKED = (*CONTAINERS, types.FunctionType, types.MethodType, functools.partial, staticmethod, classmethod)
+
+
+def _cached(function: Callable[[type], Result]) -> Callable[[type], Result]:
+    return functools.lru_cache(maxsize=None)(function)
 
 
 def _find_row(table: Dict[Any, Any], kind: type) -> Any:
@@ -170,25 +177,26 @@ def _find_row(table: Dict[Any, Any], kind: type) -> Any:
     return None
 
 
-@functools.lru_cache(maxsize=None)
+@_cached
 def value_row(kind: type) -> Value:
     return VALUES[enum.Enum] if issubclass(kind, enum.Enum) else _find_row(VALUES, kind)
 
 
-@functools.lru_cache(maxsize=None)
+@_cached
 def calls_row(kind: type) -> Calls:
     return _find_row(CALLS, kind)
 
 
-@functools.lru_cache(maxsize=None)
+@_cached
 def slot_descriptors(kind: type) -> Dict[str, Any]:
     return {name: each for base in kind.__mro__ if "__slots__" in vars(base)
-            for name, each in vars(base).items() if type(each) is types.MemberDescriptorType}
+            for name, each in vars(base).items() if isinstance(each, types.MemberDescriptorType)}
 
 
 def _is_alone(kind: type) -> bool:
     names = (f"{each.__module__}.{each.__name__}." for each in kind.__mro__)
-    handles = ("threading.", "logging.", "multiprocessing.", "transformers.", "argparse.", "lightning.", "pytorch_lightning.")
+    handles = ("threading.", "logging.", "multiprocessing.", "transformers.", "argparse.", "lightning.",
+               "pytorch_lightning.")
     return issubclass(kind, _ALONE_TYPES) or next(names).startswith(_ALONE) or \
         any(name.startswith(_ALONE) and name.startswith(handles) for name in names)
 
@@ -197,7 +205,7 @@ def _inherits(kind: type, name: str) -> bool:
     return any(each.__name__ == name for each in kind.__mro__)
 
 
-@functools.lru_cache(maxsize=None)
+@_cached
 def kind_of(kind: type) -> Kind:
     if kind in SCALARS or value_row(kind):
         return Kind.VALUE

@@ -1,4 +1,4 @@
-"""An ordinary script of torchrun. The scenarios steer it by files in the folder $CUES, which onward leaves alone.
+"""An ordinary script of torchrun. The scenarios steer it by files in $CUES, which onward leaves alone.
 
 kill.N, raise.N and change.N strike rank 1 once in step N. Steps are slow from the number in the file slow on,
 and the file other, which change.N leaves, gives later starts another loss.
