@@ -145,7 +145,7 @@ bool notice_decode(const void *bytes, size_t size, struct notice *notice)
     got.pid = (int32_t)take(&at, 4);
     got.exit_status = (int32_t)take(&at, 4);
     got.signal = (int32_t)take(&at, 4);
-    bool good = flags <= FLAG_ENDED && request <= NOTICE_ABORT && got.incarnation >= 0 &&
+    bool good = flags <= FLAG_ENDED && request <= NOTICE_REPEAT && got.incarnation >= 0 &&
                 got.rank >= -1 && got.pid > 0 && got.exit_status >= 0 &&
                 got.exit_status <= MAX_STATUS && got.signal >= 0 &&
                 (got.ended || (got.exit_status == 0 && got.signal == 0)) && take_host(at, got.host);

@@ -54,9 +54,9 @@ struct beat {
 /* What a member that reports its own end asks of the launcher. */
 enum notice_request {
     NOTICE_NO_REQUEST,
-    NOTICE_RESTART, /* The member cannot leave a discarded step, so the others would wait in vain.
-                     */
-    NOTICE_ABORT    /* The program has failed on purpose, and is not to be started again. */
+    NOTICE_RESTART, /* The others would wait in vain, as the member is stuck in a discarded step. */
+    NOTICE_ABORT,   /* The program has failed on purpose, and is not to be started again. */
+    NOTICE_REPEAT   /* The program needs a new start, although no member has failed. */
 };
 
 /* The process of one rank, as its parent knows it. */

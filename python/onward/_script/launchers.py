@@ -42,17 +42,21 @@ def _accelerate(line: _Line, words: List[str]) -> None:
                 options += [f"{name}={value}"] if action.nargs != 0 else [name] if value else []
         line.execute(options, [given.training_script, *given.training_script_args], os.environ)
 
-    def start(command: List[str], env: Dict[str, str], **_: Any) -> None:
+    def start(process: Any, command: Any, *more: Any, **options: Any) -> None:
+        if arguments.training_script not in command:
+            plain_start(process, command, *more, **options)
+            return
         if command[0] != sys.executable and not arguments.no_python:
             sys.exit(f"onward: accelerate would start {command[0]}; expected its standard launcher, as with "
                      "--deepspeed_multinode_launcher standard")
-        line.execute(["--no-python"], command, {**env, **dict.fromkeys(_OF_RANK)})
+        variables = {**(options.get("env") or os.environ), **dict.fromkeys(_OF_RANK)}
+        line.execute(["--no-python"], command, variables)
 
     parser = launch.launch_command_parser()
     arguments = parser.parse_args(words[1:])
     torchrun.run = run
-    launch.subprocess = type(subprocess)("subprocess")
-    vars(launch.subprocess).update(vars(subprocess), Popen=start, run=start)
+    plain_start = subprocess.Popen.__init__
+    setattr(subprocess.Popen, "__init__", start)
     launch.launch_command(arguments)
     sys.exit("onward: accelerate has started no ranks on this machine; expected a line for CPUs or GPUs")
 

@@ -85,6 +85,13 @@ _Noreturn static void abort_task(struct member *member, int exit_status)
     _exit(exit_status);
 }
 
+/* Restarts the task, without counting against this member's host. */
+_Noreturn static void start_again(struct member *member)
+{
+    marks_ask_launcher(member->ow, NOTICE_REPEAT, 0);
+    die(member, 0, 1);
+}
+
 static bool check(struct member *member, int code)
 {
     if (code != ONWARD_OK && code != ONWARD_ERR_LOST) {
@@ -110,7 +117,7 @@ _Noreturn static void take_difference(struct member *member, const char *text)
                                        member->restored_step, text);
     say_last_words(member, text);
     if (tries_again)
-        die(member, 0, 1);
+        start_again(member);
     say("the script does not come back to step %lld as it was there. All saved state is kept. "
         "onward.keep() in the script names state that onward missed; " SCRIPT_UNCHECKED_VARIABLE
         "=1 lets a resume go on all the same",
@@ -250,7 +257,7 @@ static bool take_message(struct member *member)
         take_difference(member, member->message.bytes);
     case SCRIPT_RESTART:
         say_last_words(member, member->message.bytes);
-        die(member, 0, 1);
+        start_again(member);
     default:
         return true;
     }

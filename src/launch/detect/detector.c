@@ -313,7 +313,7 @@ static bool is_waited_for(struct detector *detector, const struct run_status *st
         process->is_settled = true;
         if (epoch > 0 && !is_member && process->notice.request == NOTICE_NO_REQUEST)
             continue;
-        if (is_member)
+        if (is_member && process->notice.request != NOTICE_REPEAT)
             tell_loss(detector, status, &member);
         detector->culprit = *process;
         exits_describe(process, member.rank, epoch, cause, cause_bytes);

@@ -218,6 +218,8 @@ void exits_describe(const struct process_exit *process, int32_t worker, int64_t 
         snprintf(how, sizeof how, "aborted with status %d", notice->exit_status);
     if (notice->request == NOTICE_RESTART)
         snprintf(how, sizeof how, "could not leave a discarded step");
+    if (notice->request == NOTICE_REPEAT)
+        snprintf(how, sizeof how, "asked for a new start");
     if (notice->request != NOTICE_NO_REQUEST)
         phase = ""; /* The heartbeats may lag behind. */
     if (process->has_stuck_others)
