@@ -98,7 +98,7 @@ static void read_growth(struct submit_input *input)
     static const char *const of_whole_job[] = {
         "-n", "--ntasks=", "-G", "--gpus=", "-w", "--nodelist", "-a", "--array", NULL};
     if (input->join.task || !input->system->growing || !strcmp(input->words[0], "farm"))
-        options_refuse("submit: --grow: expected Slurm, and train, run, gang or resume behind --");
+        options_refuse("submit: --grow: expected Slurm, and a verb other than farm behind --");
     for (int i = 0; i < input->option_count; i++) {
         const char *option = input->options[i];
         if (begins_with_any(option, of_whole_job) || !strcmp(option, "--ntasks") ||
@@ -139,7 +139,7 @@ static void read_input(int argc, char **argv, struct submit_input *input)
         options_refuse("submit: expected -- and what to run, as in `onward submit -N 4 -- train "
                        "mnist.yaml'");
     if (!input->join.task && !is_one_of(input->words[0], launching))
-        options_refuse("submit: %s: expected train, run, farm, gang or resume behind --",
+        options_refuse("submit: %s: expected torchrun, train, run, farm, gang or resume behind --",
                        input->words[0]);
 }
 

@@ -156,7 +156,7 @@ struct aftermath cause_weigh(struct supervision *s)
                                   .ran_s = timing_ran_s(&s->timing)};
     if (s->plain.settings && !s->plain.has_earned)
         aftermath.ran_s = 0;
-    if (culprit)
+    if (culprit && culprit->notice.request != NOTICE_REPEAT)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};
     if (s->losses.exits.is_poison)
