@@ -7,8 +7,8 @@ gpu_tests = \
 	tests/gpu/lineups.mpi \
 	tests/gpu/ddp.mpi
 gpu_more_tests = \
-	tests/gpu/script.mpi \
 	tests/gpu/sharded.mpi \
+	tests/gpu/script.mpi \
 	tests/gpu/sick.mpi \
 	tests/gpu/trainers.mpi \
 	tests/gpu/doctor.mpi

@@ -128,6 +128,9 @@ def _stand_in(connection: socket.socket, child: int) -> NoReturn:
 
 
 def _is_careful(run: str) -> bool:
+    """A restore that has failed is tried again without the preloader, which may have been the cause."""
+    if glob.glob(os.path.join(glob.escape(run), "script", "failed.*")):
+        return True
     try:
         with open(os.path.join(run, "retries.json")) as file:
             return bool(json.load(file)["attempt"])
@@ -185,7 +188,7 @@ class _Preloader:
         with contextlib.suppress(Exception, _Unfit):
             importlib.import_module(name)
         torch = sys.modules.get("torch")
-        if name == "torch" and torch and self._has_gpus:
+        if torch and self._has_gpus and not self._guarded:
             for guarded, answer in (("_cuda_getDeviceCount", self._count_gpus), ("_cuda_init", self._refuse)):
                 self._guarded[guarded] = getattr(torch._C, guarded, None)
                 setattr(torch._C, guarded, answer)

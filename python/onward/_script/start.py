@@ -1,5 +1,6 @@
 """One start of one rank, from before the script's first line to its end. Nothing here imports PyTorch."""
 import builtins
+import contextlib
 import json
 import os
 import sys
@@ -93,6 +94,11 @@ class Start:
                 json.dump(self.chance.record, file)
         files.end_setup()
 
+    def arrive(self) -> None:
+        self.manifest, self.trackers.is_on_the_way = None, False
+        with contextlib.suppress(OSError):
+            os.remove(self.own_file("failed"))
+
     def _leave_child(self) -> None:
         place.switch(False)
         self.member.close()
@@ -148,6 +154,8 @@ class Start:
             )
         self.output.unmute()
         if was_on_the_way:
+            with contextlib.suppress(OSError):
+                open(self.own_file("failed"), "w").close()
             self.output.write(
                 f"rank {self.rank} has failed on its way back to step {self.member.restored_step}; "
                 f"its output until then is in {self.run}/logs/rank-{self.rank}.repeated"

@@ -345,8 +345,8 @@ class Training:
                     restore.load_memory(path, data)
         self._take_counts(counts)
         self._name_omissions({})
-        self._iterators.loaders.stand_ins = self._start.manifest = None
-        self._start.trackers.is_on_the_way, self._repeated_steps, self._has_looked = False, 0, True
+        self._iterators.loaders.stand_ins, self._repeated_steps, self._has_looked = None, 0, True
+        self._start.arrive()
         self._collector.forget()
         self._judge.arrive()
         self._member.send(member.ARRIVED)

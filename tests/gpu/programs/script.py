@@ -16,10 +16,8 @@ torch.manual_seed(0)
 model = nn.Sequential(
     nn.Linear(16, 1000), nn.BatchNorm1d(1000), nn.Dropout(0.1), nn.Linear(1000, 1000), nn.Linear(1000, 4)
 )
-parallel, optimizer = (
-    nn.parallel.DistributedDataParallel(model.cuda()),
-    torch.optim.SGD(model.parameters(), 0.01, 0.9),
-)
+parallel = nn.parallel.DistributedDataParallel(model.cuda())
+optimizer = torch.optim.SGD(model.parameters(), 0.01, 0.9)
 torch.manual_seed(torch.distributed.get_rank())
 for step in range(24):
     if has("clamps"):
