@@ -26,7 +26,8 @@ def _find_main(words: List[str], module: types.ModuleType) -> Tuple[str, bytes]:
     if is_module or os.path.isdir(words[0]):
         sys.argv = words[is_module:]
         sys.path.insert(0, os.getcwd() if is_module else os.path.abspath(words[0]))
-        del sys.modules["__main__"]
+        if not is_module:
+            del sys.modules["__main__"]  # Otherwise this module would be found, in place of the folder's.
         try:
             _, spec, _ = vars(runpy)["_get_module_details"](words[1] if is_module else "__main__")
         finally:
@@ -54,8 +55,7 @@ def _run_rank(address: str, run: str, words: List[str]) -> None:
     start = Start(address, run)
     if hasattr(sys, "orig_argv"):
         sys.orig_argv = [*sys.orig_argv[:2], *words]
-    start.keep_alive = sys.modules["__main__"]
-    module = sys.modules["__main__"] = types.ModuleType("__main__")
+    module = sys.modules["__main__"]
     try:
         path, source = _find_main(words, module)
         start.outermost_frame = sys._getframe()
@@ -76,6 +76,8 @@ def main(words: List[str]) -> None:
         importlib.import_module(f"{__package__}.{_HELPERS[words[0]]}").main(words[1:])
         return
     vars(builtins)["__onward_on__"] = bool
+    # A preloaded library may hold on to the main module, so the script's own exists before any import.
+    sys.modules["__main__"] = types.ModuleType("__main__")
     rewriting.install()
     words = preload.serve(*words[1:]) if words[0] == "--preload" else preload.ask(words)
     _run_rank(words[0], words[1], words[2:])

@@ -39,7 +39,6 @@ def _hide_from_compiler(eval_frame: Any) -> None:
 
 
 class Start:
-    keep_alive: Any = None
     outermost_frame: Any = None  # of onward, right above the script
 
     def __init__(self, address: str, run: str) -> None:
