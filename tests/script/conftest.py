@@ -77,6 +77,7 @@ class Task:
         """Restores `step`, and returns the script's result and messages."""
         def work():
             files.watch_writers()
+            sys.modules["__main__"] = type(sys)("__main__")
             entry._run_rank(address, str(self.run), [SHAPES, self.shape])
 
         address, memory = next(_addresses), os.memfd_create("snapshot")

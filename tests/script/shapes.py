@@ -235,6 +235,71 @@ def stateful_loader():
     return over(endless_once(StatefulDataLoader(StatefulStream(), 4)))
 
 
+class PackedStream(IterableDataset):
+    """It packs documents into rows, and a resumed one reads a document before it looks at its buffer."""
+
+    def __init__(self):
+        self.documents, self.index, self.buffer = torch.randn(12, 100).tolist(), 0, []
+
+    def __iter__(self):
+        while True:
+            for document in self.documents[self.index:]:
+                self.buffer.extend(document)
+                self.index += 1
+                while len(self.buffer) >= 4:
+                    row, self.buffer = self.buffer[:4], self.buffer[4:]
+                    yield torch.tensor(row)
+            self.index = 0
+
+    def state_dict(self):
+        return {"index": self.index, "buffer": self.buffer}
+
+    def load_state_dict(self, state):
+        self.index, self.buffer = state["index"], state["buffer"]
+
+
+def packed():
+    from torchdata.stateful_dataloader import StatefulDataLoader
+
+    def batches(loader):
+        iterator = iter(loader)
+        while True:
+            yield next(iterator)
+
+    model, optimizer = begin()
+    loader, positions = StatefulDataLoader(PackedStream(), 4), []
+    items = batches(loader)
+    for _ in range(STEPS):
+        update(model, optimizer, next(items))
+        positions.append(loader.state_dict()["_num_yielded"])
+    return model, positions
+
+
+class History:
+    @dataclasses.dataclass
+    class __Entry:
+        loss: float
+
+    def __init__(self):
+        self.entries = collections.deque()
+
+    def add(self, loss):
+        self.entries.append(self.__Entry(loss))
+
+
+def hidden_classes():
+    class Local:
+        pass
+
+    model, optimizer = begin()
+    history, others = History(), []
+    for step in range(STEPS):
+        history.add(update(model, optimizer, torch.randn(4, 4)))
+        others.append(Local())
+        others[-1].step = step
+    return model, [each.loss for each in history.entries], [each.step for each in others]
+
+
 def endless_once(loader):
     yield from loader
 

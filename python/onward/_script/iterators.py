@@ -231,12 +231,8 @@ class Iterators:
             and loaders.stream_of(loader) is not None
         ):
             stream = self.loaders.stream_state(loader, ahead)
-        is_bare = (
-            not record.fetches
-            and record.count > 0
-            and not record.has_ended
+        is_bare = not (record.fetches or record.is_nested or record.has_ended) and record.count > 0 \
             and loaders.has_state(record.origin)
-        )
         return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,
                 "ahead": ahead if record.is_indexed or stream else None, "has_ended": record.has_ended,
                 "bare_stream": [record.origin.state_dict()] if is_bare else []}

@@ -25,7 +25,7 @@ from .transfer import Transfer
 _FORMAT = 1
 _LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn always gets one
 _MOST_GRADIENTS = 1024  # After so many without a step of any optimizer, the script updates by hand.
-_TRUSTED_STEPS = 3  # A restored state replaces the older copies only after so many right steps.
+_TRUSTED_STEPS = 3  # A restored state gets a checkpoint only after so many right steps.
 
 
 def _is_in_loop(frame: Any) -> bool:

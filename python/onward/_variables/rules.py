@@ -20,6 +20,7 @@ import torch
 
 SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
 Result = TypeVar("Result")
+_searched: Dict[str, Any] = {}
 
 
 class Kind(enum.Enum):
@@ -238,4 +239,19 @@ def find_class(name: str) -> Any:
     found: Any = sys.modules.get(module)
     for part in path.split("."):
         found = getattr(found, "__dict__", {}).get(part)
-    return found if isinstance(found, type) else None
+    return found if isinstance(found, type) else _search_class(name)
+
+
+def _search_class(name: str) -> Any:
+    """A private class has another name in its owner, and a function's class has none."""
+    known = _searched.get(name)
+    if name not in _searched and ("<locals>" in name or ".__" in name):
+        classes, seen = [object], {id(object)}
+        for each in classes:
+            new = [below for below in type.__subclasses__(each) if id(below) not in seen]
+            seen.update(map(id, new))
+            classes += new
+        path = name.partition(":")[2]
+        found = [each for each in classes if each.__qualname__ == path and name_class(each) == name]
+        known = _searched[name] = found[0] if len(found) == 1 else None
+    return known

@@ -45,8 +45,9 @@ struct member {
     int64_t rest_ns; /* when to ask for a checkpoint of the restored step again */
     double failed_s; /* when an exception reached the script's top, or 0 */
     bool is_welcomed, has_arrived, has_stepped, is_over;
-    bool is_stopped; /* before the task's first step */
-    bool is_apart;   /* The ranks have been at different places after the same step. */
+    bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
+    bool is_stopped;  /* before the task's first step */
+    bool is_apart;    /* The ranks have been at different places after the same step. */
     struct wire_message message;
 };
 
@@ -249,6 +250,7 @@ static bool take_message(struct member *member)
         if (ow->role.rank == 0)
             retries_succeed(ow->run.path, member->retries);
         member->retries.attempt = 0;
+        member->is_verified = true;
         return false;
     case SCRIPT_FAILS:
         member->failed_s = clock_now_s();
@@ -302,8 +304,9 @@ static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
     begin_first_step(member);
     if (!advance(member, OWN_STATE_WANTED))
         return false;
-    bool saves =
-        step.code == 1 && !member->is_apart && (copies_are_due(ow) || worker_checkpoint_is_due(ow));
+    /* A new copy would displace the one that a second attempt needs. */
+    bool is_due = (copies_are_due(ow) && member->is_verified) || worker_checkpoint_is_due(ow);
+    bool saves = step.code == 1 && !member->is_apart && is_due;
     bool holds = saves && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
     int64_t ordered = worker_checkpoint_step(ow);
     bool saves_soon =
@@ -413,6 +416,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
                              .process = process,
                              .retries = retries,
                              .team = {ow->role.comm, pause_in_meeting, &member},
+                             .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
     mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
     if (!placement_find(ow, process->settings, &order))

@@ -164,6 +164,7 @@ static void await_file_server(const struct supervision *s)
 
 static void kill_mpirun(struct supervision *s)
 {
+    s->cause.had_lost_daemon = mpirun_lost_host(&s->mpirun) != NULL;
     if (!mpirun_kill(&s->mpirun, &s->standby))
         supervise_say(s, "onward: some processes of the task could not be killed");
     await_file_server(s);

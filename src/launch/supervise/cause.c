@@ -142,7 +142,8 @@ struct aftermath cause_weigh(struct supervision *s)
         s->starts.best_step = newest;
     if (status->checkpoint_step > s->starts.best_checkpoint)
         s->starts.best_checkpoint = status->checkpoint_step;
-    bool has_aborted = culprit && culprit->notice.request == NOTICE_ABORT && !has_lost_host(s);
+    bool has_aborted = culprit && culprit->notice.request == NOTICE_ABORT &&
+                       !s->cause.had_lost_daemon && !s->cause.lost_host[0];
     struct aftermath aftermath = {.is_complete = s->watch.complete,
                                   .is_poisoned = *s->losses.poison != '\0',
                                   .is_unrecorded = disk_full_find_end(s, text, sizeof text) >= 0,

@@ -15,6 +15,7 @@ struct cause {
     char text[512];       /* the description of the outcome, once cause_weigh has run */
     bool is_bad_input;    /* The program refused its input before it opened the task. */
     bool has_named_hosts; /* The user has heard why hosts failed before the first start. */
+    bool had_lost_daemon; /* before it was killed, which makes mpirun report daemons too */
 };
 
 /* Remembers the first working host that the launcher has lost. */
