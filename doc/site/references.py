@@ -33,7 +33,7 @@ def c_blocks(header: str) -> Iterator[Tuple[str, str]]:
     """Each run of declarations, with the comment before it. A blank line outside of braces ends a run."""
     header = header.split("/* The rest serves")[0].replace("ONWARD_WORLD_API", "ONWARD_API")
     header = re.sub(r"#ifdef __cplusplus\n.*\n#endif\n", "", header)
-    header = re.sub(r"^#(if|endif|include|define (ONWARD_API|\w+_H$)).*\n", "", header, flags=re.M)
+    header = re.sub(r"^#(if|endif|error|include|define (ONWARD_API|\w+_H$)).*\n", "", header, flags=re.M)
     block = ""
     for paragraph in re.split(r"\n\n+|\n(?=/\*)", header):
         block += paragraph + "\n"

@@ -1,6 +1,7 @@
 /* drill_options.c - the options of onward drill. */
 #include "cli/drill/drill_options.h"
 #include "base/match.h"
+#include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/drill/script_drill.h"
 
@@ -153,9 +154,10 @@ static const struct argp_option table[] = {
     {"seed", KEY_SEED, "N", 0, "of the draws (default: from the time, and told)", 0},
     {"for", KEY_FOR, "SECONDS", 0, "end after so long (default: when the task ends)", 0},
     {"count", KEY_COUNT, "N", 0, "end after so many faults", 0},
-    {"agent", KEY_AGENT, "CMD", 0, "what reaches another host (default ssh)", 0},
+    {"agent", KEY_AGENT, "CMD", 0, "what reaches another host (default ssh)", GROUP_HOSTS},
     {"host-command", KEY_HOST_COMMAND, "CMD", 0,
-     "what takes a host down and up: CMD kill|boot|cut|heal HOST", 0},
+     "what takes a host down and up: CMD kill|boot|cut|heal HOST", GROUP_HOSTS},
+    {"yes", 'y', NULL, 0, "do not ask before it begins", 0},
     {"rehearse", KEY_REHEARSE, "BACKEND", 0,
      "instead, lose workers of a small PyTorch task: nccl (two GPUs) or gloo", 0},
     {"restore", KEY_RESTORE, NULL, 0,
@@ -163,8 +165,7 @@ static const struct argp_option table[] = {
      "`onward run' follow",
      0},
     {"steps", KEY_STEPS, "N", 0, "with torchrun: how many steps of the script to run (default 24)",
-     0},
-    {"yes", 'y', NULL, 0, "do not ask before it begins", 0},
+     GROUP_STEPS},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};
 static const struct argp drill_argp = {
