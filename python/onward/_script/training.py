@@ -25,7 +25,6 @@ from .transfer import Transfer
 _FORMAT = 1
 _LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn always gets one
 _MOST_GRADIENTS = 1024  # After so many without a step of any optimizer, the script updates by hand.
-_TRUSTED_STEPS = 3  # A restored state gets a checkpoint only after so many right steps.
 
 
 def _is_in_loop(frame: Any) -> bool:
@@ -49,7 +48,7 @@ class Training:
         self._gradients = 0
         self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at the first gradient
         self._first: Optional[List[Any]] = start.manifest and start.manifest["first_step"]
-        self._repeated_steps: Optional[int] = None  # since the restore, while they are being compared
+        self._is_comparing = False  # The steps since the restore are being repeated.
         self._saving_ns: Optional[int] = None  # what the snapshot that is under way has cost
         self._is_wanted = self._has_frozen = self._has_looked = False
         self._begin_s, self._light_s = time.monotonic(), 0.0
@@ -155,7 +154,7 @@ class Training:
 
     def end_step(self, can_save: bool) -> None:
         self._finish_saving()
-        is_first, is_repeated = self._state.baseline is None, self._repeated_steps is not None
+        is_first, is_repeated = self._state.baseline is None, self._is_comparing
         complete = self._end_fingerprint(is_first or is_repeated)
         if is_first:
             self._first = list(complete[0])
@@ -167,10 +166,9 @@ class Training:
         else:
             for fingerprint in complete:
                 self._journal.write(fingerprint)
-        is_trusted = self._repeated_steps is None or self._repeated_steps >= _TRUSTED_STEPS
         turns = zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
         loss = complete[-1].loss if complete and complete[-1].loss == complete[-1].loss else None
-        can_save &= is_trusted and not self._place.is_lost
+        can_save &= not self._place.is_lost
         can_save &= not self._drill or self._drill.may_save(self._iterators.step)
         verdict, flag = self._member.end_step(self._iterators.step, turns, can_save, loss)
         self._is_wanted = flag or verdict == member.SAVE
@@ -345,7 +343,7 @@ class Training:
                     restore.load_memory(path, data)
         self._take_counts(counts)
         self._name_omissions({})
-        self._iterators.loaders.stand_ins, self._repeated_steps, self._has_looked = None, 0, True
+        self._iterators.loaders.stand_ins, self._is_comparing, self._has_looked = None, True, True
         self._start.arrive()
         self._collector.forget()
         self._judge.arrive()
@@ -359,14 +357,13 @@ class Training:
         self._journal.write(
             new._replace(output_bytes=old.output_bytes, error_bytes=old.error_bytes) if old else new
         )
-        self._repeated_steps = (self._repeated_steps or 0) + 1
         self._end_comparing_if_due()
 
     def _end_comparing_if_due(self) -> None:
         step = self._iterators.step
         if self._journal.read(step + 1):
             return
-        last, self._repeated_steps = self._journal.read(step), None
+        last, self._is_comparing = self._journal.read(step), False
         self._start.output.hold_back(
             [last.output_bytes, last.error_bytes] if last else self._start.output.sizes()
         )
