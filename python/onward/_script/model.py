@@ -5,6 +5,7 @@ from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
 
 import torch
 
+from .._torch import torch_private
 from .._values import frozen_file
 from .._variables import memory
 from .._variables.capture import Capture
@@ -40,13 +41,8 @@ def _find_trained(capture: Capture, updated: Set[int]) -> List[Tuple[str, Any]]:
 def _tensors(model: Any) -> Iterator[Tuple[str, Any, bool]]:
     """state_dict() is not called, since its hooks may communicate."""
     for prefix, module in model.named_modules(remove_duplicate=False):
-        for name, tensor in (*module._parameters.items(), *module._buffers.items()):
-            if tensor is not None and name not in module._non_persistent_buffers_set:
-                yield (
-                    _WRAPPERS.sub("", f"{prefix}.{name}" if prefix else name),
-                    tensor,
-                    name in module._buffers,
-                )
+        for name, tensor, is_buffer in torch_private.own_tensors(module):
+            yield _WRAPPERS.sub("", f"{prefix}.{name}" if prefix else name), tensor, is_buffer
 
 
 def _locate(tensor: Any) -> Tuple[Any, List[int], Any]:
@@ -54,9 +50,7 @@ def _locate(tensor: Any) -> Tuple[Any, List[int], Any]:
     if hasattr(tensor, "ds_tensor"):  # ZeRO-3 cuts the flat tensor into equal pieces.
         return tensor.ds_tensor, list(tensor.ds_shape), "flat"
     if hasattr(tensor, "_local_tensor"):
-        from torch.distributed.tensor._utils import compute_local_shape_and_global_offset as find_piece
-        return tensor._local_tensor, list(tensor.shape), \
-            list(find_piece(tensor.shape, tensor.device_mesh, tensor.placements)[1])
+        return tensor._local_tensor, list(tensor.shape), torch_private.find_local_offset(tensor)
     return tensor, list(tensor.shape), None
 
 

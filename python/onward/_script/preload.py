@@ -22,7 +22,7 @@ import sys
 import threading
 import time
 import warnings
-from typing import Any, Dict, List, NoReturn, Optional, Set
+from typing import Any, Callable, Dict, List, NoReturn, Optional, Set
 
 from .._variables.ownership import is_own_file
 from . import files, rewriting
@@ -172,26 +172,20 @@ class _Preloader:
         self._environment = dict(os.environ)
         self._read: Set[str] = set()
         self._written: Dict[str, str] = {}  # by the libraries
-        self._guarded: Dict[str, Any] = {}  # the functions of PyTorch that would start a GPU
+        self._unguard: Optional[Callable[[], None]] = None
         self._is_unfit = self._has_gpus = False
 
     def _refuse(self, *_: Any) -> NoReturn:
         self._is_unfit = True
         raise _Unfit
 
-    def _count_gpus(self) -> int:
-        """A process that has asked CUDA's driver cannot fork users of it. NVML does no such harm."""
-        count: int = getattr(sys.modules["torch"].cuda, "_device_count_nvml", lambda: -1)()
-        return count if count >= 0 else self._refuse()
-
     def _import(self, name: str) -> None:
         with contextlib.suppress(Exception, _Unfit):
             importlib.import_module(name)
         torch = sys.modules.get("torch")
-        if torch and self._has_gpus and not self._guarded:
-            for guarded, answer in (("_cuda_getDeviceCount", self._count_gpus), ("_cuda_init", self._refuse)):
-                self._guarded[guarded] = getattr(torch._C, guarded, None)
-                setattr(torch._C, guarded, answer)
+        if torch and self._has_gpus and not self._unguard:
+            from .._torch import torch_private
+            self._unguard = torch_private.guard_driver(self._refuse)  # Its users could not be forked.
         if self._is_unfit or threading.active_count() > 1 or torch and torch.cuda.is_initialized():
             self._plan["left_out"].append(name.partition(".")[0])
             _execute(self._plan, self._environment)
@@ -220,8 +214,8 @@ class _Preloader:
             elif step.partition(".")[0] not in self._plan["left_out"]:
                 self._import(step)
         kind.__getitem__, kind.__setitem__ = plain_get, plain_set
-        for name, plain in self._guarded.items():
-            setattr(sys.modules["torch"]._C, name, plain)
+        if self._unguard:
+            self._unguard()
         if any(
             getattr(sys.modules.get(name), "__file__", origin) != origin
             for name, origin in imports["origins"].items()

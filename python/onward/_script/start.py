@@ -106,11 +106,11 @@ class Start:
         if tuple(int(each) for each in torch.__version__.split(".")[:2]) < _LEAST_TORCH:
             self.warn(f"PyTorch {torch.__version__} is too old, so no state is saved; expected 2.1 or later")
             return
+        from .._torch import torch_private
         from .training import Training
-        place.is_compiling = getattr(torch.compiler, "is_dynamo_compiling", None) or \
-            __import__("torch._dynamo.external_utils", fromlist=["_"]).is_compiling
+        place.is_compiling = torch_private.find_is_compiling()
         self.training = Training(self, self.place)
-        after_import("torch._dynamo", lambda dynamo: _hide_from_compiler(dynamo.eval_frame))
+        after_import(torch_private.COMPILER, lambda dynamo: _hide_from_compiler(dynamo.eval_frame))
 
     def warn(self, text: str) -> None:
         if text not in self._said:

@@ -7,6 +7,7 @@ from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Tu
 
 import torch
 
+from .._torch import torch_private
 from .._variables import choices
 from .._variables.baseline import Baseline
 from .._variables.capture import Capture
@@ -28,17 +29,13 @@ class Copy(NamedTuple):
 def undisturbed() -> Iterator[None]:
     """A walk makes many small objects, and each full collection would visit all of the script's."""
     collects = gc.isenabled()
-    frames = getattr(getattr(torch._C, "_dynamo", None), "eval_frame", None)
-    compiler = frames.set_eval_frame(None) if frames else None
     gc.disable()
     try:
-        with torch.no_grad(), torch._C.DisableTorchFunction():
+        with torch.no_grad(), torch_private.without_overrides():
             yield
     finally:
         if collects:
             gc.enable()
-        if frames:
-            frames.set_eval_frame(compiler)
 
 
 def running_frames(innermost: Any, outermost: Any) -> List[Any]:

@@ -1,12 +1,20 @@
-"""All private names of PyTorch that this package uses. Check them first when a new release fails."""
+"""The private names of PyTorch that this package uses. Check them first when a new release fails.
+
+_script/loaders.py also replaces private methods of the DataLoader's iterators.
+"""
 import contextlib
 import os
 import socket
 import weakref
-from typing import Any, Callable, ContextManager, Dict, Iterator, Tuple
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, Tuple
 
 import torch
 import torch.distributed as dist
+
+COMPILER = "torch._dynamo"
+# The objects of these modules are handles, caches or constants of one process.
+STATELESS_MODULES = (COMPILER, "torch._C", "torch._functorch", "torch._inductor", "torch._ops",
+                     "torch._streambase", "torch.distributed.tensor._dtensor_spec")
 
 
 def version(tensor: torch.Tensor) -> int:
@@ -95,3 +103,54 @@ def guard_before_forward(ddp: Any, guard: Callable[[], ContextManager[None]]) ->
             return torch.nn.parallel.DistributedDataParallel._pre_forward(reference(), *inputs, **named)
 
     ddp._pre_forward = guarded
+
+
+def own_tensors(module: torch.nn.Module) -> Iterator[Tuple[str, Any, bool]]:
+    """Yields each tensor that state_dict() has of the module itself, and whether it is a buffer."""
+    for name, tensor in (*module._parameters.items(), *module._buffers.items()):
+        if tensor is not None and name not in module._non_persistent_buffers_set:
+            yield name, tensor, name in module._buffers
+
+
+def find_local_offset(tensor: Any) -> List[int]:
+    """Returns where this rank's piece of a DTensor begins."""
+    from torch.distributed.tensor._utils import compute_local_shape_and_global_offset as find_piece
+    return list(find_piece(tensor.shape, tensor.device_mesh, tensor.placements)[1])
+
+
+def as_subclass(kind: Any, tensor: torch.Tensor) -> torch.Tensor:
+    """Calls no code of the class."""
+    return torch.Tensor._make_subclass(kind, tensor)
+
+
+def find_is_compiling() -> Callable[[], bool]:
+    """Returns a function that torch.compile folds to True."""
+    return getattr(torch.compiler, "is_dynamo_compiling", None) or \
+        __import__("torch._dynamo.external_utils", fromlist=["_"]).is_compiling
+
+
+@contextlib.contextmanager
+def without_overrides() -> Iterator[None]:
+    """Switches off the compiler, and the __torch_function__ of subclasses and modes."""
+    core: Any = torch._C
+    frames = getattr(getattr(core, "_dynamo", None), "eval_frame", None)
+    compiler = frames.set_eval_frame(None) if frames else None
+    try:
+        with core.DisableTorchFunction():
+            yield
+    finally:
+        if frames:
+            frames.set_eval_frame(compiler)
+
+
+def guard_driver(refuse: Callable[[], int]) -> Callable[[], None]:
+    """Calls `refuse` in place of CUDA's driver, until the result is called. NVML may still count the GPUs."""
+    def count_gpus() -> int:
+        count: int = getattr(torch.cuda, "_device_count_nvml", lambda: -1)()
+        return count if count >= 0 else refuse()
+
+    names = vars(torch._C)
+    guards = {"_cuda_getDeviceCount": count_gpus, "_cuda_init": refuse}
+    plain = {name: names[name] for name in guards if name in names}
+    names.update({name: guards[name] for name in plain})
+    return lambda: names.update(plain)

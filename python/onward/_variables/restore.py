@@ -11,6 +11,7 @@ from typing import Any, Callable, Dict, List, Optional, Set
 
 import torch
 
+from .._torch import torch_private
 from . import fields, memory, rules
 from .baseline import Baseline, Contents, Entry, has_members, is_name, items_of, keys_of
 from .fields import ABSENT
@@ -279,7 +280,7 @@ class Restore:
         else:
             kind = find_class(name)
             is_subclass = kind and kind is not torch.Tensor and issubclass(kind, torch.Tensor)
-            tensor = torch.Tensor._make_subclass(kind, new) if is_subclass else new
+            tensor = torch_private.as_subclass(kind, new) if is_subclass else new
         self._made[number] = tensor
         self._load_fields(tensor, named, nodes, None)
         return tensor

@@ -18,6 +18,8 @@ from typing import Any, Callable, Dict, NamedTuple, Optional, TypeVar
 
 import torch
 
+from .._torch import torch_private
+
 SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
 Result = TypeVar("Result")
 _searched: Dict[str, Any] = {}
@@ -147,15 +149,15 @@ _ALONE = tuple(name + "." for name in """
     contextlib _contextvars ctypes dataclasses importlib _frozen_importlib inspect io logging mmap
     multiprocessing os posix queue re select signal socket sqlite3 subprocess tempfile threading typing
     typing_extensions warnings weakref _weakrefset __future__ onward
-    torch._C torch._dynamo torch._functorch torch._inductor torch._ops torch._streambase torch.autograd
-    torch.cuda torch.futures torch.fx torch.jit torch.profiler torch.utils.hooks torch.utils.tensorboard
-    torch.distributed.device_mesh torch.distributed.distributed_c10d torch.distributed.tensor._dtensor_spec
+    torch.autograd torch.cuda torch.futures torch.fx torch.jit torch.profiler
+    torch.utils.hooks torch.utils.tensorboard
+    torch.distributed.device_mesh torch.distributed.distributed_c10d
     torch.distributed.tensor.placement_types torch.Stream torch.Event torch.storage
     aim clearml comet_ml fsspec h5py loguru mlflow neptune psutil pyarrow rich sentencepiece swanlab sympy
     tensorboard tensorboardX tiktoken tokenizers triton wandb datasets.arrow_dataset datasets.dataset_dict
     datasets.iterable_dataset transformers.tokenization_utils_base.PreTrainedTokenizerBase
     transformers.utils.import_utils deepspeed.utils.timer lightning.pytorch.callbacks.progress
-    pytorch_lightning.callbacks.progress""".split())
+    pytorch_lightning.callbacks.progress""".split() + list(torch_private.STATELESS_MODULES))
 _ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeType, types.FrameType,
                 types.TracebackType, types.MappingProxyType, types.GenericAlias, types.MemberDescriptorType,
                 types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
