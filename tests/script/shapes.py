@@ -235,6 +235,15 @@ def stateful_loader():
     return over(endless_once(StatefulDataLoader(StatefulStream(), 4)))
 
 
+class ForeignStream(StatefulStream):
+    def state_dict(self, batches_taken):
+        raise AssertionError("only its own loader knows the argument")
+
+
+def foreign_stream():
+    return over(DataLoader(ForeignStream(), 4))
+
+
 class PackedStream(IterableDataset):
     """It packs documents into rows, and a resumed one reads a document before it looks at its buffer."""
 

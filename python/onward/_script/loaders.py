@@ -7,6 +7,7 @@ batch that it has loaded before.
 import collections
 import copy
 import functools
+import inspect
 import sys
 import weakref
 from typing import Any, Callable, Deque, Dict, Iterator, List, Optional
@@ -23,8 +24,15 @@ _LOADER = "_onward_loader"
 
 
 def has_state(stream: Any) -> bool:
-    return callable(getattr(type(stream), "state_dict", None)) and \
-        callable(getattr(type(stream), "load_state_dict", None))
+    """A state_dict() that needs arguments, as litdata's does, is meant for the library's own loader."""
+    get, put = (getattr(type(stream), name, None) for name in ("state_dict", "load_state_dict"))
+    if not callable(get) or not callable(put):
+        return False
+    try:
+        inspect.signature(get).bind(stream)
+    except TypeError:
+        return False
+    return True
 
 
 def is_loader_iterator(value: Any) -> bool:

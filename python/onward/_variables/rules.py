@@ -145,7 +145,7 @@ CALLS: Dict[Any, Calls] = {
 
 # Objects of these packages and modules are handles, caches or constants of one process.
 _ALONE = tuple(name + "." for name in """
-    _abc _csv _ctypes _io _queue _socket _ssl _thread abc argparse.ArgumentParser asyncio concurrent
+    _abc _csv _ctypes _io _queue _socket _ssl _struct _thread abc argparse.ArgumentParser asyncio concurrent
     contextlib _contextvars ctypes dataclasses importlib _frozen_importlib inspect io logging mmap
     multiprocessing os posix queue re select signal socket sqlite3 subprocess tempfile threading typing
     typing_extensions warnings weakref _weakrefset __future__ onward

@@ -26,7 +26,7 @@ def obey(step, rank):
                 os.kill(os.getpid(), signal.SIGKILL)
             raise RuntimeError("a read has failed")
     if os.path.exists(f"{CUES}/slow") and step >= int(open(f"{CUES}/slow").read() or 0):
-        time.sleep(0.5)
+        time.sleep(1)
 
 
 def main():
