@@ -185,7 +185,8 @@ class _Preloader:
         torch = sys.modules.get("torch")
         if torch and self._has_gpus and not self._unguard:
             from .._torch import torch_private
-            self._unguard = torch_private.guard_driver(self._refuse)  # Its users could not be forked.
+            # A process that has called the driver of CUDA cannot fork ranks that use a GPU.
+            self._unguard = torch_private.guard_driver(self._refuse)
         if self._is_unfit or threading.active_count() > 1 or torch and torch.cuda.is_initialized():
             self._plan["left_out"].append(name.partition(".")[0])
             _execute(self._plan, self._environment)
