@@ -66,7 +66,12 @@ found_nothing() {
     return 1
 }
 
-fail() { echo "FAIL: $*"; for f in "$work"/*.log; do echo "--- $f"; tail -n 40 "$f"; done; exit 1; }
+fail() {
+    echo "FAIL: $*"
+    for f in "$work"/*.log; do echo "--- $f"; tail -n 40 "$f"; done
+    grep -s '"event": *"warning"' "$work"/*/events.jsonl | tail -n 10 # Without a launcher they are in no log.
+    exit 1
+}
 
 # launch TASK WORKERS FAULTS [trial's arguments]: mpirun as the launcher starts it. A second start may have other
 # arguments, such as no pauses, unless the scenario sets if_changed.
