@@ -18,11 +18,22 @@ struct word {
     bool is_number;
 };
 
+/* Returns the length of a number such as 12,345, or 0. A row of CSV has no blank before it. */
+static size_t grouped_length(const char *blanks, const char *at)
+{
+    static const char digits[] = "0123456789";
+    size_t first = strspn(at, digits), length = first;
+    while (at[length] == ',' && strspn(at + length + 1, digits) == 3)
+        length += 4;
+    return at > blanks && first >= 1 && first <= 3 && length > first ? length : 0;
+}
+
 /* A word is a run of letters, digits and the signs of a number, or one other character. */
 static bool next_word(const char **rest, struct word *word)
 {
     const char *at = *rest + strspn(*rest, " \t\r\n");
-    *word = (struct word){.text = at};
+    *word = (struct word){.text = at, .is_number = grouped_length(*rest, at) > 0};
+    at += grouped_length(*rest, at);
     while (isalnum((unsigned char)*at) || (*at && strchr(".+-_", *at)))
         word->is_number |= isdigit((unsigned char)*at++) != 0;
     *rest = at == word->text && *at ? at + 1 : at;
