@@ -298,6 +298,11 @@ static void end_when_overdue(struct controller *state, struct controller_actions
     struct controller_plain *plain = &state->plain;
     struct checkpoint_flight *flight = &plain->checkpoint.flight;
     int64_t step = flight->step;
+    /* A periodic checkpoint waits for the program's setup, which may take any time. */
+    bool is_periodic = !plain->end.stop_requested && !plain->checkpoint.requested && !flight->halts;
+    if (flight->active && is_periodic && flight->shard_count == 0 && step > plain->resume_step &&
+        plain->checkpoint.front_step == plain->resume_step)
+        flight->deadline_us = plain->now_us + patience_us(&plain->checkpoint);
     if (!flight->active || plain->now_us < flight->deadline_us)
         return;
     fail_flight(state, actions);

@@ -64,8 +64,7 @@ static int feed(struct controller *core, struct controller_event event)
     return answer;
 }
 
-/* Controller 1 and workers 2 to 4 in epoch 1 at step 12, the checkpoint of step 10 in flight. */
-static struct controller *running_with(const struct controller_policy *policy, int64_t end_us)
+static struct controller *opened_with(const struct controller_policy *policy, int64_t end_us)
 {
     struct controller *core = controller_create(policy);
     feed(core, (struct controller_event){.type = EVENT_START, .end_us = end_us});
@@ -75,6 +74,13 @@ static struct controller *running_with(const struct controller_policy *policy, i
                  .type = EVENT_REGISTERED, .member = id, .is_controller = id == 1, .step = -1});
     feed(core, (struct controller_event){.type = EVENT_GATHERED});
     feed(core, (struct controller_event){.type = EVENT_OPENED, .epoch = 1});
+    return core;
+}
+
+/* Controller 1 and workers 2 to 4 in epoch 1 at step 12, the checkpoint of step 10 in flight. */
+static struct controller *running_with(const struct controller_policy *policy, int64_t end_us)
+{
+    struct controller *core = opened_with(policy, end_us);
     for (uint32_t id = 2; id <= 4; id++)
         feed(core, (struct controller_event){
                        .type = EVENT_REPORT, .member = id, .step = 12, .clean = true});
@@ -122,6 +128,28 @@ START_TEST(a_checkpoint_costs_what_it_held_up)
     ck_assert_int_eq(quick.stop_us - slow.stop_us, 2 * (30000000 - 2000));
     slow = after_checkpoint(2000, INT64_MAX); /* longer than there was time: since the beginning */
     ck_assert_int_eq(quick.stop_us - slow.stop_us, 2 * (100000000 - 2000));
+}
+END_TEST
+
+static bool has_failed_by(struct controller *core, int64_t now_s)
+{
+    struct controller_actions actions;
+    bool has_failed = false;
+    controller_step(core, &(struct controller_event){.type = EVENT_TICK, .now_us = now_s * 1000000},
+                    &actions);
+    for (uint32_t i = 0; i < actions.count; i++)
+        has_failed |= actions.items[i].type == ACTION_ABANDON_CHECKPOINT;
+    return has_failed;
+}
+
+START_TEST(a_periodic_checkpoint_waits_for_the_setup_alone)
+{
+    struct controller *core = opened_with(&good, 0);
+    ck_assert(!has_failed_by(core, 3000));
+    controller_destroy(core);
+    core = running();
+    ck_assert(has_failed_by(core, 3000));
+    controller_destroy(core);
 }
 END_TEST
 
@@ -359,6 +387,7 @@ int main(void)
                         sizeof(impossible) / sizeof(impossible[0]));
     tcase_add_test(cases, who_was_not_tried_is_ordered_again);
     tcase_add_test(cases, a_checkpoint_costs_what_it_held_up);
+    tcase_add_test(cases, a_periodic_checkpoint_waits_for_the_setup_alone);
     tcase_add_test(cases, steps_that_are_done_again_are_the_current_ones);
     tcase_add_test(cases, nothing_happens_before_the_start_or_after_the_end);
     tcase_add_test(cases, a_loaded_state_is_the_saved_one);
