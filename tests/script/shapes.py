@@ -161,6 +161,26 @@ def cycled():
     return model
 
 
+class Cycle:
+    def __init__(self, loader):
+        self.loader, self.batches = loader, iter(loader)
+
+    def __iter__(self):
+        return self
+
+    def __next__(self):
+        try:
+            return next(self.batches)
+        except StopIteration:
+            self.batches = iter(self.loader)
+            return next(self.batches)
+
+
+def cycled_by_class():
+    batches = Cycle(DataLoader(Items(28), 4, shuffle=True))
+    return over(itertools.islice(batches, STEPS))
+
+
 def loading_ahead(loader):
     batches = iter(loader)
     current = next(batches)
@@ -442,6 +462,18 @@ def curriculum():
     return model
 
 
+def timed():
+    """Lightning's Throughput refuses a time that goes back."""
+    model, optimizer = begin()
+    clocks = time.perf_counter, time.monotonic
+    begun, passed = [clock() for clock in clocks], [[0, 0]]
+    for _ in range(STEPS):
+        update(model, optimizer, torch.randn(4, 4))
+        time.sleep(0.01)
+        passed.append([clock() - first for clock, first in zip(clocks, begun)])
+    return model, bool((numpy.diff(passed, axis=0) > 0).all())
+
+
 def compiled():
     from torch._dynamo.utils import counters
     model, optimizer = begin()
@@ -602,6 +634,20 @@ def hidden_state():
     for _ in range(STEPS):
         digest.update(b"x")
         update(model, optimizer, torch.randn(4, 4) * (1 + counts.ticks))
+    return model
+
+
+class Handle:
+    def __del__(self):
+        pass
+
+
+def late_handle():
+    model, optimizer = begin()
+    handles = []
+    for step in range(STEPS):
+        handles += [Handle()] if step == 5 else []
+        update(model, optimizer, torch.randn(4, 4))
     return model
 
 

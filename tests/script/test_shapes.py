@@ -6,7 +6,7 @@ import pytest
 PLAIN = """epochs augmented loading_processes persistent_processes own_generator endless_shuffled opened_again
     generator_made_again sliced cycled prefetched two_loaders stream stateful_stream stateful_stream_ahead
     accumulating adversarial siblings phases folds odd_variables by_hand curriculum hidden_classes
-    foreign_stream""".split()
+    foreign_stream cycled_by_class timed""".split()
 LIBRARIES = {"hugging_face": "transformers.trainer", "lightning": "lightning",
              "stateful_loader": "torchdata.stateful_dataloader", "packed": "torchdata.stateful_dataloader",
              "tensorboard": "torch.utils.tensorboard"}
@@ -100,6 +100,11 @@ def test_hidden_state_is_named_and_found_out(task):
     made, _, first = begun(task, "hidden_state")
     assert len(first.warnings) == 1 and "digest changes, and onward cannot copy" in first.warnings[0]
     assert "does not repeat step 21: its loss" in made.start(20).difference
+
+
+def test_object_that_cannot_be_made_is_named(task):
+    made, _, _ = begun(task, "late_handle")
+    assert ["has a __main__.Handle" in each for each in made.start(20).warnings] == [True]
 
 
 def test_keep_and_ignore(task):

@@ -2,7 +2,7 @@
 
 Until the first step has ended, each function of the table notes its results by the line that calls it. A
 later start gets those results again. So a script without a seed splits its data alike, and a folder that
-is named by the clock keeps its name.
+is named by the clock keeps its name. The monotonic clocks count on from the first start, on any host.
 """
 import ctypes
 import datetime
@@ -20,6 +20,7 @@ from .._variables.ownership import is_own_file
 from . import place
 
 _MOST_CALLS, _MOST_LINES = 16, 1000
+_STOPWATCHES = {"perf_counter": True, "monotonic": False}  # whether libraries see it: theirs times the waits
 
 
 def _same(value: Any) -> Any:
@@ -68,12 +69,35 @@ class _Repeatable:
         return _import_name, self._row[:2]
 
 
+class _Stopwatch:
+    """A monotonic clock of a later start. The setup sees the time of the first start's setup. Afterwards the
+    clock is as far from there as the wall clock is, so a time since the setup never goes back."""
+
+    def __init__(self, chance: "Chance", name: str, for_libraries: bool) -> None:
+        self._plain = getattr(time, name)
+        functools.update_wrapper(self, self._plain)
+        self._chance, self._name, self._for_libraries = chance, name, for_libraries
+        self._offset_s = chance.record["began"][name] - self._plain()
+        self._passed_s = max(0, time.time() - chance.record["began"]["time"])
+
+    def __call__(self) -> Any:
+        if not self._for_libraries and not is_own_file(sys._getframe(1).f_code.co_filename):
+            return self._plain()
+        return self._plain() + self._offset_s + (0 if self._chance.is_on and place.is_on() else self._passed_s)
+
+    def __reduce__(self) -> Any:
+        return _import_name, ("time", self._name)
+
+
 class Chance:
     def __init__(self, record: Optional[Dict[str, Any]]) -> None:
-        self.record = record or {"seed": int.from_bytes(os.urandom(4), "little"), "results": {}}
+        self.record = record or {"seed": int.from_bytes(os.urandom(4), "little"), "results": {},
+                                 "began": {name: getattr(time, name)() for name in ("time", *_STOPWATCHES)}}
         self.is_on = True
         self._counts: Dict[str, int] = {}
         self._undo: List[Tuple[Any, str, Any]] = []
+        for name, for_libraries in _STOPWATCHES.items() if record else ():
+            setattr(time, name, _Stopwatch(self, name, for_libraries))
         seed = self.record["seed"]
         random.seed(seed)
         after_import("numpy.random", lambda module: module.seed(seed))

@@ -167,6 +167,6 @@ class Judge:
         if not self._has_other_batches:
             self.remarks.append(
                 "the loading processes draw random numbers, so the rest of this epoch has the same "
-                "samples with other augmentations. Its losses are not compared"
+                "samples with other augmentations. The losses of those steps are not compared"
             )
         self._has_other_batches, self._drifted_steps = True, self._drifted_steps or 0

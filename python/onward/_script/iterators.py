@@ -269,7 +269,8 @@ class Iterators:
         return twins[saved["twin"]].get() if saved["twin"] < len(twins) else ABSENT
 
     def make_again(self, saved: Dict[str, Any], origin: Any) -> Any:
-        if origin is None or origin is ABSENT:
+        """A nested iterator is not made: advancing the outer one has left the right one in its variable."""
+        if origin is None or origin is ABSENT or saved["is_nested"]:
             return ABSENT
         if saved["bare_stream"]:
             self.pending.append(lambda: origin.load_state_dict(saved["bare_stream"][0]))

@@ -52,7 +52,8 @@ class Output:
         os.close(descriptor)
 
     def hold_back(self, sizes: Sequence[int]) -> None:
-        """The step that a failure has interrupted begins. Its output began at `sizes` of the logs."""
+        """Call this before the step that a failure has interrupted. `sizes` are those of the logs at that
+        step's beginning: the lines behind them are not shown again."""
         shown = [_read_from(real, size).splitlines() for real, size in zip(self._real, sizes)]
         if not any(shown):
             self.unmute()

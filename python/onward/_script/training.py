@@ -341,6 +341,9 @@ class Training:
                                      "although the training has not changed it")
                 else:
                     restore.load_memory(path, data)
+            for kind in sorted(restore.unmade):
+                self._start.warn(f"the saved state has a {kind}, and onward cannot make one: the script goes "
+                                 "on without it. onward.keep() in the script saves it by calls")
         self._take_counts(counts)
         self._name_omissions({})
         self._iterators.loaders.stand_ins, self._is_comparing, self._has_looked = None, True, True

@@ -21,6 +21,7 @@ from .rules import SCALARS, Kind, kind_of
 SMALL_BYTES = 4096  # Smaller memory is always copied, since a check would cost as much.
 LONG = 256  # The items of a longer container are data, and decide nothing about a loop.
 _ADDRESS = 1 << 32  # A larger key is probably the id() of an object.
+_PLAIN = (dict, collections.OrderedDict, list, set)
 FIELD, ITEM, PLACE = "field", "item", "place"
 
 
@@ -99,12 +100,12 @@ _EMPTY = Contents([], [], [])
 
 
 class Entry:
-    __slots__ = ("parent", "step", "kind", "is_heavy", "identity", "weak", "strong", "items", "fields",
-                 "mark")
+    __slots__ = ("parent", "step", "kind", "is_heavy", "was_empty", "identity", "weak", "strong", "items",
+                 "fields", "mark")
 
     def __init__(self, parent: Optional["Entry"], step: Tuple[str, Any], value: Any, kind: Kind) -> None:
         self.parent, self.step, self.kind, self.identity = parent, step, kind, id(value)
-        self.is_heavy = False
+        self.is_heavy = self.was_empty = False
         self.items: Optional[Contents] = None
         self.fields = _EMPTY
         self.mark: Any = None  # a tensor's geometry, a set's members, or a description of the content
@@ -184,6 +185,10 @@ class Baseline:
         value = entry.get()
         if value is ABSENT:
             return
+        if type(value) in _PLAIN and entry.kind is Kind.OBJECT and not (value or getattr(value, "__dict__", 0)):
+            entry.was_empty = True
+            entry.items, entry.mark = (None, set()) if type(value) is set else (_EMPTY, None)
+            return
         if entry.kind is Kind.OPAQUE:
             entry.mark = describe_opaque(value)
         elif entry.kind is Kind.ARRAY and value.nbytes > SMALL_BYTES and is_watched(value):
@@ -207,6 +212,11 @@ class Baseline:
     def find(self, value: Any) -> Optional[Entry]:
         entry = self.by_id.get(id(value))
         return entry if entry and entry.get() is value else None
+
+    def occupied(self) -> List[Entry]:
+        """Leaves out the containers that were and are empty. Each torch.nn.Module has a dozen of them."""
+        return [each for each in self.entries if not each.was_empty
+                or (value := each.get()) or getattr(value, "__dict__", None)]
 
     def forget_dead(self) -> None:
         """Lets go of lists and dictionaries that only the baseline holds, and of the ids of dead objects."""

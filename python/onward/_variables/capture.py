@@ -38,6 +38,7 @@ class Capture:
         self.storages: Dict[int, Any] = {}  # the node of each storage that was seen
         self._baseline, self._ignored, self._describe_iterator = baseline, ignored, describe_iterator
         self._is_light, self._light_bytes = is_light, 0
+        self._occupied: List[Entry] = []
         self._paths: List[Any] = []
         self._path_numbers: Dict[int, int] = {}
         self._seen: Dict[int, Tuple[Any, Any]] = {}  # the node of each new object, which must stay alive
@@ -49,7 +50,8 @@ class Capture:
         """`extra` is any value that is to be restored along with the variables."""
         baseline = self._baseline
         baseline.forget_dead()
-        entries = [each for each in baseline.entries
+        self._occupied = baseline.occupied()
+        entries = [each for each in self._occupied
                    if each.kind is not Kind.ALONE and not (self._is_light and each.is_heavy)]
         if self._ignored:
             entries = [each for each in entries if not self._is_ignored(each)]
@@ -72,7 +74,7 @@ class Capture:
 
     def objects(self) -> List[Any]:
         """Returns the objects that the capture has met, each with its entry of the baseline or None."""
-        return [*((entry.get(), entry) for entry in self._baseline.entries if entry.kind is Kind.OBJECT),
+        return [*((entry.get(), entry) for entry in self._occupied if entry.kind is Kind.OBJECT),
                 *((value, None) for _, value in self._seen.values())]
 
     def _is_ignored(self, entry: Optional[Entry]) -> bool:

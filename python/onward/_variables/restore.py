@@ -59,6 +59,7 @@ class Restore:
 
     def __init__(self, baseline: Baseline, tree: Dict[str, Any], blob: Callable[[int], Any]) -> None:
         self.iterators: Dict[int, Any] = {}  # The caller finds these, and brings them to their places.
+        self.unmade: Set[str] = set()  # the classes of objects that this process lacks, and cannot make
         self._baseline, self._tree, self._blob = baseline, tree, blob
         self._entries: List[Optional[Entry]] = []
         for parent, how, key in tree["paths"]:
@@ -118,7 +119,10 @@ class Restore:
         self._made.clear()
         self._claimed.clear()
         changes = {id(self._entries[path]): found for path, found in self._tree["changes"]}
+        occupied = set(map(id, self._baseline.occupied()))
         for entry in self._baseline.entries:
+            if id(entry) not in occupied and id(entry) not in changes:
+                continue
             found = changes.get(id(entry))
             value = entry.get()
             if value is ABSENT or not (found or not self._tree["is_light"]):
@@ -298,6 +302,7 @@ class Restore:
         value = live if is_claimed else ABSENT if items == ["keep"] else _make(kind)
         self._made[number] = live if value is ABSENT else value
         if value is ABSENT:
+            self.unmade.update([name.replace(":", ".")] if not is_alike and items != ["keep"] else ())
             return live
         if isinstance(value, collections.deque) and not is_claimed:
             collections.deque.__init__(value, maxlen=items[2])

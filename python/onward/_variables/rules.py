@@ -156,7 +156,8 @@ _ALONE = tuple(name + "." for name in """
     aim clearml comet_ml fsspec h5py loguru mlflow neptune psutil pyarrow rich sentencepiece swanlab sympy
     tensorboard tensorboardX tiktoken tokenizers triton wandb datasets.arrow_dataset datasets.dataset_dict
     datasets.iterable_dataset transformers.tokenization_utils_base.PreTrainedTokenizerBase
-    transformers.utils.import_utils deepspeed.utils.timer lightning.pytorch.callbacks.progress
+    transformers.utils.import_utils deepspeed.utils.timer deepspeed.runtime.zero.stage3.IPGBucketZ3
+    deepspeed.runtime.zero.stage_1_and_2.IPGBucket lightning.pytorch.callbacks.progress
     pytorch_lightning.callbacks.progress""".split() + list(torch_private.STATELESS_MODULES))
 _ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeType, types.FrameType,
                 types.TracebackType, types.MappingProxyType, types.GenericAlias, types.MemberDescriptorType,
