@@ -7,6 +7,7 @@ slurm_tests = \
 	tests/slurm/grow.slurm \
 	tests/slurm/trainers.slurm \
 	tests/slurm/script.slurm \
+	tests/slurm/script_grow.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \
 	tests/slurm/node_loss.slurm \

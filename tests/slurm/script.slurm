@@ -7,8 +7,8 @@
 . "$srcdir/tests/mpi/lib/torchrun.sh"
 preemptions=${PREEMPTIONS:-1}
 export SLURM_MORE=KillWait=30 STEPS=$((preemptions * 10 + 60))
-under_torchrun
 start_slurm 3
+under_torchrun
 mkdir "$outputs/job"
 echo 1 >"$CUES/slow"
 submit job -N 3 --ntasks-per-node=1 -c 2 --no-kill --requeue --open-mode=append <<END
@@ -32,7 +32,7 @@ done
 trains "$saved"
 "$lab" crash n1
 await 300 lineup_is job '.hosts | has("n2") and has("n0")'
-trains "$(steps_of job)"
+trains "$(step_of job)"
 
 # Both ranks fit on no host but by sharing its GPU.
 "$lab" crash n2

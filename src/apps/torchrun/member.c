@@ -34,6 +34,9 @@ enum { SOON_STEPS = 256 };
 /* A rank often fails only because another one has died. That death is to be reported first. */
 static const double others_first_s = 1;
 
+/* --hang is chosen for steps. A setup may be silent for so much longer, as in its imports. */
+static const double silent_setup_s = 600;
+
 struct member {
     struct onward *ow;
     struct rank_process *process;
@@ -43,6 +46,7 @@ struct member {
     uint64_t restored_bytes; /* of the part that is still in the runtime's buffer; 0: none */
     int64_t restored_step;
     int64_t rest_ns; /* when to ask for a checkpoint of the restored step again */
+    double alive_s;  /* when the script began, or one of its loops last turned */
     double failed_s; /* when an exception reached the script's top, or 0 */
     bool is_welcomed, has_arrived, has_stepped, is_over;
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
@@ -237,6 +241,7 @@ static bool take_message(struct member *member)
     struct onward *ow = member->ow;
     switch (member->message.head.kind) {
     case SCRIPT_ALIVE:
+        member->alive_s = clock_now_s();
         mark_place(ow, member->has_stepped ? BEAT_STEP : BEAT_FINAL);
         return false;
     case SCRIPT_WARNING:
@@ -273,6 +278,8 @@ static bool await_message(struct member *member, enum script_message kind)
         has_ended = process->has_ended;
         if (!member->has_stepped)
             rest(member, false);
+        if (!member->has_stepped && clock_now_s() < member->alive_s + silent_setup_s)
+            mark_place(member->ow, BEAT_FINAL);
         if (member->is_stopped) {
             rank_process_close(process, true);
             break;
@@ -416,6 +423,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
                              .process = process,
                              .retries = retries,
                              .team = {ow->role.comm, pause_in_meeting, &member},
+                             .alive_s = clock_now_s(),
                              .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
     mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */

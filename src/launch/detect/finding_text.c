@@ -49,8 +49,8 @@ void finding_describe_late(const struct beats_finding *late, double hang_s, char
                   late->limit_s);
     else if (late->kind == BEATS_STUCK && !late->is_last_copy)
         words_add(&words,
-                  "no worker has come back from step %lld for %.0f s: do they wait for "
-                  "one another, or for the controller, in MPI calls of the program?%s",
+                  "no worker has come back from step %lld for %.0f s: is it a slow step, or do "
+                  "they wait for one another in calls of the program?%s",
                   step, late->limit_s, hang_s < 0 ? " --hang starts the task again then" : "");
     else if (late->is_common)
         words_add(&words,

@@ -6,9 +6,11 @@ script=$(cd "$srcdir/tests/mpi/torchrun" && pwd)/train.py
 PYTHON_EXEC=$python PYTHONPATH=$(cd "$srcdir/python" && pwd) PYTHONDONTWRITEBYTECODE=1 CUES=$work/onward-runs/cues
 export PYTHON_EXEC PYTHONPATH PYTHONDONTWRITEBYTECODE CUES
 outputs=$work/outputs # onward follows these files, and none in a folder called onward-runs.
-mkdir -p "$CUES" "$outputs/plain"
+make_folders() { mkdir -p "$CUES" "$outputs/plain"; }
+make_folders
 
-under_torchrun() { # The oracle.
+under_torchrun() { # The oracle. A lab begins by emptying $work, so this comes after its start.
+    make_folders
     (cd "$outputs/plain" && CUES=/nonexistent OMP_NUM_THREADS=1 timeout 600 "$python" -m torch.distributed.run --standalone \
         --nproc-per-node 2 "$script" >out 2>"$work/plain.log" </dev/null) || fail "the script fails under torchrun"
 }

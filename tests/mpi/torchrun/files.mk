@@ -2,6 +2,8 @@ mpi_tests += \
 	tests/mpi/torchrun/script.mpi \
 	tests/mpi/torchrun/script_drill.mpi \
 	tests/mpi/torchrun/script_ends.mpi \
+	tests/mpi/torchrun/script_hangs.mpi \
+	tests/mpi/torchrun/script_shards.mpi \
 	tests/mpi/torchrun/script_units.mpi
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/train.py \
 	tests/script/conftest.py tests/script/shapes.py tests/script/test_shapes.py

@@ -1,7 +1,8 @@
 """An ordinary script of torchrun. The scenarios steer it by files in $CUES, which onward leaves alone.
 
-kill.N, raise.N and change.N strike rank 1 once in step N. Steps are slow from the number in the file slow on,
-and the file other, which change.N leaves, gives later starts another loss.
+kill.N, raise.N, hang.N, stop.N and change.N strike rank 1 once in step N. Steps are slow from the number in
+the file slow on, and the setup takes the seconds in the file setup.
+The file other, which change.N leaves, gives later starts another loss.
 """
 import hashlib
 import os
@@ -17,19 +18,23 @@ IS_OTHER = os.path.exists(f"{CUES}/other")
 
 
 def obey(step, rank):
-    for cue in ("kill", "change", "raise") if rank == 1 else ():
+    for cue in ("kill", "change", "raise", "hang", "stop") if rank == 1 else ():
         if os.path.exists(f"{CUES}/{cue}.{step}"):
             os.remove(f"{CUES}/{cue}.{step}")
             if cue == "change":
                 open(f"{CUES}/other", "w").close()
+            if cue == "hang":
+                time.sleep(3600)
             if cue != "raise":
-                os.kill(os.getpid(), signal.SIGKILL)
+                os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
     if os.path.exists(f"{CUES}/slow") and step >= int(open(f"{CUES}/slow").read() or 0):
         time.sleep(1)
 
 
 def main():
+    if os.path.exists(f"{CUES}/setup"):
+        time.sleep(int(open(f"{CUES}/setup").read()))
     dist.init_process_group("gloo")
     rank = dist.get_rank()
     torch.manual_seed(rank)
