@@ -3,7 +3,6 @@ that has transformers:
 
     python3 bench/scripts.py BUILD [10MB] [1GB] [modules] [names] [trainer] [loader]
 """
-import contextlib
 import os
 import re
 import sys
@@ -13,24 +12,23 @@ from typing import Dict, List, Sequence, Tuple
 from turns import Job, await_true
 
 SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "scripts_train.py")
-STEADY_STEPS = {"10MB": 600, "1GB": 2400, "modules": 1200, "names": 600}
-WARM_STEPS = 1  # The first copy counts, although a long training would hide it.
+# A task's first copies come at steps 1, 2, 4 and so on. The second half of these runs has the lasting cost.
+STEADY_STEPS = {"10MB": 600, "1GB": 4200, "modules": 2100, "names": 600}
+PEER_STEPS, WARM_STEPS = 300, 10
 TORCHRUN = [sys.executable, "-m", "torch.distributed.run", "--standalone"]
 
 Notes = Dict[Tuple[str, int], float]  # the last time of each step, and that of the kill
 
 
-def run(*commands: Sequence[str]) -> List[Notes]:
-    """Runs the commands at once, each in a folder of its own."""
-    with contextlib.ExitStack() as stack:
-        logs, jobs = [], []
-        for command in commands:
-            os.chdir(stack.enter_context(tempfile.TemporaryDirectory(prefix="onward-bench-scripts.")))
-            logs.append(os.path.abspath("output"))
-            jobs.append(Job(command, logs[-1]))
-            stack.callback(jobs[-1].end)
-        await_true(lambda: all(job.has_ended for job in jobs))
-        return [read_notes(log, int(command[-1])) for log, command in zip(logs, commands)]
+def run(command: Sequence[str]) -> Notes:
+    with tempfile.TemporaryDirectory(prefix="onward-bench-scripts.") as folder:
+        os.chdir(folder)
+        job = Job(command, "output")
+        try:
+            await_true(lambda: job.has_ended)
+        finally:
+            job.end()
+        return read_notes("output", int(command[-1]))
 
 
 def read_notes(log: str, last_step: int) -> Notes:
@@ -48,8 +46,12 @@ def script(case: str, step: int) -> List[str]:
 
 
 def measure_pause_s(launcher: List[str], case: str, step: int) -> float:
-    notes = run([*launcher, *script(case, step)])[0]
+    notes = run([*launcher, *script(case, step)])
     return notes["step", step + 1] - notes["kill", step + 1]
+
+
+def mean_step_ms(notes: Notes, first: int, last: int) -> float:
+    return 1000 * (notes["step", last] - notes["step", first]) / (last - first)
 
 
 def measure(onward: List[str], case: str) -> str:
@@ -58,17 +60,21 @@ def measure(onward: List[str], case: str) -> str:
         peer_s = measure_pause_s([*TORCHRUN, "--max-restarts", "1"], "saving-trainer", 4)
         return f"from a kill to a new step {own_s:.1f} s, torchrun {peer_s:.1f} s: {own_s / peer_s:.2f} x"
     if case == "loader":
-        early_s, late_s = (measure_pause_s([*onward, "--checkpoint", str(step)], case, step)
-                           for step in (100, 100_000))
-        return f"from a kill to a new step {early_s:.2f} s at step 100, {late_s:.2f} s at step 100,000"
+        early_s, late_s = (measure_pause_s([*onward, "--checkpoint", "100"], case, batch)
+                           for batch in (100, 100_000))
+        return f"from a kill to a new step {early_s:.2f} s at batch 100, {late_s:.2f} s at batch 100,000"
     steps = STEADY_STEPS[case]
-    own_ms, peer_ms = (1000 * (notes["step", steps] - notes["step", WARM_STEPS]) / (steps - WARM_STEPS)
-                       for notes in run([*onward, *script(case, steps)], [*TORCHRUN, *script(case, steps)]))
-    return f"a step {own_ms:.1f} ms, torchrun {peer_ms:.1f} ms: {own_ms / peer_ms:.3f} x"
+    peer_ms = mean_step_ms(run([*TORCHRUN, *script(case, PEER_STEPS)]), WARM_STEPS, PEER_STEPS)
+    notes = run([*onward, *script(case, steps)])
+    own_ms, whole_ms = (mean_step_ms(notes, first, steps) for first in (steps // 2, 1))
+    longest_ms = max(mean_step_ms(notes, step, step + 1) for step in range(steps // 2, steps))
+    return (f"a step {own_ms:.1f} ms, torchrun {peer_ms:.1f} ms: {own_ms / peer_ms:.3f} x; the longest "
+            f"{longest_ms:.0f} ms; with the first half {whole_ms / peer_ms:.3f} x")
 
 
 def main() -> None:
-    os.environ.update(PYTHON_EXEC=sys.executable, OMP_NUM_THREADS="1")
+    # In the store of torchrun's agent, restarted workers would find their predecessors' addresses.
+    os.environ.update(PYTHON_EXEC=sys.executable, OMP_NUM_THREADS="1", TORCH_DISABLE_SHARE_RDZV_TCP_STORE="1")
     onward = [os.path.abspath(os.path.join(sys.argv[1], "onward")), "torchrun"]
     for case in sys.argv[2:] or (*STEADY_STEPS, "trainer", "loader"):
         print(f"{case}: {measure(onward, case)}", flush=True)

@@ -34,7 +34,8 @@ def train_steadily():
     count, numbers = {"1GB": (16, 1 << 24), "modules": (10_000, 4)}.get(CASE, (10, 1 << 18))
     model = torch.nn.Sequential(*(torch.nn.Embedding(numbers // 4, 4) for _ in range(count)))
     names = [f"images/{index:08}.jpg" for index in range(1_000_000 if CASE == "names" else 1)]
-    corners, bias = [each.data[0] for each in model.parameters()], torch.nn.Parameter(torch.zeros(1))
+    corners = [each.data[0] for each in model.parameters()][:16]  # Tiny weights are copied in any case.
+    bias = torch.nn.Parameter(torch.zeros(1))
     optimizer = torch.optim.SGD([bias], 0.1)
     for step in range(1, LAST + 1):
         time.sleep(SLEEP_S)
@@ -51,6 +52,8 @@ def train_on_loader():
     weights = torch.nn.Parameter(torch.zeros(4))
     optimizer = torch.optim.SGD([weights], 1e-3)
     for step, batch in enumerate(torch.utils.data.DataLoader(torch.randn(800_000, 4), 4, shuffle=True), 1):
+        if step < LAST and step % (LAST // 100):  # A hundred updates keep the way to batch LAST short.
+            continue
         kill_once(step)
         (batch @ weights - 1).square().mean().backward()
         dist.all_reduce(weights.grad)
