@@ -39,11 +39,8 @@ for call in fork vfork posix_spawn posix_spawnp popen system; do
 done
 mkdir src/attic && touch src/attic/old.c
 refuses src/attic/old.c 'none of the rooms'
-seq 500 | sed 's/.*/int x&;/' >src/core/long.c
-refuses src/core/long.c 'more than 499 lines'
-fields="int $(seq -s , -f 'x%g' 23); /* a, b; */ void (*call)(int, int); struct { int a, b; } part;"
-printf 'struct full { %s };\nstruct wide { %s int more; };\n' "$fields" "$fields" >src/core/long.c
-refuses src/core/long.c 'struct wide has 26 fields'
+{ printf 'void f(void)\n{\n'; seq 67 | sed 's/.*/int x&;/'; echo '}'; } >src/core/long.c
+refuses src/core/long.c 'a function of 70 lines'
 echo 'int x;' >src/core/unlisted.c
 refuses src/core/unlisted.c 'in no files.mk'
 echo src/base/loop.h >>src/base/files.mk
