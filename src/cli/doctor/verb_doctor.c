@@ -8,7 +8,7 @@
 #include "cli/base/options.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/rehearsal.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "cli/start/start.h"
 #include "cli/verbs/verb.h"
 #include "host/keeper/facts.h"

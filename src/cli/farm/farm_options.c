@@ -15,7 +15,7 @@
 #include "cli/base/options.h"
 #include "cli/farm/farm_foreign.h"
 #include "cli/farm/farm_script.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "launch/programs/find.h"
 
 enum {

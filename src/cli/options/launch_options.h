@@ -1,31 +1,17 @@
-/* launch_options.h - the options of the verbs that launch a task. */
+/* launch_options.h - the options of the verbs that launch a task.
+ *
+ * Each option is one row of the table in launch_options.c. The parser, help, completion, the task's
+ * record, a resume, a successor's command and the programs' variables follow from that row. */
 #ifndef LAUNCH_LAUNCH_OPTIONS_H
 #define LAUNCH_LAUNCH_OPTIONS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include <argp.h>
 
-#include "base/error.h"
-#include "core/supervisor/demand.h"
-#include "launch/hosts/hosts.h"
+#include "launch/supervise/supervise.h"
 
 struct display;
 
 enum { LAUNCH_MAX_MPIRUN_ARGUMENTS = 256 };
-
-/* In all these structs, a field is 0, NULL or -1 if its option was not given. */
-
-struct launch_checkpoints {
-    const char *interval; /* "auto", a number of steps, or seconds followed by "s" */
-    uint32_t keep;
-    int64_t keep_every;    /* -1: not given */
-    const char *keep_best; /* NAME:min or NAME:max */
-};
-
-struct launch_copies {
-    const char *directory;     /* --local-dir */
-    const char *host_failures; /* auto or a number of hosts */
-};
 
 struct launch_hosts {
     char *list;         /* the hosts from --hosts or --hostfile, as NAME[:SLOTS],... */
@@ -33,23 +19,12 @@ struct launch_hosts {
     const char *option; /* --hosts, --host or --hostfile, whichever was given, or NULL */
     const char *agent;
     const char *health_check;
-    double wait_s; /* -1: not given */
+    double wait_s;
 };
 
-struct launch_mpirun {
-    const char *path; /* NULL selects $ONWARD_MPIRUN, or the mpirun found at build time. */
-    const char *arguments[LAUNCH_MAX_MPIRUN_ARGUMENTS + 1];
-    uint32_t argument_count;
-};
-
-/* These options concern the batch job or session around the launcher. */
-struct launch_job {
-    double end_time_s;       /* seconds since 1970; 0: not given */
-    bool requeue;            /* The job is requeued after the task was stopped. */
-    bool give_back;          /* hosts that are drained go back to the system */
-    struct node_range nodes; /* of --grow */
-    bool detaches;           /* The launcher leaves the terminal. */
-    bool by_cpus;            /* Slots are counted by the job's CPUs, not by its tasks. */
+struct launch_words {
+    const char *words[LAUNCH_MAX_MPIRUN_ARGUMENTS + 1];
+    uint32_t count;
 };
 
 struct launch_inputs {
@@ -72,28 +47,65 @@ struct launch_hooks {
     void *conclude_context;
 };
 
+/* The field of an option that was not given is -1 if 0 is a valid value, and else 0 or NULL. */
 struct launch_options {
     const char *task, *directory;
-    uint32_t workers, min_workers, max_workers;
-    int64_t spares;     /* -1: not given */
-    int64_t step_count; /* -1: not given */
-    struct launch_checkpoints checkpoints;
+    uint32_t workers, min_workers, max_workers, keep;
+    int64_t spares, step_count, keep_every;
+    const char *checkpoint, *keep_best, *local_directory, *host_failures;
+    const char *replace, *recovery, *verify, *inject, *notify, *mpirun;
+    struct launch_words mpirun_arguments;
     struct launch_hosts hosts;
-    struct launch_mpirun mpirun;
-    struct launch_job job;
+    struct supervise_settings supervise; /* The start fills in what no option sets. */
     struct launch_inputs inputs;
     struct launch_hooks hooks;
-    int max_restarts;
-    double detect_s;
-    double hang_s; /* 0: never; -1: not given */
-    struct launch_copies copies;
-    const char *replace;
-    const char *recovery; /* in-place or restart; NULL: not given */
-    const char *verify;   /* auto, off or a number of steps; NULL: not given */
-    const char *inject;
-    const char *notify; /* the command that is run on events of the task */
-    bool quiet, json;
+    bool requeue, detaches, by_cpus, quiet, json;
     bool only_failed; /* resume: commands of a farm that failed run again */
 };
+
+/* How long an option holds. */
+enum option_span {
+    SPAN_COMMAND, /* for the launcher that the user starts */
+    SPAN_START,   /* also for each launcher that takes over from it */
+    SPAN_TASK     /* also for each resume that does not give the option anew */
+};
+
+void launch_options_init(struct launch_options *options);
+void launch_options_clear(struct launch_options *options);
+
+/* This argp child parser reads the shared options into a struct launch_options. */
+extern const struct argp launch_argp;
+
+/* Takes the value of --hosts, --host or --hostfile, or exits with a usage error. */
+void launch_read_hosts(struct launch_options *options, const char *option, const char *text);
+
+/* Reads N or MIN-MAX, or exits with a usage error. */
+struct node_range node_range_read(const char *option, const char *text);
+
+/* Returns the command of --agent, or exits with a usage error if it is invalid. */
+const char *launch_check_agent(const char *text);
+
+/* Returns the name of a given option that only a program with libonward can follow, or NULL. */
+const char *launch_options_for_library(const struct launch_options *options);
+
+/* Puts the given options into their fields of the record, and defaults into its empty fields. */
+void launch_options_override(const struct launch_options *options, struct task_record *record);
+
+/* Does the same for a stored record, and first takes the record's other options that were not
+ * given. A successor has all options on its command line, so it takes none of the record's. `run`
+ * is the run directory, for messages. The options borrow from the record. */
+void launch_options_resume(struct launch_options *options, struct task_record *record,
+                           const char *run, bool is_successor);
+
+/* Gives each option without a field in the record its default, unless it was given. */
+void launch_options_fill(struct launch_options *options);
+
+/* Lists the options as --NAME=VALUE. SPAN_START gives a successor's options, and
+ * SPAN_TASK those for record->options. The caller passes the list to task_words_clear. */
+struct task_words launch_options_list(const struct launch_options *options,
+                                      const struct task_record *record, enum option_span span);
+
+/* Sets the variable of each option that has one, and unsets it if the option has no value. */
+void launch_options_export(const struct launch_options *options, const struct task_record *record);
 
 #endif

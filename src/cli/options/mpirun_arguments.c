@@ -8,7 +8,7 @@
 #include "base/match.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "launch/mpirun/known_options.h"
 #include "launch/mpirun/slots.h"
 

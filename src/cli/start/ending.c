@@ -249,10 +249,10 @@ int ending_leave_job(const struct launch_options *options, const struct successi
                      int exit_code)
 {
     const struct batch_system *batch = batch_now();
-    bool requeues = result && options->job.requeue && has_more_to_do(result, exit_code);
+    bool requeues = result && options->requeue && has_more_to_do(result, exit_code);
     bool is_fenced = rundir_check_fence(rundir, NULL) == ONWARD_ERR_FENCED;
     /* Without progress, each further job would end like this one. */
-    if (options->job.nodes.most > 0 && !is_fenced)
+    if (options->supervise.job.nodes.most > 0 && !is_fenced)
         growing_job_finish(rundir, succession,
                            requeues && (result->has_progressed || result->signal),
                            result && result->signal);

@@ -23,5 +23,4 @@ libcli_la_SOURCES += \
 	src/cli/start/start.c \
 	src/cli/start/start.h \
 	src/cli/start/start_line.c \
-	src/cli/start/start_line.h \
-	src/cli/start/start_record.c
+	src/cli/start/start_line.h

@@ -67,7 +67,7 @@ static void add_command(struct inputs *inputs, const struct task_record *record)
 
 /* Variables that say how a program runs, such as its threads or network, may change as its hosts
  * may. */
-static void add_variables(struct inputs *inputs, const struct task_mpirun *mpirun)
+static void add_variables(struct inputs *inputs, const struct task_words *mpirun)
 {
     static const char *const of_the_machine[] = {
         "PATH=", "LD_",   "OMP_",    "KMP_",        "GOMP_",   "MKL_", "OPENBLAS_",

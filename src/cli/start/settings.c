@@ -11,7 +11,6 @@
 #include "base/shield.h"
 #include "cli/start/farm_environment.h"
 #include "cli/start/start.h"
-#include "host/programs/health_check.h"
 #include "launch/batch/batch.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
@@ -34,13 +33,6 @@ static void export_text(const char *name, const char *text)
         unsetenv(name);
 }
 
-static void export_real(const char *name, double number)
-{
-    char text[32];
-    snprintf(text, sizeof text, "%.6g", number);
-    setenv(name, text, 1);
-}
-
 static bool needs_shield(const struct task_record *record)
 {
     char path[PATH_MAX];
@@ -56,24 +48,10 @@ void settings_export(const struct launch_options *options, const char *base,
 {
     export_text("ONWARD_TASK", record->task);
     export_text("ONWARD_DIR", base);
-    export_number("ONWARD_MIN_WORKERS", record->min_workers, true);
-    export_number("ONWARD_MAX_WORKERS", record->max_workers, record->max_workers > 0);
+    launch_options_export(options, record);
     export_number("ONWARD_FIXED_RANKS", record->workers, start_is_world(record));
-    export_text("ONWARD_CHECKPOINT", record->checkpoint);
-    export_number("ONWARD_CHECKPOINT_KEEP", record->keep.newest, true);
-    export_number("ONWARD_CHECKPOINT_KEEP_EVERY", record->keep.every, record->keep.every > 0);
-    export_text("ONWARD_CHECKPOINT_KEEP_BEST", record->keep.best);
-    export_number("ONWARD_END_TIME", (int64_t)options->job.end_time_s, options->job.end_time_s > 0);
-    export_number("ONWARD_STEPS", record->step_count, record->step_count >= 0);
-    export_text("ONWARD_INJECT", options->inject);
-    export_text("ONWARD_INJECTED", NULL);
-    export_text("ONWARD_REPLACE", record->replace);
-    export_text("ONWARD_VERIFY", record->verify);
-    export_text(HEALTH_CHECK_VARIABLE, record->lost_hosts.health_check);
     export_number(SHIELD_VARIABLE, 1, needs_shield(record));
-    export_text("ONWARD_HOST_FAILURES", record->copies.host_failures);
-    export_text("ONWARD_LOCAL_DIR", record->copies.directory);
-    export_real("ONWARD_DETECT_S", options->detect_s);
+    export_text("ONWARD_INJECTED", NULL);
     export_text("ONWARD_HOSTS", NULL);
     export_text("ONWARD_HOST_NAMES", NULL);
     export_text("ONWARD_DRAINED_HOSTS", NULL);

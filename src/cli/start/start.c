@@ -55,6 +55,33 @@ struct start_paths {
     bool again; /* The task is resumed. */
 };
 
+bool start_is_world(const struct task_record *record)
+{
+    return record->recovery && !strcmp(record->recovery, "world");
+}
+
+/* Refuses options that differ from the fixed ranks. A task that has run has recorded its ranks as
+ * its subtasks. */
+static int fix_ranks(const struct launch_options *options, struct task_record *record,
+                     struct error *error)
+{
+    if (!start_is_world(record))
+        return ONWARD_OK;
+    if (strcmp(record->program, "run") != 0 && strcmp(record->program, "torchrun") != 0)
+        return error_set(error, ONWARD_ERR_INPUT,
+                         "--recovery world: expected a program with onward_world.h");
+    uint32_t ranks = record->subtask_count ? record->subtask_count : record->workers;
+    const uint32_t given[] = {options->workers, options->min_workers, options->max_workers};
+    static const char *const names[] = {"-n", "--min", "--max"};
+    for (size_t i = 0; i < sizeof given / sizeof *given; i++)
+        if (given[i] != 0 && given[i] != ranks)
+            return error_set(error, ONWARD_ERR_INPUT,
+                             "%s %u: the ranks of task %s are fixed: expected %u", names[i],
+                             given[i], record->task, ranks);
+    record->workers = record->min_workers = record->max_workers = ranks;
+    return ONWARD_OK;
+}
+
 /* Requests that nobody answered were meant for an earlier start. A successor drops only
  * those by which its predecessor wanted to replace mpirun. */
 static void drop_stale_requests(struct rundir *rundir, bool is_successor)
@@ -112,7 +139,7 @@ static int open_allotment(const struct launch_options *options, const struct tas
         .min_workers = record->min_workers,
         .may_oversubscribe = start_is_world(record),
         .core_count = core_sets_count_cores(),
-        .detect_s = options->detect_s,
+        .detect_s = options->supervise.detect_s,
     };
     if (*record->hosts)
         command_keepalive_prefix(paths->mpirun, allotment->keepalive, sizeof allotment->keepalive);
@@ -136,6 +163,11 @@ static void describe(const struct task_record *record, const struct rundir *rund
              network_text(devices, command->mpirun, !command_recovers_in_place(command)));
 }
 
+static const char *or_empty(const char *text)
+{
+    return text ? text : "";
+}
+
 static int supervise_claimed(const struct launch_options *options, struct rundir *rundir,
                              int64_t incarnation, const struct task_record *record,
                              const struct start_paths *paths, struct allotment *allotment,
@@ -148,13 +180,13 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     const char *begins = options->quiet ? NULL : line;
     if (begins)
         describe(record, rundir, &allotment->command, line, sizeof line);
-    struct supervise_settings settings = {.allotment = allotment,
-                                          .succession = paths->succession,
-                                          .rundir = rundir,
-                                          .incarnation = incarnation,
-                                          .max_restarts = options->max_restarts,
-                                          .viewer = &viewer.viewer,
-                                          .notify = notify};
+    struct supervise_settings settings = options->supervise;
+    settings.allotment = allotment;
+    settings.succession = paths->succession;
+    settings.rundir = rundir;
+    settings.incarnation = incarnation;
+    settings.viewer = &viewer.viewer;
+    settings.notify = notify;
     task_viewer_init(&viewer, options->quiet);
     viewer.look = options->hooks.look;
     viewer.look_context = options->hooks.look_context;
@@ -165,10 +197,7 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
         viewer.viewer.bytes = task_viewer_show_bytes;
     supervise_defaults(&settings);
     settings.waits_for_members = viewer.has_ranks;
-    settings.detect_s = options->detect_s;
     settings.wait_s = record->lost_hosts.wait_s;
-    settings.hang_s = options->hang_s;
-    settings.end_time_s = options->job.end_time_s;
     settings.hostfile = options->hosts.file;
     settings.hosts_where = options->hosts.file     ? options->hosts.file
                            : options->hosts.option ? options->hosts.option
@@ -177,16 +206,15 @@ static int supervise_claimed(const struct launch_options *options, struct rundir
     settings.respawns = !strcmp(record->replace, "spawn");
     settings.has_commands = !strcmp(record->program, "farm");
     settings.grace_s = settings_export_grace(record);
-    settings.job.give_back = options->job.give_back || options->job.nodes.most > 0;
-    settings.job.nodes = options->job.nodes;
+    settings.job.give_back |= settings.job.nodes.most > 0;
     settings.residents.relay = *paths->relay ? paths->relay : NULL;
     settings.residents.preloader = paths->script.preloader[0] ? paths->script.preloader : NULL;
     settings.variables = &paths->line.variables;
-    struct plain_settings plain = {.restart_command = record->plain.restart_command,
-                                   .restart_file = record->plain.restart_file,
-                                   .done_file = record->plain.done_file,
-                                   .final_statuses = record->plain.final_statuses,
-                                   .end_time_s = options->job.end_time_s};
+    struct plain_settings plain = {.restart_command = or_empty(record->plain.restart_command),
+                                   .restart_file = or_empty(record->plain.restart_file),
+                                   .done_file = or_empty(record->plain.done_file),
+                                   .final_statuses = or_empty(record->plain.final_statuses),
+                                   .end_time_s = settings.end_time_s};
     if (allotment->command.is_plain)
         settings.plain = &plain;
     int code = supervise(&settings, &result, error);
@@ -222,7 +250,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         lease_renew(rundir_path(rundir), &paths->succession.won); /* Or the orphans time out. */
         return ending_leave_job(options, &paths->succession, rundir, NULL, exit_code);
     }
-    if (options->job.detaches &&
+    if (options->detaches &&
         detach_launcher(rundir, record->task, &watching.hooks, &error) != ONWARD_OK)
         return say_error(&error);
     successor_write_charter(&paths->succession, options, record, base, *paths->relay != '\0');
@@ -270,7 +298,9 @@ static int open_task(const struct launch_options *options, struct task_record *r
     kept.hosts = paths->hosts ? (char *)"" : kept.hosts;
     kept.workers = paths->hosts ? paths->recorded_workers : kept.workers;
     kept.agent = paths->agent ? (char *)"ssh" : kept.agent;
+    kept.options = launch_options_list(options, record, SPAN_TASK);
     code = rundir_open_owned(base, record->task, again ? NULL : &kept, rundir, error);
+    task_words_clear(&kept.options);
     if (code == ONWARD_OK)
         code = same_inputs_admit(&paths->same, *rundir, record, again, error);
     if (code == ONWARD_OK && options->hooks.prepare)
@@ -377,12 +407,12 @@ static int take_allocation(struct launch_options *options, struct task_record *r
                            struct start_paths *paths, struct error *error)
 {
     const struct batch_system *batch = batch_now();
-    if (batch && options->job.end_time_s <= 0 && options->job.nodes.most == 0)
-        options->job.end_time_s = batch->end_time_s();
+    if (batch && options->supervise.end_time_s <= 0 && options->supervise.job.nodes.most == 0)
+        options->supervise.end_time_s = batch->end_time_s();
     if (*record->hosts || !batch)
         return ONWARD_OK;
     bool needs_agent = !options->hosts.agent && !strcmp(record->agent, "ssh");
-    int code = batch_place(paths->helper, options->job.by_cpus, &paths->hosts,
+    int code = batch_place(paths->helper, options->by_cpus, &paths->hosts,
                            needs_agent ? &paths->agent : NULL, error);
     record->hosts = paths->hosts ? paths->hosts : record->hosts;
     record->agent = paths->agent ? paths->agent : record->agent;
@@ -392,7 +422,7 @@ static int take_allocation(struct launch_options *options, struct task_record *r
 static int choose_mpirun(const struct launch_options *options, const struct task_record *record,
                          struct start_paths *paths, struct error *error)
 {
-    int code = find_mpirun(options->mpirun.path, paths->mpirun, sizeof paths->mpirun, error);
+    int code = find_mpirun(options->mpirun, paths->mpirun, sizeof paths->mpirun, error);
     if (code != ONWARD_OK)
         return code;
     paths->command = (struct command_settings){
@@ -436,7 +466,7 @@ static int start_placed(const struct launch_options *options, struct task_record
                         bool again, struct start_paths *paths)
 {
     struct error error;
-    if (start_fix_ranks(options, record, &error) != ONWARD_OK)
+    if (fix_ranks(options, record, &error) != ONWARD_OK)
         return say_error(&error);
     if (record->min_workers > record->workers) {
         say("--min %u: expected at most %u, the workers that are to be started (-n)",
@@ -468,14 +498,15 @@ int start_task(const struct launch_options *options, struct task_record *record,
     struct launch_options here = *options; /* Copies keep the caller's structs unchanged. */
     struct task_record placed = *record;
     struct error error;
-    if (options->job.detaches && !strcmp(record->program, "farm")) {
+    if (options->detaches && !strcmp(record->program, "farm")) {
         say("--detach: a farm prints the output of its commands: expected nohup in its place");
         return EXIT_USAGE;
     }
     int exit_code;
-    if (options->job.nodes.most > 0 && !getenv(SUCCESSOR_VARIABLE) &&
+    if (options->supervise.job.nodes.most > 0 && !getenv(SUCCESSOR_VARIABLE) &&
         !growing_job_leads(options, record, &exit_code))
         return exit_code;
+    launch_options_fill(&here);
     successor_begin(&paths.succession);
     python_prepare(record->arguments, record->argument_count);
     bool found = find_place(&here, &placed, &paths, &error) == ONWARD_OK;

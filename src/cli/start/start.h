@@ -10,19 +10,9 @@
  * ends. The record's strings are borrowed. Set `again` for a resume, which never creates a task. */
 int start_task(const struct launch_options *options, struct task_record *record, bool again);
 
-/* Overrides the record with the given options, and fills in defaults. */
-void start_override(const struct launch_options *options, struct task_record *record);
-
 /* Returns whether the program uses libonward-world: it has a fixed number of ranks, which all
  * restart after a loss. */
 bool start_is_world(const struct task_record *record);
-/* Fixes the ranks of such a task, once record->workers is known. Refuses options that differ. */
-int start_fix_ranks(const struct launch_options *options, struct task_record *record,
-                    struct error *error);
-
-/* Builds a task ID from the program's name and the batch job's ID. Outside a batch job, uses the
- * time and the process ID. */
-void start_make_task(const char *program, char *task, size_t task_bytes);
 
 /* Opens the hosts that the record names, or else this machine alone. keeper is the path of
  * onward-keeper. The strings are borrowed. */

@@ -64,7 +64,7 @@ int start_line_read(struct mpirun_line *line, const struct launch_options *optio
     }
     if (code != ONWARD_OK)
         return code;
-    line_add_raw(line, options->mpirun.arguments, options->mpirun.argument_count);
+    line_add_raw(line, options->mpirun_arguments.words, options->mpirun_arguments.count);
     if (line->program_count > 1) {
         /* Earlier releases recorded the ranks of the first program as the task's workers. */
         uint32_t all =

@@ -43,68 +43,6 @@ void successor_begin(struct succession *succession)
     succession->charter = json_pack("{s:o}", "environment", variables);
 }
 
-static void add_text(json_t *list, const char *option, const char *text)
-{
-    if (!text || !*text)
-        return;
-    add(list, option);
-    add(list, text);
-}
-
-/* `option` ends with its equals sign. A number below `least` means that the option is not set. */
-static void add_number(json_t *list, const char *option, double number, double least)
-{
-    char text[64];
-    snprintf(text, sizeof text, "%s%.15g", option, number);
-    if (number >= least)
-        add(list, text);
-}
-
-/* task.yaml has the settings of the task's first start, which this start may have overridden. */
-static void add_record(json_t *list, const struct task_record *record)
-{
-    add_number(list, "--workers=", record->workers, 1);
-    add_number(list, "--min=", record->min_workers, 1);
-    add_number(list, "--max=", record->max_workers, 1);
-    add_number(list, "--spares=", record->spares, 0);
-    add_number(list, "--keep=", record->keep.newest, 1);
-    add_number(list, "--keep-every=", (double)record->keep.every, 0);
-    add_number(list, "--wait=", record->lost_hosts.wait_s, 0);
-    add_text(list, "--keep-best", record->keep.best);
-    add_text(list, "--checkpoint", record->checkpoint);
-    add_text(list, "--hosts", record->hosts);
-    add_text(list, "--local-dir", record->copies.directory);
-    add_text(list, "--health-check", record->lost_hosts.health_check);
-    add_text(list, "--host-failures", record->copies.host_failures);
-    add_text(list, "--replace", record->replace);
-    add_text(list, "--recovery", record->recovery);
-    add_text(list, "--verify", record->verify);
-    add_text(list, "--agent", *record->hosts ? record->agent : NULL);
-}
-
-static void add_options(json_t *list, const struct launch_options *options)
-{
-    add_number(list, "--max-restarts=", options->max_restarts, 0);
-    add_number(list, "--detect=", options->detect_s, 0);
-    add_number(list, "--hang=", options->hang_s, 0);
-    add_number(list, "--end-time=@", options->job.end_time_s, 1);
-    add_text(list, "--notify", options->notify);
-    add_text(list, "--mpirun", options->mpirun.path);
-    for (uint32_t i = 0; i < options->mpirun.argument_count; i++) {
-        add(list, "--mpirun-arg");
-        add(list, options->mpirun.arguments[i]);
-    }
-    char range[32];
-    snprintf(range, sizeof range, "%u-%u", options->job.nodes.least, options->job.nodes.most);
-    add_text(list, "--grow", options->job.nodes.most > 0 ? range : NULL);
-    if (options->job.requeue)
-        add(list, "--requeue");
-    if (options->job.give_back)
-        add(list, "--give-back");
-    if (options->quiet || options->json)
-        add(list, options->quiet ? "--quiet" : "--json");
-}
-
 /* Returns the path of the regular file behind a link of /proc, or NULL. */
 static json_t *find_file(const char *link)
 {
@@ -144,9 +82,12 @@ void successor_write_charter(struct succession *succession, const struct launch_
         succession->charter = NULL;
         return;
     }
-    add_text(list, "--dir", base);
-    add_record(list, record);
-    add_options(list, options);
+    add(list, "--dir");
+    add(list, base);
+    struct task_words words = launch_options_list(options, record, SPAN_START);
+    for (uint32_t i = 0; i < words.count; i++)
+        add(list, words.words[i]);
+    task_words_clear(&words);
     if (!batch_now())
         return;
     share_output(succession->charter, "output", STDOUT_FILENO);

@@ -11,4 +11,8 @@
 struct task_record new_task(const struct launch_options *options, const char *program,
                             const char *name);
 
+/* Builds a task ID from the program's name and the batch job's ID. Outside a batch job, uses the
+ * time and the process ID. */
+void new_task_name(const char *program, char *task, size_t task_bytes);
+
 #endif

@@ -16,7 +16,7 @@
 #include "cli/farm/gang_conclude.h"
 #include "cli/farm/torchrun_nodes.h"
 #include "cli/farm/torchrun_script.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"
@@ -179,13 +179,13 @@ static void pass_limits(struct gang_options *options, bool by_node)
     static char restarts[NUMBER_BYTES], torchrun_grace[] = "30";
     const char *inherited = getenv("PET_MAX_RESTARTS");
     char *grace = options->torchrun.values[TORCHRUN_SHUTDOWN];
-    int given = options->launch.max_restarts;
+    int given = (int)options->launch.supervise.max_restarts;
     if (given < 0 && inherited && *inherited)
         given = (int)options_number("$PET_MAX_RESTARTS", inherited, 0, MAX_GANG_RESTARTS);
     snprintf(restarts, sizeof restarts, "%d", given < 0 ? 0 : given);
     if (!options->has_restarts && (by_node || given >= 0)) {
         options_pass(&options->passed, "--gang-restarts", restarts);
-        options->launch.max_restarts = -1;
+        options->launch.supervise.max_restarts = -1;
     }
     grace = grace ? grace : getenv("TORCH_ELASTIC_SHUTDOWN_TIMEOUT");
     if (grace && strcmp(grace, "0") != 0)
@@ -300,16 +300,12 @@ static int gang_main(int argc, char **argv)
     char path[PATH_MAX];
     struct error error;
     launch_options_init(&options.launch);
-    int default_restarts = options.launch.max_restarts;
-    options.launch.max_restarts = -1;
     parse(&options, &gang_argp, "onward gang", argc, argv);
     char **command = argv + options.command_at;
     bool is_torchrun = options.torchrun.is_given || torchrun_is_script(command[0]);
     if (!is_torchrun && find_program(command[0], path, sizeof path, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
     bool starts = !is_torchrun || take_torchrun(&options);
-    if (options.launch.max_restarts < 0)
-        options.launch.max_restarts = default_restarts;
     int exit_code = starts ? start_gang(&options, is_torchrun, command) : 0;
     launch_options_clear(&options.launch);
     return exit_code;
@@ -323,16 +319,14 @@ static int torchrun_main(int argc, char **argv)
     struct launch_options *launch = &options.launch;
     torchrun_verb = options.passed.verb;
     launch_options_init(launch);
-    int default_restarts = launch->max_restarts;
-    launch->max_restarts = -1;
     parse(&options, &script_argp, "onward torchrun", argc, argv);
     if (launch->workers || launch->min_workers || launch->max_workers || launch->recovery)
         torchrun_refuse(
             "-n, --min, --max and --recovery are not for a script with fixed ranks: expected "
             "--nnodes and --nproc-per-node");
-    int restarts = launch->max_restarts < 0 ? default_restarts : launch->max_restarts;
+    int64_t restarts = launch->supervise.max_restarts;
     bool starts = take_torchrun(&options);
-    launch->max_restarts = restarts;
+    launch->supervise.max_restarts = restarts;
     int exit_code = starts ? start_script(&options, argv + options.command_at) : 0;
     launch_options_clear(launch);
     return exit_code;

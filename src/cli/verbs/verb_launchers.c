@@ -14,7 +14,7 @@
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "cli/farm/torchrun_script.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "cli/verbs/verb.h"
 #include "launch/programs/python_use.h"
 

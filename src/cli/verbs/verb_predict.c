@@ -12,7 +12,7 @@
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "cli/start/start.h"
 #include "cli/verbs/new_task.h"
 #include "cli/verbs/verb.h"

@@ -1,7 +1,8 @@
-/* verb_resume.c - onward resume: starts a task again from its newest checkpoint, with the settings
- * in task.yaml. Options override those settings. An earlier --inject is not repeated. */
+/* verb_resume.c - onward resume: starts a task again from its newest checkpoint, with the options
+ * that the task keeps. New options override them. */
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -10,13 +11,14 @@
 #include "cli/base/options.h"
 #include "cli/farm/farm_conclude.h"
 #include "cli/farm/gang_conclude.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "cli/start/start.h"
 #include "cli/verbs/rewind.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/verbs/verb_train.h"
+#include "host/keeper/succession.h"
 
 enum { KEY_FAILED = 1024, KEY_FROM };
 
@@ -79,6 +81,8 @@ static int read_record(const struct launch_options *options, char *base, size_t 
         code = standing_open(&task, &rundir, error);
     if (code == ONWARD_OK)
         code = rundir_read_task(rundir, record, error);
+    if (code == ONWARD_OK)
+        code = rundir_read_options(rundir, record, error);
     rundir_close(rundir);
     return code;
 }
@@ -108,6 +112,7 @@ static int resume_recorded(struct resume_input *input, const char *base,
 {
     struct launch_options *options = &input->launch;
     struct task_record again = *record;
+    char run[PATH_MAX + RUNDIR_TASK_BYTES];
     bool is_ours = !strcmp(record->program, "train") || !strcmp(record->program, "farm") ||
                    task_record_has_ranks(record) ||
                    ((!strcmp(record->program, "run") || !strcmp(record->program, "plain")) &&
@@ -127,6 +132,8 @@ static int resume_recorded(struct resume_input *input, const char *base,
             strerror(errno), record->task);
         return EXIT_USAGE;
     }
+    snprintf(run, sizeof run, "%s/%s", base, record->task);
+    launch_options_resume(options, &again, run, getenv(SUCCESSOR_VARIABLE) != NULL);
     int failed = check_training(input, base, record);
     if (failed)
         return failed;
@@ -134,7 +141,6 @@ static int resume_recorded(struct resume_input *input, const char *base,
     if (input->from_step >= 0 &&
         rewind_task(base, record->task, input->from_step, &error) != ONWARD_OK)
         return say_error(&error);
-    start_override(options, &again);
     if (!strcmp(record->program, "farm"))
         return farm_start(options, &again, true);
     int exit_code = start_task(options, &again, true);
@@ -144,14 +150,13 @@ static int resume_recorded(struct resume_input *input, const char *base,
 static int resume_main(int argc, char **argv)
 {
     struct resume_input input = {.from_step = -1};
-    struct task_record record;
+    struct task_record record = {.task = NULL};
     struct error error;
     char base[PATH_MAX];
     launch_options_init(&input.launch);
     options_parse(&resume_argp, "onward resume", argc, argv, &input);
-    if (read_record(&input.launch, base, sizeof base, &record, &error) != ONWARD_OK)
-        return say_error(&error);
-    int exit_code = resume_recorded(&input, base, &record);
+    int code = read_record(&input.launch, base, sizeof base, &record, &error);
+    int exit_code = code == ONWARD_OK ? resume_recorded(&input, base, &record) : say_error(&error);
     task_record_clear(&record);
     launch_options_clear(&input.launch);
     return exit_code;

@@ -9,7 +9,7 @@
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
-#include "cli/options/launch_arguments.h"
+#include "cli/options/launch_options.h"
 #include "cli/options/mpirun_arguments.h"
 #include "cli/start/start.h"
 #include "cli/verbs/discovery.h"
@@ -132,20 +132,10 @@ static void refuse_one(bool is_given, const char *option, const char *why)
 
 static void check_plain(const struct run_input *input)
 {
-    static const char why[] = "expected a program that uses libonward (--elastic)";
-    const struct launch_options *launch = &input->launch;
+    const char *name = launch_options_for_library(&input->launch);
     refuse_one(input->ranks != NULL, "--ranks", "expected no --plain with it");
-    refuse_one(launch->spares > 0, "--spares", why);
-    refuse_one(launch->step_count >= 0, "--steps", why);
-    refuse_one(launch->checkpoints.interval != NULL, "--checkpoint", why);
-    refuse_one(launch->checkpoints.keep > 0, "--keep", why);
-    refuse_one(launch->checkpoints.keep_every >= 0, "--keep-every", why);
-    refuse_one(launch->checkpoints.keep_best != NULL, "--keep-best", why);
-    refuse_one(launch->replace != NULL, "--replace", why);
-    refuse_one(launch->recovery != NULL, "--recovery", why);
-    refuse_one(launch->verify != NULL, "--verify", why);
-    refuse_one(launch->copies.host_failures != NULL, "--host-failures", why);
-    refuse_one(launch->inject != NULL, "--inject", why);
+    if (name)
+        options_refuse("run: --%s: expected a program that uses libonward (--elastic)", name);
 }
 
 static void check_elastic(const struct run_input *input)
@@ -281,7 +271,7 @@ static int start(struct run_input *input)
                                          script ? script : programs->words[0]);
     record.arguments = programs->words;
     record.argument_count = programs->count;
-    record.mpirun = (struct task_mpirun){input->line.recorded.words, input->line.recorded.count};
+    record.mpirun = (struct task_words){input->line.recorded.words, input->line.recorded.count};
     record.plain = input->plain;
     if (input->may_use_module)
         discovery_watch(&input->launch, record.task);

@@ -16,9 +16,9 @@
 #include "base/process/captured_command.h"
 #include "base/say.h"
 #include "cli/base/options.h"
-#include "cli/options/node_range.h"
-#include "cli/start/start.h"
+#include "cli/options/launch_options.h"
 #include "cli/verbs/join_check.h"
+#include "cli/verbs/new_task.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "launch/batch/batch.h"
@@ -230,7 +230,7 @@ static void write_task(FILE *script, const struct submit_input *input)
 {
     char name[64], task[RUNDIR_TASK_BYTES];
     make_name(input, name, sizeof name);
-    start_make_task(name, task, sizeof task);
+    new_task_name(name, task, sizeof task);
     fprintf(script, " --task %s", task);
 }
 

@@ -24,8 +24,6 @@ static const double kill_limit_s = 5;
 
 void supervise_defaults(struct supervise_settings *settings)
 {
-    settings->detect_s = 5;
-    settings->hang_s = -1;
     settings->start_s = 600;
     settings->stop_s = 60;
     settings->settle_s = 10;
@@ -94,7 +92,7 @@ static void open_supervisor(struct supervision *s)
     struct supervisor_policy policy = {
         .min_workers = settings->allotment->min_workers,
         .may_oversubscribe = settings->allotment->may_oversubscribe,
-        .max_restarts = settings->max_restarts,
+        .max_restarts = (int)settings->max_restarts,
         .detect_s = settings->detect_s,
         .wait_s = settings->wait_s,
         .start_s = settings->start_s,

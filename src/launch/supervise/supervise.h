@@ -25,7 +25,7 @@ struct supervise_settings {
     struct allotment *allotment; /* Its command has the program, even a resident one. */
     struct rundir *rundir;       /* already claimed by the caller */
     int64_t incarnation;         /* the incarnation of that claim */
-    int max_restarts;
+    int64_t max_restarts;
     double detect_s;         /* a member or host that is silent for longer is taken for dead */
     double hang_s;           /* time limit for a worker's step; see beats.h */
     double wait_s;           /* how long to wait for hosts if there are too few */
@@ -73,7 +73,7 @@ struct supervise_result {
     uint32_t hosts_lost;        /* A host that returns and fails again counts twice. */
 };
 
-/* Sets the default time limits. */
+/* Sets the time limits that no option sets. */
 void supervise_defaults(struct supervise_settings *settings);
 
 /* Runs until the task has ended. Returns an error only if the launcher could not start or restart

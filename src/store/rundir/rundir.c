@@ -235,6 +235,8 @@ static int make_missing(const char *path, const struct task_record *record, bool
     }
     int code = file_join(name, sizeof name, path, "task.yaml", error);
     if (code == ONWARD_OK && !there)
+        code = rundir_save_options(path, record, error);
+    if (code == ONWARD_OK && !there)
         code = rundir_save_task(name, record, error);
     return code;
 }

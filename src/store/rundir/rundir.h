@@ -6,7 +6,7 @@
  *              events.jsonl     append only           complete.json    the completion record
  *              history.jsonl    append only           metrics.jsonl    by the Python module
  *              members.json     at each epoch         logs/            one file a member
- *              requests/        operator requests
+ *              requests/        operator requests     options.yaml     as started
  *              ckpt/ result.h5  see checkpoint.h and result.h
  *
  * Every file that is not append-only is written to a temporary name, synced and renamed, so that a
@@ -33,6 +33,7 @@ enum {
     RUNDIR_HOSTS_BYTES = 4096 /* the size of a request's host list */
 };
 
+struct record_field;
 struct rundir;
 
 /* Which checkpoints are kept. */
@@ -58,8 +59,7 @@ struct task_plain {
     char *final_statuses; /* N,...: a program that ends with one of them is not started again */
 };
 
-/* The options of mpirun that `onward run` was given. */
-struct task_mpirun {
+struct task_words {
     char **words;
     uint32_t count;
 };
@@ -86,9 +86,10 @@ struct task_record {
     char *verify;   /* auto (the default), off or N */
     struct task_lost_hosts lost_hosts;
     struct task_plain plain;
-    struct task_mpirun mpirun;
-    char *created; /* RFC 3339 */
-    char *version; /* onward's version */
+    struct task_words mpirun;  /* the options of mpirun that `onward run` was given */
+    struct task_words options; /* options.yaml: kept options without a field, as --NAME=VALUE */
+    char *created;             /* RFC 3339 */
+    char *version;             /* onward's version */
 };
 
 /* A task ID consists of letters, digits and . _ -, and does not start with . or -. */
@@ -117,6 +118,9 @@ bool rundir_is_at(const char *path);
 
 const char *rundir_path(const struct rundir *rundir); /* absolute path of DIR/TASK */
 int rundir_read_task(const struct rundir *rundir, struct task_record *record, struct error *error);
+/* Adds record->options, which rundir_read_task leaves empty. A task need not have any. */
+int rundir_read_options(const struct rundir *rundir, struct task_record *record,
+                        struct error *error);
 /* Gives a number that identifies this run directory across incarnations. A directory that is
  * removed and created again gets a new number. */
 int rundir_number(const struct rundir *rundir, uint64_t *number, struct error *error);
@@ -129,6 +133,9 @@ int rundir_update_task(const struct rundir *rundir, uint32_t subtask_count, int6
 int rundir_update_command(const struct rundir *rundir, const struct task_record *record,
                           struct error *error);
 void task_record_clear(struct task_record *record);
+void task_words_clear(struct task_words *list);
+/* Returns where struct task_record holds this key of task.yaml, or NULL for an unknown key. */
+const struct record_field *task_record_field(const char *key);
 /* Returns whether the task runs a command once a rank, as onward gang and onward torchrun do. */
 bool task_record_has_ranks(const struct task_record *record);
 /* Returns an option's value from the arguments of such a task, or of a farm. The result is "" for

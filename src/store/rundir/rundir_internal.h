@@ -56,6 +56,7 @@ int rundir_write_json(const struct rundir *rundir, const char *name, json_t *roo
 int rundir_write_unsynced(const struct rundir *rundir, const char *name, json_t *root,
                           const struct fence *fence, struct error *error);
 int rundir_load_task(const char *path, struct task_record *record, struct error *error);
+int rundir_save_options(const char *run, const struct task_record *record, struct error *error);
 int rundir_save_task(const char *path, const struct task_record *record, struct error *error);
 
 #endif

@@ -1,6 +1,7 @@
-/* rundir_task.c - reads and writes task.yaml. */
+/* rundir_task.c - reads and writes task.yaml and options.yaml. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "store/io/hash.h"
 #include "store/io/record.h"
@@ -45,25 +46,65 @@ static const struct record_field task_fields[] = {
     {"version", RECORD_TEXT, AT(version), .is_needed = true},
     {.key = NULL}};
 
-int rundir_load_task(const char *path, struct task_record *record, struct error *error)
+/* These have a file of their own, because such a program refuses an unknown key in task.yaml. */
+static const struct record_field option_fields[] = {
+    {"options", RECORD_TEXTS, AT(options.words), COUNTED_BY(options.count), .is_needed = true},
+    {.key = NULL}};
+
+const struct record_field *task_record_field(const char *key)
+{
+    const struct record_field *field = task_fields;
+    while (field->key && strcmp(field->key, key) != 0)
+        field++;
+    return field->key ? field : NULL;
+}
+
+static int load(const char *path, const struct record_field *fields, struct task_record *record,
+                struct error *error)
 {
     char *bytes;
     size_t size;
     int code = rundir_read_bytes(path, &bytes, &size, error);
     if (code != ONWARD_OK)
         return code;
-    struct task_record loaded = {.task = NULL};
     struct error problem;
-    code = record_read(&(struct record_source){"its text", bytes, size}, task_fields, &loaded,
-                       &problem);
+    code = record_read(&(struct record_source){"its text", bytes, size}, fields, record, &problem);
     free(bytes);
-    if (code == ONWARD_OK) {
-        *record = loaded;
-        return ONWARD_OK;
-    }
-    task_record_clear(&loaded);
+    if (code == ONWARD_OK)
+        return code;
     return error_set(error, code == ONWARD_ERR_INPUT ? ONWARD_ERR_CORRUPT : code, "%s: %s", path,
                      problem.text);
+}
+
+int rundir_load_task(const char *path, struct task_record *record, struct error *error)
+{
+    struct task_record loaded = {.task = NULL};
+    int code = load(path, task_fields, &loaded, error);
+    if (code == ONWARD_OK)
+        *record = loaded;
+    else
+        task_record_clear(&loaded);
+    return code;
+}
+
+int rundir_read_options(const struct rundir *rundir, struct task_record *record,
+                        struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, rundir->path, "options.yaml", error);
+    if (code == ONWARD_OK)
+        code = load(path, option_fields, record, error);
+    return code == ONWARD_ERR_NOT_FOUND ? ONWARD_OK : code;
+}
+
+int rundir_save_options(const char *run, const struct task_record *record, struct error *error)
+{
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, run, "options.yaml", error);
+    if (code != ONWARD_OK || record->options.count > 0)
+        return code == ONWARD_OK ? record_write(path, option_fields, record, error) : code;
+    unlink(path); /* A start that died before it wrote task.yaml may have left one. */
+    return ONWARD_OK;
 }
 
 int rundir_save_task(const char *path, const struct task_record *record, struct error *error)
@@ -115,7 +156,7 @@ static bool has_same_command(const struct task_record *one, const struct task_re
     return same;
 }
 
-static bool has_same_options(const struct task_mpirun *one, const struct task_mpirun *other)
+static bool has_same_options(const struct task_words *one, const struct task_words *other)
 {
     uint32_t same = 0;
     while (same < one->count && same < other->count &&
@@ -147,8 +188,17 @@ int rundir_update_command(const struct rundir *rundir, const struct task_record 
     return code;
 }
 
+void task_words_clear(struct task_words *list)
+{
+    while (list->count > 0)
+        free(list->words[--list->count]);
+    free(list->words);
+    list->words = NULL;
+}
+
 void task_record_clear(struct task_record *record)
 {
+    task_words_clear(&record->options);
     record_clear(task_fields, record);
     memset(record, 0, sizeof *record);
 }

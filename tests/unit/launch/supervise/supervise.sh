@@ -10,6 +10,11 @@ run complete 0; says 'is complete already'
 run complete-hang 0; relaunches 0; state complete
 run dies-twice 0; relaunches 2; says 'starting again'; says '2 restarts'
 run dies-always 1 --max-restarts 1; relaunches 1; says 'no restart is left'; state failed
+run dies-always:keeps 1 --max-restarts 0 --mpirun "$ONWARD_MPIRUN" --mpirun-arg --kept; rm "$work/keeps/arguments"
+ONWARD_MPIRUN=false STORY=dies-always timeout -k 1 40 "$onward" resume keeps >"$work/out" 2>"$work/err"
+relaunches 0; grep -q -- --kept "$work/keeps/arguments" || fail "keeps: the resume has forgotten options"
+sed -i 's/restarts=0/restarts=x/' "$work/keeps/options.yaml"
+refused 2 'keeps/options.yaml: --max-restarts x: expected a whole number' resume keeps
 run no-progress 1; relaunches 3; says 'no step was completed after step 5 in 3 incarnations'
 says '3 losses there, the last of worker 1 (subtasks 4 to 7), host n7'
 run poison 1; relaunches 1
