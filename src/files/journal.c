@@ -167,7 +167,7 @@ int entries_publish(const char *name, const void *bytes, size_t size)
     char path[PATH_MAX], part[PATH_MAX];
     int fd = path_format(path, "%s/%s", files.own, name) && path_join(part, path, ".part") &&
                      path_make_parents(part)
-                 ? open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666)
+                 ? open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644)
                  : -1;
     bool is_written = fd >= 0 && write_all(fd, bytes, size);
     if (fd >= 0 && close(fd) == 0 && is_written && rename(part, path) == 0)
@@ -193,7 +193,7 @@ static bool open_journal(void)
                      (long long)journal.time_ns) ||
         !path_make_parents(path))
         return false;
-    journal.fd = open(path, flags | (files.is_run_on_network ? O_DSYNC : 0), 0666);
+    journal.fd = open(path, flags | (files.is_run_on_network ? O_DSYNC : 0), 0644);
     journal.size = 0;
     journal.inode = journal.fd >= 0 && fstat(journal.fd, &status) == 0 ? status.st_ino : 0;
     return journal.fd >= 0;

@@ -85,7 +85,7 @@ static size_t message_deliver(const uint8_t *message, size_t size, char answers[
         send(ends[0], message, size, MSG_NOSIGNAL) != (ssize_t)size)
         abort();
     shutdown(ends[0], SHUT_WR);
-    partner_serve(&message_receiver, ends[1]);
+    partner_serve(&message_receiver, &(struct partner_caller){.fd = ends[1]});
     close(ends[1]);
     ssize_t got = recv(ends[0], answers, 4, 0);
     close(ends[0]);

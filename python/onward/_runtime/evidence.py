@@ -20,8 +20,13 @@ _WRITER_S, SAVER_S = 5, 900  # in which another worker has written a few words, 
 
 def _place(directory: str, name: str) -> str:
     with contextlib.suppress(FileExistsError):
-        os.mkdir(os.path.join(directory, "evidence"))
+        os.mkdir(os.path.join(directory, "evidence"), 0o755)
     return os.path.join(directory, "evidence", name)
+
+
+def _open_own(path: str, flags: int) -> int:
+    """The launcher acts on these files, so no other user may write them."""
+    return os.open(path, flags, 0o644)
 
 
 def _wait(is_over: Callable[[], Any], limit_s: float) -> None:
@@ -32,7 +37,7 @@ def _wait(is_over: Callable[[], Any], limit_s: float) -> None:
 
 def claim(directory: str, name: str, facts: Dict[str, Any]) -> None:
     """Makes a file, or raises FileExistsError. A reader may find it empty for a moment."""
-    with open(_place(directory, name), "x") as file:
+    with open(_place(directory, name), "x", opener=_open_own) as file:
         file.write(json.dumps(facts))
 
 
@@ -47,7 +52,7 @@ def leave_last_step(directory: str, pack: Callable[[], Optional[Tuple[int, memor
     """Writes a step and its state for src/launch/supervise/last_step.h, or waits for its writer."""
     path, draft = _place(directory, "last_step"), _place(directory, "last_step.draft")
     try:
-        file = open(draft, "xb")
+        file = open(draft, "xb", opener=_open_own)
     except FileExistsError:
         _wait(lambda: "last_step.draft" not in os.listdir(os.path.dirname(draft)), SAVER_S)
         return

@@ -29,5 +29,5 @@ class Metrics:
             with contextlib.suppress(OSError):  # a full disk does not stop the training
                 if self._file < 0:
                     flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC
-                    self._file = os.open(os.path.join(runtime.directory, FILE_NAME), flags, 0o666)
+                    self._file = os.open(os.path.join(runtime.directory, FILE_NAME), flags, 0o644)
                 os.write(self._file, (json.dumps({"step": runtime.role.step, **means}) + "\n").encode())

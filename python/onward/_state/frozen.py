@@ -57,7 +57,7 @@ class Frozen:
     def _stored(self) -> Set[str]:
         """Making and listing the folder lets NFS forget that it, or a file, was missing."""
         with contextlib.suppress(OSError):
-            os.makedirs(self._folder, exist_ok=True)
+            os.makedirs(self._folder, 0o755, exist_ok=True)
             return set(os.listdir(self._folder))
         return set()
 

@@ -43,7 +43,7 @@ class Store(dist.Store):
     def _write(self, name: str, value: bytes) -> None:
         path = os.path.join(self._folder, f"new.{self._rank}")
         try:
-            os.makedirs(self._folder, exist_ok=True)
+            os.makedirs(self._folder, 0o755, exist_ok=True)
             with open(path, "wb") as file:
                 file.write(value)
             os.replace(path, os.path.join(self._folder, name))
@@ -83,7 +83,7 @@ class Store(dist.Store):
     def wait(self, keys: List[str], timeout: Optional[datetime.timedelta] = None) -> None:
         limit = time.monotonic() + _MEETING_S
         with contextlib.suppress(OSError):  # NFS would remember a missing folder for up to a minute.
-            os.mkdir(self._folder)
+            os.mkdir(self._folder, 0o755)
         while not self.check(keys):
             self._look_for_loss()
             if time.monotonic() > limit:

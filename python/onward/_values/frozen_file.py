@@ -29,7 +29,7 @@ def write(folder: str, name: str, pieces: Iterable[memoryview]) -> None:
     path, checksum = os.path.join(folder, name), 0
     unfinished = [f"{path}.{os.urandom(8).hex()}"]
     try:
-        with open(unfinished[0], "xb") as file:
+        with open(unfinished[0], "xb", opener=lambda path, flags: os.open(path, flags, 0o644)) as file:
             for piece in pieces:
                 file.write(piece)
                 checksum = zlib.crc32(piece, checksum)

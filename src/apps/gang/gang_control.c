@@ -123,7 +123,7 @@ int64_t gang_lead(void *context)
         control->restarts = 0;
     json_decref(gang);
     snprintf(path, sizeof path, "%s/restart", run);
-    mkdir(path, 0777); /* ONWARD_RESTART_DIR; the command will report a failure */
+    mkdir(path, 0755); /* ONWARD_RESTART_DIR; the command will report a failure */
     control->base_s = control->base_s < RUNDIR_ENDLESS_STEPS ? control->base_s : 0;
     return steps(control);
 }

@@ -86,7 +86,7 @@ void gang_logs_follow(const struct gang_settings *settings, const char *run,
     gang_log_path(settings, run, order, GANG_LOG_ERROR_FILE, path, sizeof path);
     if (settings->log_directory &&
         (file_parent(directory, sizeof directory, path, &error) != ONWARD_OK ||
-         file_make_directories(directory, &error) != ONWARD_OK))
+         file_make_user_directories(directory, &error) != ONWARD_OK))
         say("--log-dir: %s", error.text);
     for (enum gang_log log = GANG_LOG_OUT; log <= GANG_LOG_ERR; log++) {
         gang_tee_close(&tees[log]);

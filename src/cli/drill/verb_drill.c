@@ -401,6 +401,8 @@ static int prepare(struct drill_run *run, struct error *error)
         code = error_set(error, ONWARD_ERR_ORDER, "task %s is %s", input->task.task,
                          run->standing.complete ? "complete" : "not running");
     if (code == ONWARD_OK)
+        code = rundir_check_trust(run->rundir, error);
+    if (code == ONWARD_OK)
         code = rundir_read_task(run->rundir, &record, error);
     if (code != ONWARD_OK)
         return code;

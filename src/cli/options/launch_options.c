@@ -110,6 +110,14 @@ static bool check_agent(const char *text)
     return launch_check_agent(text) != NULL;
 }
 
+/* A resume needs the variable before it reads the record, and so before all other variables. */
+static bool export_trust(const char *text)
+{
+    if (setenv(RUNDIR_TRUST_VARIABLE, text, 1) != 0)
+        options_refuse("--trust: out of memory");
+    return true;
+}
+
 #define FIELD(TYPE, member) .type = TYPE, .offset = offsetof(struct launch_options, member)
 
 /* A new option gets no `key`: a program with an earlier libonward.a refuses unknown keys. */
@@ -220,6 +228,10 @@ static const struct option_row rows[] = {
     {"notify", "CMD", GROUP_OUTPUT,
      "run CMD when the task ends, fails, loses a host or waits for hosts", FIELD(TYPE_TEXT, notify),
      .span = SPAN_START},
+    /* A record must not name the users that it is trusted for, so no task keeps this option. */
+    {"trust", "USER,...", GROUP_OUTPUT,
+     "act on the task and the requests of these users too (default $ONWARD_TRUST)",
+     FIELD(TYPE_TEXT, trust), .span = SPAN_START, .accepts = export_trust},
     {"inject", "FAULTS", GROUP_TRIALS, "rehearse faults, such as kill:worker=2@step=300",
      FIELD(TYPE_TEXT, inject), .span = SPAN_COMMAND, .accepts = check_faults,
      .variable = "ONWARD_INJECT", .needs_library = true},

@@ -53,7 +53,7 @@ struct launch_options {
     uint32_t workers, min_workers, max_workers, keep;
     int64_t spares, step_count, keep_every;
     const char *checkpoint, *keep_best, *local_directory, *host_failures;
-    const char *replace, *recovery, *verify, *inject, *notify, *mpirun;
+    const char *replace, *recovery, *verify, *inject, *notify, *mpirun, *trust;
     struct launch_words mpirun_arguments;
     struct launch_hosts hosts;
     struct supervise_settings supervise; /* The start fills in what no option sets. */

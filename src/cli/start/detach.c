@@ -57,7 +57,7 @@ int detach_launcher(const struct rundir *rundir, const char *task, struct launch
     int code = file_join(path, sizeof path, rundir_path(rundir), LAUNCHER_LOG, error);
     if (code != ONWARD_OK)
         return code;
-    int log = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+    int log = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
     if (log < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "--detach: %s", path);
     off_t offset = lseek(log, 0, SEEK_END);

@@ -264,6 +264,7 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
         same_inputs_recall(&paths->same, options, record, rundir);
     allotment->versions = paths->same.versions;
     drop_stale_requests(rundir, is_successor);
+    rundir_admit_colleagues(rundir);
     batch_record_task(rundir);
     if (options->step_count >= 0 &&
         rundir_update_task(rundir, record->subtask_count, record->step_count, &error) != ONWARD_OK)

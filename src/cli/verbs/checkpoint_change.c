@@ -237,7 +237,7 @@ int ckpt_export(const struct ckpt_input *input, const struct rundir *rundir)
     int64_t step = -1;
     bool is_folder_new = ckpt_is_safetensors(input->output) && /* from_pretrained takes a folder */
                          file_parent(folder, sizeof folder, input->output, NULL) == ONWARD_OK &&
-                         mkdir(folder, 0777) == 0;
+                         mkdir(folder, 0755) == 0;
     int code = checkpoint_export_place(place, input->output, input->force, &error);
     if (code == ONWARD_OK)
         code = ends_in(place, ".onnx") ? export_model(input, run, place, &error)

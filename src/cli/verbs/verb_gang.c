@@ -168,7 +168,7 @@ static void pass_output(struct gang_options *options)
     if (!directory || !*directory || !strcmp(directory, "/dev/null"))
         return;
     struct error error;
-    if (file_make_directories(directory, &error) != ONWARD_OK)
+    if (file_make_user_directories(directory, &error) != ONWARD_OK)
         torchrun_refuse("--log-dir: %s", error.text);
     options_pass(&options->passed, "--log-dir", directory);
 }

@@ -80,6 +80,8 @@ static int read_record(const struct launch_options *options, char *base, size_t 
     if (code == ONWARD_OK)
         code = standing_open(&task, &rundir, error);
     if (code == ONWARD_OK)
+        code = rundir_check_trust(rundir, error);
+    if (code == ONWARD_OK)
         code = rundir_read_task(rundir, record, error);
     if (code == ONWARD_OK)
         code = rundir_read_options(rundir, record, error);

@@ -35,7 +35,7 @@ static int open_output(const struct keeper *keeper, const char *key)
     int fd = path ? open(path, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
     free(path);
     snprintf(log, sizeof log, "%s/" LAUNCHER_LOG, keeper->run_directory);
-    return fd >= 0 ? fd : open(log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+    return fd >= 0 ? fd : open(log, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
 }
 
 static void start_successor(struct keeper *keeper)

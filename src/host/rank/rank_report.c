@@ -55,7 +55,7 @@ static int open_file(struct rank_report *report, struct error *error)
         code = file_join(report->path, sizeof report->path, directory, host, error);
     if (code != ONWARD_OK)
         return code;
-    report->file = open(report->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+    report->file = open(report->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
     if (report->file < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "onward-rank: %s", report->path);
     return ONWARD_OK;

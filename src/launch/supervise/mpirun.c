@@ -31,7 +31,7 @@ static void open_log(struct mpirun *mpirun, const struct rundir *rundir, int64_t
     snprintf(name, sizeof name, "logs/mpirun.%lld.log", (long long)incarnation);
     mpirun->log_fd = -1;
     if (file_join(mpirun->log, sizeof mpirun->log, rundir_path(rundir), name, NULL) == ONWARD_OK)
-        mpirun->log_fd = open(mpirun->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+        mpirun->log_fd = open(mpirun->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
 }
 
 int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struct viewer *viewer,

@@ -52,7 +52,7 @@ static bool start_command(const struct notifier *notifier, const struct message 
                           struct child *child)
 {
     const char *const arguments[] = {"sh", "-c", notifier->command, NULL};
-    int log = open(notifier->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    int log = open(notifier->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     const struct child_plan plan = {.file = "/bin/sh",
                                     .arguments = (char *const *)arguments,
                                     .input = CHILD_NULL,

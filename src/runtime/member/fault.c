@@ -64,7 +64,7 @@ static bool claim(const struct onward *ow, int i)
     snprintf(name, sizeof name, "logs/fault.%lld.%d", (long long)ow->run.incarnation, i);
     if (file_join(path, sizeof path, ow->run.path, name, NULL) != ONWARD_OK)
         return true;
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd < 0)
         return errno != EEXIST;
     dprintf(fd, "%ld on %s\n", (long)getpid(), ow->host);

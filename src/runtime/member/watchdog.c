@@ -49,7 +49,7 @@ static void end_process(const struct watchdog *watchdog)
 /* Returns false if the file cannot be written. The other members then keep their time limit. */
 static bool tell_busy(const struct watchdog *watchdog, int64_t now_ns)
 {
-    int fd = open(watchdog->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(watchdog->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (fd < 0)
         return false;
     bool is_written = dprintf(fd, "%20lld\n", (long long)now_ns) > 0;

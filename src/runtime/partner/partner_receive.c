@@ -2,7 +2,8 @@
  *
  * A copy goes to a temporary file, which is renamed once its checksums match. Senders are served
  * one at a time: parallel transfers would share the same link and take more CPU from the program.
- * Each transfer has a time limit, so a stalled sender cannot block the others for long. */
+ * Each transfer has a time limit, so a stalled sender cannot block the others for long. A caller
+ * gets its turn only with a whole head, so a connection without the token delays nobody. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -16,9 +17,9 @@
 #include "base/clock.h"
 #include "runtime/partner/partner_wire.h"
 
-enum { POLL_MS = 100 };
+enum { POLL_MS = 100, MAX_CALLERS = 32 };
 
-static const int64_t HEAD_LIMIT_NS = 2000000000, ACCEPT_PAUSE_NS = 10000000;
+static const int64_t ACCEPT_PAUSE_NS = 10000000;
 
 /* Waits for data and returns the bytes received. Returns 0 on end of stream, error, timeout or
  * partner_end. */
@@ -100,35 +101,23 @@ static bool take_copy(struct partner *partner, int fd, struct partner_head *head
     return is_whole;
 }
 
-/* Reads the head within HEAD_LIMIT_NS. The limit is short, so that a silent connection does not
- * block other senders. */
-static bool read_head(const struct partner *partner, int fd, struct partner_head *head)
+bool partner_serve(struct partner *partner, struct partner_caller *caller)
 {
-    char *next = (char *)head, *end = next + sizeof *head;
-    int64_t until_ns = clock_ns() + HEAD_LIMIT_NS;
-    size_t got;
-    while (next < end &&
-           (got = receive_some(partner, fd, next, (size_t)(end - next), until_ns)) > 0)
-        next += got;
-    return next == end;
-}
-
-void partner_serve(struct partner *partner, int fd)
-{
-    struct partner_head head;
-    char answer = PARTNER_YES;
-    partner_limit(fd, PARTNER_LIMIT_S);
-    if (!read_head(partner, fd, &head))
-        return;
-    if (!partner_head_fits(partner, &head)) {
-        answer = PARTNER_NO;
-        partner_write(fd, &answer, 1);
-        return;
+    struct partner_head *head = &caller->head;
+    ssize_t got = recv(caller->fd, (char *)head + caller->head_bytes,
+                       sizeof *head - caller->head_bytes, MSG_DONTWAIT);
+    if (got <= 0)
+        return got == 0 || (errno != EINTR && errno != EAGAIN);
+    caller->head_bytes += (size_t)got;
+    if (caller->head_bytes < sizeof *head)
+        return false;
+    char answer = partner_head_fits(partner, head) ? PARTNER_YES : PARTNER_NO;
+    partner_limit(caller->fd, PARTNER_LIMIT_S);
+    if (partner_write(caller->fd, &answer, 1) && answer == PARTNER_YES) {
+        answer = take_copy(partner, caller->fd, head) ? PARTNER_YES : PARTNER_NO;
+        partner_write(caller->fd, &answer, 1);
     }
-    if (!partner_write(fd, &answer, 1))
-        return;
-    answer = take_copy(partner, fd, &head) ? PARTNER_YES : PARTNER_NO;
-    partner_write(fd, &answer, 1);
+    return true;
 }
 
 static void register_connection(struct partner *partner, int fd)
@@ -138,25 +127,46 @@ static void register_connection(struct partner *partner, int fd)
     pthread_mutex_unlock(&partner->mutex);
 }
 
+/* Returns how many callers still wait. They stay in the order of their arrival. If the list is
+ * full, the oldest one makes room: a sender's head follows its connection at once. */
+static int serve_callers(struct partner *partner, struct partner_caller *callers, int count)
+{
+    int kept = 0;
+    for (int i = 0; i < count; i++) {
+        bool is_due = clock_ns() > callers[i].until_ns || (i == 0 && count == MAX_CALLERS);
+        register_connection(partner, callers[i].fd);
+        bool is_over = atomic_load(&partner->ended) || partner_serve(partner, &callers[i]);
+        register_connection(partner, -1);
+        if (is_over || is_due)
+            close(callers[i].fd);
+        else
+            callers[kept++] = callers[i];
+    }
+    return kept;
+}
+
 void *partner_receive(void *argument)
 {
     struct partner *partner = argument;
+    struct partner_caller callers[MAX_CALLERS];
+    struct pollfd fds[MAX_CALLERS];
+    int count = 0;
     background_lower_priority(BACKGROUND_LOW);
     while (!atomic_load(&partner->ended)) {
-        struct pollfd poll_fd = {.fd = partner->listen_fd, .events = POLLIN};
-        if (poll(&poll_fd, 1, POLL_MS) <= 0)
-            continue;
-        int fd = accept(partner->listen_fd, NULL, NULL);
-        if (fd < 0) { /* the peer left or descriptors ran out: do not spin */
+        for (int i = 0; i <= count; i++)
+            fds[i] = (struct pollfd){i < count ? callers[i].fd : partner->listen_fd, POLLIN, 0};
+        bool is_called = poll(fds, (nfds_t)count + 1, POLL_MS) > 0 && fds[count].revents;
+        int fd = is_called ? accept(partner->listen_fd, NULL, NULL) : -1;
+        if (fd >= 0) {
+            (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* a child must not keep the connection open */
+            callers[count++] = (struct partner_caller){
+                .fd = fd, .until_ns = clock_ns() + PARTNER_LIMIT_S * (int64_t)1000000000};
+        } else if (is_called) { /* the peer left or descriptors ran out: do not spin */
             sleep_ns(ACCEPT_PAUSE_NS);
-            continue;
         }
-        (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* a child must not keep the connection open */
-        register_connection(partner, fd);
-        if (!atomic_load(&partner->ended))
-            partner_serve(partner, fd);
-        register_connection(partner, -1);
-        close(fd);
+        count = serve_callers(partner, callers, count);
     }
+    while (count > 0)
+        close(callers[--count].fd);
     return NULL;
 }

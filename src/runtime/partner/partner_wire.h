@@ -59,8 +59,17 @@ struct partner {
 void *partner_receive(void *partner);
 void *partner_deliver(void *partner);
 
-/* Handles one incoming connection, whose bytes are untrusted. */
-void partner_serve(struct partner *partner, int fd);
+/* An incoming connection, whose bytes are untrusted. */
+struct partner_caller {
+    int fd;
+    int64_t until_ns; /* The head must be whole by then. */
+    size_t head_bytes;
+    struct partner_head head;
+};
+
+/* Takes what has arrived of the head, without waiting. Once the head is whole, answers it and takes
+ * the copy. Returns false if the head is still to come. */
+bool partner_serve(struct partner *partner, struct partner_caller *caller);
 
 /* Returns whether a head has this process's token and describes a valid copy of this
  * incarnation. */

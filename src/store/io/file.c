@@ -60,10 +60,10 @@ int file_sync_directory(const char *path, struct error *error)
 }
 
 /* Makes one directory whose parent exists; one that is there already is fine. */
-static int make_directory(const char *path, struct error *error)
+static int make_directory(const char *path, mode_t mode, struct error *error)
 {
     struct stat status;
-    if (mkdir(path, 0777) != 0) {
+    if (mkdir(path, mode) != 0) {
         int failed = errno;
         if (failed == EEXIST && stat(path, &status) == 0 && S_ISDIR(status.st_mode))
             return ONWARD_OK;
@@ -74,7 +74,7 @@ static int make_directory(const char *path, struct error *error)
     return code != ONWARD_OK ? code : file_sync_directory(parent, error);
 }
 
-int file_make_directories(const char *path, struct error *error)
+static int make_directories(const char *path, mode_t mode, struct error *error)
 {
     char part[PATH_MAX];
     struct stat status;
@@ -90,11 +90,21 @@ int file_make_directories(const char *path, struct error *error)
             continue;
         memcpy(part, path, i);
         part[i] = '\0';
-        int code = make_directory(part, error);
+        int code = make_directory(part, mode, error);
         if (code != ONWARD_OK)
             return code;
     }
     return ONWARD_OK;
+}
+
+int file_make_directories(const char *path, struct error *error)
+{
+    return make_directories(path, 0755, error);
+}
+
+int file_make_user_directories(const char *path, struct error *error)
+{
+    return make_directories(path, 0777, error);
 }
 
 static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *place)
@@ -147,7 +157,7 @@ int file_temporary(const char *path, char *temporary, size_t temporary_bytes, in
             snprintf(temporary, temporary_bytes, "%s.tmp-%ld-%08x", path, (long)getpid(), bits);
         if (length < 0 || (size_t)length >= temporary_bytes)
             return error_set(error, ONWARD_ERR_ARGUMENT, "%.400s: the path is too long", path);
-        *fd = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+        *fd = open(temporary, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
         if (*fd >= 0)
             return ONWARD_OK;
         if (errno != EEXIST)

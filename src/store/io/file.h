@@ -1,6 +1,7 @@
 /* file.h - file system helpers: paths, complete reads and writes, atomic replacement.
  *
  * To write a file atomically, call file_temporary, write, and call file_finish.
+ * Only their owner may write new files and directories, whatever the umask allows.
  * ENOSPC and EDQUOT give ONWARD_ERR_NO_SPACE. Other system errors give ONWARD_ERR_IO. */
 #ifndef STORE_FILE_H
 #define STORE_FILE_H
@@ -35,6 +36,8 @@ int file_sync_directory(const char *path, struct error *error);
 
 /* Works like mkdir -p, and syncs the parent of each new directory. */
 int file_make_directories(const char *path, struct error *error);
+/* The same for a directory that the user has named. Only the umask limits who may write there. */
+int file_make_user_directories(const char *path, struct error *error);
 /* Works like rm -r, and ignores errors. */
 void file_remove_tree(const char *path);
 

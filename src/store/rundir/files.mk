@@ -19,4 +19,5 @@ libstore_la_SOURCES += \
 	src/store/rundir/rundir_request.c \
 	src/store/rundir/rundir_request.h \
 	src/store/rundir/rundir_status.c \
+	src/store/rundir/rundir_trust.c \
 	src/store/rundir/rundir_task.c

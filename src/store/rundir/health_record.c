@@ -40,7 +40,7 @@ void health_record_excuse(const char *run, const char *host, int pid)
     char folder[PATH_MAX + 16], name[128];
     snprintf(folder, sizeof folder, "%s/evidence", run);
     snprintf(name, sizeof name, "%.80s.%d.json", host, pid);
-    mkdir(folder, 0777);
+    mkdir(folder, 0755);
     run_file_save(folder, name,
                   json_pack("{s:s, s:s, s:i}", "kind", "excuse", "host", host, "pid", pid), NULL);
 }

@@ -24,7 +24,7 @@ static int open_term(const char *run, int64_t term, int flags)
 {
     char path[PATH_BYTES], name[32];
     snprintf(name, sizeof name, "%" PRId64, term);
-    return open(locate(run, name, path), flags | O_CLOEXEC, 0666);
+    return open(locate(run, name, path), flags | O_CLOEXEC, 0644);
 }
 
 /* Returns -1 if the directory cannot be listed. */
@@ -85,8 +85,8 @@ static bool write_term(const char *run, struct lease *lease, int flags)
 bool lease_take(const char *run, struct lease *lease)
 {
     char path[PATH_BYTES];
-    return (mkdir(locate(run, "", path), 0777) == 0 || errno == EEXIST) &&
-           (mkdir(locate(run, "orphans", path), 0777) == 0 || errno == EEXIST) &&
+    return (mkdir(locate(run, "", path), 0755) == 0 || errno == EEXIST) &&
+           (mkdir(locate(run, "orphans", path), 0755) == 0 || errno == EEXIST) &&
            write_term(run, lease, O_CREAT | O_EXCL);
 }
 
@@ -100,7 +100,7 @@ void lease_show_orphan(const char *run, const char *name)
 {
     char path[PATH_BYTES], entry[96];
     snprintf(entry, sizeof entry, "orphans/%.80s", name);
-    int fd = open(locate(run, entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(locate(run, entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     if (fd >= 0)
         close(fd);
 }

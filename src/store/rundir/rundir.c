@@ -249,7 +249,7 @@ static int own(struct rundir *rundir, const char *base, const struct task_record
     int code = file_join(rundir->path, sizeof rundir->path, base, rundir->task, error);
     if (code == ONWARD_OK && record) {
         rundir->made_base = access(base, F_OK) != 0;
-        code = rundir_judge_access(file_make_directories(base, error), error);
+        code = rundir_judge_access(file_make_user_directories(base, error), error);
     } else if (code == ONWARD_OK) {
         code = rundir_read_task(rundir, &there, error);
         if (code == ONWARD_OK)
@@ -272,6 +272,8 @@ static int open_at(struct rundir *rundir, const char *base, const struct task_re
         rundir->made = code == ONWARD_OK && record && access(rundir->path, F_OK) != 0;
         rundir->made_base = rundir->made && access(base, F_OK) != 0;
     }
+    if (code == ONWARD_OK && record)
+        code = rundir_judge_access(file_make_user_directories(base, error), error);
     if (code == ONWARD_OK && record)
         code = rundir_judge_access(make_missing(rundir->path, record, there, error), error);
     return code;

@@ -142,6 +142,14 @@ bool task_record_has_ranks(const struct task_record *record);
  * an option without a value, and NULL for an absent option. */
 const char *task_record_option(const struct task_record *record, const char *name);
 
+/* USER,...: the names or numbers of the colleagues whose tasks and requests onward acts on. */
+#define RUNDIR_TRUST_VARIABLE "ONWARD_TRUST"
+/* Returns ONWARD_ERR_INPUT unless the run directory and its record belong to this user, to root or
+ * to such a colleague. Taking ownership includes this check. */
+int rundir_check_trust(const struct rundir *rundir, struct error *error);
+/* If any colleague is trusted, lets the directory's group leave requests. */
+void rundir_admit_colleagues(const struct rundir *rundir);
+
 /* Makes this process the task's owner, and starts the next incarnation. Each further call starts
  * another one. The owner's lock ends with its process or host. ONWARD_ERR_IN_USE names another
  * living owner. ONWARD_ERR_FENCED means that another launcher took over since the last call. */

@@ -119,9 +119,11 @@ static int take_lock(struct rundir *rundir, struct error *error)
 {
     char path[PATH_MAX];
     int code = file_join(path, sizeof path, rundir->path, "lock", error);
+    if (code == ONWARD_OK)
+        code = rundir_check_trust(rundir, error);
     if (code != ONWARD_OK)
         return code;
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0666);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
     if (fd < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
@@ -168,7 +170,7 @@ int rundir_own(struct rundir *rundir, bool create, struct error *error)
     for (int i = 0; i < LOCK_LOOKS && code == ONWARD_ERR_IN_USE; i++) {
         if (i > 0)
             sleep_ns(LOOK_NS);
-        bool made = create && mkdir(rundir->path, 0777) == 0;
+        bool made = create && mkdir(rundir->path, 0755) == 0;
         rundir->made |= made;
         code = create && !made && errno != EEXIST
                    ? error_set_errno(error, ONWARD_ERR_IO, errno, "%s", rundir->path)

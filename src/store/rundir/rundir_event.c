@@ -28,7 +28,7 @@ static int open_events(struct rundir *rundir, struct error *error)
     int code = file_join(path, sizeof path, rundir->path, "events.jsonl", error);
     if (code != ONWARD_OK)
         return code;
-    rundir->events_fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    rundir->events_fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     if (rundir->events_fd < 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     return ONWARD_OK;

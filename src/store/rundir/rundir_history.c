@@ -40,7 +40,7 @@ void rundir_write_history(struct rundir *rundir, const struct run_status *status
     char *line = make_line(rundir, status);
     size_t length = line ? strlen(line) : 0;
     int code = file_join(path, sizeof path, rundir->path, "history.jsonl", NULL);
-    int fd = code == ONWARD_OK && line ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666)
+    int fd = code == ONWARD_OK && line ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)
                                        : -1;
     if (fd >= 0) {
         line[length] = '\n'; /* replaces the NUL, so that one write is enough */

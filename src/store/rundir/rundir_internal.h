@@ -35,6 +35,11 @@ int rundir_own(struct rundir *rundir, bool create, struct error *error);
  * the file system supports locks at all. */
 bool rundir_owner_lives(const struct rundir *rundir, bool has_locks);
 
+/* If the request at `path` is a stranger's, names that user and the remedy. Else gives "". */
+enum { RUNDIR_STRANGER_BYTES = 320 };
+int rundir_check_asker(const struct rundir *rundir, const char *path,
+                       char stranger[RUNDIR_STRANGER_BYTES], struct error *error);
+
 /* Turns a permission error into ONWARD_ERR_INPUT with advice. Returns the resulting code. */
 int rundir_judge_access(int code, struct error *error);
 

@@ -134,31 +134,36 @@ static const char *decode_request(json_t *root, const char *task, struct run_req
     return NULL;
 }
 
-static int reject(const char *path, const char *expected, struct error *error)
+/* `reason` follows the new name of the file in the message. */
+static int reject(const char *path, const char *reason, const char *more, struct error *error)
 {
     char rejected[PATH_MAX + 16];
     snprintf(rejected, sizeof rejected, "%.*s.rejected", (int)(strlen(path) - strlen(SUFFIX)),
              path);
     if (rename(path, rejected) != 0 && unlink(path) != 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "%s: cannot be moved away", path);
-    return error_set(error, ONWARD_ERR_INPUT, "%s: no request: expected %s", rejected, expected);
+    return error_set(error, ONWARD_ERR_INPUT, "%s%s%s", rejected, reason, more);
 }
 
 /* If `kind` is not NULL, only a request of that kind is taken. */
 static int take_file(const struct rundir *rundir, const char *file, const char *kind,
                      struct run_request *request, bool *found, struct error *error)
 {
-    char name[NAME_MAX + 16], path[PATH_MAX];
+    char name[NAME_MAX + 16], path[PATH_MAX], stranger[RUNDIR_STRANGER_BYTES];
     json_t *root;
     snprintf(name, sizeof name, "requests/%s", file);
     int code = file_join(path, sizeof path, rundir->path, name, error);
     if (code != ONWARD_OK)
         return code;
-    code = rundir_read_json(rundir, name, &root, error);
+    code = rundir_check_asker(rundir, path, stranger, error);
+    if (code == ONWARD_OK && *stranger)
+        return reject(path, " belongs to ", stranger, error);
+    if (code == ONWARD_OK)
+        code = rundir_read_json(rundir, name, &root, error);
     if (code == ONWARD_ERR_NOT_FOUND)
         return ONWARD_OK; /* another process has just taken the request */
     if (code == ONWARD_ERR_CORRUPT)
-        return reject(path, "a JSON object", error);
+        return reject(path, ": no request: expected ", "a JSON object", error);
     if (code != ONWARD_OK)
         return code;
     *request = (struct run_request){.count = 0};
@@ -167,7 +172,7 @@ static int take_file(const struct rundir *rundir, const char *file, const char *
     const char *expected = decode_request(root, rundir->task, request);
     json_decref(root);
     if (expected)
-        return reject(path, expected, error);
+        return reject(path, ": no request: expected ", expected, error);
     if (kind && strcmp(request->request, kind) != 0)
         return ONWARD_OK;
     if (unlink(path) != 0)

@@ -23,10 +23,10 @@ struct run_request {
 int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error);
 /* Withdraws the named request. Returns false if the request was already taken. */
 bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
-/* Takes the oldest waiting request, and sets *found. A malformed request, or one for another task,
- * is moved to NAME.rejected. The result is then ONWARD_ERR_INPUT, with the file's name and what was
- * expected. ONWARD_ERR_FENCED means that a newer incarnation took over; the request is left for
- * it. */
+/* Takes the oldest waiting request, and sets *found. A malformed request, a stranger's, or one for
+ * another task is moved to NAME.rejected. The result is then ONWARD_ERR_INPUT, with the file's name
+ * and what was expected. ONWARD_ERR_FENCED means that a newer incarnation took over; the request is
+ * left for it. */
 int rundir_take_request(struct rundir *rundir, struct run_request *request, bool *found,
                         struct error *error);
 /* Takes the oldest request only if it is of this kind. */

@@ -155,7 +155,7 @@ int journal_open(const char *path, uint32_t subtask_count, struct journal **resu
     journal->waiting = 0;
     journal->unsynced = false;
     snprintf(journal->path, sizeof journal->path, "%s", path);
-    journal->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+    journal->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
     int code = journal->fd < 0 ? fail(journal, error) : fill_torn_end(journal, error);
     /* A torn head record holds no results, so the journal can start anew. */
     if (code == ONWARD_OK && journal->size <= sizeof head &&

@@ -181,6 +181,7 @@ static const struct sample {
                {"recovery", "restart", "in-place", SPAN_TASK},
                {"verify", "off", "auto", SPAN_TASK},
                {"notify", "mail", "wall", SPAN_START},
+               {"trust", "ada,1001", "bob", SPAN_START},
                {"inject", "kill:worker=1@step=3", "kill:worker=1@step=4", SPAN_COMMAND},
                {"mpirun", "/site/mpirun", "mpirun", SPAN_TASK},
                {"mpirun-arg", "--x=\"\303\244:\n", "-v", SPAN_TASK},

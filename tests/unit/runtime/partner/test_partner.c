@@ -179,12 +179,13 @@ END_TEST
 /* A scan of ports, or a member that is stopped there. */
 START_TEST(who_says_nothing_keeps_nobody_out)
 {
-    int silent[2];
-    for (int i = 0; i < 2; i++)
+    enum { SILENT = 100 };
+    int silent[SILENT];
+    for (int i = 0; i < SILENT; i++)
         silent[i] = connect_there();
-    ck_assert_int_eq(write(silent[1], "onward", 6), 6);
+    ck_assert_int_eq(write(silent[SILENT - 1], "onward", 6), 6);
     deliver(-1);
-    for (int i = 0; i < 2; i++)
+    for (int i = 0; i < SILENT; i++)
         close(silent[i]);
 }
 END_TEST
