@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "base/signal_handler.h"
 #include "cli/view/task_viewer.h"
 #include "launch/follow/event.h"
 #include "launch/follow/output.h"
@@ -175,7 +176,8 @@ int follower_run(struct rundir *rundir, struct follower_settings settings)
     double missed_s = 0;
     sigemptyset(&signals);
     for (size_t i = 0; settings.has_led && i < sizeof stopping / sizeof *stopping; i++)
-        sigaddset(&signals, stopping[i]);
+        if (!signal_is_unwanted(stopping[i]))
+            sigaddset(&signals, stopping[i]);
     sigprocmask(SIG_BLOCK, &signals, NULL);
     follower.rundir = rundir;
     task_viewer_init(&follower.viewer, settings.is_quiet);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/say.h"
+#include "base/signal_handler.h"
 #include "cli/base/options.h"
 #include "cli/start/follower.h"
 #include "cli/verbs/join_check.h"
@@ -124,7 +125,8 @@ static void catch_signals(void)
     const int numbers[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
     struct sigaction action = {.sa_handler = take_signal};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
-        sigaction(numbers[i], &action, NULL);
+        if (!signal_is_unwanted(numbers[i]))
+            sigaction(numbers[i], &action, NULL);
 }
 
 static int list_hosts(struct join *join, struct error *error)

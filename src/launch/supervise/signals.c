@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/portable.h"
+#include "base/signal_handler.h"
 #include "launch/batch/batch.h"
 #include "launch/supervise/supervision.h"
 
@@ -19,7 +20,8 @@ int signals_open(struct signals *signals, struct error *error)
     sigemptyset(&caught);
     sigaddset(&caught, SIGINT);
     sigaddset(&caught, SIGTERM);
-    sigaddset(&caught, SIGHUP);
+    if (!signal_is_unwanted(SIGHUP))
+        sigaddset(&caught, SIGHUP);
     sigaddset(&caught, SIGCHLD);
     sigaddset(&caught, SIGUSR1);
     sigaddset(&caught, SIGUSR2);

@@ -53,6 +53,12 @@ ended() { # STATUS
     [ "$left" = 0 ] || fail "$story: $left processes are left"
 }
 start obedient; kill -TERM $launcher; ended 75; says 'asked the task to stop'; state stopped
+# The launcher reads the lower signal first, so a SIGHUP that counted would be the one that it names.
+story=nohup task=nohup tests=$((tests + 1))
+STORY=obedient nohup "$onward" run -n 2 --elastic --task nohup -- true >"$work/out" 2>"$work/err" &
+launcher=$!
+await test -e "$work/nohup/status.json"
+kill -HUP $launcher; kill -TERM $launcher; ended 75; says 'SIGTERM: asked'; silent_about SIGHUP
 # Directories of mpirun, as old ones: that of a launcher that lives stays, that of a dead one goes.
 mkdir "$work/sessions"
 sessions() { [ "$(find "$work/sessions" -mindepth 1 -maxdepth 1 | wc -l)" = "$1" ] || fail "$story: $(ls "$work/sessions")"; }
