@@ -8,6 +8,7 @@
 #include "base/portable.h"
 #include "base/say.h"
 #include "launch/supervise/supervision.h"
+#include "store/rundir/run_file.h"
 
 enum { REASONS_BYTES = 400 };
 
@@ -17,6 +18,7 @@ static void end_result(struct supervision *s, int exit_code, const char *state, 
     result->exit_code = exit_code;
     snprintf(result->state, sizeof result->state, "%s", state);
     snprintf(result->text, sizeof result->text, "%.*s", (int)sizeof result->text - 1, text);
+    run_file_mend_text(result->text);
 }
 
 /* Records the end of a task whose controller did not record it. */

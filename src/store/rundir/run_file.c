@@ -27,6 +27,20 @@ int run_file_save(const char *run, const char *name, json_t *root, struct error 
     return code;
 }
 
+char *run_file_mend_text(char *text)
+{
+    for (char *c = text; *c;) {
+        unsigned char first = (unsigned char)*c;
+        size_t length = strnlen(c, first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4);
+        json_t *character = first < 0x80 ? json_null() : json_stringn(c, length);
+        if (!character)
+            *c = '?';
+        c += character ? length : 1;
+        json_decref(character);
+    }
+    return text;
+}
+
 /* Python writes NaN, Infinity and -Infinity, which are not valid JSON. Outside strings, each is
  * overwritten in place with a value that is not a number. */
 static void replace_infinite(char *line)

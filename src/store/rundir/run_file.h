@@ -17,6 +17,10 @@ int run_file_save(const char *run, const char *name, json_t *root, struct error 
 void run_file_read_lines(const char *run, const char *name,
                          void (*take)(void *context, json_t *row), void *context);
 
+/* JSON takes only UTF-8, but a program's output may be cut within a character, or be no text at
+ * all. Replaces each byte that belongs to no whole character by '?', and returns the text. */
+char *run_file_mend_text(char *text);
+
 /* JSON has no NaN, so any value that is not a number stands for it. */
 static inline double number_or_nan(const json_t *value)
 {

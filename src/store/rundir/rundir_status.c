@@ -125,6 +125,7 @@ int rundir_write_status(struct rundir *rundir, const struct run_status *status, 
     struct run_status now = *status;
     struct fence fence = rundir_fence(rundir);
     time_text(now.time, sizeof now.time);
+    run_file_mend_text(now.text);
     int code =
         rundir_write_unsynced(rundir, "status.json", rundir_encode_status(&now), &fence, error);
     return code == ONWARD_OK ? rundir_write_kept(rundir, error) : code;

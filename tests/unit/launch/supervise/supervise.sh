@@ -15,6 +15,10 @@ ONWARD_MPIRUN=false STORY=dies-always timeout -k 1 40 "$onward" resume keeps >"$
 relaunches 0; grep -q -- --kept "$work/keeps/arguments" || fail "keeps: the resume has forgotten options"
 sed -i 's/restarts=0/restarts=x/' "$work/keeps/options.yaml"
 refused 2 'keeps/options.yaml: --max-restarts x: expected a whole number' resume keeps
+for STORY_LEAD in a aa aaa; do # One of them ends within a character, wherever the text is cut.
+    export STORY_LEAD; run bar:"bar-$STORY_LEAD" 1 --max-restarts 0 --json; says '"state": *"failed"'; state failed
+    grep -q '"event":"failed"' "$work/$task/events.jsonl" || fail "$task: the end is not logged"
+done
 run no-progress 1; relaunches 3; says 'no step was completed after step 5 in 3 incarnations'
 says '3 losses there, the last of worker 1 (subtasks 4 to 7), host n7'
 run poison 1; relaunches 1
