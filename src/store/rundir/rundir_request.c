@@ -81,9 +81,12 @@ bool rundir_withdraw_request(const struct rundir *rundir, const char *name)
     return is_removed;
 }
 
-/* Finds the file name of the oldest request, or "" if there is none. */
-static int find_oldest(const char *directory, char *name, size_t name_bytes, struct error *error)
+/* Replaces a file name by that of the next newer request, or by "" if there is none. "" stands
+ * before the oldest request, too. */
+static int find_next(const char *directory, char name[NAME_MAX + 1], struct error *error)
 {
+    char before[NAME_MAX + 1];
+    strcpy(before, name);
     name[0] = '\0';
     DIR *requests = opendir(directory);
     if (!requests)
@@ -92,7 +95,8 @@ static int find_oldest(const char *directory, char *name, size_t name_bytes, str
     const struct dirent *entry;
     while ((entry = file_next_entry(requests)) != NULL) {
         size_t length = strlen(entry->d_name);
-        if (entry->d_name[0] == '.' || length >= name_bytes || !ends_with(entry->d_name, SUFFIX))
+        if (entry->d_name[0] == '.' || length > NAME_MAX || !ends_with(entry->d_name, SUFFIX) ||
+            strcmp(entry->d_name, before) <= 0)
             continue;
         if (!name[0] || strcmp(entry->d_name, name) < 0)
             memcpy(name, entry->d_name, length + 1);
@@ -187,12 +191,15 @@ int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_r
     char directory[PATH_MAX], file[NAME_MAX + 1] = "";
     *found = false;
     int code = file_join(directory, sizeof directory, rundir->path, "requests", error);
-    if (code == ONWARD_OK)
-        code = find_oldest(directory, file, sizeof file, error);
-    if (code == ONWARD_OK && file[0] && rundir->incarnation > 0)
-        code = rundir_check_fence(rundir, error); /* leave the request to a newer incarnation */
-    if (code == ONWARD_OK && file[0])
-        code = take_file(rundir, file, kind, request, found, error);
+    while (code == ONWARD_OK && !*found) {
+        code = find_next(directory, file, error);
+        if (code != ONWARD_OK || !file[0])
+            break;
+        if (rundir->incarnation > 0)
+            code = rundir_check_fence(rundir, error); /* leave the request to a newer incarnation */
+        if (code == ONWARD_OK)
+            code = take_file(rundir, file, kind, request, found, error);
+    }
     return code;
 }
 

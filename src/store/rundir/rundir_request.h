@@ -29,7 +29,7 @@ bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
  * left for it. */
 int rundir_take_request(struct rundir *rundir, struct run_request *request, bool *found,
                         struct error *error);
-/* Takes the oldest request only if it is of this kind. */
+/* Takes the oldest request of this kind, and leaves older ones of other kinds. */
 int rundir_take_request_of(struct rundir *rundir, const char *kind, struct run_request *request,
                            bool *found, struct error *error);
 

@@ -273,6 +273,12 @@ START_TEST(hands_over_requests_in_order)
     ck_assert_str_eq(taken.host, "n2");
     ck_assert_int_eq(rundir_take_request(rundir, &taken, &found, &error), ONWARD_OK);
     ck_assert(!found);
+    write_text("t/requests/1.json", "{\"request\": \"checkpoint\"}");
+    write_text("t/requests/2.json", "{\"request\": \"stop\"}");
+    ck_assert_int_eq(rundir_take_request_of(rundir, "stop", &taken, &found, &error), ONWARD_OK);
+    ck_assert(found && !is_there("t/requests/2.json"));
+    ck_assert_int_eq(rundir_take_request_of(rundir, "stop", &taken, &found, &error), ONWARD_OK);
+    ck_assert(!found && is_there("t/requests/1.json"));
     request = (struct run_request){.request = "dance"};
     ck_assert_int_eq(rundir_put_request(rundir, &request, &error), ONWARD_ERR_ARGUMENT);
     rundir_close(rundir);
