@@ -99,7 +99,7 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
     switch (event->type) {
     case SUPERVISOR_PROGRESS:
         s->run.progress = event->progress;
-        if (!s->stop.lacks_hosts)
+        if (!s->stop.only_saves)
             raise_minimum(&s->policy, event->progress.least_workers);
         break;
     case SUPERVISOR_OUTCOME: /* The first news of an end starts the kills, whose news is moot. */
@@ -114,6 +114,9 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
     case SUPERVISOR_AFTERMATH:
         s->run.aftermath = event->aftermath;
         s->run.has_aftermath = true;
+        if (s->run.progress.has_lineup && event->aftermath.step >= 0)
+            s->has_unsaved_steps = event->aftermath.step > 0 &&
+                                   event->aftermath.step > event->aftermath.checkpoint_step;
         break;
     case SUPERVISOR_STANDBY_FAILED:
         s->changeover.has_failed = true;
@@ -131,7 +134,7 @@ static void inherit(struct supervisor *s, uint32_t used_restarts)
 {
     s->state = TASK_GATHERING;
     s->starts = 1;
-    s->run.progress.has_lineup = true;
+    s->run.progress.has_lineup = s->has_unsaved_steps = true;
     s->budget.used = (int)used_restarts;
     s->next = (struct next_start){.is_free = true, .is_takeover = true};
 }

@@ -55,7 +55,8 @@ bool supervisor_oversubscribes(const struct supervisor *s)
 bool plan_has_enough(const struct supervisor *s)
 {
     uint32_t members = supervisor_fitting_members(s);
-    return members > 0 && (members >= s->policy.min_workers || supervisor_oversubscribes(s));
+    return members > 0 &&
+           (members >= s->policy.min_workers || s->stop.only_saves || supervisor_oversubscribes(s));
 }
 
 /* Returns a host's share after all shares have grown alike to min_workers. `before` is the sum of

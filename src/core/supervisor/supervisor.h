@@ -209,6 +209,7 @@ enum supervisor_action_type {
     DO_GO_ON_WITHOUT, /* host: report that the running mpirun goes on without it */
     DO_ANNOUNCE,      /* Report the hosts of the first start. flag: the task goes on or waits */
     DO_TELL_WAITING,  /* count: so many members fit */
+    DO_TELL_SAVING,   /* Report that the next start only saves, and word stop.ending for later. */
     DO_CLAIM,         /* Answer CLAIMED, DISK_FULL or ERROR. flag: an earlier attempt failed */
     DO_START,         /* Start mpirun on the planned hosts. flag: the standby mpirun takes over */
     DO_START_STANDBY,
@@ -259,8 +260,9 @@ struct supervised_host {
 struct stop_request {
     bool is_asked, by_signal, is_taken, has_failed, is_interrupted;
     bool is_unsent;          /* The next tick writes the request. */
-    bool lacks_hosts;        /* Fewer workers than the minimum run, only to save their step. */
-    bool came_while_waiting; /* No controller ran, so there was nothing new to save. */
+    bool only_saves;         /* The task cannot go on, and runs only to save its step. */
+    enum task_ending ending; /* Then it ends for this reason. ENDING_NONE: it counts as stopped. */
+    bool came_while_waiting; /* The stop ends the wait for hosts. */
     int restarts; /* A stopping task restarts once, to save state that only hosts hold. */
     double asked_s;
 };
@@ -328,7 +330,8 @@ struct supervisor {
     struct refill refill;
     struct culprit blamed; /* the culprit of the incarnation before, and its step */
     int64_t blamed_step;
-    uint32_t hosts_before; /* in the incarnation before, if a failure ended that */
+    uint32_t hosts_before;  /* in the incarnation before, if a failure ended that */
+    bool has_unsaved_steps; /* The newest lineup came further than the newest checkpoint. */
     bool has_error;
     enum task_ending ending;
     struct transitions_taken taken;

@@ -74,9 +74,11 @@ static void act(struct supervisor *s, enum supervisor_action_type type, bool fla
     supervisor_emit(s, type, 0, 0, flag);
 }
 
+/* A start that only saved does not change why the task ends, however that start went. */
 static enum trigger end(struct supervisor *s, enum task_ending ending)
 {
-    s->ending = ending;
+    bool is_news = ending == ENDING_COMPLETE || ending == ENDING_ERROR || s->stop.by_signal;
+    s->ending = s->stop.ending == ENDING_NONE || is_news ? ending : s->stop.ending;
     return END;
 }
 
@@ -117,21 +119,39 @@ static enum trigger go_on(struct supervisor *s)
     return s->starts == 0 ? START : ENOUGH;
 }
 
-/* Resident programs hold steps that no checkpoint has, and that a later start can use. */
+static bool has_programs_with_steps(const struct supervisor *s)
+{
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (host->programs > 0 && supervisor_host_answers(host) && host_states_is_eligible(host))
+            return s->has_unsaved_steps;
+    return false;
+}
+
+/* Resident programs end with the task, and may hold steps that no checkpoint has. So they get one
+ * more mpirun, which is asked to stop at once. Other programs leave copies on their hosts. A task
+ * that another launcher or job is to continue counts as stopped afterwards. */
+static bool begin_saving(struct supervisor *s, enum task_ending ending)
+{
+    bool lacks_hosts = ending == ENDING_TOO_FEW || ending == ENDING_STOPPED_WAITING;
+    bool is_continued = lacks_hosts && (s->next.is_takeover || (s->policy.grows && s->starts > 0));
+    if (!s->policy.is_resident || s->stop.only_saves || supervisor_fitting_members(s) == 0 ||
+        !(is_continued || has_programs_with_steps(s)))
+        return false;
+    s->stop.ending = is_continued || s->stop.is_asked ? ENDING_NONE : ending;
+    s->stop.is_asked = s->stop.only_saves = s->next.is_free = true;
+    s->stop.asked_s = s->next.not_before_s = s->now_s;
+    act(s, DO_TELL_SAVING, false);
+    return true;
+}
+
 static enum trigger save_or_end(struct supervisor *s, enum task_ending ending)
 {
-    if (!(s->next.is_takeover || (s->policy.grows && s->starts > 0)) || !s->policy.is_resident ||
-        supervisor_fitting_members(s) == 0)
-        return end(s, ending);
-    s->policy.min_workers = 1;
-    s->stop.is_asked = s->stop.lacks_hosts = true;
-    s->stop.asked_s = s->now_s;
-    return go_on(s);
+    return begin_saving(s, ending) ? go_on(s) : end(s, ending);
 }
 
 static enum trigger lack_hosts(struct supervisor *s)
 {
-    if (s->stop.by_signal || (s->starts == 0 && s->stop.is_asked))
+    if (s->stop.by_signal || s->stop.only_saves || (s->starts == 0 && s->stop.is_asked))
         return save_or_end(s, ENDING_STOPPED_WAITING);
     return s->policy.wait_s > 0 ? TOO_FEW : save_or_end(s, ENDING_TOO_FEW);
 }
@@ -173,7 +193,7 @@ static enum trigger review_waiting_for_hosts(struct supervisor *s)
     if (plan_has_enough(s))
         return go_on(s);
     if (s->stop.came_while_waiting)
-        return end(s, ENDING_STOPPED_WAITING);
+        return save_or_end(s, ENDING_STOPPED_WAITING);
     return spent_s(s) > s->policy.wait_s && !host_states_await(s) ? save_or_end(s, ENDING_TOO_FEW)
                                                                   : STAY;
 }
@@ -385,9 +405,14 @@ static enum trigger review_sweeping(struct supervisor *s)
     enum task_ending ending = conclusion_of_outcome(s);
     if (ending == ENDING_NONE && host_states_count(s, HOST_SWEEPING) > 0)
         return STAY;
-    if (ending == ENDING_NONE)
-        ending = conclusion_of_restart(s);
-    return ending == ENDING_NONE ? SWEPT : end(s, ending);
+    if (ending != ENDING_NONE)
+        return end(s, ending);
+    ending = conclusion_of_restart(s);
+    /* Other refusals blame the program, which would fail again before it saved. */
+    bool lacks_restarts =
+        ending == ENDING_NO_BUDGET || ending == ENDING_AS_REPORTED || ending == ENDING_KILLED;
+    return ending == ENDING_NONE || (lacks_restarts && begin_saving(s, ending)) ? SWEPT
+                                                                                : end(s, ending);
 }
 
 static enum trigger review_gathering(struct supervisor *s)

@@ -243,6 +243,9 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
     case DO_TELL_WAITING:
         tell_waiting(s, action->count);
         break;
+    case DO_TELL_SAVING:
+        task_end_announce(s);
+        break;
     case DO_CLAIM:
         starts_claim(s, action->flag);
         break;

@@ -73,7 +73,9 @@ void requests_ask_stop(struct supervision *s)
     struct run_request request = {.request = "stop"};
     struct error error;
     snprintf(request.by, sizeof request.by, "onward, after %s",
-             s->signals.number ? "a signal" : "an earlier request");
+             s->signals.number               ? "a signal"
+             : s->supervisor.stop.only_saves ? "the task could not go on"
+                                             : "an earlier request");
     if (rundir_put_request(s->settings->rundir, &request, &error) == ONWARD_OK)
         return;
     supervise_say(s, "onward: the task cannot be asked to stop: %s", error.text);
@@ -211,7 +213,7 @@ static void note_checkpoint(struct supervision *s, const json_t *event)
  * operator's. */
 static void note_stop(struct supervision *s, const char *by)
 {
-    s->result->was_asked_to_stop |= !s->signals.number && !s->supervisor.stop.lacks_hosts &&
+    s->result->was_asked_to_stop |= !s->signals.number && !s->supervisor.stop.only_saves &&
                                     strcmp(by, RUNDIR_BY_FORMER_LAUNCHER) != 0;
     supervise_tell_type(s, SUPERVISOR_STOP);
     supervise_tell_type(s, SUPERVISOR_STOP_TAKEN);

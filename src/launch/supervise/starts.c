@@ -145,7 +145,7 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     struct allotment *allotment = s->settings->allotment;
     struct command_settings command = allotment->command;
     take_plan(s);
-    if (s->supervisor.stop.lacks_hosts)
+    if (s->supervisor.stop.only_saves)
         export_number("ONWARD_MIN_WORKERS", 1);
     starts_look_at_files(s);
     allotment->command.program =

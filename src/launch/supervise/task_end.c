@@ -16,6 +16,7 @@ static void end_result(struct supervision *s, int exit_code, const char *state, 
 {
     struct supervise_result *result = s->result;
     result->exit_code = exit_code;
+    result->program_status = 0;
     snprintf(result->state, sizeof result->state, "%s", state);
     snprintf(result->text, sizeof result->text, "%.*s", (int)sizeof result->text - 1, text);
     run_file_mend_text(result->text);
@@ -51,12 +52,6 @@ static void record_end(struct supervision *s)
     s->watch.status = status;
 }
 
-static void stop(struct supervision *s, int exit_code, const char *text)
-{
-    end_result(s, exit_code, "stopped", text);
-    record_end(s);
-}
-
 static void fail(struct supervision *s, const char *cause, const char *why)
 {
     char text[2 * PATH_MAX];
@@ -68,7 +63,6 @@ static void fail(struct supervision *s, const char *cause, const char *why)
     end_result(s, s->cause.is_bad_input ? EXIT_USAGE : 1, "failed", text);
     s->result->program_status =
         s->plain.settings ? s->plain.status : s->supervisor.run.aftermath.culprit.exit_status;
-    record_end(s);
 }
 
 static void end_killed(struct supervision *s)
@@ -78,7 +72,7 @@ static void end_killed(struct supervision *s)
     if (signal)
         snprintf(text, sizeof text, "killed after SIG%s, before it had stopped by itself",
                  portable_signal_name(signal));
-    stop(s, signal ? 128 + signal : EXIT_RESUMABLE, text);
+    end_result(s, signal ? 128 + signal : EXIT_RESUMABLE, "stopped", text);
 }
 
 static void end_stuck(struct supervision *s)
@@ -107,7 +101,6 @@ static void end_too_few(struct supervision *s)
              "only %u worker%s fit on the hosts that answer, expected at least %u%s%s", members,
              members == 1 ? "" : "s", s->supervisor.policy.min_workers, *cause ? "; " : "", cause);
     end_result(s, EXIT_TOO_FEW, "failed", text);
-    record_end(s);
 }
 
 /* Refuses the first start, with all reasons in one line. */
@@ -164,7 +157,7 @@ static void end_stopped(struct supervision *s, enum task_ending ending)
     else
         words_add(&words, "%s; it is not started again, %s", s->cause.text,
                   s->starts.disk_error.text);
-    stop(s, EXIT_RESUMABLE, text);
+    end_result(s, EXIT_RESUMABLE, "stopped", text);
 }
 
 static void conclude(struct supervision *s, enum task_ending ending)
@@ -211,12 +204,18 @@ static void conclude(struct supervision *s, enum task_ending ending)
         fail(s, s->cause.text, "no restart is left (--max-restarts)");
         break;
     case ENDING_ERROR:
-        if (s->supervisor.starts == 0) /* A refused start leaves no trace. */
-            break;
-        end_result(s, onward_exit_code(s->error.code), "failed", s->error.text);
-        record_end(s);
+        if (s->supervisor.starts > 0) /* A refused start leaves no trace. */
+            end_result(s, onward_exit_code(s->error.code), "failed", s->error.text);
         break;
     }
+}
+
+void task_end_announce(struct supervision *s)
+{
+    supervise_say(
+        s, "the task cannot go on: mpirun starts once more, so that its programs save their step");
+    if (s->supervisor.stop.ending != ENDING_NONE)
+        conclude(s, s->supervisor.stop.ending);
 }
 
 /* The copies of the state are needed for a resume, unless a checkpoint has the newest step. Members
@@ -231,5 +230,12 @@ void task_end(struct supervision *s)
     bool is_ours = rundir_check_fence(s->settings->rundir, NULL) == ONWARD_OK;
     s->parting.before = is_ours ? 0 : s->incarnation + 1;
     s->parting.removes_copies = is_ours && (s->watch.complete || has_saved_all);
-    conclude(s, s->supervisor.ending);
+    enum task_ending ending = s->supervisor.ending;
+    bool is_worded = ending == s->supervisor.stop.ending;
+    bool is_the_controllers =
+        ending == ENDING_COMPLETE || ending == ENDING_AS_REPORTED || ending == ENDING_UNRECORDED;
+    if (!is_worded)
+        conclude(s, ending);
+    if (*s->result->state && (is_worded || !is_the_controllers))
+        record_end(s);
 }

@@ -4,6 +4,10 @@
 
 struct supervision;
 
+/* Tells of a start that only saves. The result gets its words now, because that start replaces what
+ * the launcher knows of the cause. */
+void task_end_announce(struct supervision *s);
+
 /* Fills in the result, or the launcher's error, and decides what the parting keepers remove. */
 void task_end(struct supervision *s);
 

@@ -39,6 +39,7 @@ struct machine {
     bool order_sweeps; /* The open order came after the host became dirty. */
     uint32_t programs, ready;
     double ready_s;
+    bool holds_state;  /* A resident program has the state of copy_step, and ends with the task. */
     int64_t copy_step; /* of the local copy of the state; -1: none */
     uint32_t reaches;  /* since counted_s */
     double counted_s;
@@ -103,6 +104,10 @@ struct history {
     double asked_s; /* when an operator asked for members; 0: a fault has come since */
     double woke_s;  /* the end of the newest suspension */
     uint32_t ends;
+    bool saves;                 /* The task runs once more, only to save its step. */
+    enum task_ending saves_for; /* the ending that must follow, or ENDING_NONE */
+    uint32_t faults_before_saving;
+    double saved_s; /* when that start was decided */
 };
 
 struct cluster {

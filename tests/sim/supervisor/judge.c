@@ -125,7 +125,8 @@ static void judge_plan(struct cluster *c, const struct mpirun *standby)
         require(c, machine_is_eligible(machine), "mpirun starts on a drained host");
         require(c, shares[i] <= machine->slots, "a host gets more members than it has slots");
     }
-    require(c, total >= c->policy.min_workers, "mpirun starts with fewer workers than --min");
+    require(c, total >= c->policy.min_workers || c->history.saves,
+            "mpirun starts with fewer workers than --min");
     if (c->supervisor->policy.is_resident)
         judge_moves(c, shares);
 }
@@ -137,7 +138,9 @@ static void judge_budget(struct cluster *c)
     history->free_failures +=
         !history->was_planned && history->was_brief && c->run.was_hit && history->starts > 1;
     int64_t earned = history->best_step / 100 + (int64_t)((c->now_s - 1000) / 60);
-    require(c, history->failures - history->free_failures <= c->policy.max_restarts + earned,
+    require(c,
+            history->failures - history->free_failures <=
+                c->policy.max_restarts + earned + history->saves,
             "the restarts exceed the budget");
     require(c, history->planned_starts <= 3 + 4 * history->faults, "the changeovers do not end");
 }
@@ -278,13 +281,73 @@ static bool is_justified(const struct cluster *c, enum task_ending ending)
     }
 }
 
+/* Whether a program that the task may use has a step that no checkpoint has. */
+static bool holds_unsaved_step(const struct cluster *c)
+{
+    for (const struct machine *m = c->machines; m < c->machines + c->machine_count; m++)
+        if (m->holds_state && m->programs > 0 && is_sound(m) && machine_is_eligible(m) &&
+            m->linked_s < c->run.begun_s && m->copy_step == c->history.step && m->copy_step > 0 &&
+            m->copy_step > c->disk.checkpoint_step && c->supervisor->policy.is_resident)
+            return true;
+    return false;
+}
+
+/* An ending may drop a step only if saving it was tried, is impossible, or is forbidden. */
+static bool may_drop_steps(const struct cluster *c, enum task_ending ending)
+{
+    const struct history *history = &c->history;
+    if (history->saves) /* Only a fault can make that start fail. */
+        return history->faults > history->faults_before_saving || history->saved_s < c->calm_s ||
+               c->flaw != FLAW_NONE || c->policy.job_end_s > 0 || c->disk.is_usurped ||
+               c->run.failure == OUTCOME_UNSTARTED;
+    switch (ending) {
+    case ENDING_AS_REPORTED: /* A controller that stops has tried. */
+        return c->run.end.exit_code == EXIT_RESUMABLE || history->has_signal;
+    case ENDING_STOPPED_UNSAVED: /* A second mpirun has tried, or the workers are stuck. */
+    case ENDING_KILLED:          /* The user or the job's end allows no more time. */
+    case ENDING_UNRECORDED:      /* The disk is full. */
+    case ENDING_NO_ROOM:
+    case ENDING_ERROR:  /* The task is another launcher's. */
+    case ENDING_POISON: /* The program fails before it could save. */
+    case ENDING_REPEATED:
+    case ENDING_STUCK:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* The reason counts now. From here on the task is one that was asked to stop. */
+static void judge_saving(struct cluster *c)
+{
+    struct history *history = &c->history;
+    enum task_ending ending = c->supervisor->stop.ending;
+    require(c, !history->saves, "the task starts twice only to save");
+    if (ending == ENDING_NONE ? history->stop_s == 0 : !is_justified(c, ending))
+        judge_fail(c, "the schedule does not justify saving for \"%s\"", tell_ending(ending));
+    history->saves = true;
+    history->saved_s = c->now_s;
+    history->saves_for = ending;
+    history->faults_before_saving = history->faults;
+    history->stop_s = history->stop_s > 0 ? history->stop_s : c->now_s;
+    c->task.min_workers = 1;
+}
+
 static void judge_end(struct cluster *c)
 {
     enum task_ending ending = c->supervisor->ending;
+    bool is_as_announced = ending == c->history.saves_for;
+    if (holds_unsaved_step(c) && ending != ENDING_COMPLETE && !may_drop_steps(c, ending))
+        judge_fail(c, "the ending \"%s\" drops a step that a program holds", tell_ending(ending));
+    require(c,
+            c->history.saves_for == ENDING_NONE || is_as_announced || c->history.has_signal ||
+                c->disk.is_complete || c->disk.is_usurped,
+            "saving changes why the task ends");
     c->history.ends++;
     require(c, c->run.phase == PHASE_NONE && c->standby.phase == PHASE_NONE,
             "an mpirun outlives the task");
-    if (!is_justified(c, ending) || (c->disk.is_complete && ending != ENDING_COMPLETE))
+    if ((!is_as_announced && !is_justified(c, ending)) ||
+        (c->disk.is_complete && ending != ENDING_COMPLETE))
         judge_fail(c, "the schedule does not justify the ending \"%s\"", tell_ending(ending));
 }
 
@@ -317,6 +380,9 @@ void judge_action(struct cluster *c, const struct supervisor_action *action)
         break;
     case DO_TELL_WAITING:
         c->history.waits_s = c->now_s;
+        break;
+    case DO_TELL_SAVING:
+        judge_saving(c);
         break;
     case DO_CLAIM:
         judge_claim(c);

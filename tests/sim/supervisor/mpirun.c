@@ -244,6 +244,7 @@ static void set_step(struct cluster *c, int64_t step)
             continue;
         m->step = step;
         c->machines[m->host].copy_step = c->policy.is_plain ? -1 : step;
+        c->machines[m->host].holds_state = run->is_resident;
     }
 }
 

@@ -68,7 +68,8 @@ void tell_action(const struct cluster *c, const struct supervisor_action *action
         NAME(DO_, RELEASE), NAME(DO_, GO_ON_WITHOUT), NAME(DO_, ANNOUNCE), NAME(DO_, TELL_WAITING),
         NAME(DO_, CLAIM), NAME(DO_, START), NAME(DO_, START_STANDBY), NAME(DO_, KILL_STANDBY),
         NAME(DO_, ASK_STOP), NAME(DO_, ASK_YIELD), NAME(DO_, WITHDRAW_YIELD),
-        NAME(DO_, TELL_YIELDED), NAME(DO_, TAKE_STOCK), NAME(DO_, KILL_MPIRUN), NAME(DO_, END)};
+        NAME(DO_, TELL_YIELDED), NAME(DO_, TAKE_STOCK), NAME(DO_, KILL_MPIRUN),
+        NAME(DO_, TELL_SAVING), NAME(DO_, END)};
     /* clang-format on */
     const char *name = names[action->type] ? names[action->type] : "?";
     char shares[MOST_HOSTS + 1] = "";
