@@ -1,5 +1,7 @@
 # src/base/process: starts, finds and ends processes.
 libbase_la_SOURCES += \
+	src/base/process/activity.c \
+	src/base/process/activity.h \
 	src/base/process/captured_command.c \
 	src/base/process/captured_command.h \
 	src/base/process/child.c \

@@ -9,6 +9,7 @@
 
 #include <limits.h>
 
+#include "base/process/activity.h"
 #include "base/process/child.h"
 #include "core/supervisor/election.h"
 #include "host/keeper/channel.h"
@@ -44,6 +45,7 @@ struct keeper {
     bool is_local; /* The launcher runs on this host, so its death closes the channel. */
     struct channel channel;
     struct traffic traffic;
+    struct activity_meter activity;
     struct leftover_choice task; /* the task's processes on this host */
     const char *local_directory;
     char run_directory[PATH_MAX];

@@ -218,5 +218,6 @@ int main(int argc, char **argv)
         orders_abandon(&keeper);
     channel_close(&keeper.channel);
     orphan_close(&keeper);
+    activity_clear(&keeper.activity);
     return 0;
 }

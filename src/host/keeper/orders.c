@@ -390,6 +390,13 @@ static void run_preloader(struct keeper *keeper, const json_t *order)
     free(directory);
 }
 
+static void tell_activity(struct keeper *keeper, const json_t *order)
+{
+    (void)order;
+    channel_send(&keeper->channel,
+                 json_pack("{s:i}", "activity", (int)activity_look(&keeper->activity, getpid())));
+}
+
 /* The first order brings the user's environment, which all children of the keeper inherit. */
 static void take_variables(struct keeper *keeper, const json_t *list)
 {
@@ -413,7 +420,8 @@ void orders_obey(struct keeper *keeper, const json_t *order)
                   {"kill", kill_one},         {"charter", orphan_take_charter},
                   {"signal", signal_ranks},   {"daemon", start_daemon},
                   {"programs", run_programs}, {"stacks", stacks_send},
-                  {"survey", survey},         {"preloader", run_preloader}};
+                  {"survey", survey},         {"preloader", run_preloader},
+                  {"activity", tell_activity}};
     const char *name = json_string_value(json_object_get(order, "order"));
     take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)

@@ -348,13 +348,14 @@ bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid)
     return keepers->killed_pid == pid && keepers->is_killed;
 }
 
-void keepers_signal(struct keepers *keepers, int number)
+void keepers_tell_all(struct keepers *keepers, json_t *order)
 {
     for (uint32_t i = 0; i < keepers->places->count; i++) {
         struct link *link = keepers->links[i];
         if (link && link->has_spoken && !link->has_failed)
-            link_send(link, json_pack("{s:s, s:i}", "order", "signal", "number", number));
+            link_send(link, json_copy(order));
     }
+    json_decref(order);
 }
 
 void keepers_take_exit(struct keepers *keepers, pid_t pid, int status)

@@ -84,8 +84,8 @@ void keepers_wait(struct keepers *keepers, const struct pollfd *others, uint32_t
 /* Kills one process of the task, and waits up to 5 s. Returns false unless the keeper confirms. */
 bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid);
 
-/* Sends a signal to the programs of all ranks. */
-void keepers_signal(struct keepers *keepers, int number);
+/* Sends an order that needs no answer to each keeper that has spoken, and releases it. */
+void keepers_tell_all(struct keepers *keepers, json_t *order);
 
 /* Takes the end of a child that the caller has reaped. */
 void keepers_take_exit(struct keepers *keepers, pid_t pid, int status);

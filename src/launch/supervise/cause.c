@@ -72,8 +72,10 @@ static void describe_silence(const struct supervision *s, char *text, size_t tex
     if (s->watch.seen)
         snprintf(text, text_bytes, "the controller was silent for %g s", timing_silent_limit_s(s));
     else
-        snprintf(text, text_bytes, "the program did not open its task in %.3g s%s",
-                 timing_start_limit_s(s), late);
+        snprintf(
+            text, text_bytes,
+            "the program did not open its task, and made no progress for %.3g s (--start-limit)%s",
+            timing_start_limit_s(s), late);
 }
 
 static void describe(const struct supervision *s, enum outcome outcome, char *text,

@@ -111,6 +111,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
         supervise_warn(s, warning);
     else if (json_object_get(message, "ready"))
         note_programs(s, host, message);
+    else if (json_object_get(message, "activity"))
+        opening_note_activity(s, (enum activity)event_number(message, "activity"));
     else if (json_object_get(message, "ending"))
         note_ending(s);
     else

@@ -14,10 +14,44 @@
  * far. */
 static const double slow_s = 60, slow_factor = 5;
 static const double look_every_s = 1;
+/* A start that has been quiet for a quarter of its limit, or for ask_every_s, is looked into. */
+static const double ask_every_s = 10, asks_per_limit = 4;
+/* A program that only computes may be spinning, so it gets so many times the limit and no more. */
+static const double computing_limits = 12;
 
 void opening_begin(struct opening_watch *watch, double now_s)
 {
-    *watch = (struct opening_watch){.moved_s = now_s};
+    opening_close(watch);
+    *watch = (struct opening_watch){.moved_s = now_s, .advanced_s = now_s};
+}
+
+void opening_close(struct opening_watch *watch)
+{
+    activity_clear(&watch->meter);
+}
+
+/* The ranks of an MPI program spin while they wait for one that hangs. */
+void opening_note_activity(struct supervision *s, enum activity activity)
+{
+    struct opening_watch *watch = &s->opening;
+    double now_s = clock_now_s();
+    if (activity == ACTIVITY_MOVES_DATA)
+        watch->moved_s = watch->advanced_s = now_s;
+    else if (activity == ACTIVITY_COMPUTES && s->supervisor.policy.is_resident &&
+             now_s - watch->advanced_s < (computing_limits - 1) * timing_start_limit_s(s))
+        watch->moved_s = now_s;
+}
+
+static void ask_for_activity(struct supervision *s, double now_s)
+{
+    struct opening_watch *watch = &s->opening;
+    double pause_s = fmin(ask_every_s, timing_start_limit_s(s) / asks_per_limit);
+    if (now_s - fmax(watch->moved_s, watch->asked_s) < pause_s)
+        return;
+    watch->asked_s = now_s;
+    keepers_tell_all(&s->keepers, json_pack("{s:s}", "order", "activity"));
+    if (s->mpirun.child.pid > 0)
+        opening_note_activity(s, activity_look(&watch->meter, s->mpirun.child.pid));
 }
 
 void opening_describe_late(const struct supervision *s, char *text, size_t text_bytes)
@@ -76,12 +110,13 @@ void opening_look(struct supervision *s)
     double now_s = clock_now_s();
     uint32_t arrived = s->detector.exits.count + beats_count(s->detector.beats);
     if (arrived != watch->arrived)
-        watch->moved_s = now_s;
+        watch->moved_s = watch->advanced_s = now_s;
     watch->arrived = arrived;
     double limit_s = fmax(slow_s, slow_factor * s->timing.opened_s);
     if (s->plain.settings || timing_has_opened(s))
         return;
     look_for_stopped(s, now_s);
+    ask_for_activity(s, now_s);
     if (watch->is_told || now_s - watch->moved_s < limit_s)
         return;
     char late[256], text[384];

@@ -77,7 +77,8 @@ void signals_look(struct supervision *s)
         if (info.ssi_signo == SIGINT)
             count_interrupt(s);
         if (is_for_ranks(s, (int)info.ssi_signo))
-            keepers_signal(&s->keepers, (int)info.ssi_signo);
+            keepers_tell_all(&s->keepers, json_pack("{s:s, s:i}", "order", "signal", "number",
+                                                    (int)info.ssi_signo));
         else if (info.ssi_signo != SIGCHLD)
             signals_take(s, (int)info.ssi_signo);
     }

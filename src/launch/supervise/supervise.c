@@ -24,7 +24,6 @@ static const double kill_limit_s = 5;
 
 void supervise_defaults(struct supervise_settings *settings)
 {
-    settings->start_s = 600;
     settings->stop_s = 60;
     settings->settle_s = 10;
 }
@@ -221,6 +220,7 @@ static void close_parts(struct supervision *s)
     if (!s->leadership.has_left)
         prometheus_write(s->settings->rundir, *s->result->state ? s->result->state : NULL);
     health_close(s);
+    opening_close(&s->opening);
     signals_close(&s->signals);
     detector_close(&s->detector);
     plain_close(&s->plain);

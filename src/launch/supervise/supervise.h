@@ -29,7 +29,7 @@ struct supervise_settings {
     double detect_s;         /* a member or host that is silent for longer is taken for dead */
     double hang_s;           /* time limit for a worker's step; see beats.h */
     double wait_s;           /* how long to wait for hosts if there are too few */
-    double start_s;          /* time limit for the program to open its task */
+    double start_s;          /* how long a start may show no work; see opening.h */
     double stop_s;           /* time limit for the task to accept a stop request */
     double settle_s;         /* time limit for mpirun to exit after the task has ended */
     double grace_s;          /* Extends settle_s so that the members' children can exit. */

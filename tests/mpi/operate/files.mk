@@ -11,6 +11,7 @@ mpi_tests += \
 	tests/mpi/operate/scale.mpi \
 	tests/mpi/operate/stop.mpi \
 	tests/mpi/operate/stop_hung.mpi \
+	tests/mpi/operate/long_start.mpi \
 	tests/mpi/operate/stopped_early.mpi \
 	tests/mpi/operate/stories.mpi \
 	tests/mpi/operate/top.mpi

@@ -175,6 +175,7 @@ static const struct sample {
                {"wait", "1.5", "0", SPAN_TASK},
                {"health-check", "'a:\"b\"\n#", "true", SPAN_TASK},
                {"hang", "0", "8", SPAN_TASK},
+               {"start-limit", "7", "600", SPAN_TASK},
                {"requeue", NULL, NULL, SPAN_START},
                {"give-back", NULL, NULL, SPAN_START},
                {"by-cpus", NULL, NULL, SPAN_COMMAND},
