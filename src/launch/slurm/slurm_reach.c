@@ -56,6 +56,10 @@ static char *write_command(int count, char **words, bool has_variables, bool is_
         quote_word(stream, strchr(*each, '=') + 1);
         fputs("; ", stream);
     }
+    /* Slingshot: Slurm lists the step's own network before the job's, and libfabric takes the
+     * first. Each host has a step of its own, so only the job's network connects them. */
+    if (has_variables)
+        fputs("[ -z \"$SLINGSHOT_VNIS\" ] || SLINGSHOT_VNIS=${SLINGSHOT_VNIS#*,}; ", stream);
     for (int i = 0; i < count; i++)
         fprintf(stream, "%s%s", i ? " " : "", words[i]);
     if (fclose(stream) == 0)

@@ -111,6 +111,19 @@ START_TEST(knows_the_array_on_a_joined_host)
 }
 END_TEST
 
+static const char *const networks[][2] = {{"1031,1024", "1024\n"}, {"1024", "1024\n"}};
+
+START_TEST(uses_the_network_of_the_whole_job)
+{
+    char output[64];
+    begin_array_job();
+    setenv("SLINGSHOT_VNIS", networks[_i][0], 1);
+    reach("$(printenv SLINGSHOT_VNIS)", output, sizeof output);
+    ck_assert_str_eq(output, networks[_i][1]);
+    end_job();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slurm_reach");
@@ -121,6 +134,7 @@ int main(void)
     tcase_add_test(tests, leaves_gpus_alone_as_a_helper);
     tcase_add_test(tests, asks_for_no_gpus_where_there_are_none);
     tcase_add_test(tests, knows_the_array_on_a_joined_host);
+    tcase_add_loop_test(tests, uses_the_network_of_the_whole_job, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }
