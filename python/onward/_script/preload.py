@@ -193,10 +193,17 @@ class _Preloader:
 
     def load(self, imports: Dict[str, Any]) -> None:
         kind: Any = type(os.environ)
-        plain_get, plain_set = kind.__getitem__, kind.__setitem__
+        plain_get, plain_set, plain_iter = kind.__getitem__, kind.__setitem__, kind.__iter__
+        listed: List[Any] = []  # the names that a copy of all variables has yet to read, the next one last
+
+        def list_names(environment: Any) -> Any:
+            listed[:] = list(plain_iter(environment))[::-1]
+            return plain_iter(environment)
 
         def get(environment: Any, name: Any) -> Any:
-            if sys._getframe(1).f_code.co_name != "__iter__":  # A copy of all variables is for a subprocess.
+            if listed[-1:] == [name]:  # Such a copy is for a subprocess, or to undo a change.
+                listed.pop()
+            else:
                 self._read.add(os.fsdecode(name))
                 if os.fsdecode(name).startswith(_OF_RANK):
                     self._refuse()
@@ -207,14 +214,14 @@ class _Preloader:
             plain_set(environment, name, value)
 
         self._has_gpus = imports["uses_gpus"] or bool(glob.glob("/dev/nvidia[0-9]*") or glob.glob("/dev/kfd"))
-        kind.__getitem__, kind.__setitem__ = get, put
+        kind.__getitem__, kind.__setitem__, kind.__iter__ = get, put, list_names
         for step in imports["steps"]:
             if isinstance(step, dict):
                 for name, value in step.items():
                     plain_set(os.environ, name, value)
             elif step.partition(".")[0] not in self._plan["left_out"]:
                 self._import(step)
-        kind.__getitem__, kind.__setitem__ = plain_get, plain_set
+        kind.__getitem__, kind.__setitem__, kind.__iter__ = plain_get, plain_set, plain_iter
         if self._unguard:
             self._unguard()
         if any(
