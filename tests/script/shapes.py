@@ -474,6 +474,14 @@ def timed():
     return model, bool((numpy.diff(passed, axis=0) > 0).all())
 
 
+def broken_off():
+    model, optimizer = begin()
+    for step in itertools.count(1):
+        update(model, optimizer, torch.randn(4, 4))
+        if step == 5:
+            return model
+
+
 def compiled():
     from torch._dynamo.utils import counters
     model, optimizer = begin()

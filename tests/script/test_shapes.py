@@ -62,6 +62,10 @@ def test_loads_no_skipped_batch(task, shape):
         assert made.start(30, is_careful=True).result["items"] == expected["items"]
 
 
+def test_last_step_before_a_break_counts(task):
+    assert task("broken_off").start().steps == [1, 2, 3, 4, 5]
+
+
 def test_compiler_sees_the_code_as_written(task):
     made, expected, _ = begun(task, "compiled")
     assert made.start(7).result["value"] == expected["value"]

@@ -118,6 +118,9 @@ class Place:
             self._updates += 1
         return self._updates
 
+    def has_uncounted_update(self) -> bool:
+        return self.count_updates() > self._counted_updates
+
     def note_gradient(self) -> None:
         self.has_new_gradient = True
         for loop in self.stack:

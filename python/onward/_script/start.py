@@ -160,6 +160,6 @@ class Start:
                 f"its output until then is in {self.run}/logs/rank-{self.rank}.repeated"
             )
         elif self.training:
-            self.training.end()
+            self.training.end(is_well)
         self.signals.end()
         place.switch(False)

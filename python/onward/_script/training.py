@@ -181,8 +181,11 @@ class Training:
             with undisturbed():
                 self._drill.end_step(self._iterators.step, lambda: self._state.walk(self._place.stack[-1]))
 
-    def end(self) -> None:
+    def end(self, is_well: bool) -> None:
+        """A last step that has left its loop by `break` has come to no top, and counts here."""
         self._finish_saving()
+        if is_well and self._iterators.step > 0 and self._place.has_uncounted_update():
+            self._member.end_step(self._iterators.step + 1, 0, False, None)
 
     # ---- saving
 
