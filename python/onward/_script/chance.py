@@ -83,7 +83,8 @@ class _Stopwatch:
     def __call__(self) -> Any:
         if not self._for_libraries and not is_own_file(sys._getframe(1).f_code.co_filename):
             return self._plain()
-        return self._plain() + self._offset_s + (0 if self._chance.is_on and place.is_on() else self._passed_s)
+        is_setup = self._chance.is_on and place.is_on()
+        return self._plain() + self._offset_s + (0 if is_setup else self._passed_s)
 
     def __reduce__(self) -> Any:
         return _import_name, ("time", self._name)

@@ -1,4 +1,5 @@
 """The ranks of `onward torchrun` begin here, and so do its helpers in Python. See onward/_script/entry.py."""
+import glob
 import os
 import sys
 
@@ -8,7 +9,9 @@ if __name__ == "__main__":
     _places = [each for each in (os.path.dirname(os.path.dirname(_here)), os.path.join(_here, "..", "python"))
                if os.path.isdir(os.path.join(each, "onward", "_script"))]
     _given = [each for each in sys.path if os.path.realpath(each) != _here]
-    sys.path[:] = _places[:1] + _given
+    # pip puts it among the packages of one Python, and torchrun may belong to another. That gets no others.
+    _of_pip = glob.glob(os.path.join(glob.escape(_here), "..", "..", "..", "lib*", "python*", "*-packages"))
+    sys.path[:] = _places[:1] + _given + _of_pip
     from onward._script import entry
     sys.path[:] = _given + [os.path.normpath(each) for each in _places[:1] if each not in _given]
     entry.main(sys.argv[1:])

@@ -38,6 +38,10 @@ def is_heavy(value: Any) -> bool:
     return issubclass(type(value), (torch.nn.Module, torch.nn.Parameter, torch.optim.Optimizer))
 
 
+def _is_occupied(container: Any) -> bool:
+    return bool(container or getattr(container, "__dict__", None))
+
+
 def _base_of_map(kind: type) -> Any:
     return collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict
 
@@ -185,7 +189,7 @@ class Baseline:
         value = entry.get()
         if value is ABSENT:
             return
-        if type(value) in _PLAIN and entry.kind is Kind.OBJECT and not (value or getattr(value, "__dict__", 0)):
+        if type(value) in _PLAIN and entry.kind is Kind.OBJECT and not _is_occupied(value):
             entry.was_empty = True
             entry.items, entry.mark = (None, set()) if type(value) is set else (_EMPTY, None)
             return
@@ -215,8 +219,7 @@ class Baseline:
 
     def occupied(self) -> List[Entry]:
         """Leaves out the containers that were and are empty. Each torch.nn.Module has a dozen of them."""
-        return [each for each in self.entries if not each.was_empty
-                or (value := each.get()) or getattr(value, "__dict__", None)]
+        return [each for each in self.entries if not each.was_empty or _is_occupied(each.get())]
 
     def forget_dead(self) -> None:
         """Lets go of lists and dictionaries that only the baseline holds, and of the ids of dead objects."""
