@@ -1,0 +1,17 @@
+"""How a rank finds onward's module."""
+import pathlib
+import shutil
+import subprocess
+import sys
+
+import onward
+
+
+def test_module_of_pip_is_found_from_another_python(tmp_path):
+    package = pathlib.Path(onward.__file__).parent
+    site, packages = tmp_path / "share" / "onward" / "site", tmp_path / "lib" / "python3.9" / "site-packages"
+    shutil.copytree(package / "_site", site)
+    packages.mkdir(parents=True)
+    (packages / "onward").symlink_to(package)
+    command = [sys.executable, "-IB", site / "onward_script.py", "--translate", "-", "0", "accelerate", "env"]
+    assert "expected launch" in subprocess.run(command, capture_output=True, text=True, timeout=600).stderr
