@@ -9,7 +9,8 @@ if __name__ == "__main__":
     _places = [each for each in (os.path.dirname(os.path.dirname(_here)), os.path.join(_here, "..", "python"))
                if os.path.isdir(os.path.join(each, "onward", "_script"))]
     _given = [each for each in sys.path if os.path.realpath(each) != _here]
-    # pip puts it among the packages of one Python, and torchrun may belong to another. That gets no others.
+    # pip installs the module for one Python, and torchrun may run another.
+    # That folder is in sys.path for this import alone, so the script sees none of its other packages.
     _of_pip = glob.glob(os.path.join(glob.escape(_here), "..", "..", "..", "lib*", "python*", "*-packages"))
     sys.path[:] = _places[:1] + _given + _of_pip
     from onward._script import entry

@@ -426,7 +426,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
                              .alive_s = clock_now_s(),
                              .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
-    mark_place(ow, BEAT_FINAL); /* Like final work, the setup has no time limit but --hang. */
+    mark_place(ow, BEAT_FINAL); /* Only --hang limits the setup, after silent_setup_s. */
     if (!placement_find(ow, process->settings, &order))
         await_replacement(&member);
     else if (start(&member, &order))

@@ -32,8 +32,9 @@ static size_t grouped_length(const char *blanks, const char *at)
 static bool next_word(const char **rest, struct word *word)
 {
     const char *at = *rest + strspn(*rest, " \t\r\n");
-    *word = (struct word){.text = at, .is_number = grouped_length(*rest, at) > 0};
-    at += grouped_length(*rest, at);
+    size_t grouped = grouped_length(*rest, at);
+    *word = (struct word){.text = at, .is_number = grouped > 0};
+    at += grouped;
     while (isalnum((unsigned char)*at) || (*at && strchr(".+-_", *at)))
         word->is_number |= isdigit((unsigned char)*at++) != 0;
     *rest = at == word->text && *at ? at + 1 : at;
