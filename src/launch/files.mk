@@ -14,4 +14,7 @@ include src/launch/slurm/files.mk
 include src/launch/pbs/files.mk
 include src/launch/lsf/files.mk
 include src/launch/detect/files.mk
+include src/launch/task/files.mk
+include src/launch/plain/files.mk
+include src/launch/pool/files.mk
 include src/launch/supervise/files.mk

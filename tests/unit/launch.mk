@@ -15,7 +15,7 @@ unit_tests += \
 	tests/unit/cli/verbs/test_options \
 	tests/unit/launch/lsf/test_lsf \
 	tests/unit/launch/pbs/test_pbs \
-	tests/unit/launch/supervise/test_notify \
+	tests/unit/launch/task/test_notify \
 	tests/unit/launch/supervise/test_plain \
 	tests/unit/launch/slurm/test_slurm \
 	tests/unit/launch/slurm/test_slurm_ask \
@@ -96,10 +96,10 @@ script_tests += tests/unit/host/keeper/keeper.sh tests/unit/cli/verbs/complete.s
 	tests/unit/launch/slurm/supervise_slurm.sh tests/unit/launch/supervise/supervise.sh \
 	tests/unit/launch/supervise/supervise_hosts.sh tests/unit/launch/supervise/supervise_owner.sh \
 	tests/unit/launch/supervise/supervise_waits.sh
-tests_unit_launch_supervise_test_notify_SOURCES = tests/unit/launch/supervise/test_notify.c src/launch/supervise/notify.c
-tests_unit_launch_supervise_test_notify_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) \
+tests_unit_launch_task_test_notify_SOURCES = tests/unit/launch/task/test_notify.c src/launch/task/notify.c
+tests_unit_launch_task_test_notify_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags) \
 	-DNOTIFY_LIMIT_S=0.5 -DNOTIFY_GATHER_S=1000.0 -DNOTIFY_APART_S=1000.0
-tests_unit_launch_supervise_test_notify_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_launch_task_test_notify_LDADD = libcli.la $(store_test_ldadd)
 script_tests += tests/unit/launch/supervise/notify.sh tests/unit/launch/follow/monitor.sh
 script_tests += tests/unit/cli/report/report.sh tests/unit/cli/report/report_page.sh
 EXTRA_DIST += tests/unit/cli/report/report_lib.sh

@@ -15,8 +15,8 @@
 #include "cli/start/growing_job.h"
 #include "cli/view/progress.h"
 #include "launch/batch/batch.h"
-#include "launch/supervise/notify.h"
 #include "launch/supervise/rehearsal.h"
+#include "launch/task/notify.h"
 #include "store/rundir/health_record.h"
 #include "store/rundir/rundir_completion.h"
 

@@ -18,7 +18,7 @@
 #include "launch/batch/batch.h"
 #include "launch/follow/event.h"
 #include "launch/follow/watch.h"
-#include "launch/supervise/joins.h"
+#include "launch/pool/joins.h"
 
 static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120;
 

@@ -1,6 +1,4 @@
-/* actions.c - see actions.h. */
-#include "launch/supervise/actions.h"
-
+/* actions.c - carries out what the supervisor has decided. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,43 +6,248 @@
 
 #include "base/say.h"
 #include "host/programs/health_check.h"
-#include "launch/supervise/inheritance.h"
-#include "launch/supervise/joins.h"
-#include "launch/supervise/notify.h"
-#include "launch/supervise/observe.h"
-#include "launch/supervise/residents.h"
+#include "launch/programs/first_versions.h"
+#include "launch/supervise/rehearsal.h"
+#include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
-#include "launch/supervise/task_end.h"
+#include "launch/task/residents.h"
+
+/* ---- a start of mpirun ---- */
+
+static void export_number(const char *name, int64_t number)
+{
+    char text[32];
+    snprintf(text, sizeof text, "%lld", (long long)number);
+    setenv(name, text, 1);
+}
+
+static uint32_t count_planned(const struct supervision *s)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->task.places->count; i++)
+        count += s->task.supervisor.hosts[i].next_share > 0;
+    return count;
+}
+
+static void notify_of_hosts(const struct supervision *s, const char *cause, const json_t *lost)
+{
+    char hosts[2048];
+    struct words words = words_start(hosts, sizeof hosts);
+    for (size_t i = 0; i < json_array_size(lost); i++)
+        words_add(&words, "%s%s", i ? "," : "", json_string_value(json_array_get(lost, i)));
+    if (json_array_size(lost) > 0)
+        task_notify(&s->task, "host-lost", cause, hosts, s->task.starts.best_step);
+}
+
+static void tell_relaunch(struct supervision *s)
+{
+    char cause[CAUSE_BYTES];
+    json_t *lost = json_array();
+    /* Without fault tolerance all members die at once, and their last heartbeats may be old. */
+    bool is_least =
+        s->task.settings->allotment->command.restarts && !s->task.supervisor.next.is_planned;
+    cause_describe_with_hosts(&s->cause, cause, sizeof cause, lost);
+    s->task.result->restarts++;
+    s->task.result->hosts_lost += (uint32_t)json_array_size(lost);
+    json_t *extra =
+        json_pack("{s:s, s:i, s:O, s:o*}", "cause", cause, "restarts", s->task.result->restarts,
+                  "hosts_lost", lost, "at_least", is_least ? json_true() : NULL);
+    rundir_event(s->task.settings->rundir, "relaunch", s->task.watch.status.epoch,
+                 s->task.starts.last_step, extra, NULL);
+    notify_of_hosts(s, cause, lost);
+    json_t *event =
+        json_pack("{s:s, s:I, s:I, s:b, s:s, s:I}", "event", "relaunch", "incarnation",
+                  (json_int_t)s->task.incarnation, "step", (json_int_t)s->task.starts.last_step,
+                  "at_least", is_least, "cause", cause, "hosts",
+                  (json_int_t)(s->task.places->is_alone ? 0 : count_planned(s)));
+    monitor_show_event(&s->monitor, event);
+    json_decref(event);
+    json_decref(extra);
+    json_decref(lost);
+}
+
+/* The claim names its mpirun, because members of a standby that was given up may still live. */
+static void claim(struct supervision *s, bool is_again)
+{
+    struct rundir *rundir = s->task.settings->rundir;
+    struct error error = {.errno_value = 0};
+    if (rollback_carry_out(&s->task, &error) != ONWARD_OK) {
+        task_fail(&s->task, &error);
+        return;
+    }
+    watch_end(&s->next_watch);
+    watch_start(&s->next_watch, rundir, s->task.incarnation + 1);
+    rundir_name_start(rundir,
+                      s->standby.child.pid > 0 ? s->standby.start : s->task.starts.count + 1);
+    int code = rundir_try_write(rundir, &error);
+    if (code == ONWARD_OK || !rundir_may_recover(&error))
+        code = rundir_claim(rundir, &s->task.incarnation, &error);
+    if (code == ONWARD_OK) {
+        tell_relaunch(s);
+        task_tell_type(&s->task, SUPERVISOR_CLAIMED);
+        return;
+    }
+    if (!rundir_may_recover(&error)) {
+        task_fail(&s->task, &error);
+        return;
+    }
+    /* Name the directory, since the file does not matter. */
+    error_set_errno(&s->cause.disk_error, code, error.errno_value, "cannot write into %s",
+                    rundir_path(rundir));
+    if (!is_again)
+        task_say(&s->task,
+                 "warning: %.400s: waiting at most %.0f s before the task is started again",
+                 s->cause.disk_error.text, s->task.supervisor.policy.disk_s);
+    task_tell_type(&s->task, SUPERVISOR_DISK_FULL);
+}
+
+static void take_plan(struct supervision *s)
+{
+    for (uint32_t i = 0; i < s->task.places->count; i++) {
+        const struct supervised_host *host = &s->task.supervisor.hosts[i];
+        struct place *place = &s->task.places->list[i];
+        place->share = host->next_share;
+        place->drained = host->standing == STANDING_DRAINED;
+        place->usable = place->share > 0 ||
+                        (host->standing == STANDING_LISTED && supervisor_host_answers(host));
+    }
+}
+
+/* Exports the step reached and its time, so that the next incarnation can report what the loss
+ * cost. A standby starts before that is known, and loses no step. */
+static void hand_on_progress(const struct supervision *s, bool is_standby)
+{
+    char text[32];
+    export_number("ONWARD_REACHED_STEP", is_standby ? 0 : s->task.starts.last_step);
+    snprintf(text, sizeof text, "%.3f", s->task.watch.stepped_at_s);
+    if (is_standby)
+        unsetenv("ONWARD_STEPPED_AT");
+    else if (s->task.watch.stepped_at_s > 0)
+        setenv("ONWARD_STEPPED_AT", text, 1);
+    rehearsal_hand_on(s->task.settings->rundir, s->task.settings->incarnation, s->task.incarnation,
+                      s->monitor.disk.problem == 0);
+}
+
+static void warn(void *context, const char *text)
+{
+    task_warn(context, text);
+}
+
+void actions_check_inputs(struct supervision *s)
+{
+    first_versions_look(s->task.settings->allotment->versions,
+                        rundir_path(s->task.settings->rundir),
+                        (struct first_versions_listener){&s->task, warn});
+}
+
+/* Only mpirun gets ONWARD_INCARNATION, by which the keepers know the processes to kill. */
+static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnation,
+                  struct error *error)
+{
+    struct allotment *allotment = s->task.settings->allotment;
+    struct command_settings command = allotment->command;
+    take_plan(s);
+    if (s->task.supervisor.stop.only_saves)
+        export_number("ONWARD_MIN_WORKERS", 1);
+    actions_check_inputs(s);
+    allotment->command.program =
+        first_versions_apply(allotment->versions, command.program, command.program_count);
+    residents_prepare(&s->task, &allotment->command);
+    export_number("ONWARD_INCARNATION", incarnation);
+    export_number("ONWARD_START", ++s->task.starts.count);
+    int code = allot_command(allotment, incarnation, error);
+    allotment->command = command;
+    if (code == ONWARD_OK)
+        code = plain_prepare(&s->plain, incarnation, error);
+    if (code == ONWARD_OK)
+        code = mpirun_start(mpirun, s->task.settings->rundir, s->task.settings->viewer, allotment,
+                            incarnation, error);
+    mpirun->start = s->task.starts.count;
+    unsetenv("ONWARD_INCARNATION");
+    return code;
+}
+
+static void start_standby(struct supervision *s)
+{
+    struct error error;
+    hand_on_progress(s, true);
+    if (launch(s, &s->standby, s->task.incarnation + 1, &error) == ONWARD_OK)
+        return;
+    task_warn(&s->task, error.text);
+    task_tell_type(&s->task, SUPERVISOR_STANDBY_FAILED);
+}
+
+static void tell_first_hosts(const struct supervision *s)
+{
+    uint32_t answering = 0;
+    for (uint32_t i = 0; i < s->task.places->count; i++)
+        answering += supervisor_host_answers(&s->task.supervisor.hosts[i]);
+    if (answering < s->task.places->count)
+        say("going on with %u of %u hosts", answering, s->task.places->count);
+}
+
+static void start(struct supervision *s, bool by_standby)
+{
+    struct error error = {.errno_value = 0};
+    if (s->task.starts.count == 0) {
+        tell_first_hosts(s);
+        watch_start(&s->next_watch, s->task.settings->rundir, s->task.incarnation);
+    } else if (!by_standby) {
+        hand_on_progress(s, false);
+    }
+    s->task.watch = s->next_watch;
+    s->next_watch.events_fd = -1;
+    cause_begin(&s->cause);
+    monitor_begin(&s->monitor);
+    requests_begin(&s->requests);
+    mpirun_close(&s->mpirun);
+    int code = by_standby ? ONWARD_OK : launch(s, &s->mpirun, s->task.incarnation, &error);
+    if (by_standby) {
+        s->mpirun = s->standby;
+        mpirun_init(&s->standby);
+    }
+    if (code == ONWARD_OK) {
+        leadership_store(&s->leadership);
+        leadership_send_charters(&s->leadership);
+        signals_listen(&s->signals);
+    } else if (child_may_start_later(&error)) {
+        task_cut_off(&s->task, OUTCOME_UNSTARTED, error.text);
+    } else {
+        task_fail(&s->task, &error);
+    }
+}
+
+/* ---- the hosts ---- */
 
 /* The keepers kill the processes of the incarnations below this one. */
 static int64_t first_to_spare(const struct supervision *s)
 {
-    const struct supervisor *supervisor = &s->supervisor;
-    return s->incarnation + (supervisor->starts > 0 && !supervisor_is_running(supervisor));
+    const struct supervisor *supervisor = &s->task.supervisor;
+    return s->task.incarnation + (supervisor->starts > 0 && !supervisor_is_running(supervisor));
 }
 
 static void drop(struct supervision *s, struct place *place, bool is_wanted)
 {
-    uint32_t host = supervise_index(s, place);
-    const struct link *link = s->keepers.links[host];
+    uint32_t host = task_host_index(&s->task, place);
+    const struct link *link = s->task.keepers.links[host];
     bool is_silent = link && link->agent.pid > 0 && !link->has_failed && !place->reason[0];
     bool never_spoke = link && link->agent.pid > 0 && !link->has_failed && !link->has_spoken;
     if (is_silent || never_spoke)
         places_refuse(place, "does not answer");
-    if (supervise_host(s, place)->share > 0 && link && link->has_spoken)
-        cause_note_lost_host(s, place, is_silent);
-    keepers_drop(&s->keepers, host, false);
-    inheritance_see_host(s, host, false);
+    if (task_host(&s->task, place)->share > 0 && link && link->has_spoken)
+        cause_note_lost_host(&s->cause, place, is_silent);
+    keepers_drop(&s->task.keepers, host, false);
+    leadership_see_host(&s->leadership, host, false);
     if (is_wanted)
-        supervise_warn_of_host(s, place->host.name, place->reason);
+        task_warn_of_host(&s->task, place->host.name, place->reason);
 }
 
 static void part(struct supervision *s, uint32_t host)
 {
-    if (s->supervisor.state >= TASK_ENDING)
-        keepers_part(&s->keepers, host, s->parting.before, s->parting.removes_copies);
+    if (s->task.supervisor.state >= TASK_ENDING)
+        keepers_part(&s->task.keepers, host, s->parting.before, s->parting.removes_copies);
     else
-        keepers_part(&s->keepers, host, s->incarnation, true);
+        keepers_part(&s->task.keepers, host, s->task.incarnation, true);
 }
 
 /* The host must belong to the task's own batch job. */
@@ -55,36 +258,36 @@ static void give_back(struct supervision *s, const char *host)
     const struct batch_system *batch = batch_now();
     if (!batch || !batch->give_host)
         return;
-    if (batch->give_host(s->places, host, &error) == ONWARD_OK)
+    if (batch->give_host(s->task.places, host, &error) == ONWARD_OK)
         snprintf(text, sizeof text, "host %.100s was given back to %s", host, batch->name);
     else
         snprintf(text, sizeof text, "host %.100s could not be given back to %s: %.200s", host,
                  batch->name, error.text);
-    supervise_warn(s, text);
+    task_warn(&s->task, text);
 }
 
 static void release(struct supervision *s, struct place *place, bool is_confirmed)
 {
     char *names = s->parting.unconfirmed;
     size_t used = strlen(names);
-    keepers_drop(&s->keepers, supervise_index(s, place), is_confirmed);
-    if (s->supervisor.state >= TASK_ENDING) {
-        if (!is_confirmed && s->supervisor.starts > 0)
+    keepers_drop(&s->task.keepers, task_host_index(&s->task, place), is_confirmed);
+    if (s->task.supervisor.state >= TASK_ENDING) {
+        if (!is_confirmed && s->task.supervisor.starts > 0)
             snprintf(names + used, sizeof s->parting.unconfirmed - used, "%s%s", used ? ", " : "",
                      place->host.name);
         return;
     }
     if (!is_confirmed)
-        supervise_warn_of_host(s, place->host.name, "copies of the state may be left there");
-    if (supervise_host(s, place)->standing != STANDING_LEAVING)
+        task_warn_of_host(&s->task, place->host.name, "copies of the state may be left there");
+    if (task_host(&s->task, place)->standing != STANDING_LEAVING)
         return;
     /* The end of its job would kill the launcher before it has left. So its successor frees it. */
-    if (place->is_local && leadership_resign(s))
+    if (place->is_local && leadership_resign(&s->leadership))
         return;
     if (place->job[0])
-        joins_release(s, place);
-    else if (s->settings->job.give_back && !s->growth.is_job_ending &&
-             (is_confirmed || s->settings->job.nodes.most == 0))
+        joins_release(&s->task, place);
+    else if (s->task.settings->job.give_back && !s->growth.is_job_ending &&
+             (is_confirmed || s->task.settings->job.nodes.most == 0))
         give_back(s, place->host.name);
 }
 
@@ -93,23 +296,19 @@ static void go_on_without(struct supervision *s, const struct place *place)
     char text[PLACES_REASON_BYTES];
     snprintf(text, sizeof text, "host %.80s was lost: the task goes on without it",
              place->host.name);
-    s->result->hosts_lost++;
-    supervise_warn(s, text);
-    notify_tell(s->settings->notify, &(struct notification){.event = "host-lost",
-                                                            .text = text,
-                                                            .hosts = place->host.name,
-                                                            .step = s->watch.status.step,
-                                                            .exit_code = -1});
+    s->task.result->hosts_lost++;
+    task_warn(&s->task, text);
+    task_notify(&s->task, "host-lost", text, place->host.name, s->task.watch.status.step);
 }
 
 /* If the task ends here, its last message names the hosts that failed. */
 static void announce(struct supervision *s, bool goes_on)
 {
-    if (s->settings->begins)
-        say("%s", s->settings->begins);
-    for (uint32_t i = 0; goes_on && i < s->places->count; i++)
-        if (s->places->list[i].reason[0])
-            say("%s", s->places->list[i].reason);
+    if (s->task.settings->begins)
+        say("%s", s->task.settings->begins);
+    for (uint32_t i = 0; goes_on && i < s->task.places->count; i++)
+        if (s->task.places->list[i].reason[0])
+            say("%s", s->task.places->list[i].reason);
     s->cause.has_named_hosts = goes_on;
 }
 
@@ -120,19 +319,17 @@ static void tell_waiting(struct supervision *s, uint32_t members)
     struct run_status status;
     snprintf(text, sizeof text,
              "only %u worker%s fit on the hosts that answer, expected at least %u: waiting %g s",
-             members, members == 1 ? "" : "s", s->supervisor.policy.min_workers,
-             s->supervisor.policy.wait_s);
-    supervise_say(s, "%s", text);
-    notify_tell(s->settings->notify, &(struct notification){.event = "waiting",
-                                                            .text = text,
-                                                            .step = s->starts.best_step,
-                                                            .exit_code = -1});
-    if (rundir_read_status(s->settings->rundir, &status, NULL) != ONWARD_OK)
+             members, members == 1 ? "" : "s", s->task.supervisor.policy.min_workers,
+             s->task.supervisor.policy.wait_s);
+    task_say(&s->task, "%s", text);
+    task_notify(&s->task, "waiting", text, NULL, s->task.starts.best_step);
+    if (rundir_read_status(s->task.settings->rundir, &status, NULL) != ONWARD_OK)
         return;
     snprintf(status.state, sizeof status.state, "waiting");
     snprintf(status.text, sizeof status.text, "%.255s", text);
     status.exit_code = -1;
-    rundir_write_status(s->settings->rundir, &status, NULL); /* A full disk keeps the old status. */
+    rundir_write_status(s->task.settings->rundir, &status,
+                        NULL); /* A full disk keeps the old status. */
 }
 
 /* The kills that follow make the processes report their exits too, which would hide the culprit.
@@ -141,72 +338,74 @@ static void take_stock(struct supervision *s, bool is_overdue)
 {
     char who[160];
     const struct child *mpirun = &s->mpirun.child;
-    timing_end(&s->timing);
+    s->monitor.timing.down_s = clock_now_s();
     if (mpirun->pid <= 0)
         return;
-    detector_listen(&s->detector);
-    if (is_overdue && exits_name_running(&s->detector.exits, who, sizeof who))
-        supervise_say(s, "warning: %s still ran %.0f s after the end of the task: killed", who,
-                      s->settings->grace_s + s->settings->settle_s);
-    if (s->supervisor.run.outcome == OUTCOME_GONE && mpirun->ended && WIFEXITED(mpirun->status) &&
-        !command_recovers_in_place(&s->settings->allotment->command) && s->watch.seen &&
-        !s->plain.settings && !s->signals.number)
-        detector_tell_first_loss(&s->detector, &s->watch.status, WEXITSTATUS(mpirun->status));
+    detector_listen(&s->monitor.detector);
+    if (is_overdue && exits_name_running(&s->monitor.detector.exits, who, sizeof who))
+        task_say(&s->task, "warning: %s still ran %.0f s after the end of the task: killed", who,
+                 s->task.settings->grace_s + s->task.settings->settle_s);
+    if (s->task.supervisor.run.outcome == OUTCOME_GONE && mpirun->ended &&
+        WIFEXITED(mpirun->status) &&
+        !command_recovers_in_place(&s->task.settings->allotment->command) && s->task.watch.seen &&
+        !s->task.settings->plain && !s->task.result->signal)
+        detector_tell_first_loss(&s->monitor.detector, &s->task.watch.status,
+                                 WEXITSTATUS(mpirun->status));
 }
 
 /* A keeper's sweep writes into the run directory, and the keeper is silent while that hangs. So the
  * launcher first waits for a write of its own. The claim of the next start reports an error. */
 static void await_file_server(const struct supervision *s)
 {
-    if (!s->places->is_alone)
-        rundir_try_write(s->settings->rundir, NULL);
+    if (!s->task.places->is_alone)
+        rundir_try_write(s->task.settings->rundir, NULL);
 }
 
 static void kill_mpirun(struct supervision *s)
 {
     s->cause.had_lost_daemon = mpirun_lost_host(&s->mpirun) != NULL;
-    if (!mpirun_kill(&s->mpirun, &s->standby))
-        supervise_say(s, "onward: some processes of the task could not be killed");
+    if (!mpirun_kill(&s->mpirun, s->standby.child.pid))
+        task_say(&s->task, "onward: some processes of the task could not be killed");
     await_file_server(s);
-    health_look(s, true);
+    health_look(&s->health, true);
     observe_files(s);
-    watch_end(&s->watch);
-    joins_look(s, true);
+    watch_end(&s->task.watch);
+    joins_look(&s->joins, true);
     const char *lost = mpirun_lost_host(&s->mpirun);
-    const struct place *place = lost ? places_find(s->places, lost) : NULL;
+    const struct place *place = lost ? places_find(s->task.places, lost) : NULL;
     /* After any other outcome, the report may be about a daemon that was killed just now. */
-    if (place && s->supervisor.run.outcome == OUTCOME_GONE)
-        health_note_lost_daemon(s, supervise_index(s, place));
+    if (place && s->task.supervisor.run.outcome == OUTCOME_GONE)
+        health_note_lost_daemon(&s->health, task_host_index(&s->task, place));
     if (place)
-        supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_DAEMON_LOST,
-                                                    .host = supervise_index(s, place)});
-    supervise_tell(
-        s, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH, .aftermath = cause_weigh(s)});
+        task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_DAEMON_LOST,
+                                                      .host = task_host_index(&s->task, place)});
+    task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_AFTERMATH,
+                                                  .aftermath = cause_weigh(&s->cause)});
 }
 
 /* The hosts that a new launcher adopts have been working, and need no health check. */
 static void sweep(struct supervision *s, const struct supervisor_action *action)
 {
     bool is_reach = action->type == DO_REACH;
-    bool returns =
-        is_reach && s->supervisor.starts > 0 && !s->supervisor.hosts[action->host].is_awaited;
+    bool returns = is_reach && s->task.supervisor.starts > 0 &&
+                   !s->task.supervisor.hosts[action->host].is_awaited;
     struct keepers_sweep order = {.before = first_to_spare(s),
                                   .spares_standby = !is_reach && action->flag,
                                   .checks_job = is_reach && action->flag &&
-                                                !s->places->list[action->host].job[0],
+                                                !s->task.places->list[action->host].job[0],
                                   .health_check = returns ? getenv(HEALTH_CHECK_VARIABLE) : NULL};
-    keepers_sweep(&s->keepers, action->host, order);
+    keepers_sweep(&s->task.keepers, action->host, order);
 }
 
 static void carry_out_on_host(struct supervision *s, const struct supervisor_action *action)
 {
-    struct place *place = &s->places->list[action->host];
+    struct place *place = &s->task.places->list[action->host];
     if (action->type == DO_REACH || action->type == DO_SWEEP)
         sweep(s, action);
     else if (action->type == DO_DROP)
         drop(s, place, action->flag);
     else if (action->type == DO_PROGRAMS)
-        residents_order(s, action->host, action->count);
+        residents_order(&s->task, action->host, action->count);
     else if (action->type == DO_PART)
         part(s, action->host);
     else if (action->type == DO_RELEASE)
@@ -217,12 +416,28 @@ static void carry_out_on_host(struct supervision *s, const struct supervisor_act
 
 static void list_unhealthy(struct supervision *s)
 {
-    struct words words = words_start(s->result->unhealthy_hosts, sizeof s->result->unhealthy_hosts);
-    for (uint32_t i = 0; i < s->places->count; i++) {
-        const struct place *place = &s->places->list[i];
+    struct words words =
+        words_start(s->task.result->unhealthy_hosts, sizeof s->task.result->unhealthy_hosts);
+    for (uint32_t i = 0; i < s->task.places->count; i++) {
+        const struct place *place = &s->task.places->list[i];
         if (place->is_unhealthy && words.used + strlen(place->host.name) + 1 < words.room)
             words_add(&words, "%s%s", words.used ? "," : "", place->host.name);
     }
+}
+
+/* The copies of the state are needed for a resume, unless a checkpoint has the newest step. Members
+ * that stop remove their own, unless they yield or MPI has no fault tolerance. If another launcher
+ * has taken the task over, its incarnations are left alone. */
+static void plan_parting(struct supervision *s)
+{
+    const struct run_status *status = &s->task.watch.status;
+    bool has_copies =
+        s->task.supervisor.changeover.is_asked || s->task.settings->allotment->command.restarts;
+    bool has_saved_all = has_copies && status->exit_code == EXIT_RESUMABLE &&
+                         status->checkpoint_step >= status->step;
+    bool is_ours = rundir_check_fence(s->task.settings->rundir, NULL) == ONWARD_OK;
+    s->parting.before = is_ours ? 0 : s->task.incarnation + 1;
+    s->parting.removes_copies = is_ours && (s->task.watch.complete || has_saved_all);
 }
 
 void actions_carry_out(struct supervision *s, const struct supervisor_action *action)
@@ -244,33 +459,33 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         tell_waiting(s, action->count);
         break;
     case DO_TELL_SAVING:
-        task_end_announce(s);
+        cause_announce_saving(&s->cause);
         break;
     case DO_CLAIM:
-        starts_claim(s, action->flag);
+        claim(s, action->flag);
         break;
     case DO_START:
-        starts_start(s, action->flag);
+        start(s, action->flag);
         break;
     case DO_START_STANDBY:
-        starts_start_standby(s);
+        start_standby(s);
         break;
     case DO_KILL_STANDBY:
         mpirun_abandon(&s->standby);
         break;
     case DO_ASK_STOP:
-        requests_ask_stop(s);
+        requests_ask_stop(&s->task);
         break;
     case DO_ASK_YIELD:
-        requests_ask_yield(s, action->flag);
+        requests_ask_yield(&s->requests, action->flag);
         break;
     case DO_WITHDRAW_YIELD:
         /* If the withdrawal fails, the controller has just taken the request. */
-        supervise_tell_type(s, requests_withdraw_yield(s) ? SUPERVISOR_YIELD_DROPPED
-                                                          : SUPERVISOR_YIELD_TAKEN);
+        task_tell_type(&s->task, requests_withdraw_yield(&s->requests) ? SUPERVISOR_YIELD_DROPPED
+                                                                       : SUPERVISOR_YIELD_TAKEN);
         break;
     case DO_TELL_YIELDED:
-        requests_tell_yielded(s);
+        requests_tell_yielded(&s->requests);
         break;
     case DO_TAKE_STOCK:
         take_stock(s, action->flag);
@@ -280,7 +495,8 @@ void actions_carry_out(struct supervision *s, const struct supervisor_action *ac
         break;
     case DO_END:
         list_unhealthy(s);
-        task_end(s);
+        plan_parting(s);
+        cause_end_task(&s->cause);
         break;
     }
 }

@@ -1,110 +1,112 @@
 /* cause.c - see cause.h. */
 #include "launch/supervise/cause.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/wait.h>
 
+#include "base/portable.h"
 #include "base/say.h"
-#include "launch/supervise/supervision.h"
+#include "store/rundir/run_file.h"
 
-void cause_note_lost_host(struct supervision *s, const struct place *place, bool was_silent)
+void cause_begin(struct cause *cause)
 {
-    char *text = s->cause.lost_host;
+    cause->lost_host[0] = cause->text[0] = cause->task->cut_off[0] = '\0';
+    cause->is_bad_input = cause->had_lost_daemon = false;
+    cause->has_named_hosts = true;
+}
+
+void cause_note_lost_host(struct cause *cause, const struct place *place, bool was_silent)
+{
+    char *text = cause->lost_host;
     if (*text)
         return;
     if (was_silent)
-        snprintf(text, sizeof s->cause.lost_host, "host %.80s was silent for %g s",
-                 place->host.name, s->settings->detect_s);
+        snprintf(text, sizeof cause->lost_host, "host %.80s was silent for %g s", place->host.name,
+                 cause->task->settings->detect_s);
     else
-        snprintf(text, sizeof s->cause.lost_host, "the connection to host %.80s broke",
+        snprintf(text, sizeof cause->lost_host, "the connection to host %.80s broke",
                  place->host.name);
 }
 
-int64_t cause_newest_step(const struct supervision *s)
+static bool has_lost_host(const struct cause *cause)
 {
-    int64_t step = s->watch.status.step;
-    int64_t beaten = s->plain.settings ? -1 : beats_newest_step(s->detector.beats);
-    int64_t lost = s->losses.count > 0 ? s->losses.step : -1;
-    step = beaten > step ? beaten : step;
-    return lost > step ? lost : step;
-}
-
-static bool has_lost_host(const struct supervision *s)
-{
-    return mpirun_lost_host(&s->mpirun) || s->cause.lost_host[0];
+    return mpirun_lost_host(cause->monitor->mpirun) || cause->lost_host[0];
 }
 
 /* Returns the process whose exit ended the incarnation, or NULL if none is known. After the loss of
  * a host no process is blamed, because its processes died with it. */
-static const struct process_exit *find_culprit(const struct supervision *s, enum outcome outcome)
+static const struct process_exit *find_culprit(const struct cause *cause, enum outcome outcome)
 {
-    if (outcome == OUTCOME_CUT_OFF && s->detector.culprit.ended_s > 0)
-        return &s->detector.culprit;
-    if (outcome == OUTCOME_GONE && !has_lost_host(s) && !timing_has_opened(s) && !s->plain.settings)
-        return exits_first(&s->detector.exits);
+    if (outcome == OUTCOME_CUT_OFF && cause->monitor->detector.culprit.ended_s > 0)
+        return &cause->monitor->detector.culprit;
+    if (outcome == OUTCOME_GONE && !has_lost_host(cause) && !monitor_has_opened(cause->monitor) &&
+        !cause->task->settings->plain)
+        return exits_first(&cause->monitor->detector.exits);
     return NULL;
 }
 
-static void describe_gone(const struct supervision *s, char *text, size_t text_bytes)
+static void describe_gone(const struct cause *cause, char *text, size_t text_bytes)
 {
     char how[160], rank[160] = "";
-    const struct process_exit *culprit = find_culprit(s, OUTCOME_GONE);
-    child_describe(&s->mpirun.child, how, sizeof how);
-    if (mpirun_lost_host(&s->mpirun))
+    const struct process_exit *culprit = find_culprit(cause, OUTCOME_GONE);
+    child_describe(&cause->monitor->mpirun->child, how, sizeof how);
+    if (mpirun_lost_host(cause->monitor->mpirun))
         snprintf(how, sizeof how, "it lost its daemon on host %.100s",
-                 mpirun_lost_host(&s->mpirun));
-    if (!has_lost_host(s))
-        ranks_describe(&s->plain.ranks, rank, sizeof rank);
+                 mpirun_lost_host(cause->monitor->mpirun));
+    if (!has_lost_host(cause))
+        ranks_describe(&cause->monitor->plain->ranks, rank, sizeof rank);
     if (*rank)
         snprintf(text, text_bytes, "%s", rank);
     else if (culprit)
         exits_describe(culprit, -1, -1, text, text_bytes);
-    else if (s->watch.seen)
+    else if (cause->task->watch.seen)
         snprintf(text, text_bytes, "mpirun went down (%s)", how);
     else
         snprintf(text, text_bytes, "mpirun ended (%s) before the program opened its task", how);
 }
 
-static void describe_silence(const struct supervision *s, char *text, size_t text_bytes)
+static void describe_silence(const struct cause *cause, char *text, size_t text_bytes)
 {
     char late[256];
-    opening_describe_late(s, late, sizeof late);
-    if (s->watch.seen)
-        snprintf(text, text_bytes, "the controller was silent for %g s", timing_silent_limit_s(s));
+    monitor_describe_late(cause->monitor, late, sizeof late);
+    if (cause->task->watch.seen)
+        snprintf(text, text_bytes, "the controller was silent for %g s",
+                 monitor_silent_limit_s(cause->task));
     else
         snprintf(
             text, text_bytes,
             "the program did not open its task, and made no progress for %.3g s (--start-limit)%s",
-            timing_start_limit_s(s), late);
+            monitor_start_limit_s(cause->monitor), late);
 }
 
-static void describe(const struct supervision *s, enum outcome outcome, char *text,
-                     size_t text_bytes)
+static void describe(const struct cause *cause, enum outcome outcome, char *text, size_t text_bytes)
 {
-    if (s->requests.yield.is_told || outcome == OUTCOME_OVERDUE)
-        snprintf(text, text_bytes, "%s", s->requests.yield.cause);
+    if (cause->yield->is_told || outcome == OUTCOME_OVERDUE)
+        snprintf(text, text_bytes, "%s", cause->yield->cause);
     else if (outcome == OUTCOME_NEEDS_MPI)
         snprintf(text, text_bytes, "the program uses MPI itself, so it must run below mpirun");
     else if (outcome == OUTCOME_ENDED)
-        snprintf(text, text_bytes, "%s", s->watch.status.text);
+        snprintf(text, text_bytes, "%s", cause->task->watch.status.text);
     else if (outcome == OUTCOME_HOST_LOST)
-        snprintf(text, text_bytes, "%s", s->cause.lost_host);
+        snprintf(text, text_bytes, "%s", cause->lost_host);
     else if (outcome == OUTCOME_CUT_OFF || outcome == OUTCOME_UNSTARTED)
-        snprintf(text, text_bytes, "%s", s->cause.cut_off);
+        snprintf(text, text_bytes, "%s", cause->task->cut_off);
     else if (outcome == OUTCOME_SILENT)
-        describe_silence(s, text, text_bytes);
+        describe_silence(cause, text, text_bytes);
     else
-        describe_gone(s, text, text_bytes);
+        describe_gone(cause, text, text_bytes);
 }
 
-void cause_describe_with_hosts(const struct supervision *s, char *text, size_t text_bytes,
+void cause_describe_with_hosts(const struct cause *cause, char *text, size_t text_bytes,
                                json_t *lost)
 {
     struct words words = words_start(text, text_bytes);
-    words_add(&words, "%s", s->cause.text);
-    for (uint32_t i = 0; i < s->places->count; i++) {
-        const struct supervised_host *host = &s->supervisor.hosts[i];
-        const struct place *place = &s->places->list[i];
+    words_add(&words, "%s", cause->text);
+    for (uint32_t i = 0; i < cause->task->places->count; i++) {
+        const struct supervised_host *host = &cause->task->supervisor.hosts[i];
+        const struct place *place = &cause->task->places->list[i];
         bool is_unwanted = host->standing != STANDING_LISTED && host->standing != STANDING_UNLISTED;
         if (host->share == 0 || supervisor_host_answers(host) || is_unwanted)
             continue;
@@ -115,54 +117,289 @@ void cause_describe_with_hosts(const struct supervision *s, char *text, size_t t
 
 /* Processes that fail by themselves in the first start will fail again, unless a host may be the
  * cause. */
-static bool may_be_accident(const struct supervision *s, enum outcome outcome,
+static bool may_be_accident(const struct cause *cause, enum outcome outcome,
                             const struct process_exit *culprit)
 {
-    return !s->places->is_alone || has_lost_host(s) || s->mpirun.was_killed ||
-           (!culprit && mpirun_exited_with(&s->mpirun, 128 + SIGKILL)) ||
-           WIFSIGNALED(s->mpirun.child.status) ||
+    return !cause->task->places->is_alone || has_lost_host(cause) ||
+           cause->monitor->mpirun->was_killed ||
+           (!culprit && mpirun_exited_with(cause->monitor->mpirun, 128 + SIGKILL)) ||
+           WIFSIGNALED(cause->monitor->mpirun->child.status) ||
            (culprit && (culprit->notice.signal || outcome == OUTCOME_CUT_OFF));
 }
 
-struct aftermath cause_weigh(struct supervision *s)
+struct aftermath cause_weigh(struct cause *cause)
 {
+    struct task *task = cause->task;
     char text[CAUSE_BYTES];
-    enum outcome outcome = s->supervisor.run.outcome;
-    const struct process_exit *culprit = find_culprit(s, outcome);
-    const struct run_status *status = &s->watch.status;
-    int64_t newest = cause_newest_step(s);
+    enum outcome outcome = task->supervisor.run.outcome;
+    const struct process_exit *culprit = find_culprit(cause, outcome);
+    const struct run_status *status = &task->watch.status;
+    int64_t newest = monitor_newest_step(cause->monitor);
     int64_t step = newest > status->checkpoint_step ? newest : status->checkpoint_step;
-    if (s->plain.settings)
-        step = plain_account(s, has_lost_host(s));
-    describe(s, outcome, s->cause.text, sizeof s->cause.text);
-    s->cause.is_bad_input =
-        !timing_has_opened(s) && (mpirun_exited_with(&s->mpirun, EXIT_USAGE) ||
-                                  (culprit && culprit->notice.exit_status == EXIT_USAGE));
-    if (s->timing.has_epoch || newest > s->starts.last_step)
-        s->starts.last_step = newest;
-    if (newest > s->starts.best_step)
-        s->starts.best_step = newest;
-    if (status->checkpoint_step > s->starts.best_checkpoint)
-        s->starts.best_checkpoint = status->checkpoint_step;
+    if (task->settings->plain)
+        step = plain_account(cause->monitor->plain, cause->monitor->timing.down_s,
+                             has_lost_host(cause));
+    describe(cause, outcome, cause->text, sizeof cause->text);
+    cause->is_bad_input = !monitor_has_opened(cause->monitor) &&
+                          (mpirun_exited_with(cause->monitor->mpirun, EXIT_USAGE) ||
+                           (culprit && culprit->notice.exit_status == EXIT_USAGE));
+    if (cause->monitor->timing.has_epoch || newest > task->starts.last_step)
+        task->starts.last_step = newest;
+    if (newest > task->starts.best_step)
+        task->starts.best_step = newest;
+    if (status->checkpoint_step > task->starts.best_checkpoint)
+        task->starts.best_checkpoint = status->checkpoint_step;
     bool has_aborted = culprit && culprit->notice.request == NOTICE_ABORT &&
-                       !s->cause.had_lost_daemon && !s->cause.lost_host[0];
-    struct aftermath aftermath = {.is_complete = s->watch.complete,
-                                  .is_poisoned = *s->losses.poison != '\0',
-                                  .is_unrecorded = disk_full_find_end(s, text, sizeof text) >= 0,
-                                  .is_bad_input =
-                                      s->cause.is_bad_input || s->plain.is_final || has_aborted,
-                                  .were_stuck = s->detector.is_stuck,
-                                  .has_crashes = s->losses.crashes > 0,
-                                  .may_be_accident = may_be_accident(s, outcome, culprit),
-                                  .step = s->watch.seen ? step : -1,
-                                  .checkpoint_step = status->checkpoint_step,
-                                  .ran_s = timing_ran_s(&s->timing)};
-    if (s->plain.settings && !s->plain.has_earned)
+                       !cause->had_lost_daemon && !cause->lost_host[0];
+    struct aftermath aftermath = {
+        .is_complete = task->watch.complete,
+        .is_poisoned = *cause->monitor->losses.poison != '\0',
+        .is_unrecorded = monitor_find_unrecorded_end(cause->monitor, text, sizeof text) >= 0,
+        .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final || has_aborted,
+        .were_stuck = cause->monitor->detector.is_stuck,
+        .has_crashes = cause->monitor->losses.crashes > 0,
+        .may_be_accident = may_be_accident(cause, outcome, culprit),
+        .step = task->watch.seen ? step : -1,
+        .checkpoint_step = status->checkpoint_step,
+        .ran_s = cause->monitor->timing.seen_s > 0
+                     ? cause->monitor->timing.down_s - cause->monitor->timing.seen_s
+                     : 0};
+    if (task->settings->plain && !cause->monitor->plain->has_earned)
         aftermath.ran_s = 0;
     if (culprit && culprit->notice.request != NOTICE_REPEAT)
         aftermath.culprit = (struct culprit){true, culprit->notice.rank,
                                              culprit->notice.exit_status, culprit->notice.signal};
-    if (s->losses.exits.is_poison)
-        aftermath.culprit.exit_status = s->losses.exits.status;
+    if (cause->monitor->losses.exits.is_poison)
+        aftermath.culprit.exit_status = cause->monitor->losses.exits.status;
     return aftermath;
+}
+
+/* ---- the end of the task ---- */
+
+enum { REASONS_BYTES = 400 };
+
+static void end_result(struct task *task, int exit_code, const char *state, const char *text)
+{
+    struct supervise_result *result = task->result;
+    result->exit_code = exit_code;
+    result->program_status = 0;
+    snprintf(result->state, sizeof result->state, "%s", state);
+    snprintf(result->text, sizeof result->text, "%.*s", (int)sizeof result->text - 1, text);
+    run_file_mend_text(result->text);
+}
+
+/* Records the end of a task whose controller did not record it. */
+static void record_end(struct cause *cause)
+{
+    struct task *task = cause->task;
+    struct run_status status = task->watch.status;
+    const struct supervise_result *result = task->result;
+    if (!task->watch.seen && rundir_read_status(task->settings->rundir, &status, NULL) != ONWARD_OK)
+        status = task->watch.status; /* No earlier start left a status. */
+    snprintf(status.state, sizeof status.state, "%s", result->state);
+    snprintf(status.text, sizeof status.text, "%.255s", result->text);
+    status.exit_code = result->exit_code;
+    status.incarnation = task->incarnation;
+    if (!task->watch.seen && task->starts.best_step > status.step)
+        status.step = task->starts.best_step;
+    if (task->watch.seen && monitor_newest_step(cause->monitor) > status.step)
+        status.step = monitor_newest_step(cause->monitor);
+    if (!task->watch.seen && task->starts.best_checkpoint > status.checkpoint_step)
+        status.checkpoint_step = task->starts.best_checkpoint;
+    if (rundir_check_fence(task->settings->rundir, NULL) == ONWARD_ERR_FENCED)
+        return; /* The status and the log belong to another launcher. */
+    struct run_told told;
+    if (rundir_read_told(task->settings->rundir, &told, NULL) == ONWARD_OK)
+        status.losses = told.lost_ever;
+    free(told.losses);
+    json_t *extra = json_pack("{s:s}", "text", result->text);
+    rundir_write_status(task->settings->rundir, &status, NULL);
+    rundir_event(task->settings->rundir, result->state, status.epoch, status.step, extra, NULL);
+    json_decref(extra);
+    task->watch.status = status;
+}
+
+static void fail(struct cause *cause, const char *what, const char *why)
+{
+    struct task *task = cause->task;
+    char text[2 * PATH_MAX];
+    const char *last = mpirun_last_line(cause->monitor->mpirun);
+    if (!*last && cause->monitor->plain->ranks.begun == 0) /* mpirun may have refused an option. */
+        last = cause->monitor->mpirun->error_output.help;
+    snprintf(text, sizeof text, "%s: %s; see %s%s%s", what, why, cause->monitor->mpirun->log,
+             *last ? ", which ends with: " : "", last);
+    end_result(task, cause->is_bad_input ? EXIT_USAGE : 1, "failed", text);
+    task->result->program_status = task->settings->plain
+                                       ? cause->monitor->plain->status
+                                       : task->supervisor.run.aftermath.culprit.exit_status;
+}
+
+static void end_killed(struct task *task)
+{
+    char text[128] = "killed, since it did not stop as asked; it can be resumed";
+    int signal = task->result->signal;
+    if (signal)
+        snprintf(text, sizeof text, "killed after SIG%s, before it had stopped by itself",
+                 portable_signal_name(signal));
+    end_result(task, signal ? 128 + signal : EXIT_RESUMABLE, "stopped", text);
+}
+
+static void end_stuck(struct cause *cause)
+{
+    const struct budget *budget = &cause->task->supervisor.budget;
+    char losses[256], why[512];
+    losses_describe(&cause->monitor->losses, cause->task->settings->rundir, budget->best_step,
+                    losses, sizeof losses);
+    if (cause->task->settings->plain)
+        snprintf(why, sizeof why, "no new restart file was written in %d incarnations",
+                 budget->stuck);
+    else
+        snprintf(why, sizeof why, "no step was completed after step %lld in %d incarnations%s%s",
+                 (long long)budget->best_step, budget->stuck, *losses ? ", " : "", losses);
+    fail(cause, cause->text, why);
+}
+
+static void end_too_few(struct cause *cause)
+{
+    struct task *task = cause->task;
+    char why[CAUSE_BYTES] = "", text[CAUSE_BYTES + 128];
+    uint32_t members = supervisor_fitting_members(&task->supervisor);
+    if (task->supervisor.starts > 0)
+        cause_describe_with_hosts(cause, why, sizeof why, NULL);
+    else if (!cause->has_named_hosts)
+        places_reasons(task->places, why, REASONS_BYTES);
+    snprintf(text, sizeof text,
+             "only %u worker%s fit on the hosts that answer, expected at least %u%s%s", members,
+             members == 1 ? "" : "s", task->supervisor.policy.min_workers, *why ? "; " : "", why);
+    end_result(task, EXIT_TOO_FEW, "failed", text);
+}
+
+/* Refuses the first start, with all reasons in one line. */
+static void refuse_start(struct task *task)
+{
+    char reasons[REASONS_BYTES];
+    uint32_t members = supervisor_fitting_members(&task->supervisor), usable = 0;
+    for (uint32_t i = 0; i < task->places->count; i++)
+        usable += !task->places->list[i].reason[0];
+    places_reasons(task->places, reasons, sizeof reasons);
+    error_set(
+        &task->error, ONWARD_ERR_INPUT,
+        "%.120s: %s%s%u of %u hosts can be used, with room for %u worker%s: expected room for "
+        "at least %u (--min)",
+        task->settings->hosts_where, reasons, *reasons ? "; " : "", usable, task->places->count,
+        members, members == 1 ? "" : "s", task->supervisor.policy.min_workers);
+}
+
+/* Ends the task with the controller's reason, and adds any repeated losses at the last step. */
+static void end_as_reported(struct cause *cause)
+{
+    struct task *task = cause->task;
+    const struct run_status *status = &task->watch.status;
+    char losses[256] = "", text[640];
+    if (cause->yield->is_told) /* A real stop came after the task had yielded. */
+        rundir_write_status(task->settings->rundir, status, NULL);
+    if (status->exit_code != EXIT_RESUMABLE && cause->monitor->losses.count >= BUDGET_STUCK_LIMIT)
+        losses_describe(&cause->monitor->losses, task->settings->rundir, status->step, losses,
+                        sizeof losses);
+    snprintf(text, sizeof text, "%s%s%s", status->text, *losses ? ": " : "", losses);
+    end_result(task, (int)status->exit_code,
+               status->exit_code == EXIT_RESUMABLE ? "stopped" : "failed", text);
+}
+
+static void end_unrecorded(struct cause *cause)
+{
+    char text[CAUSE_BYTES];
+    int exit_code = monitor_find_unrecorded_end(cause->monitor, text, sizeof text);
+    cause->task->watch.status.step = monitor_newest_step(cause->monitor);
+    end_result(cause->task, exit_code, exit_code == EXIT_RESUMABLE ? "stopped" : "failed", text);
+}
+
+static void end_stopped(struct cause *cause, enum task_ending ending)
+{
+    char text[CAUSE_BYTES + ERROR_TEXT_BYTES];
+    struct words words = words_start(text, sizeof text);
+    if (ending == ENDING_STOPPED_EARLY)
+        words_add(&words, "stopped as asked before the program had opened it; it can be resumed");
+    else if (ending == ENDING_STOPPED_WAITING)
+        words_add(&words, "stopped as asked while it waited for hosts; it can be resumed");
+    else if (ending == ENDING_STOPPED_UNSAVED)
+        words_add(
+            &words,
+            "stopped as asked, without a checkpoint of the newest step: %s; it can be resumed",
+            cause->text);
+    else
+        words_add(&words, "%s; it is not started again, %s", cause->text, cause->disk_error.text);
+    end_result(cause->task, EXIT_RESUMABLE, "stopped", text);
+}
+
+static void conclude(struct cause *cause, enum task_ending ending)
+{
+    struct task *task = cause->task;
+    switch (ending) {
+    case ENDING_NONE:
+    case ENDING_COMPLETE:
+        end_result(task, 0, "complete", "");
+        break;
+    case ENDING_AS_REPORTED:
+        end_as_reported(cause);
+        break;
+    case ENDING_UNRECORDED:
+        end_unrecorded(cause);
+        break;
+    case ENDING_STOPPED_EARLY:
+    case ENDING_STOPPED_WAITING:
+    case ENDING_STOPPED_UNSAVED:
+    case ENDING_NO_ROOM:
+        end_stopped(cause, ending);
+        break;
+    case ENDING_KILLED:
+        end_killed(task);
+        break;
+    case ENDING_TOO_FEW:
+        end_too_few(cause);
+        break;
+    case ENDING_REFUSED:
+        refuse_start(task);
+        break;
+    case ENDING_POISON:
+        fail(cause, cause->monitor->losses.poison, "it is not started again");
+        break;
+    case ENDING_HOPELESS:
+        fail(cause, cause->text, "it is not started again");
+        break;
+    case ENDING_REPEATED:
+        fail(cause, cause->text, "it did so in the start before, too, and is not started again");
+        break;
+    case ENDING_STUCK:
+        end_stuck(cause);
+        break;
+    case ENDING_NO_BUDGET:
+        fail(cause, cause->text, "no restart is left (--max-restarts)");
+        break;
+    case ENDING_ERROR:
+        if (task->supervisor.starts > 0) /* A refused start leaves no trace. */
+            end_result(task, onward_exit_code(task->error.code), "failed", task->error.text);
+        break;
+    }
+}
+
+void cause_announce_saving(struct cause *cause)
+{
+    task_say(
+        cause->task,
+        "the task cannot go on: mpirun starts once more, so that its programs save their step");
+    if (cause->task->supervisor.stop.ending != ENDING_NONE)
+        conclude(cause, cause->task->supervisor.stop.ending);
+}
+
+void cause_end_task(struct cause *cause)
+{
+    enum task_ending ending = cause->task->supervisor.ending;
+    bool is_worded = ending == cause->task->supervisor.stop.ending;
+    bool is_the_controllers =
+        ending == ENDING_COMPLETE || ending == ENDING_AS_REPORTED || ending == ENDING_UNRECORDED;
+    if (!is_worded)
+        conclude(cause, ending);
+    if (*cause->task->result->state && (is_worded || !is_the_controllers))
+        record_end(cause);
 }

@@ -1,53 +1,25 @@
 # src/launch/supervise: carries out what the supervisor decides, and tells it what has happened.
 liblaunch_la_SOURCES += \
 	src/launch/supervise/actions.c \
-	src/launch/supervise/actions.h \
 	src/launch/supervise/cause.c \
 	src/launch/supervise/cause.h \
-	src/launch/supervise/disk_full.c \
-	src/launch/supervise/disk_full.h \
-	src/launch/supervise/growth.c \
-	src/launch/supervise/growth.h \
 	src/launch/supervise/health.c \
 	src/launch/supervise/health.h \
-	src/launch/supervise/host_changes.c \
-	src/launch/supervise/host_changes.h \
-	src/launch/supervise/inheritance.c \
-	src/launch/supervise/inheritance.h \
-	src/launch/supervise/joins.c \
-	src/launch/supervise/joins.h \
+	src/launch/supervise/last_step.c \
+	src/launch/supervise/last_step.h \
 	src/launch/supervise/leadership.c \
 	src/launch/supervise/leadership.h \
-	src/launch/supervise/mpirun.c \
-	src/launch/supervise/mpirun.h \
-	src/launch/supervise/notify.c \
-	src/launch/supervise/notify.h \
+	src/launch/supervise/monitor.c \
+	src/launch/supervise/monitor.h \
 	src/launch/supervise/observe.c \
-	src/launch/supervise/observe.h \
-	src/launch/supervise/opening.c \
-	src/launch/supervise/opening.h \
-	src/launch/supervise/plain.c \
-	src/launch/supervise/plain.h \
 	src/launch/supervise/rehearsal.c \
 	src/launch/supervise/rehearsal.h \
 	src/launch/supervise/requests.c \
 	src/launch/supervise/requests.h \
-	src/launch/supervise/residents.c \
-	src/launch/supervise/residents.h \
-	src/launch/supervise/restart_file.c \
-	src/launch/supervise/restart_file.h \
-	src/launch/supervise/last_step.c \
-	src/launch/supervise/last_step.h \
 	src/launch/supervise/rollback.c \
 	src/launch/supervise/rollback.h \
 	src/launch/supervise/signals.c \
 	src/launch/supervise/signals.h \
-	src/launch/supervise/starts.c \
-	src/launch/supervise/starts.h \
 	src/launch/supervise/supervise.c \
 	src/launch/supervise/supervise.h \
-	src/launch/supervise/supervision.h \
-	src/launch/supervise/task_end.c \
-	src/launch/supervise/task_end.h \
-	src/launch/supervise/timing.c \
-	src/launch/supervise/timing.h
+	src/launch/supervise/supervision.h

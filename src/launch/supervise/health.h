@@ -5,13 +5,12 @@
 #ifndef LAUNCH_HEALTH_H
 #define LAUNCH_HEALTH_H
 
-#include <jansson.h>
-
 #include "core/blame.h"
-
-struct supervision;
+#include "launch/supervise/monitor.h"
 
 struct health {
+    struct task *task;
+    struct monitor *monitor;
     struct blame blame;
     struct health_case { /* beside the suspect of the same index */
         json_t *text;
@@ -30,20 +29,20 @@ struct health {
 };
 
 /* Takes over the quarantines of earlier launchers. */
-void health_open(struct supervision *s);
-void health_close(struct supervision *s);
+void health_open(struct health *health);
+void health_close(struct health *health);
 /* Reads the programs' evidence. Unless is_urgent, that happens a few times a second. */
-void health_look(struct supervision *s, bool is_urgent);
-void health_see_event(struct supervision *s, const json_t *event);
+void health_look(struct health *health, bool is_urgent);
+void health_see_event(struct health *health, const json_t *event);
 /* The loss of this process will count as a hang. */
-void health_note_hang(struct supervision *s, int32_t pid);
+void health_note_hang(struct health *health, int32_t pid);
 /* A host that twice loses mpirun's daemon, and yet answers the sweep, is quarantined. A lossy link
  * would otherwise use up the restarts before a survey has measured it. */
-void health_note_lost_daemon(struct supervision *s, uint32_t host);
-void health_note_answer(struct supervision *s, uint32_t host);
+void health_note_lost_daemon(struct health *health, uint32_t host);
+void health_note_answer(struct health *health, uint32_t host);
 /* Returns whether the host is quarantined now. Otherwise, or without a host, the text becomes a
  * warning. */
-bool health_accuse(struct supervision *s, const char *host, enum evidence_kind kind,
+bool health_accuse(struct health *health, const char *host, enum evidence_kind kind,
                    const char *text);
 
 #endif

@@ -5,10 +5,10 @@
 #ifndef LAUNCH_LAST_STEP_H
 #define LAUNCH_LAST_STEP_H
 
-struct supervision;
+#include "launch/task/task.h"
 
 /* Call this when no process of the task is left. It tells the outcome itself. */
-void last_step_commit(struct supervision *s);
-void last_step_discard(const struct supervision *s);
+void last_step_commit(struct task *task);
+void last_step_discard(const struct task *task);
 
 #endif

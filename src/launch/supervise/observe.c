@@ -1,10 +1,8 @@
-/* observe.c - see observe.h.
+/* observe.c - watches mpirun, the keepers and the run directory, and tells the supervisor.
  *
  * mpirun's exit status says nothing: it is 0 after a node was lost and 137 after a loss that was
  * survived. The launcher relies on the run directory: complete.json, or a status with an exit
  * code. */
-#include "launch/supervise/observe.h"
-
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,12 +12,10 @@
 #include "base/say.h"
 #include "launch/follow/event.h"
 #include "launch/follow/prometheus.h"
-#include "launch/supervise/host_changes.h"
-#include "launch/supervise/inheritance.h"
-#include "launch/supervise/joins.h"
-#include "launch/supervise/notify.h"
+#include "launch/pool/host_changes.h"
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
+#include "launch/task/notify.h"
 
 /* Resident programs stand still from the end of one mpirun until the launcher has seen that end. */
 enum { TURN_MS = 50, HANDOVER_TURN_MS = 2 };
@@ -34,8 +30,9 @@ static const double metrics_s = 10, no_metrics_s = 1;
 
 static void tell_of_host(struct supervision *s, enum supervisor_event_type type, uint32_t host)
 {
-    supervise_tell(s, (struct supervisor_event){
-                          .type = type, .host = host, .flag = s->places->list[host].is_unknown});
+    task_tell(&s->task, (struct supervisor_event){.type = type,
+                                                  .host = host,
+                                                  .flag = s->task.places->list[host].is_unknown});
 }
 
 static void note_heard(void *context, uint32_t host)
@@ -46,36 +43,38 @@ static void note_heard(void *context, uint32_t host)
 static void note_answer(void *context, uint32_t host)
 {
     struct supervision *s = context;
-    health_note_answer(s, host); /* The answer may complete the hosts of the next start. */
-    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_HOST_ANSWERED,
-                                                .host = host,
-                                                .count = s->keepers.links[host]->programs});
-    inheritance_see_host(s, host, true);
+    health_note_answer(&s->health, host); /* The answer may complete the hosts of the next start. */
+    task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_HOST_ANSWERED,
+                                                  .host = host,
+                                                  .count = s->task.keepers.links[host]->programs});
+    leadership_see_host(&s->leadership, host, true);
 }
 
 static void note_failure(void *context, uint32_t host)
 {
     struct supervision *s = context;
-    const struct place *place = &s->places->list[host];
+    const struct place *place = &s->task.places->list[host];
     struct error error;
     tell_of_host(s, SUPERVISOR_HOST_FAILED, host);
     /* The host would not see the run directory for the rest of the job. */
-    if (place->is_blind && batch_now() && s->supervisor.state == TASK_REACHING) {
+    if (place->is_blind && batch_now() && s->task.supervisor.state == TASK_REACHING) {
         error_set(&error, ONWARD_ERR_INPUT, "%s", place->reason);
-        supervise_fail(s, &error);
+        task_fail(&s->task, &error);
     }
 }
 
 static void note_programs(struct supervision *s, uint32_t host, const json_t *message)
 {
     bool is_of_standby = event_number(message, "start") == s->standby.start;
-    supervise_tell(s, (struct supervisor_event){
-                          .type = SUPERVISOR_HOST_PROGRAMS,
-                          .host = host,
-                          .count = (uint32_t)event_number(message, "ready"),
-                          .relays = is_of_standby ? (uint32_t)event_number(message, "relays") : 0});
-    if (json_is_true(json_object_get(message, "needs_mpi")) && s->supervisor.policy.is_resident)
-        supervise_tell_outcome(s, OUTCOME_NEEDS_MPI);
+    task_tell(&s->task,
+              (struct supervisor_event){
+                  .type = SUPERVISOR_HOST_PROGRAMS,
+                  .host = host,
+                  .count = (uint32_t)event_number(message, "ready"),
+                  .relays = is_of_standby ? (uint32_t)event_number(message, "relays") : 0});
+    if (json_is_true(json_object_get(message, "needs_mpi")) &&
+        s->task.supervisor.policy.is_resident)
+        task_tell_outcome(&s->task, OUTCOME_NEEDS_MPI);
 }
 
 /* After a complete training, a wrapper script may still convert or upload the model. */
@@ -83,17 +82,17 @@ static void note_ending(struct supervision *s)
 {
     static const double limit_s = 3600;
     double now_s = clock_now_s();
-    if (s->watch.complete && now_s < s->supervisor.since_s + limit_s)
-        s->timing.leaves_until_s = now_s + s->settings->settle_s;
+    if (s->task.watch.complete && now_s < s->task.supervisor.since_s + limit_s)
+        s->monitor.timing.leaves_until_s = now_s + s->task.settings->settle_s;
 }
 
 static void note_failed_check(struct supervision *s, uint32_t host, const json_t *message)
 {
     char text[VIEWER_LINE_BYTES];
-    const char *name = s->places->list[host].host.name;
+    const char *name = s->task.places->list[host].host.name;
     snprintf(text, sizeof text, "host %.80s has failed its health check (%.200s)", name,
              event_text(message, "unhealthy"));
-    health_accuse(s, name, EVIDENCE_PROOF, text);
+    health_accuse(&s->health, name, EVIDENCE_PROOF, text);
 }
 
 static void take_message(void *context, uint32_t host, const json_t *message)
@@ -108,15 +107,15 @@ static void take_message(void *context, uint32_t host, const json_t *message)
     else if (json_object_get(message, "unhealthy"))
         note_failed_check(s, host, message);
     else if (warning)
-        supervise_warn(s, warning);
+        task_warn(&s->task, warning);
     else if (json_object_get(message, "ready"))
         note_programs(s, host, message);
     else if (json_object_get(message, "activity"))
-        opening_note_activity(s, (enum activity)event_number(message, "activity"));
+        monitor_note_activity(&s->monitor, (enum activity)event_number(message, "activity"));
     else if (json_object_get(message, "ending"))
         note_ending(s);
     else
-        detector_take_message(&s->detector, host, message);
+        detector_take_message(&s->monitor.detector, host, message);
     free(output);
     free(warning);
 }
@@ -124,7 +123,7 @@ static void take_message(void *context, uint32_t host, const json_t *message)
 static bool blames_directory(void *context)
 {
     struct supervision *s = context;
-    return rundir_try_write(s->settings->rundir, NULL) == ONWARD_OK;
+    return rundir_try_write(s->task.settings->rundir, NULL) == ONWARD_OK;
 }
 
 struct keepers_listener observe_keepers(struct supervision *s)
@@ -144,9 +143,9 @@ static void add_end(struct supervision *s, json_t *lost)
     const char *host = event_text(lost, "host");
     int64_t pid = event_number(lost, "pid");
     const struct process_exit *process =
-        s->supervisor.policy.is_resident
-            ? exits_find(&s->detector.exits, host, pid)
-            : detector_await_end(&s->detector, host, pid, &s->mpirun.child);
+        s->task.supervisor.policy.is_resident
+            ? exits_find(&s->monitor.detector.exits, host, pid)
+            : detector_await_end(&s->monitor.detector, host, pid, &s->mpirun.child);
     if (process && !json_object_get(lost, "ended")) {
         exits_name(process, how, sizeof how);
         json_object_set_new(lost, "ended", json_string(how));
@@ -155,7 +154,7 @@ static void add_end(struct supervision *s, json_t *lost)
         return;
     json_t *extra = json_pack("{s:s, s:I, s:s}", "host", host, "pid", (json_int_t)pid, "how",
                               event_text(lost, "ended"));
-    rundir_event(s->settings->rundir, "ended", event_number(lost, "epoch"),
+    rundir_event(s->task.settings->rundir, "ended", event_number(lost, "epoch"),
                  event_number(lost, "step"), extra, NULL);
     json_decref(extra);
 }
@@ -170,86 +169,84 @@ static void notify_of_slow(struct supervision *s, const json_t *event)
     if (!is_news || clock_now_s() < s->chores.slow_quiet_s)
         return;
     s->chores.slow_quiet_s = clock_now_s() + apart_s;
-    notify_tell(s->settings->notify, &(struct notification){.event = "slow",
-                                                            .text = event_text(event, "text"),
-                                                            .step = event_number(event, "step"),
-                                                            .exit_code = -1});
+    task_notify(&s->task, "slow", event_text(event, "text"), NULL, event_number(event, "step"));
 }
 
 static void take_event(void *context, const json_t *logged)
 {
     struct supervision *s = context;
     const char *what = event_text(logged, "event");
-    if (!strcmp(what, "relaunch")) { /* starts.c has shown it already. */
-        health_see_event(s, logged);
+    if (!strcmp(what, "relaunch")) { /* actions.c has shown it already. */
+        health_see_event(&s->health, logged);
         return;
     }
     json_t *event = json_copy((json_t *)logged);
     if (!strcmp(what, "lost") && json_object_get(event, "host"))
         add_end(s, event);
     /* A replacement starts without a new mpirun. After the end, nobody would show the warning. */
-    if (!strcmp(what, "lost") && supervisor_is_running(&s->supervisor))
-        starts_look_at_files(s);
+    if (!strcmp(what, "lost") && supervisor_is_running(&s->task.supervisor))
+        actions_check_inputs(s);
     /* Timing comes first, because the line for an epoch shows how long the relaunch took. */
-    timing_see_event(s, event);
+    monitor_see_event(&s->monitor, event);
     if (!strcmp(what, "slow"))
         notify_of_slow(s, event);
-    losses_note(&s->losses, event);
-    requests_event(s, event);
-    health_see_event(s, event);
-    detector_event(&s->detector, event);
-    timing_show_event(s, event);
+    losses_note(&s->monitor.losses, event);
+    requests_event(&s->requests, event);
+    health_see_event(&s->health, event);
+    detector_event(&s->monitor.detector, event);
+    monitor_show_event(&s->monitor, event);
     json_decref(event);
 }
 
 void observe_files(struct supervision *s)
 {
-    watch_look(&s->watch, take_event, s);
-    s->result->has_progressed |= s->watch.stepped_at_s > 0;
+    watch_look(&s->task.watch, take_event, s);
+    s->task.result->has_progressed |= s->task.watch.stepped_at_s > 0;
     if (s->requests.yield.is_told) /* The file has the launcher's own status by now. */
-        s->watch.status = s->requests.yield.status;
+        s->task.watch.status = s->requests.yield.status;
 }
 
 static void show_status(struct supervision *s)
 {
-    if (!s->watch.seen)
+    if (!s->task.watch.seen)
         return;
-    timing_see_status(s);
+    monitor_see_status(&s->monitor);
     /* The first lineup must be shown before any progress. */
-    if (s->timing.has_epoch || clock_now_s() - s->timing.seen_s >= first_lineup_s)
-        s->settings->viewer->status(s->settings->viewer->context, &s->watch.status);
+    if (s->monitor.timing.has_epoch || clock_now_s() - s->monitor.timing.seen_s >= first_lineup_s)
+        s->task.settings->viewer->status(s->task.settings->viewer->context, &s->task.watch.status);
 }
 
 static bool have_all_left(struct supervision *s)
 {
     char who[160];
-    const struct exits *exits = &s->detector.exits;
-    detector_listen(&s->detector);
+    const struct exits *exits = &s->monitor.detector.exits;
+    detector_listen(&s->monitor.detector);
     return exits->count >= s->mpirun.rank_count && !exits_name_running(exits, who, sizeof who);
 }
 
 static void tell_progress(struct supervision *s)
 {
-    const struct run_status *status = &s->watch.status;
+    const struct run_status *status = &s->task.watch.status;
     struct task_progress progress = {
-        .has_status = s->watch.seen,
-        .has_opened = timing_has_opened(s),
-        .has_lineup = status->epoch > 0 || beats_epoch(s->detector.beats) > 0,
+        .has_status = s->task.watch.seen,
+        .has_opened = monitor_has_opened(&s->monitor),
+        .has_lineup = status->epoch > 0 || beats_epoch(s->monitor.detector.beats) > 0,
         .cannot_spawn = status->spawns_barred,
         .is_too_few = status->exit_code == EXIT_TOO_FEW,
         .is_resumable = status->exit_code == EXIT_RESUMABLE,
-        .have_all_left = s->supervisor.state == TASK_SETTLING && have_all_left(s),
+        .have_all_left = s->task.supervisor.state == TASK_SETTLING && have_all_left(s),
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
         .keeps_shards = status->keeps_shards,
         .least_workers = status->least_workers,
-        .leaves_until_s = s->timing.leaves_until_s};
+        .leaves_until_s = s->monitor.timing.leaves_until_s};
     progress.has_status &= status->epoch > 0 || status->exit_code >= 0;
-    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});
-    s->settings->allotment->min_workers = s->supervisor.policy.min_workers;
-    if (s->watch.complete)
-        supervise_tell_outcome(s, OUTCOME_COMPLETE);
-    if (s->watch.seen && status->exit_code > 0)
-        supervise_tell_outcome(s, OUTCOME_ENDED);
+    task_tell(&s->task,
+              (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});
+    s->task.settings->allotment->min_workers = s->task.supervisor.policy.min_workers;
+    if (s->task.watch.complete)
+        task_tell_outcome(&s->task, OUTCOME_COMPLETE);
+    if (s->task.watch.seen && status->exit_code > 0)
+        task_tell_outcome(&s->task, OUTCOME_ENDED);
 }
 
 /* ---- mpirun ---- */
@@ -259,70 +256,71 @@ static void tell_gone(struct supervision *s)
     const struct batch_system *batch = batch_now();
     bool awaits_news = mpirun_exited_with(&s->mpirun, 128 + SIGTERM) && batch && batch->listener &&
                        batch->listener->may_signal();
-    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_OUTCOME,
-                                                .outcome = OUTCOME_GONE,
-                                                .linger_s = awaits_news ? signal_news_s : 0});
+    task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_OUTCOME,
+                                                  .outcome = OUTCOME_GONE,
+                                                  .linger_s = awaits_news ? signal_news_s : 0});
 }
 
 /* The mpirun of Open MPI 6 may go on without a daemon, whose host is then of no use to it. */
 static void look_for_lost_daemons(struct supervision *s)
 {
-    for (struct place *place = s->places->list; place < s->places->list + s->places->count;
-         place++) {
+    for (struct place *place = s->task.places->list;
+         place < s->task.places->list + s->task.places->count; place++) {
         const char *name = *place->own_name ? place->own_name : place->host.name;
-        if (supervise_host(s, place)->state != HOST_WORKING || place->is_local ||
-            !detector_lost_host(&s->detector, name))
+        if (task_host(&s->task, place)->state != HOST_WORKING || place->is_local ||
+            !detector_lost_host(&s->monitor.detector, name))
             continue;
         places_refuse(place, "was lost");
-        tell_of_host(s, SUPERVISOR_HOST_FAILED, supervise_index(s, place));
+        tell_of_host(s, SUPERVISOR_HOST_FAILED, task_host_index(&s->task, place));
     }
 }
 
 /* Looks for every way in which the incarnation can fail. `is_gone` must be older than the last look
  * at the files, so that the files hold all that mpirun's processes wrote. */
-static void look_for_failure(struct supervision *s, bool is_gone, bool is_over)
+static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
 {
-    const struct stop_request *stop = &s->supervisor.stop;
-    beats_hurry(s->detector.beats,
+    const struct stop_request *stop = &s->task.supervisor.stop;
+    beats_hurry(s->monitor.detector.beats,
                 stop->is_asked && (stop->is_taken || clock_now_s() - stop->asked_s > 1));
-    bool is_cut_off =
-        detector_look(&s->detector, &s->watch.status, s->cause.cut_off, sizeof s->cause.cut_off);
-    timing_excuse_steps(s);
-    disk_full_look(s);
-    opening_look(s);
-    health_look(s, false);
-    rollback_look(s);
-    if (s->supervisor.policy.outlives_hosts && mpirun_lost_host(&s->mpirun))
+    bool is_cut_off = detector_look(&s->monitor.detector, &s->task.watch.status, s->task.cut_off,
+                                    sizeof s->task.cut_off);
+    monitor_look(&s->monitor);
+    health_look(&s->health, false);
+    rollback_look(&s->task);
+    if (s->task.supervisor.policy.outlives_hosts && mpirun_lost_host(&s->mpirun))
         look_for_lost_daemons(s);
-    if (*s->losses.poison)
-        supervise_tell_outcome(s, OUTCOME_POISON);
-    if (is_gone && !plain_waits(s))
+    if (*s->monitor.losses.poison)
+        task_tell_outcome(&s->task, OUTCOME_POISON);
+    if (is_gone && !plain_waits(&s->plain))
         tell_gone(s);
-    if (is_cut_off || is_over)
-        supervise_tell_outcome(s, OUTCOME_CUT_OFF);
-    if (timing_is_silent(s))
-        supervise_tell_outcome(s, OUTCOME_SILENT);
+    if (is_cut_off)
+        task_tell_outcome(&s->task, OUTCOME_CUT_OFF);
+    if (lingers &&
+        clock_now_s() > s->monitor.timing.leaves_until_s) /* A slow reader may take output. */
+        task_cut_off(&s->task, OUTCOME_CUT_OFF, "all ranks ended, and mpirun did not");
+    if (monitor_is_silent(&s->monitor))
+        task_tell_outcome(&s->task, OUTCOME_SILENT);
 }
 
 static void look_at_incarnation(struct supervision *s)
 {
     bool is_gone = s->mpirun.child.ended;
-    if (s->supervisor.state == TASK_SETTLING) {
+    if (s->task.supervisor.state == TASK_SETTLING) {
         observe_files(s);
     } else {
-        s->settings->viewer->turn(s->settings->viewer->context);
-        timing_excuse_pause(s);
-        bool is_over = plain_turn(s, is_gone);
+        s->task.settings->viewer->turn(s->task.settings->viewer->context);
+        monitor_excuse_pause(&s->monitor);
+        bool lingers = plain_turn(&s->plain, &s->monitor.detector.exits, is_gone);
         observe_files(s);
         show_status(s);
-        host_changes_look(s);
-        joins_look(s, false);
-        requests_look_for_early_stop(s);
-        look_for_failure(s, is_gone, is_over);
+        host_changes_look(&s->task, &s->host_watch);
+        joins_look(&s->joins, false);
+        requests_look_for_early_stop(&s->requests);
+        look_for_failure(s, is_gone, lingers);
     }
     tell_progress(s);
     if (is_gone)
-        supervise_tell_type(s, SUPERVISOR_MPIRUN_EXITED);
+        task_tell_type(&s->task, SUPERVISOR_MPIRUN_EXITED);
 }
 
 /* No controller runs, so the launcher answers requests itself. Another launcher may take the task
@@ -330,13 +328,13 @@ static void look_at_incarnation(struct supervision *s)
 static void look_while_waiting(struct supervision *s)
 {
     struct error error;
-    if (rundir_check_fence(s->settings->rundir, &error) == ONWARD_ERR_FENCED)
-        supervise_fail(s, &error);
-    if (s->supervisor.state != TASK_WAITING_FOR_HOSTS)
+    if (rundir_check_fence(s->task.settings->rundir, &error) == ONWARD_ERR_FENCED)
+        task_fail(&s->task, &error);
+    if (s->task.supervisor.state != TASK_WAITING_FOR_HOSTS)
         return;
-    host_changes_look(s);
-    joins_look(s, false);
-    requests_answer_while_waiting(s);
+    host_changes_look(&s->task, &s->host_watch);
+    joins_look(&s->joins, false);
+    requests_answer_while_waiting(&s->requests);
 }
 
 static void reap(struct supervision *s)
@@ -345,18 +343,18 @@ static void reap(struct supervision *s)
     for (pid_t pid; (pid = child_reap_any(&status)) > 0;)
         if (!mpirun_take_exit(&s->mpirun, pid, status) &&
             !mpirun_take_exit(&s->standby, pid, status))
-            keepers_take_exit(&s->keepers, pid, status);
+            keepers_take_exit(&s->task.keepers, pid, status);
 }
 
 static void do_chores(struct supervision *s)
 {
     char text[PATH_MAX];
-    rundir_live(s->settings->rundir);
-    if (notify_has_failed(s->settings->notify, text, sizeof text))
-        supervise_warn(s, text);
+    rundir_live(s->task.settings->rundir);
+    if (notify_has_failed(s->task.settings->notify, text, sizeof text))
+        task_warn(&s->task, text);
     if (clock_now_s() < s->chores.metrics_s)
         return;
-    bool is_written = prometheus_write(s->settings->rundir, NULL);
+    bool is_written = prometheus_write(s->task.settings->rundir, NULL);
     s->chores.metrics_s = clock_now_s() + (is_written ? metrics_s : no_metrics_s);
 }
 
@@ -378,14 +376,14 @@ static void pump_output(struct supervision *s)
     mpirun_pump(&s->mpirun);
     was_behind |= clock_now_s() - begin_s > long_wait_s;
     if ((was_behind || has_backlog(&s->mpirun)) &&
-        s->timing.leaves_until_s < clock_now_s() + backlog_s)
-        s->timing.leaves_until_s = clock_now_s() + backlog_s;
+        s->monitor.timing.leaves_until_s < clock_now_s() + backlog_s)
+        s->monitor.timing.leaves_until_s = clock_now_s() + backlog_s;
 }
 
 /* The keepers' beats wake the launcher often, so the files are read only once in a turn. */
 void observe(struct supervision *s)
 {
-    const struct supervisor *supervisor = &s->supervisor;
+    const struct supervisor *supervisor = &s->task.supervisor;
     bool hands_over = supervisor->state == TASK_YIELDING && supervisor->changeover.has_standby;
     int turn_ms = hands_over ? HANDOVER_TURN_MS : TURN_MS;
     struct pollfd fds[] = {{s->signals.fd, POLLIN, 0},
@@ -394,21 +392,21 @@ void observe(struct supervision *s)
                            {s->standby.child.output, POLLIN, 0},
                            {s->standby.child.error_output, POLLIN, 0}};
     bool had_ended = s->mpirun.child.ended;
-    keepers_wait(&s->keepers, fds, sizeof fds / sizeof *fds, turn_ms);
-    signals_look(s);
+    keepers_wait(&s->task.keepers, fds, sizeof fds / sizeof *fds, turn_ms);
+    signals_look(&s->signals);
     reap(s);
     pump_output(s);
     mpirun_pump(&s->standby);
-    requests_look_at_batch(s);
-    leadership_look(s);
-    growth_look(s);
+    signals_look_at_batch(&s->task);
+    leadership_look(&s->leadership);
+    growth_look(&s->growth);
     if (s->standby.child.pid > 0 && (s->standby.child.ended || mpirun_gives_up(&s->standby)))
-        supervise_tell_type(s, SUPERVISOR_STANDBY_FAILED);
+        task_tell_type(&s->task, SUPERVISOR_STANDBY_FAILED);
     /* mpirun takes up to a second from its report of a lost host to its end. */
     bool gives_up = supervisor_is_running(supervisor) && !supervisor->policy.outlives_hosts &&
-                    !s->plain.settings && mpirun_gives_up(&s->mpirun);
+                    !s->task.settings->plain && mpirun_gives_up(&s->mpirun);
     if (gives_up)
-        supervise_tell_outcome(s, OUTCOME_GONE);
+        task_tell_outcome(&s->task, OUTCOME_GONE);
     if (clock_now_s() < s->chores.look_s && s->mpirun.child.ended == had_ended && !hands_over &&
         !gives_up)
         return;

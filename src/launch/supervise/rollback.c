@@ -2,43 +2,44 @@
 #include "launch/supervise/rollback.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "launch/follow/event.h"
 #include "launch/supervise/last_step.h"
-#include "launch/supervise/supervision.h"
 #include "store/checkpoint/checkpoint.h"
 #include "store/rundir/run_file.h"
 
 static const char file_name[] = "evidence/rollback";
 
-void rollback_look(struct supervision *s)
+void rollback_look(struct task *task)
 {
-    json_t *wish = run_file_load(rundir_path(s->settings->rundir), file_name);
+    json_t *wish = run_file_load(rundir_path(task->settings->rundir), file_name);
     if (wish) {
-        snprintf(s->cause.cut_off, sizeof s->cause.cut_off,
+        snprintf(task->cut_off, sizeof task->cut_off,
                  "the steps from %lld on are done again, since a worker was outvoted",
                  event_number(wish, "step"));
-        supervise_tell_outcome(s, OUTCOME_CUT_OFF);
+        task_tell_outcome(task, OUTCOME_CUT_OFF);
     }
     json_decref(wish);
 }
 
-int rollback_carry_out(struct supervision *s, struct error *error)
+int rollback_carry_out(struct task *task, struct error *error)
 {
     char path[PATH_MAX + sizeof file_name];
-    const char *run = rundir_path(s->settings->rundir);
+    const char *run = rundir_path(task->settings->rundir);
     json_t *wish = run_file_load(run, file_name);
     if (!wish)
         return ONWARD_OK;
     int64_t step = event_number(wish, "step");
     json_decref(wish);
     snprintf(path, sizeof path, "%s/%s", run, file_name);
-    int code = rundir_check_fence(s->settings->rundir, error);
+    int code = rundir_check_fence(task->settings->rundir, error);
     if (code == ONWARD_OK)
-        code = checkpoint_undo_after(run, step, s->incarnation, &s->starts.best_checkpoint, error);
+        code = checkpoint_undo_after(run, step, task->incarnation, &task->starts.best_checkpoint,
+                                     error);
     if (code == ONWARD_OK)
-        last_step_discard(s);
+        last_step_discard(task);
     if (code == ONWARD_OK && unlink(path) != 0)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     return code;

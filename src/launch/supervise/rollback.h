@@ -6,13 +6,11 @@
 #ifndef LAUNCH_ROLLBACK_H
 #define LAUNCH_ROLLBACK_H
 
-#include "base/error.h"
-
-struct supervision;
+#include "launch/task/task.h"
 
 /* Ends the incarnation if the workers wait for that. */
-void rollback_look(struct supervision *s);
+void rollback_look(struct task *task);
 /* Call this while no controller runs. */
-int rollback_carry_out(struct supervision *s, struct error *error);
+int rollback_carry_out(struct task *task, struct error *error);
 
 #endif

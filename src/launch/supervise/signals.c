@@ -2,6 +2,7 @@
 #include "launch/supervise/signals.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -9,7 +10,6 @@
 #include "base/portable.h"
 #include "base/signal_handler.h"
 #include "launch/batch/batch.h"
-#include "launch/supervise/supervision.h"
 
 /* A person does not press Ctrl-C twice within this time. */
 static const double same_interrupt_s = 0.3;
@@ -36,50 +36,108 @@ int signals_open(struct signals *signals, struct error *error)
 void signals_close(struct signals *signals)
 {
     /* A repeated warning must not cut the report and the requeue short. */
-    if (signals->number && signals->number != SIGINT)
-        sigaddset(&signals->before, signals->number);
+    if (signals->task->result->signal && signals->task->result->signal != SIGINT)
+        sigaddset(&signals->before, signals->task->result->signal);
     if (signals->fd > 0)
         close(signals->fd);
     signals->fd = 0;
     sigprocmask(SIG_SETMASK, &signals->before, NULL);
 }
 
-void signals_take(struct supervision *s, int number)
+static void ask_for_stop(struct task *task, int number)
 {
-    if (s->signals.number)
+    if (task->result->signal)
         return;
-    s->signals.number = number;
-    supervise_tell(s, (struct supervisor_event){.type = SUPERVISOR_STOP, .flag = true});
-    supervise_say(s, "onward: SIG%s: asked the task to stop, with a checkpoint; Ctrl-C %s kills it",
-                  portable_signal_name(number), number == SIGINT ? "once more" : "twice");
+    task->result->signal = number;
+    task_tell(task, (struct supervisor_event){.type = SUPERVISOR_STOP, .flag = true});
+    task_say(task, "onward: SIG%s: asked the task to stop, with a checkpoint; Ctrl-C %s kills it",
+             portable_signal_name(number), number == SIGINT ? "once more" : "twice");
 }
 
-static void count_interrupt(struct supervision *s)
+static void count_interrupt(struct signals *signals)
 {
-    double now_s = clock_now_s(), last_s = s->signals.interrupt_s;
+    double now_s = clock_now_s(), last_s = signals->interrupt_s;
     if (last_s > 0 && now_s - last_s > same_interrupt_s)
-        supervise_tell_type(s, SUPERVISOR_INTERRUPT);
-    s->signals.interrupt_s = now_s;
+        task_tell_type(signals->task, SUPERVISOR_INTERRUPT);
+    signals->interrupt_s = now_s;
 }
 
 /* A plain program writes its own restart files, often on one of these signals. */
-static bool is_for_ranks(const struct supervision *s, int number)
+static bool is_for_ranks(const struct task *task, int number)
 {
     const struct batch_system *batch = batch_now();
-    return s->plain.settings && (number == SIGUSR1 || number == SIGUSR2) &&
+    return task->settings->plain && (number == SIGUSR1 || number == SIGUSR2) &&
            !(batch && number == batch->limit_signal);
 }
 
-void signals_look(struct supervision *s)
+void signals_look(struct signals *signals)
 {
     struct signalfd_siginfo info;
-    while (read(s->signals.fd, &info, sizeof info) == (ssize_t)sizeof info) {
+    while (read(signals->fd, &info, sizeof info) == (ssize_t)sizeof info) {
         if (info.ssi_signo == SIGINT)
-            count_interrupt(s);
-        if (is_for_ranks(s, (int)info.ssi_signo))
-            keepers_tell_all(&s->keepers, json_pack("{s:s, s:i}", "order", "signal", "number",
-                                                    (int)info.ssi_signo));
+            count_interrupt(signals);
+        if (is_for_ranks(signals->task, (int)info.ssi_signo))
+            keepers_tell_all(&signals->task->keepers, json_pack("{s:s, s:i}", "order", "signal",
+                                                                "number", (int)info.ssi_signo));
         else if (info.ssi_signo != SIGCHLD)
-            signals_take(s, (int)info.ssi_signo);
+            ask_for_stop(signals->task, (int)info.ssi_signo);
     }
+}
+
+/* ---- news of the batch system ---- */
+
+static const struct batch_listener *find_listener(void)
+{
+    return batch_now() ? batch_now()->listener : NULL;
+}
+
+void signals_stop_listening(struct signals *signals)
+{
+    if (signals->is_listening)
+        find_listener()->stop();
+    signals->is_listening = false;
+}
+
+/* The listener runs on the first two hosts of the job, and starts again only if they change. */
+void signals_listen(struct signals *signals)
+{
+    struct task *task = signals->task;
+    const struct batch_listener *listener = find_listener();
+    uint32_t hosts[2] = {0, 0}, count = 0;
+    for (uint32_t i = 0; i < task->places->count && count < 2; i++)
+        if (task->places->list[i].usable && !task->places->list[i].job[0])
+            hosts[count++] = i + 1;
+    if (!listener || task->places->is_alone ||
+        (signals->is_listening && !memcmp(hosts, signals->heard_on, sizeof hosts)))
+        return;
+    signals_stop_listening(signals);
+    listener->start(task->places, task->settings->job.give_back,
+                    !task->supervisor.policy.has_lease);
+    memcpy(signals->heard_on, hosts, sizeof hosts);
+    signals->is_listening = true;
+}
+
+/* Such a signal ends mpirun's daemons. Until mpirun noticed that, the workers of the launcher's
+ * host would train on alone, and leave the other programs and their shards behind. */
+static void take_signal_of_steps(struct task *task, int number)
+{
+    const struct supervisor *supervisor = &task->supervisor;
+    ask_for_stop(task, number);
+    if (!supervisor->policy.is_resident || task->places->count == 1 ||
+        supervisor->stop.restarts > 0 || !supervisor_is_running(supervisor) ||
+        !supervisor->run.progress.has_lineup)
+        return;
+    task_cut_off(task, OUTCOME_CUT_OFF, "the job's steps were signalled");
+}
+
+void signals_look_at_batch(struct task *task)
+{
+    const struct batch_listener *listener = find_listener();
+    struct batch_news item;
+    while (listener && listener->take(&item))
+        if (item.signal)
+            take_signal_of_steps(task, item.signal);
+        else
+            task_put_host_request(task, item.drains ? "drain" : "undrain", item.host,
+                                  batch_now()->name);
 }

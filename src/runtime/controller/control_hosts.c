@@ -1,7 +1,7 @@
 /* control_hosts.c - see control_hosts.h.
  *
  * mpirun knows an added host only after a restart. The launcher makes an orderly restart once the
- * host has answered (launch/supervise/move.c). Until then the host is not in the table that tells
+ * host has answered (core/supervisor/plan.c). Until then the host is not in the table that tells
  * the controller where it can spawn. Once the table has changed, every opening carries it to all
  * members, so that a new controller knows it.
  *

@@ -10,7 +10,7 @@
  * always does. A spawn onto a host outside the job (PMIX_ADD_HOST) hangs or is the last that works.
  * If one of several processes spawned in one call is lost, no process can join any more. The
  * controller therefore fills only its own host's slots, one at a time. For other hosts, the
- * launcher makes an orderly restart (launch/supervise/move.c). */
+ * launcher makes an orderly restart (core/supervisor/plan.c). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

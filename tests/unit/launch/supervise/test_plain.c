@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "host/rank/ranks.h"
+#include "launch/plain/restart_file.h"
 #include "launch/programs/library_use.h"
-#include "launch/supervise/restart_file.h"
-#include "launch/supervise/supervision.h"
+#include "launch/supervise/cause.h"
 #include "run_suite.h"
 #include "store/io/file.h"
 
@@ -153,26 +153,31 @@ END_TEST
 /* Each start fails after 62 s, and the program has no restart files. */
 START_TEST(a_late_failure_earns_a_restart_only_if_a_host_was_lost)
 {
-    static struct supervision s;
+    static struct task task;
+    static struct mpirun mpirun;
+    static struct monitor monitor = {.task = &task, .mpirun = &mpirun};
+    const struct plain_settings settings = {.final_statuses = ""};
+    struct plain plain = {.task = &task, .mpirun = &mpirun, .settings = &settings, .opened = true};
+    struct cause cause = {
+        .task = &task, .monitor = &monitor, .yield = &(struct yield){.cause = ""}};
     bool has_lost_host = _i == 1;
     struct budget budget = {.max = 1};
-    s.plain =
-        (struct plain){.settings = &(struct plain_settings){.final_statuses = ""}, .opened = true};
-    s.timing = (struct timing){.seen_s = 0.001, .down_s = 62};
-    s.watch.seen = true;
-    s.supervisor.run.outcome = OUTCOME_ENDED;
-    strcpy(s.cause.lost_host, has_lost_host ? "host n1 was silent" : "");
-    s.detector.beats = beats_create(&(struct beats_settings){.detect_s = 5, .host = "n0"});
-    s.places = &(struct places){.is_alone = true};
-    s.settings = &(struct supervise_settings){.detect_s = 5};
-    read_ranks(&s.plain.ranks, 1, "ended 0 3 0 1000\n", "");
+    monitor.plain = &plain;
+    monitor.timing = (struct timing){.seen_s = 0.001, .down_s = 62};
+    monitor.detector.beats = beats_create(&(struct beats_settings){.detect_s = 5, .host = "n0"});
+    task.watch.seen = true;
+    task.supervisor.run.outcome = OUTCOME_ENDED;
+    task.places = &(struct places){.is_alone = true};
+    task.settings = &(struct supervise_settings){.detect_s = 5, .plain = &settings};
+    strcpy(cause.lost_host, has_lost_host ? "host n1 was silent" : "");
+    read_ranks(&plain.ranks, 1, "ended 0 3 0 1000\n", "");
     budget_take(&budget);
-    struct aftermath aftermath = cause_weigh(&s);
+    struct aftermath aftermath = cause_weigh(&cause);
     budget_account(&budget, aftermath.step, -1, aftermath.ran_s);
     ck_assert_int_eq(budget_allows(&budget), has_lost_host);
     ck_assert_int_eq(budget.stuck, 0);
-    ranks_clear(&s.plain.ranks);
-    beats_destroy(s.detector.beats);
+    ranks_clear(&plain.ranks);
+    beats_destroy(monitor.detector.beats);
 }
 END_TEST
 

@@ -1,5 +1,5 @@
 /* plain.c - see plain.h. */
-#include "launch/supervise/plain.h"
+#include "launch/plain/plain.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,15 +12,21 @@
 #include "base/clock.h"
 #include "base/say.h"
 #include "launch/mpirun/exit_status.h"
-#include "launch/supervise/restart_file.h"
-#include "launch/supervise/supervision.h"
+#include "launch/plain/restart_file.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir_completion.h"
 #include "store/rundir/rundir_request.h"
 
-static const double look_every_s = 0.2, report_limit_s = 3;
+static const double look_every_s = 0.2, report_limit_s = 3, default_end_limit_s = 5;
 /* A run of this length is not taken for stuck if no restart files exist. */
 static const double long_run_s = 60;
+
+/* How long the record of the end waits for room. If it is never written, a resume makes up for it.
+ */
+static double end_limit_s(const struct task *task)
+{
+    return task->settings->wait_s > 0 ? task->settings->wait_s : default_end_limit_s;
+}
 
 static int set(const char *name, const char *value, struct error *error)
 {
@@ -31,18 +37,18 @@ static int set(const char *name, const char *value, struct error *error)
 
 /* Leaves out the restart files that were there before the task. Their time is stored for a resume.
  */
-static int exclude_older_files(struct supervision *s, struct error *error)
+static int exclude_older_files(struct plain *plain, struct error *error)
 {
-    struct restart_files *files = &s->plain.files;
+    struct restart_files *files = &plain->files;
     char path[PATH_MAX], newest[PATH_MAX], text[32];
-    int code =
-        file_join(path, sizeof path, rundir_path(s->settings->rundir), "restart-after", error);
+    int code = file_join(path, sizeof path, rundir_path(plain->task->settings->rundir),
+                         "restart-after", error);
     FILE *stored = code == ONWARD_OK ? fopen(path, "re") : NULL;
     if (stored) {
         files->after_ns = fgets(text, sizeof text, stored) ? strtoll(text, NULL, 10) : 0;
         fclose(stored);
     }
-    if (code != ONWARD_OK || s->incarnation > 1 ||
+    if (code != ONWARD_OK || plain->task->incarnation > 1 ||
         restart_file_pick(files, 0, newest, sizeof newest) == 0)
         return code;
     int64_t newest_ns = restart_file_newest_ns(files);
@@ -57,19 +63,18 @@ static int exclude_older_files(struct supervision *s, struct error *error)
     return file_replace(path, text, strlen(text), error);
 }
 
-int plain_open(struct supervision *s, struct error *error)
+int plain_open(struct plain *plain, struct error *error)
 {
-    struct plain *plain = &s->plain;
     char directory[PATH_MAX];
-    plain->settings = s->settings->plain;
+    plain->settings = plain->task->settings->plain;
     if (!plain->settings)
         return ONWARD_OK;
-    if (s->incarnation == 1 && access(plain->settings->done_file, F_OK) == 0)
+    if (plain->task->incarnation == 1 && access(plain->settings->done_file, F_OK) == 0)
         return error_set(error, ONWARD_ERR_INPUT,
                          "--done-file %s: is there already: expected none before the first start",
                          plain->settings->done_file);
-    int code =
-        file_join(directory, sizeof directory, rundir_path(s->settings->rundir), "restart", error);
+    int code = file_join(directory, sizeof directory, rundir_path(plain->task->settings->rundir),
+                         "restart", error);
     if (code == ONWARD_OK)
         code = file_make_directories(directory, error);
     if (code == ONWARD_OK)
@@ -79,7 +84,7 @@ int plain_open(struct supervision *s, struct error *error)
                  plain->settings->restart_file);
     else
         restart_file_all_in(directory, plain->files.pattern, sizeof plain->files.pattern);
-    return code == ONWARD_OK ? exclude_older_files(s, error) : code;
+    return code == ONWARD_OK ? exclude_older_files(plain, error) : code;
 }
 
 void plain_close(struct plain *plain)
@@ -107,21 +112,20 @@ static int choose(struct plain *plain, int64_t incarnation, struct error *error)
     return code;
 }
 
-int plain_prepare(struct supervision *s, int64_t incarnation, struct error *error)
+int plain_prepare(struct plain *plain, int64_t incarnation, struct error *error)
 {
-    struct plain *plain = &s->plain;
     if (!plain->settings)
         return ONWARD_OK;
     ranks_clear(&plain->ranks);
     plain->opened = plain->stops = plain->no_room = false;
     plain->look_s = plain->ended_s = 0;
-    plain->files.rank_count = s->settings->allotment->rank_count;
+    plain->files.rank_count = plain->task->settings->allotment->rank_count;
     plain->newest_ns = restart_file_newest_ns(&plain->files);
     restart_file_newest_sum(&plain->files, plain->newest_sum, sizeof plain->newest_sum);
-    int code = ranks_init(&plain->ranks, s->settings->allotment->rank_count, error);
+    int code = ranks_init(&plain->ranks, plain->task->settings->allotment->rank_count, error);
     if (code == ONWARD_OK)
-        code = ranks_directory(rundir_path(s->settings->rundir), incarnation, plain->directory,
-                               sizeof plain->directory, error);
+        code = ranks_directory(rundir_path(plain->task->settings->rundir), incarnation,
+                               plain->directory, sizeof plain->directory, error);
     if (code == ONWARD_OK)
         code = file_make_directories(plain->directory, error);
     if (code != ONWARD_OK && rundir_may_recover(error))
@@ -130,10 +134,10 @@ int plain_prepare(struct supervision *s, int64_t incarnation, struct error *erro
 }
 
 /* Returns the seconds that the task has run, including earlier incarnations. */
-static int64_t run_s(const struct supervision *s)
+static int64_t run_s(const struct plain *plain)
 {
-    const struct plain *plain = &s->plain;
-    return s->starts.best_step + (plain->opened ? (int64_t)(clock_now_s() - plain->opened_s) : 0);
+    return plain->task->starts.best_step +
+           (plain->opened ? (int64_t)(clock_now_s() - plain->opened_s) : 0);
 }
 
 static json_t *host_names(const struct places *places)
@@ -146,12 +150,12 @@ static json_t *host_names(const struct places *places)
     return names;
 }
 
-static void write_members(struct supervision *s)
+static void write_members(struct plain *plain)
 {
-    const struct ranks *ranks = &s->plain.ranks;
+    const struct ranks *ranks = &plain->ranks;
     struct run_members members = {.epoch = 1, .count = ranks->count};
     members.list = calloc(ranks->count, sizeof *members.list);
-    members.host_names = host_names(&s->settings->allotment->places);
+    members.host_names = host_names(&plain->task->settings->allotment->places);
     for (uint32_t i = 0; members.list && i < ranks->count; i++) {
         struct run_member *member = &members.list[i];
         *member = (struct run_member){
@@ -159,40 +163,40 @@ static void write_members(struct supervision *s)
         snprintf(member->role, sizeof member->role, "worker");
         snprintf(member->host, sizeof member->host, "%s", ranks->list[i].host);
     }
-    s->plain.members_unwritten =
-        !members.list || rundir_write_members(s->settings->rundir, &members, NULL) != ONWARD_OK;
+    plain->members_unwritten = !members.list || rundir_write_members(plain->task->settings->rundir,
+                                                                     &members, NULL) != ONWARD_OK;
     run_members_clear(&members);
 }
 
-static void write_status(struct supervision *s, const char *state, int exit_code, const char *text)
+static void write_status(struct plain *plain, const char *state, int exit_code, const char *text)
 {
-    const struct plain *plain = &s->plain;
-    struct run_status status = {.incarnation = s->incarnation,
+    struct task *task = plain->task;
+    struct run_status status = {.incarnation = task->incarnation,
                                 .epoch = 1,
-                                .step = run_s(s),
+                                .step = run_s(plain),
                                 .step_count = RUNDIR_ENDLESS_STEPS,
                                 .checkpoint_step = -1,
                                 .workers = plain->ranks.count,
                                 .members = plain->ranks.count,
                                 .pace.eta_s = -1,
                                 .stop_in_s = -1,
-                                .detect_s = s->settings->detect_s,
+                                .detect_s = task->settings->detect_s,
                                 .pid = getpid(),
                                 .exit_code = exit_code};
     snprintf(status.state, sizeof status.state, "%s", state);
     snprintf(status.text, sizeof status.text, "%s", text);
     gethostname(status.host, sizeof status.host - 1);
     struct error error = {.errno_value = 0};
-    int code = rundir_write_status(s->settings->rundir, &status, &error);
+    int code = rundir_write_status(task->settings->rundir, &status, &error);
     if (code == ONWARD_OK && plain->members_unwritten)
-        write_members(s);
-    s->plain.disk_errno = error.errno_value;
-    s->watch.changed_s = clock_now_s(); /* A full disk must not look like a silent controller. */
+        write_members(plain);
+    plain->disk_errno = error.errno_value;
+    task->watch.changed_s = clock_now_s(); /* A full disk must not look like a silent controller. */
 }
 
-static void tell(struct supervision *s, const char *event, json_t *extra)
+static void tell(struct plain *plain, const char *event, json_t *extra)
 {
-    rundir_event(s->settings->rundir, event, 1, run_s(s), extra, NULL);
+    rundir_event(plain->task->settings->rundir, event, 1, run_s(plain), extra, NULL);
     json_decref(extra);
 }
 
@@ -209,40 +213,38 @@ static json_t *ranks_of_hosts(const struct ranks *ranks)
 }
 
 /* Logs the start of the program, once all ranks have begun. */
-static void open_epoch(struct supervision *s)
+static void open_epoch(struct plain *plain)
 {
-    struct plain *plain = &s->plain;
     plain->opened = true;
     plain->opened_s = clock_now_s();
-    write_members(s);
-    tell(s, "start",
+    write_members(plain);
+    tell(plain, "start",
          json_pack("{s:s, s:i, s:s}", "program", "plain", "members", (int)plain->ranks.count,
                    "inject", ""));
-    tell(s, "epoch",
+    tell(plain, "epoch",
          json_pack("{s:i, s:o, s:s, s:f, s:i, s:I, s:s, s:s}", "workers", (int)plain->ranks.count,
                    "hosts", ranks_of_hosts(&plain->ranks), "cause", "start", "stall_s", 0.0,
-                   "steps_lost", 0, "resume_step", (json_int_t)s->starts.best_step, "source",
-                   "program", "runs", plain->runs));
-    write_status(s, "running", -1, "");
+                   "steps_lost", 0, "resume_step", (json_int_t)plain->task->starts.best_step,
+                   "source", "program", "runs", plain->runs));
+    write_status(plain, "running", -1, "");
 }
 
 /* mpirun forwards SIGUSR2 to all ranks (rank_main.c). A program that has not fully started has
  * nothing to save, so it gets no time to stop. */
-static void ask_to_stop(struct supervision *s)
+static void ask_to_stop(struct plain *plain)
 {
-    struct plain *plain = &s->plain;
     if (plain->stops)
         return;
     plain->stops = true;
-    plain->stop_deadline_s = clock_now_s() + (plain->opened ? s->settings->stop_s : 0);
-    if (plain->opened && s->mpirun.child.pid > 0 && !s->mpirun.child.ended)
-        kill(s->mpirun.child.pid, SIGUSR2);
+    plain->stop_deadline_s = clock_now_s() + (plain->opened ? plain->task->settings->stop_s : 0);
+    if (plain->opened && plain->mpirun->child.pid > 0 && !plain->mpirun->child.ended)
+        kill(plain->mpirun->child.pid, SIGUSR2);
 }
 
-static void take_requests(struct supervision *s)
+static void take_requests(struct plain *plain)
 {
     struct run_request request;
-    while (requests_take(s, &request)) {
+    while (task_take_request(plain->task, &request)) {
         bool accepted = !strcmp(request.request, "stop") || !strcmp(request.request, "restart");
         json_t *extra = json_pack("{s:s, s:s, s:s, s:b}", "request", request.request, "name",
                                   request.name, "by", request.by, "accepted", accepted);
@@ -250,83 +252,77 @@ static void take_requests(struct supervision *s)
             json_object_set_new(extra, "reason",
                                 json_string("the program does not use libonward: stop it, and "
                                             "resume it with other hosts or another -n"));
-        tell(s, "request", extra);
+        tell(plain, "request", extra);
         if (accepted)
-            ask_to_stop(s);
+            ask_to_stop(plain);
     }
 }
 
-static bool is_done(const struct supervision *s)
+static bool is_done(const struct plain *plain)
 {
-    const struct plain *plain = &s->plain;
     if (*plain->settings->done_file)
         return access(plain->settings->done_file, F_OK) == 0;
-    bool ends_well = s->mpirun.error_output.has_abort && mpirun_exited_with(&s->mpirun, 0) &&
-                     !mpirun_lost_host(&s->mpirun); /* by MPI_Abort with the code 0 */
+    bool ends_well = plain->mpirun->error_output.has_abort &&
+                     mpirun_exited_with(plain->mpirun, 0) &&
+                     !mpirun_lost_host(plain->mpirun); /* by MPI_Abort with the code 0 */
     return !plain->stops && (plain->ranks.succeeded == plain->ranks.count || ends_well);
 }
 
-static void complete(struct supervision *s)
+static void complete(struct plain *plain)
 {
-    struct run_completion completion = {.incarnation = s->incarnation,
+    struct run_completion completion = {.incarnation = plain->task->incarnation,
                                         .epoch = 1,
-                                        .step = run_s(s),
-                                        .seconds = clock_now_s() - s->plain.opened_s};
+                                        .step = run_s(plain),
+                                        .seconds = clock_now_s() - plain->opened_s};
     struct error error = {.errno_value = 0};
-    bool was_told = s->plain.no_room;
-    int code = rundir_write_completion(s->settings->rundir, &completion, &error);
-    s->plain.no_room = code != ONWARD_OK && rundir_may_recover(&error);
-    s->plain.disk_errno = error.errno_value;
+    bool was_told = plain->no_room;
+    int code = rundir_write_completion(plain->task->settings->rundir, &completion, &error);
+    plain->no_room = code != ONWARD_OK && rundir_may_recover(&error);
+    plain->disk_errno = error.errno_value;
     if (code != ONWARD_OK && !was_told)
-        tell(s, "warning", json_pack("{s:s}", "text", error.text));
+        tell(plain, "warning", json_pack("{s:s}", "text", error.text));
     if (code != ONWARD_OK)
         return;
-    tell(s, "complete", json_pack("{s:s}", "text", ""));
-    write_status(s, "complete", 0, "");
+    tell(plain, "complete", json_pack("{s:s}", "text", ""));
+    write_status(plain, "complete", 0, "");
 }
 
-static void stop(struct supervision *s)
+static void stop(struct plain *plain)
 {
     static const char text[] = "stopped as asked";
-    tell(s, "stopped", json_pack("{s:s}", "text", text));
-    write_status(s, "stopped", EXIT_RESUMABLE, text);
+    tell(plain, "stopped", json_pack("{s:s}", "text", text));
+    write_status(plain, "stopped", EXIT_RESUMABLE, text);
 }
 
-/* Handles the end of all ranks or of mpirun. Returns true if mpirun lingers and must be killed. */
-static bool conclude(struct supervision *s, bool is_gone)
+/* Handles the end of all ranks or of mpirun. Returns true if mpirun lingers. */
+static bool conclude(struct plain *plain, bool is_gone)
 {
-    struct plain *plain = &s->plain;
     double now_s = clock_now_s();
     if (plain->ended_s == 0)
         plain->ended_s = now_s;
-    if (is_done(s))
-        complete(s);
+    if (is_done(plain))
+        complete(plain);
     else if (plain->stops)
-        stop(s);
-    else if (!is_gone && now_s > plain->ended_s + s->settings->settle_s &&
-             now_s > s->timing.leaves_until_s /* a slow reader may still take output */) {
-        snprintf(s->cause.cut_off, sizeof s->cause.cut_off, "all ranks ended, and mpirun did not");
-        return true;
-    }
+        stop(plain);
+    else
+        return !is_gone && now_s > plain->ended_s + plain->task->settings->settle_s;
     return false;
 }
 
-static void watch_time(struct supervision *s)
+static void watch_time(struct plain *plain)
 {
-    struct plain *plain = &s->plain;
     double end_time_s = plain->settings->end_time_s;
-    if (end_time_s > 0 && (double)time(NULL) > end_time_s - s->settings->stop_s)
-        ask_to_stop(s);
+    if (end_time_s > 0 && (double)time(NULL) > end_time_s - plain->task->settings->stop_s)
+        ask_to_stop(plain);
     if (plain->stops && clock_now_s() > plain->stop_deadline_s) {
-        mpirun_kill(&s->mpirun, &s->standby);
-        stop(s);
+        mpirun_kill(plain->mpirun, 0);
+        stop(plain);
     }
 }
 
 /* The notices supply the starts and exits that ranks could not write to the run directory. */
-static void add_notices(struct supervision *s)
+static void add_notices(struct plain *plain, const struct exits *exits)
 {
-    const struct exits *exits = &s->detector.exits;
     double now_s = clock_now_s(), since_1970_s = clock_since_1970_s();
     for (uint32_t i = 0; i < exits->count; i++) {
         const struct process_exit *process = &exits->list[i];
@@ -339,48 +335,46 @@ static void add_notices(struct supervision *s)
         how.ended_us = (int64_t)((since_1970_s - (now_s - process->ended_s)) * 1e6);
         snprintf(how.host, sizeof how.host, "%s", notice->host);
         if (notice->rank >= 0)
-            ranks_add(&s->plain.ranks, (uint32_t)notice->rank, &how);
+            ranks_add(&plain->ranks, (uint32_t)notice->rank, &how);
     }
 }
 
-bool plain_turn(struct supervision *s, bool is_gone)
+bool plain_turn(struct plain *plain, const struct exits *exits, bool is_gone)
 {
-    struct plain *plain = &s->plain;
     double now_s = clock_now_s();
     if (!plain->settings || (now_s < plain->look_s && !is_gone))
         return false;
     plain->look_s = now_s + look_every_s;
     /* A read error is ignored, because the next turn reads again. */
     ranks_read(&plain->ranks, plain->directory, NULL);
-    add_notices(s);
+    add_notices(plain, exits);
     if (!plain->opened && plain->ranks.begun == plain->ranks.count)
-        open_epoch(s);
-    take_requests(s);
+        open_epoch(plain);
+    take_requests(plain);
     if (is_gone || plain->ranks.ended == plain->ranks.count)
-        return conclude(s, is_gone);
+        return conclude(plain, is_gone);
     if (plain->opened)
-        write_status(s, "running", -1, "");
-    watch_time(s);
+        write_status(plain, "running", -1, "");
+    watch_time(plain);
     return false;
 }
 
-bool plain_waits(const struct supervision *s)
+bool plain_waits(const struct plain *plain)
 {
-    const struct plain *plain = &s->plain;
-    if (plain->settings && plain->no_room && !s->signals.number)
-        return clock_now_s() < plain->ended_s + disk_full_end_limit_s(s);
+    if (plain->settings && plain->no_room && !plain->task->result->signal)
+        return clock_now_s() < plain->ended_s + end_limit_s(plain->task);
     return plain->settings && plain->ranks.ended < plain->ranks.count &&
-           mpirun_exited_with(&s->mpirun, 0) && !mpirun_lost_host(&s->mpirun) &&
+           mpirun_exited_with(plain->mpirun, 0) && !mpirun_lost_host(plain->mpirun) &&
            clock_now_s() < plain->ended_s + report_limit_s;
 }
 
-bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes)
+bool plain_lacks_room(const struct plain *plain, char *text, size_t text_bytes)
 {
-    if (!s->plain.settings || !s->plain.no_room)
+    if (!plain->settings || !plain->no_room)
         return false;
     snprintf(text, text_bytes,
              "the program ended well, and %.400s cannot be written to record it: %s",
-             rundir_path(s->settings->rundir), strerror(s->plain.disk_errno));
+             rundir_path(plain->task->settings->rundir), strerror(plain->disk_errno));
     return true;
 }
 
@@ -392,19 +386,18 @@ static bool has_rewritten_dump(const struct plain *plain)
     return *sum && !strcmp(sum, plain->newest_sum);
 }
 
-int64_t plain_account(struct supervision *s, bool has_lost_host)
+int64_t plain_account(struct plain *plain, double down_s, bool has_lost_host)
 {
-    struct plain *plain = &s->plain;
     int64_t newest_ns = restart_file_newest_ns(&plain->files);
-    double seconds = plain->opened ? s->timing.down_s - plain->opened_s : 0;
+    double seconds = plain->opened ? down_s - plain->opened_s : 0;
     bool is_new = newest_ns > plain->newest_ns && !has_rewritten_dump(plain);
     /* A program that saves nothing and always fails late must run out of restarts. */
     plain->has_earned = is_new || has_lost_host || plain->ranks.first_bad < 0;
     if (is_new || (newest_ns == 0 && seconds >= long_run_s))
         plain->gained_s += seconds < 1 || !plain->has_earned ? 1 : (int64_t)seconds;
     int status = plain->status =
-        has_lost_host ? 0 : exit_status_of(&s->mpirun.child, &plain->ranks);
-    bool has_aborted = status && s->mpirun.error_output.has_abort;
+        has_lost_host ? 0 : exit_status_of(&plain->mpirun->child, &plain->ranks);
+    bool has_aborted = status && plain->mpirun->error_output.has_abort;
     if (is_new)
         plain->is_dump_whole = has_aborted;
     /* A program that calls MPI_Abort would do so again, unless a crash has cut its restart file. */

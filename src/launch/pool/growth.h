@@ -3,11 +3,10 @@
 #define LAUNCH_GROWTH_H
 
 #include "base/process/child.h"
-#include "core/supervisor/demand.h"
-
-struct supervision;
+#include "launch/task/task.h"
 
 struct growth {
+    struct task *task;
     struct child clerk; /* talks to the batch system, and answers through its `output` */
     struct demand_queue queue;
     double round_s, asked_s; /* when the next round is due, and when the last one began */
@@ -18,7 +17,7 @@ struct growth {
 };
 
 /* Call this in each turn. It never blocks. */
-void growth_look(struct supervision *s);
+void growth_look(struct growth *growth);
 
 /* Waits for a submission that is under way, so that its job is known to the batch system. */
 void growth_close(struct growth *growth);

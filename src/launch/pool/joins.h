@@ -6,10 +6,12 @@
 #ifndef LAUNCH_JOINS_H
 #define LAUNCH_JOINS_H
 
-#include "launch/hosts/places.h"
-#include "store/rundir/rundir.h"
+#include "launch/task/task.h"
 
-struct supervision;
+struct joins {
+    struct task *task;
+    double look_s; /* when to list the files again */
+};
 
 /* These functions create and delete the job's file. Deleting a missing file is not an error. */
 int joins_put(const struct rundir *rundir, const char *job, const char *hosts, struct error *error);
@@ -19,13 +21,13 @@ void joins_withdraw(const struct rundir *rundir, const char *job);
 bool joins_must_leave(double end_s, const struct run_status *status);
 
 /* Lets a host leave the task after the current step, and wants no other in its place. */
-void joins_let_go(struct supervision *s, const struct place *place);
+void joins_let_go(struct task *task, const struct place *place);
 
 /* Adds the hosts of new jobs, and marks those of withdrawn jobs as leaving. The check runs every
  * two seconds. With `now` it runs at once, but handles only withdrawals. */
-void joins_look(struct supervision *s, bool now);
+void joins_look(struct joins *joins, bool now);
 /* Call this when the task has let go of a lent host. After the last host of a job, it logs that the
  * job has left. */
-void joins_release(struct supervision *s, struct place *place);
+void joins_release(struct task *task, struct place *place);
 
 #endif

@@ -1,5 +1,5 @@
 /* restart_file.c - see restart_file.h. */
-#include "launch/supervise/restart_file.h"
+#include "launch/plain/restart_file.h"
 
 #include <glob.h>
 #include <stdio.h>

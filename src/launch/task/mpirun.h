@@ -32,7 +32,7 @@ bool mpirun_take_exit(struct mpirun *mpirun, pid_t pid, int status);
 void mpirun_pump(struct mpirun *mpirun);
 /* Kills mpirun and all that it started on this host, but spares the standby. Returns false if a
  * process is left. */
-bool mpirun_kill(struct mpirun *mpirun, const struct mpirun *standby);
+bool mpirun_kill(struct mpirun *mpirun, pid_t standby);
 /* Kills a standby and closes it. Its ranks and daemons end by themselves. */
 void mpirun_abandon(struct mpirun *standby);
 /* Shows the rest of the output, and returns the struct to the state of mpirun_init. */

@@ -1,5 +1,5 @@
 /* residents.c - see residents.h. */
-#include "launch/supervise/residents.h"
+#include "launch/task/residents.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -8,16 +8,15 @@
 #include <unistd.h>
 
 #include "host/programs/programs.h"
-#include "launch/supervise/supervision.h"
 
 /* mpirun starts ranks without a daemon on the host that it takes for its own. */
-static const struct link *find_own_link(const struct supervision *s)
+static const struct link *find_own_link(const struct task *task)
 {
     const struct link *found = NULL;
-    for (uint32_t i = 0; i < s->places->count; i++) {
-        const struct place *place = &s->places->list[i];
+    for (uint32_t i = 0; i < task->places->count; i++) {
+        const struct place *place = &task->places->list[i];
         if (place->share > 0 && (place->is_local || (!found && places_is_local(place->own_name))))
-            found = s->keepers.links[i];
+            found = task->keepers.links[i];
     }
     return found;
 }
@@ -35,14 +34,15 @@ static json_t *encode_directory(void)
 }
 
 /* Hosts without ranks get a preloader too, since they may replace a lost host. */
-static void order_preloaders(const struct supervision *s)
+static void order_preloaders(const struct task *task)
 {
-    for (uint32_t host = 0; s->settings->residents.preloader && host < s->places->count; host++) {
-        struct link *link = s->keepers.links[host];
+    for (uint32_t host = 0; task->settings->residents.preloader && host < task->places->count;
+         host++) {
+        struct link *link = task->keepers.links[host];
         if (!link || link->has_failed)
             continue;
         json_t *arguments = json_array();
-        for (const char *const *word = s->settings->residents.preloader; *word; word++)
+        for (const char *const *word = task->settings->residents.preloader; *word; word++)
             add(arguments, *word);
         link_send(link, json_pack("{s:s, s:o, s:o*}", "order", "preloader", "arguments", arguments,
                                   "directory", encode_directory()));
@@ -50,14 +50,14 @@ static void order_preloaders(const struct supervision *s)
 }
 
 /* A spawned relay would find no program, so every new member comes with a new mpirun. */
-void residents_prepare(struct supervision *s, struct command_settings *command)
+void residents_prepare(struct task *task, struct command_settings *command)
 {
-    const struct link *own = find_own_link(s);
+    const struct link *own = find_own_link(task);
     unsetenv(KEEPER_VARIABLE);
-    order_preloaders(s);
-    if (!s->supervisor.policy.is_resident)
+    order_preloaders(task);
+    if (!task->supervisor.policy.is_resident)
         return;
-    command->program = &s->settings->residents.relay;
+    command->program = &task->settings->residents.relay;
     command->program_count = 1;
     command->has_relays = true;
     setenv("ONWARD_NO_SPAWN", "1", 1);
@@ -67,34 +67,34 @@ void residents_prepare(struct supervision *s, struct command_settings *command)
 
 /* A program that starts for a changeover belongs to the mpirun that will follow. The keeper
  * has the user's other variables. Of two entries with one name the last counts. */
-static json_t *list_environment(const struct supervision *s, uint32_t host)
+static json_t *list_environment(const struct task *task, uint32_t host)
 {
     char text[PATH_MAX];
-    const struct place *place = &s->places->list[host];
+    const struct place *place = &task->places->list[host];
     json_t *list = channel_list_variables();
-    for (uint32_t i = 0; i < s->settings->variables->count; i++)
-        add(list, s->settings->variables->words[i]);
+    for (uint32_t i = 0; i < task->settings->variables->count; i++)
+        add(list, task->settings->variables->words[i]);
     snprintf(text, sizeof text, "ONWARD_START=%lld",
-             (long long)s->starts.count + (s->supervisor.state == TASK_WARMING));
+             (long long)task->starts.count + (task->supervisor.state == TASK_WARMING));
     add(list, text);
-    snprintf(text, sizeof text, "ONWARD_INCARNATION=%lld", (long long)s->incarnation);
+    snprintf(text, sizeof text, "ONWARD_INCARNATION=%lld", (long long)task->incarnation);
     add(list, text);
-    link_mark(s->keepers.links[host], place, text, sizeof text);
+    link_mark(task->keepers.links[host], place, text, sizeof text);
     add(list, text);
     return list;
 }
 
-void residents_order(struct supervision *s, uint32_t host, uint32_t count)
+void residents_order(struct task *task, uint32_t host, uint32_t count)
 {
-    const struct command_settings *command = &s->settings->allotment->command;
-    struct link *link = s->keepers.links[host];
+    const struct command_settings *command = &task->settings->allotment->command;
+    struct link *link = task->keepers.links[host];
     if (!link || link->has_failed)
         return;
     json_t *arguments = json_array();
     for (uint32_t i = 0; i < command->program_count; i++)
         add(arguments, command->program[i]);
     link_send(link, json_pack("{s:s, s:i, s:b, s:s, s:o, s:o, s:o*}", "order", "programs", "count",
-                              (int)count, "for_good", !s->supervisor.policy.is_resident, "address",
-                              link->token, "arguments", arguments, "environment",
-                              list_environment(s, host), "directory", encode_directory()));
+                              (int)count, "for_good", !task->supervisor.policy.is_resident,
+                              "address", link->token, "arguments", arguments, "environment",
+                              list_environment(task, host), "directory", encode_directory()));
 }

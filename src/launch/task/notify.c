@@ -1,5 +1,5 @@
 /* notify.c - see notify.h. */
-#include "launch/supervise/notify.h"
+#include "launch/task/notify.h"
 
 #include <errno.h>
 #include <fcntl.h>

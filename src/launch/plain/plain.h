@@ -8,12 +8,12 @@
 #define LAUNCH_PLAIN_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #include "host/rank/ranks.h"
-#include "launch/supervise/restart_file.h"
-
-struct supervision;
+#include "launch/detect/exits.h"
+#include "launch/plain/restart_file.h"
+#include "launch/task/mpirun.h"
+#include "launch/task/task.h"
 
 struct plain_settings {
     const char *restart_command; /* replaces the program at a restart, or "" */
@@ -24,6 +24,8 @@ struct plain_settings {
 };
 
 struct plain {
+    struct task *task;
+    struct mpirun *mpirun;
     const struct plain_settings *settings; /* NULL: the program uses libonward */
     struct ranks ranks;
     char directory[PATH_MAX]; /* where the ranks write their reports */
@@ -50,26 +52,27 @@ struct plain {
 
 /* Creates the restart directory and exports the ranks' variables. Call this before the first
  * start. */
-int plain_open(struct supervision *s, struct error *error);
+int plain_open(struct plain *plain, struct error *error);
 void plain_close(struct plain *plain);
 
 /* Creates the directory for the ranks' reports and chooses their command. Call this before each
  * start of mpirun. */
-int plain_prepare(struct supervision *s, int64_t incarnation, struct error *error);
+int plain_prepare(struct plain *plain, int64_t incarnation, struct error *error);
 
 /* Reads the ranks' reports and writes the status. is_gone says that mpirun has ended. Returns true
- * if mpirun must be killed, with the reason in s->cause.cut_off. */
-bool plain_turn(struct supervision *s, bool is_gone);
+ * if all ranks have ended, and mpirun has had its time to follow. */
+bool plain_turn(struct plain *plain, const struct exits *exits, bool is_gone);
 
 /* Returns true if the launcher should keep waiting after mpirun has ended. Reports of ranks may
  * still arrive, or the completion record may be waiting for disk space. */
-bool plain_waits(const struct supervision *s);
+bool plain_waits(const struct plain *plain);
 
 /* Returns true if all ranks succeeded but the run directory has no room to record that. The reason
  * then goes into text. */
-bool plain_lacks_room(const struct supervision *s, char *text, size_t text_bytes);
+bool plain_lacks_room(const struct plain *plain, char *text, size_t text_bytes);
 
-/* Call this once after each incarnation. Returns the total run time that counts as progress. */
-int64_t plain_account(struct supervision *s, bool has_lost_host);
+/* Call this once after each incarnation, which went down at down_s. Returns the total run time
+ * that counts as progress. */
+int64_t plain_account(struct plain *plain, double down_s, bool has_lost_host);
 
 #endif

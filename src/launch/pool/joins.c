@@ -1,5 +1,5 @@
 /* joins.c - reads and writes the files in joins/, and updates the task's hosts to match. */
-#include "launch/supervise/joins.h"
+#include "launch/pool/joins.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,8 +11,7 @@
 #include <unistd.h>
 
 #include "base/say.h"
-#include "launch/supervise/host_changes.h"
-#include "launch/supervise/supervision.h"
+#include "launch/pool/host_changes.h"
 
 static const char directory_name[] = "joins", suffix[] = ".json";
 static const double look_s = 2;
@@ -60,15 +59,15 @@ bool joins_must_leave(double end_s, const struct run_status *status)
                                                    steps * step_s;
 }
 
-static void tell(struct supervision *s, const char *verb, const char *job, const char *hosts,
+static void tell(struct task *task, const char *verb, const char *job, const char *hosts,
                  const char *reason)
 {
-    const struct run_status *status = &s->watch.status;
+    const struct run_status *status = &task->watch.status;
     char by[PLACES_JOB_BYTES + 8];
     snprintf(by, sizeof by, "job %.63s", job);
     json_t *extra = json_pack("{s:s, s:s, s:s, s:s, s:b, s:s*}", "request", verb, "by", by, "job",
                               job, "hosts", hosts, "accepted", reason == NULL, "reason", reason);
-    rundir_event(s->settings->rundir, "request", status->epoch, status->step, extra, NULL);
+    rundir_event(task->settings->rundir, "request", status->epoch, status->step, extra, NULL);
     json_decref(extra);
 }
 
@@ -85,24 +84,24 @@ static bool has_place(const struct places *places, const char *job)
     return false;
 }
 
-void joins_release(struct supervision *s, struct place *place)
+void joins_release(struct task *task, struct place *place)
 {
     char job[PLACES_JOB_BYTES];
     memcpy(job, place->job, sizeof job);
     place->job[0] = '\0';
-    host_changes_set_standing(s, place, STANDING_RETIRED);
-    if (has_place(s->places, job))
+    host_changes_set_standing(task, place, STANDING_RETIRED);
+    if (has_place(task->places, job))
         return;
-    joins_withdraw(s->settings->rundir, job);
+    joins_withdraw(task->settings->rundir, job);
     lending()->drop(job, NULL);
-    tell(s, "leave", job, "", NULL);
+    tell(task, "leave", job, "", NULL);
 }
 
 /* The file of a refused offer is deleted, so that the offer is not tried again. */
-static void refuse(struct supervision *s, const char *job, const char *hosts, const char *reason)
+static void refuse(struct task *task, const char *job, const char *hosts, const char *reason)
 {
-    joins_withdraw(s->settings->rundir, job);
-    tell(s, "join", job, hosts, reason);
+    joins_withdraw(task->settings->rundir, job);
+    tell(task, "join", job, hosts, reason);
 }
 
 static bool is_offered_by(const struct place *place, const char *job)
@@ -111,45 +110,45 @@ static bool is_offered_by(const struct place *place, const char *job)
 }
 
 /* Answers a job once each of its hosts has answered or failed. The task keeps those that answer. */
-static void settle_offer(struct supervision *s, const char *job)
+static void settle_offer(struct task *task, const char *job)
 {
     char hosts[RUNDIR_HOSTS_BYTES], reason[PLACES_REASON_BYTES] = "";
     struct words words = words_start(hosts, sizeof hosts);
-    struct place *list = s->places->list, *end = list + s->places->count;
+    struct place *list = task->places->list, *end = list + task->places->count;
     uint32_t slots = 0;
     for (const struct place *place = list; place < end; place++)
-        if (is_offered_by(place, job) && supervise_host(s, place)->is_wanted)
+        if (is_offered_by(place, job) && task_host(task, place)->is_wanted)
             return;
     for (struct place *place = list; place < end; place++) {
         if (!is_offered_by(place, job))
             continue;
         place->is_offered = false;
         words_add(&words, "%s%s:%u", words.used ? "," : "", place->host.name, place->host.slots);
-        if (supervisor_host_answers(supervise_host(s, place))) {
+        if (supervisor_host_answers(task_host(task, place))) {
             slots += place->host.slots;
             continue;
         }
         snprintf(reason, sizeof reason, "%s", place->reason);
         place->job[0] = '\0';
-        host_changes_set_standing(s, place, STANDING_RETIRED);
+        host_changes_set_standing(task, place, STANDING_RETIRED);
     }
     if (slots == 0) {
         lending()->drop(job, NULL);
-        refuse(s, job, hosts, reason);
+        refuse(task, job, hosts, reason);
         return;
     }
-    host_changes_set_members(s, s->settings->allotment->member_count + slots);
-    supervise_tell_type(s, SUPERVISOR_HURRY);
-    tell(s, "join", job, hosts, NULL);
+    host_changes_set_members(task, task->settings->allotment->member_count + slots);
+    task_tell_type(task, SUPERVISOR_HURRY);
+    tell(task, "join", job, hosts, NULL);
 }
 
-static int check_hosts(const struct supervision *s, struct hosts *hosts, struct error *error)
+static int check_hosts(const struct task *task, struct hosts *hosts, struct error *error)
 {
     for (uint32_t i = 0; i < hosts->count; i++) {
-        const struct place *place = places_find(s->places, hosts->list[i].name);
-        enum host_standing standing = place ? supervise_host(s, place)->standing : STANDING_RETIRED;
+        const struct place *place = places_find(task->places, hosts->list[i].name);
+        enum host_standing standing = place ? task_host(task, place)->standing : STANDING_RETIRED;
         bool is_given_back =
-            standing == STANDING_LEAVING && supervise_host(s, place)->state == HOST_RELEASED;
+            standing == STANDING_LEAVING && task_host(task, place)->state == HOST_RELEASED;
         if (standing != STANDING_RETIRED && !is_given_back)
             return error_set(error, ONWARD_ERR_INPUT,
                              "host %.80s: expected one that the task does not use already "
@@ -160,16 +159,16 @@ static int check_hosts(const struct supervision *s, struct hosts *hosts, struct 
     return ONWARD_OK;
 }
 
-static int take_hosts(struct supervision *s, const char *job, const char *text, struct error *error)
+static int take_hosts(struct task *task, const char *job, const char *text, struct error *error)
 {
     struct hosts hosts = {.list = NULL};
     int code = hosts_parse_list(text, "hosts", &hosts, error);
     if (code == ONWARD_OK)
-        code = check_hosts(s, &hosts, error);
+        code = check_hosts(task, &hosts, error);
     if (code == ONWARD_OK)
         code = lending()->add(&hosts, job, error);
     for (uint32_t i = 0; code == ONWARD_OK && i < hosts.count; i++) {
-        struct place *place = host_changes_want(s, &hosts.list[i]);
+        struct place *place = host_changes_want(task, &hosts.list[i]);
         if (!place)
             continue;
         snprintf(place->job, sizeof place->job, "%s", job);
@@ -194,29 +193,29 @@ static json_t *read_file(const char *path)
 }
 
 /* Handles a job's offer of hosts. The answer follows when they have been reached. */
-static void take(struct supervision *s, const char *job)
+static void take(struct task *task, const char *job)
 {
     char path[PATH_MAX];
     struct error error = {.text = "its file is none of this user's, or names no hosts"};
-    if (path_of(s->settings->rundir, job, path, NULL) != ONWARD_OK)
+    if (path_of(task->settings->rundir, job, path, NULL) != ONWARD_OK)
         return;
     json_t *root = read_file(path);
     const char *hosts = root ? json_string_value(json_object_get(root, "hosts")) : "";
-    int code = root ? take_hosts(s, job, hosts, &error) : ONWARD_ERR_INPUT;
+    int code = root ? take_hosts(task, job, hosts, &error) : ONWARD_ERR_INPUT;
     if (code != ONWARD_OK)
-        refuse(s, job, hosts, error.text);
+        refuse(task, job, hosts, error.text);
     json_decref(root);
 }
 
-void joins_let_go(struct supervision *s, const struct place *place)
+void joins_let_go(struct task *task, const struct place *place)
 {
-    const struct allotment *allotment = s->settings->allotment;
+    const struct allotment *allotment = task->settings->allotment;
     uint32_t least = allotment->min_workers > 1 ? allotment->min_workers : 1;
     uint32_t slots = place->host.slots, members = allotment->member_count;
-    if (place->is_offered || supervise_host(s, place)->standing == STANDING_LEAVING)
+    if (place->is_offered || task_host(task, place)->standing == STANDING_LEAVING)
         return;
-    host_changes_set_standing(s, place, STANDING_LEAVING);
-    host_changes_set_members(s, members >= slots + least ? members - slots : least);
+    host_changes_set_standing(task, place, STANDING_LEAVING);
+    host_changes_set_members(task, members >= slots + least ? members - slots : least);
 }
 
 /* Lists up to MAX_JOBS jobs that have a file. Returns false if the directory cannot be read. */
@@ -247,10 +246,11 @@ static bool is_among(char (*jobs)[PLACES_JOB_BYTES], uint32_t count, const char 
     return false;
 }
 
-void joins_look(struct supervision *s, bool now)
+void joins_look(struct joins *joins, bool now)
 {
+    struct task *task = joins->task;
     static char jobs[MAX_JOBS][PLACES_JOB_BYTES];
-    const struct places *places = s->places;
+    const struct places *places = task->places;
     uint32_t count;
     if (!lending() || places->is_alone)
         return;
@@ -258,18 +258,18 @@ void joins_look(struct supervision *s, bool now)
         if (!places->list[i].is_offered)
             continue;
         memcpy(jobs[0], places->list[i].job, PLACES_JOB_BYTES);
-        settle_offer(s, jobs[0]);
+        settle_offer(task, jobs[0]);
     }
-    if (!now && clock_now_s() < s->chores.joins_s)
+    if (!now && clock_now_s() < joins->look_s)
         return;
-    s->chores.joins_s = clock_now_s() + look_s;
-    if (!list_jobs(s->settings->rundir, jobs, &count))
+    joins->look_s = clock_now_s() + look_s;
+    if (!list_jobs(task->settings->rundir, jobs, &count))
         return;
     /* A task that stops keeps its hosts, since they may hold the only copy of its state. */
-    for (uint32_t i = 0; !s->supervisor.stop.is_asked && i < places->count; i++)
+    for (uint32_t i = 0; !task->supervisor.stop.is_asked && i < places->count; i++)
         if (places->list[i].job[0] && !is_among(jobs, count, places->list[i].job))
-            joins_let_go(s, &places->list[i]);
+            joins_let_go(task, &places->list[i]);
     for (uint32_t i = 0; !now && i < count; i++)
         if (!has_place(places, jobs[i]))
-            take(s, jobs[i]);
+            take(task, jobs[i]);
 }

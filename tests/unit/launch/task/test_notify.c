@@ -1,6 +1,6 @@
 /* test_notify.c - what a command of --notify hears, in the order of the events, and that one which
  * hangs ends. No gathering of lost hosts comes to its end here: the next other event ends it. */
-#include "launch/supervise/notify.h"
+#include "launch/task/notify.h"
 
 #include <stdio.h>
 #include <stdlib.h>

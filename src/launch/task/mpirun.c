@@ -1,5 +1,5 @@
 /* mpirun.c - see mpirun.h. */
-#include "launch/supervise/mpirun.h"
+#include "launch/task/mpirun.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -73,19 +73,18 @@ void mpirun_pump(struct mpirun *mpirun)
  * master of ssh's ControlPersist does. A process that is exiting shows no variables at all. */
 static bool is_spared(void *context, pid_t child)
 {
-    const struct mpirun *standby = context;
     char text[8];
-    return child == standby->child.pid ||
+    return child == *(const pid_t *)context ||
            (leftovers_incarnation(child) == 0 &&
             process_read_file(child, "environ", text, sizeof text) > 0);
 }
 
 /* The launcher adopts all orphans, so every process of mpirun on this host is its descendant. The
  * writers are dead afterwards, so their last output is in the pipes. */
-bool mpirun_kill(struct mpirun *mpirun, const struct mpirun *standby)
+bool mpirun_kill(struct mpirun *mpirun, pid_t standby)
 {
     bool is_alive = mpirun->child.pid > 0 && !child_await(&mpirun->child, 0);
-    bool are_gone = child_kill_below(is_spared, (void *)standby, kill_limit_s);
+    bool are_gone = child_kill_below(is_spared, &standby, kill_limit_s);
     mpirun->was_killed = is_alive;
     if (is_alive)
         mpirun_take_exit(mpirun, mpirun->child.pid, SIGKILL);

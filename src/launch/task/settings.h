@@ -1,0 +1,75 @@
+/* settings.h - what the launcher is asked to do with a task, and what came of it. */
+#ifndef LAUNCH_TASK_SETTINGS_H
+#define LAUNCH_TASK_SETTINGS_H
+
+#include "core/supervisor/demand.h"
+#include "core/supervisor/election.h"
+#include "launch/follow/viewer.h"
+#include "launch/hosts/allot.h"
+#include "launch/mpirun/line.h"
+#include "store/rundir/rundir.h"
+
+struct notify;
+struct plain_settings;
+
+/* How this launcher is replaced, and whether it replaces one itself. */
+struct succession {
+    json_t *charter;  /* how a keeper starts a successor; NULL: the task ends with its launcher */
+    struct lease won; /* the term that a keeper has won for this launcher; 0: the user started it */
+    enum election_verdict errand;
+};
+
+struct supervise_settings {
+    struct succession succession;
+    struct allotment *allotment; /* Its command has the program, even a resident one. */
+    struct rundir *rundir;       /* already claimed by the caller */
+    int64_t incarnation;         /* the incarnation of that claim */
+    int64_t max_restarts;
+    double detect_s;         /* a member or host that is silent for longer is taken for dead */
+    double hang_s;           /* time limit for a worker's step; see beats.h */
+    double wait_s;           /* how long to wait for hosts if there are too few */
+    double start_s;          /* how long a start may show no work; see monitor.h */
+    double stop_s;           /* time limit for the task to accept a stop request */
+    double settle_s;         /* time limit for mpirun to exit after the task has ended */
+    double grace_s;          /* Extends settle_s so that the members' children can exit. */
+    double end_time_s;       /* the job's end in seconds since 1970, or 0 if unknown */
+    const char *hostfile;    /* the host file to watch for changes, or NULL */
+    const char *hosts_where; /* where the hosts were named: --hosts, or the file's name */
+    const char *begins;      /* a line to print once the hosts have answered, or NULL */
+    bool respawns;           /* Lost members are replaced. */
+    bool has_commands;       /* A restart loses running commands, so refills need a request. */
+    bool waits_for_members;  /* The task does no work while members are missing. */
+    struct {
+        bool give_back;          /* hosts that are drained go back to Slurm */
+        struct node_range nodes; /* of --grow */
+    } job;
+    struct {
+        const char *relay; /* the path of onward-relay if the program is resident, or NULL */
+        const char *const *preloader;   /* a command that each keeper runs beside mpirun, or NULL */
+    } residents;                        /* These processes outlive mpirun. */
+    const struct word_list *variables;  /* NAME=VALUE from -x, for resident programs */
+    const struct plain_settings *plain; /* NULL if the program uses libonward */
+    const struct viewer *viewer;
+    struct notify *notify; /* NULL without --notify */
+};
+
+struct supervise_result {
+    int exit_code;
+    int program_status;       /* the status with which the program itself failed, or 0 */
+    char state[16];           /* "complete", "stopped" or "failed" */
+    char text[512];           /* the reason, if the task is not complete */
+    struct run_status status; /* the task's last status */
+    int64_t incarnation;      /* the last incarnation */
+    int signal;               /* the signal that asked for a stop, or 0 */
+    bool follows_kill;        /* The launcher before was killed, so its job script is alive. */
+    bool has_resigned;   /* The task has moved because this launcher's job gives its hosts back. */
+    bool has_progressed; /* A step was completed under this launcher. */
+    bool has_moved;      /* The task goes on under another launcher. */
+    bool was_asked_to_stop; /* An operator requested the stop. */
+    double seconds;         /* since the first start */
+    int restarts;
+    char unhealthy_hosts[1024]; /* with commas */
+    uint32_t hosts_lost;        /* A host that returns and fails again counts twice. */
+};
+
+#endif

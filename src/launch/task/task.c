@@ -1,0 +1,110 @@
+/* task.c - see task.h. */
+#include "launch/task/task.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "launch/task/notify.h"
+
+void task_tell(struct task *task, struct supervisor_event event)
+{
+    event.now_s = clock_now_s();
+    supervisor_step(&task->supervisor, &event, NULL);
+}
+
+void task_tell_type(struct task *task, enum supervisor_event_type type)
+{
+    task_tell(task, (struct supervisor_event){.type = type});
+}
+
+void task_tell_outcome(struct task *task, enum outcome outcome)
+{
+    task_tell(task, (struct supervisor_event){.type = SUPERVISOR_OUTCOME, .outcome = outcome});
+}
+
+void task_fail(struct task *task, const struct error *error)
+{
+    if (task->error.code == ONWARD_OK)
+        task->error = *error;
+    task_tell_type(task, SUPERVISOR_ERROR);
+}
+
+uint32_t task_host_index(const struct task *task, const struct place *place)
+{
+    return (uint32_t)(place - task->places->list);
+}
+
+const struct supervised_host *task_host(const struct task *task, const struct place *place)
+{
+    return &task->supervisor.hosts[task_host_index(task, place)];
+}
+
+void task_say(struct task *task, const char *format, ...)
+{
+    char text[2 * VIEWER_LINE_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    task->settings->viewer->warning(task->settings->viewer->context, text);
+}
+
+void task_warn_of_host(struct task *task, const char *host, const char *text)
+{
+    json_t *extra = json_pack("{s:s, s:s*}", "text", text, "host", host);
+    rundir_event(task->settings->rundir, "warning", task->watch.status.epoch,
+                 task->watch.status.step, extra, NULL);
+    json_decref(extra);
+}
+
+void task_warn(struct task *task, const char *text)
+{
+    task_warn_of_host(task, NULL, text);
+}
+
+void task_cut_off(struct task *task, enum outcome outcome, const char *reason)
+{
+    snprintf(task->cut_off, sizeof task->cut_off, "%.191s", reason);
+    task_tell_outcome(task, outcome);
+}
+
+void task_notify(const struct task *task, const char *event, const char *text, const char *hosts,
+                 int64_t step)
+{
+    notify_tell(task->settings->notify,
+                &(struct notification){event, text, hosts, step, .exit_code = -1});
+}
+
+/* A request that cannot be read or moved away fails on every call, so its error is reported only
+ * once. */
+bool task_take_request(struct task *task, struct run_request *request)
+{
+    struct error error = {.text = ""};
+    bool found = false;
+    int code = rundir_take_request(task->settings->rundir, request, &found, &error);
+    bool is_new = code == ONWARD_ERR_INPUT || code != task->request_code;
+    task->request_code = code;
+    if (is_new && code != ONWARD_OK && code != ONWARD_ERR_FENCED)
+        task_warn(task, error.text);
+    return code == ONWARD_OK && found;
+}
+
+void task_put_request(struct task *task, struct run_request *request)
+{
+    struct error error;
+    if (task->supervisor.state ==
+        TASK_WAITING_FOR_HOSTS) /* The next start uses the hosts as they are by then. */
+        return;
+    if (rundir_put_request(task->settings->rundir, request, &error) != ONWARD_OK)
+        task_warn(task, error.text);
+}
+
+void task_put_host_request(struct task *task, const char *verb, const char *host, const char *by)
+{
+    struct run_request request = {.count = 0};
+    snprintf(request.by, sizeof request.by, "%s", by);
+    snprintf(request.request, sizeof request.request, "%s", verb);
+    snprintf(request.host, sizeof request.host, "%s", host);
+    task_put_request(task, &request);
+}
