@@ -165,9 +165,9 @@ python_files = \
 	python/onward/sharded/optimizer.py \
 	python/onward/sharded/private.py \
 	python/onward/sharded/recut.py \
+	python/onward/sharded/shards.py \
 	python/onward/sharded/state.py \
 	python/onward/sharded/tensor.py \
-	python/onward/sharded/verifier.py \
 	python/onward/sharded/views.py \
 	python/onward/task.py \
 	python/onward/trainers/__init__.py \

@@ -13,7 +13,8 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from .._values import seeds
 from . import kernels, private
 from .cut import Cut
-from .tensor import Cell, ShardedTensor
+from .shards import Cell
+from .tensor import ShardedTensor
 
 Initialize = Callable[[torch.nn.Module], Any]
 Rooms = Dict[Cell, Dict[int, torch.Tensor]]  # for the rows of some shards

@@ -1,6 +1,6 @@
 """The mesh for fully_shard(), and the calls by which FSDP2 reaches the other workers."""
 import functools
-from typing import TYPE_CHECKING, Any, List, Optional
+from typing import Any, List, Optional
 
 import torch
 from torch.distributed.device_mesh import DeviceMesh
@@ -9,9 +9,7 @@ from torch.distributed.tensor import Shard
 
 from .._torch.transfer import as_bytes
 from . import private, tensor
-
-if TYPE_CHECKING:
-    from .state import ShardedState
+from .shards import Shards
 
 
 class _Group:
@@ -62,7 +60,7 @@ def _refusal(each: Any) -> Optional[str]:
 class Unit:
     """The parameters that FSDP2 gathers together: those of one call of fully_shard()."""
 
-    def __init__(self, state: "ShardedState", module: Any, group: Any, number: int) -> None:
+    def __init__(self, state: Shards, module: Any, group: Any, number: int) -> None:
         self._state, self.module, self._group = state, module, group
         self.name = f"{type(module).__name__} {number}"
         for each in group.fsdp_params:

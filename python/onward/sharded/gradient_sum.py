@@ -6,7 +6,7 @@ neighbouring parts on each worker, the unfinished sums would take the memory of 
 """
 import copy
 import math
-from typing import TYPE_CHECKING, Any, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 import torch
 
@@ -19,19 +19,17 @@ from .._torch.model import Model
 from .._torch.sum_plan import Node, fold
 from .._torch.transfer import Transfer
 from .fsdp import Unit
-from .mirroring import Mirroring
-from .tensor import Cell, ShardedTensor
-
-if TYPE_CHECKING:
-    from .state import ShardedState
+from .mirroring import Mirroring, Verifier
+from .shards import Cell, Shards
+from .tensor import ShardedTensor
 
 
 class OptimizerShardSum(GroupSum):
     """The sum for a model that each worker has whole. The optimizer's mirrors travel first."""
 
-    def __init__(self, state: "ShardedState") -> None:
+    def __init__(self, state: Shards, verifier: Verifier) -> None:
         super().__init__(state.member, state.collectives.meetings)
-        self._state = state
+        self._state, self._verifier = state, verifier
 
     def begin(self) -> None:
         self._mirroring = Mirroring(self._state)
@@ -47,7 +45,7 @@ class OptimizerShardSum(GroupSum):
 
     def end(self, total: Vector, weight: float, items: int) -> None:
         super().end(total, weight, items)
-        self._state.verifier.check_mirrors(self._mirroring)
+        self._verifier.check_mirrors(self._mirroring)
         self._mirroring.commit()
 
     def drop(self) -> None:
@@ -68,9 +66,10 @@ class _Tree:
 class ShardSum(DeferredSum):
     """The sum for a model under FSDP2. The library's vectors have its buffers and its other parameters."""
 
-    def __init__(self, state: "ShardedState") -> None:
+    def __init__(self, state: Shards, verifier: Verifier, units: List[Unit]) -> None:
         super().__init__(state.member, state.collectives.meetings)
-        self._state, self._collectives = state, state.collectives
+        self._state, self._collectives, self._verifier = state, state.collectives, verifier
+        self._units = units
         self._sharded: List[ShardedTensor] = []
         self._held_shards: List[Optional[torch.Tensor]] = []  # the gradients from before split()
         self._trees: List[_Tree] = []
@@ -137,7 +136,7 @@ class ShardSum(DeferredSum):
         super().begin_part(weight)
         for parameter in self._sharded:
             parameter.grad = None
-        for unit in self._state.units:
+        for unit in self._units:
             unit.module.set_requires_gradient_sync(True, recurse=False)
         self._calls, self._weight, self._checksums, self._measured = 0, weight, [], []
         self._state.running_sum = self
@@ -235,7 +234,7 @@ class ShardSum(DeferredSum):
     @torch.no_grad()  # type: ignore[misc]
     def end(self, total: Vector, weight: float, items: int) -> None:
         super().end(total, weight, items)
-        self._state.verifier.check_mirrors(self._mirroring)
+        self._verifier.check_mirrors(self._mirroring)
         self._mirroring.commit()
         sums: Dict[int, Any] = {}
         for tree in self._trees:  # A unit has several if backward() reaches it more than once.

@@ -4,14 +4,22 @@ All workers do the same operations. So a partner can repeat its own on a mirror,
 the owner has, or had when it was lost. Without a loss the journal is only thrown away.
 """
 import collections
-from typing import Any, Deque, List, NamedTuple, Sequence
+from typing import Any, Deque, Dict, List, NamedTuple, Sequence
 
 import torch
 
 from . import kernels
-from .tensor import Mirrors
 
 _MOST_ENTRIES = 1 << 17  # for a program that calls task.split() rarely
+
+
+class Mirrors:
+    """The rows of one tensor in other workers' shards, on the host. They lag by the journal."""
+
+    def __init__(self, device: torch.device) -> None:
+        self.device = device  # on which the owners compute
+        self.rows: Dict[int, torch.Tensor] = {}  # by shard
+        self.spare: Dict[int, torch.Tensor] = {}  # the next mirrors arrive here
 
 
 class _Entry(NamedTuple):

@@ -4,15 +4,15 @@ No kept tensor changes inside split(), so the rows are read where they lie. The 
 the old ones only when the round has ended, and so has arrived everywhere.
 """
 import zlib
-from typing import TYPE_CHECKING, Dict, List
+from typing import Dict, List
 
 import torch
 
+from .._runtime.runtime import Runtime
 from .._torch.transfer import Transfer, as_bytes
-from .tensor import Cell
+from .shards import Cell, Shards
 
-if TYPE_CHECKING:
-    from .state import ShardedState
+_AUTO_STEPS = 1024
 
 
 def describe(cells: Dict[str, Cell]) -> int:
@@ -23,7 +23,7 @@ def describe(cells: Dict[str, Cell]) -> int:
 class Mirroring:
     """The transfer of one call of split()."""
 
-    def __init__(self, state: "ShardedState") -> None:
+    def __init__(self, state: Shards) -> None:
         self._state, self._kept = state, state.kept_cells()
         self._changed = {path: each for path, each in self._kept.items() if each.is_changed}
         self.transfer = Transfer(1)
@@ -62,3 +62,39 @@ class Mirroring:
         for cell in self._changed.values():
             mirrors, cell.is_changed = cell.mirrors, False
             mirrors.rows, mirrors.spare = mirrors.spare, mirrors.rows
+
+
+class Verifier:
+    """--verify: in a few steps, two workers compute the optimizer's step of each shard."""
+
+    def __init__(self, state: Shards, runtime: Runtime) -> None:
+        self._state, self._is_asked_for = state, runtime.setting("verify").isdigit()
+        self._every_steps = runtime.verify_every_steps(_AUTO_STEPS)
+        self._verified_step = 0
+
+    def _is_due(self) -> bool:
+        step = self._state.member.step
+        return 0 < self._every_steps <= step and step % self._every_steps == 0
+
+    def _report(self, text: str) -> None:
+        """A difference without a culprit may be harmless, as with a GPU's kernels. So `auto' only warns."""
+        if self._is_asked_for:
+            raise RuntimeError(f"--verify: {text}")
+        if self._state.collectives.meetings.rank == 0:
+            self._state.member.runtime.warn(f"--verify: {text}")
+
+    def check_mirrors(self, mirroring: Mirroring) -> None:
+        """Each partner repeats the optimizer's step on its mirror, and compares with the owner's rows."""
+        state = self._state
+        if not self._is_due():
+            return
+        differing = mirroring.find_differing()
+        counts = state.collectives.in_round(lambda: [each in differing for each in range(state.cut.size)],
+                                            state.cut.size)
+        for shard in (shard for shard, count in enumerate(counts) if count):
+            workers = " and ".join(map(str, state.cut.holders[shard]))
+            self._report(f"workers {workers} made different bits of shard {shard} before step "
+                         f"{state.member.step}; expected the same. Check their hosts, and resume from step "
+                         f"{self._verified_step} or earlier")
+        if not any(counts):
+            self._verified_step = state.member.step

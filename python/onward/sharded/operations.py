@@ -3,16 +3,15 @@
 An operation by rows, such as each one of AdamW, is local, and is noted in the journal. A norm is made from
 one number for each row. Any other operation gathers its operands, and gives a tensor that is not sharded.
 """
-from typing import TYPE_CHECKING, Any, Dict, List
+from typing import Any, Dict, List
 
 import torch
 
 from . import kernels, views
+from .journal import Mirrors
 from .kernels import Facts, Named, Rows, operands
-from .tensor import Cell, Mirrors, ShardedTensor
-
-if TYPE_CHECKING:
-    from .state import ShardedState
+from .shards import Cell, Shards
+from .tensor import ShardedTensor
 
 _UNSCALE = "_amp_foreach_non_finite_check_and_unscale_"  # of GradScaler
 
@@ -34,6 +33,9 @@ def dispatch(operation: Any, args: Any, kwargs: Named) -> Any:
     result = _compute(operation, facts, named, cells)
     views.refresh(_cells({name: each for name, each in named.items() if name in facts.written}))
     return result
+
+
+ShardedTensor.dispatch = dispatch
 
 
 def _compute(operation: Any, facts: Facts, named: Named, cells: List[Cell]) -> Any:
@@ -60,7 +62,7 @@ def _written_result(facts: Facts, named: Named) -> Any:
     return None if not facts.result_count else written[0] if facts.result_count == 1 else written
 
 
-def shard(state: "ShardedState", whole: torch.Tensor) -> ShardedTensor:
+def shard(state: Shards, whole: torch.Tensor) -> ShardedTensor:
     """A sharded copy of a tensor that all workers have."""
     rows = state.cut.rows(len(whole), state.shard)
     cell = Cell(state, whole.shape, whole.dtype, whole.device, _copy(whole, rows, whole.device))
@@ -73,7 +75,7 @@ def _copy(whole: torch.Tensor, rows: range, device: Any) -> torch.Tensor:
                                                    memory_format=torch.contiguous_format)
 
 
-def _mirrors_of(state: "ShardedState", whole: torch.Tensor) -> Mirrors:
+def _mirrors_of(state: Shards, whole: torch.Tensor) -> Mirrors:
     mirrors = Mirrors(whole.device)
     mirrors.rows = {each: _copy(whole, state.cut.rows(len(whole), each), "cpu")
                     for each in state.journal.shards}
@@ -106,7 +108,7 @@ def _fits(facts: Facts, named: Named) -> bool:
     return True
 
 
-def _by_rows(state: "ShardedState", operation: Any, facts: Facts, given: Named) -> List[ShardedTensor]:
+def _by_rows(state: Shards, operation: Any, facts: Facts, given: Named) -> List[ShardedTensor]:
     shapes = _shapes(given)
     has_values = all(cell.rows is not None for cell in _cells(given))
     # A fused optimizer changes the gradients only to unscale them.
@@ -174,13 +176,13 @@ def _is_plain_norm(named: Named) -> bool:
         and "out" not in named and all(isinstance(each, ShardedTensor) for each in tensors)
 
 
-def _norms(state: "ShardedState", cells: List[Cell], dtype: Any) -> List[torch.Tensor]:
+def _norms(state: Shards, cells: List[Cell], dtype: Any) -> List[torch.Tensor]:
     squares = state.gather(cells, "a norm", kernels.squares_of_rows)
     return [each.sum(dtype=torch.float64).sqrt().to(dtype or cell.dtype.to_real())
             for cell, each in zip(cells, squares)]
 
 
-def _find_non_finite(state: "ShardedState", named: Named) -> None:
+def _find_non_finite(state: Shards, named: Named) -> None:
     """Each worker finds only the infinities of its own rows, and all must leave out the same steps."""
     def is_finite(rows: torch.Tensor) -> torch.Tensor:
         return rows.isfinite().reshape(len(rows), rows.shape[1:].numel()).all(1)

@@ -4,18 +4,16 @@ Nothing else is needed: an operation that writes a weight from sharded operands 
 gathers the others (operations.py).
 """
 import collections
-from typing import TYPE_CHECKING, Any, Dict
+from typing import Any, Dict
 
 import torch
 
 from . import operations
+from .shards import Shards
 from .tensor import ShardedTensor
 
-if TYPE_CHECKING:
-    from .state import ShardedState
 
-
-def _sharded(state: "ShardedState", parameter: Any, value: Any) -> Any:
+def _sharded(state: Shards, parameter: Any, value: Any) -> Any:
     is_whole = type(value) is torch.Tensor and value.layout == torch.strided and value.dim() > 0 \
         and value.shape == parameter.shape and not isinstance(parameter, ShardedTensor)
     return operations.shard(state, value) if is_whole else value
@@ -24,7 +22,7 @@ def _sharded(state: "ShardedState", parameter: Any, value: Any) -> Any:
 class _OfParameter(Dict[str, Any]):
     """Shards each tensor as the optimizer makes it, so that the first step never has the whole state."""
 
-    def __init__(self, state: "ShardedState", parameter: Any) -> None:
+    def __init__(self, state: Shards, parameter: Any) -> None:
         super().__init__()
         self._state, self._parameter = state, parameter
 
@@ -32,7 +30,7 @@ class _OfParameter(Dict[str, Any]):
         super().__setitem__(name, _sharded(self._state, self._parameter, value))
 
 
-def shard_state(state: "ShardedState", optimizer: Any) -> None:
+def shard_state(state: Shards, optimizer: Any) -> None:
     """Shards what the optimizer has now, and what it makes in its steps."""
     def convert(*_arguments: Any) -> None:
         for parameter, values in optimizer.state.items():

@@ -4,7 +4,7 @@ Each worker gets the rows of its new shard and of its new mirrors. The old rows 
 ended, since another worker may be lost meanwhile. The new rows wait on the host, so a GPU never has both.
 """
 import contextlib
-from typing import TYPE_CHECKING, Any, Dict, List, Optional
+from typing import Any, Dict, List, Optional
 
 import torch
 
@@ -12,10 +12,7 @@ from .. import checkpoint
 from .._torch.transfer import Transfer, as_bytes
 from .cut import Cut
 from .mirroring import describe
-from .tensor import Cell
-
-if TYPE_CHECKING:
-    from .state import ShardedState
+from .shards import Cell, Shards
 
 
 def _within(rows: torch.Tensor, first: int, wanted: range) -> torch.Tensor:
@@ -25,7 +22,7 @@ def _within(rows: torch.Tensor, first: int, wanted: range) -> torch.Tensor:
 class Recut:
     """One attempt. `old` is the cut that the task has, and `holders` are its living holders."""
 
-    def __init__(self, state: "ShardedState", cells: Dict[str, Cell], old: Cut, holders: List[List[int]],
+    def __init__(self, state: Shards, cells: Dict[str, Cell], old: Cut, holders: List[List[int]],
                  new: Cut) -> None:
         self._state, self._cells, self._old, self._holders, self.cut = state, cells, old, holders, new
         self.shard = state.collectives.meetings.rank

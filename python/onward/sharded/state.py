@@ -1,69 +1,41 @@
-"""The sharded tensors of a task on one worker: their cut, their mirrors, and their way through a step."""
-from typing import Any, Callable, Dict, List, NoReturn, Optional, Protocol
+"""The way of a task's sharded tensors through its steps: adoption, new cuts and checkpoints."""
+from typing import Any, Dict, List
 
 import torch
-from torch.distributed.tensor import DTensor
 
 from .._runtime import runtime
 from .._runtime.member import Member
-from .._sums.process_group import Meetings
-from .._torch import memory, torch_private
+from .._torch import memory
 from .._torch.transfer import as_bytes
-from .._values import packing, tree
-from .._values.kept import Kept
+from .._values import packing
 from . import first_values, fsdp, optimizer, private, tensor
-from .collectives import Collectives
 from .cut import Cut
 from .gradient_sum import OptimizerShardSum, ShardSum
 from .journal import Journal
-from .mirroring import describe
+from .mirroring import Verifier, describe
 from .recut import Recut
-from .tensor import Cell, ShardedTensor
-from .verifier import Verifier
-
-Transform = Callable[[torch.Tensor], torch.Tensor]  # makes each row from the same row alone
-_WHOLE = Cut([0], 0)  # Until the first step, the one shard is what the program has made.
+from .shards import WHOLE, Cell, Shards, Steps
+from .tensor import ShardedTensor
 
 
-class Steps(Protocol):
-    """The loop in which the state lives."""
-
-    kept: Kept
-    position: Any
-    open_call: str
-
-    def model(self) -> Any:
-        """The kept objects of PyTorch."""
-
-    def all_meetings(self) -> Meetings:
-        """The task's process group."""
-
-
-class ShardedState:
+class ShardedState(Shards):
     """Is made by task.mesh, or for Task(shard_optimizer=True)."""
 
     def __init__(self, member: Member, steps: Steps) -> None:
         if member.backend == "mpi":
             raise ValueError("backend is \"mpi\"; sharded state needs \"gloo\" or \"nccl\"")
+        super().__init__(member, steps)
         private.allow_foreach(ShardedTensor)
-        self.member, self._steps, self.position = member, steps, steps.position
         self._host_failures = int(member.runtime.setting("host_failures").replace("auto", "") or 1)
-        self.verifier = Verifier(self, member.runtime)
-        self.cut, self.shard, self.journal, self.generation = _WHOLE, 0, Journal([]), 0
-        self.mesh_device = torch.device("cpu")
-        self.mesh: Any = None  # of the cut
+        self._verifier = Verifier(self, member.runtime)
         self.first_mesh: Any = None
-        self.collectives = Collectives(member, steps.all_meetings())
         self.collectives.meetings.after_meeting = self._find_holders
         self.units: List[fsdp.Unit] = []
-        self.running_sum: Optional[ShardSum] = None  # while a part runs
-        self.lent: List[torch.Tensor] = []  # by to_local()
-        self._modules: List[Any] = []
         self._optimizers: List[Any] = []
         self._initializers: Dict[torch.nn.Module, first_values.Initialize] = {}
         self._on_meta: List[torch.nn.Module] = []
         self._sum: Any = None
-        self._is_cutting = self._is_released = False
+        self._is_cutting = False
         self._least_workers = 1
         self.collectives.meetings.shard = 0
         member.runtime.keep_shards(self)
@@ -87,7 +59,7 @@ class ShardedState:
         """Takes charge of what the program has sharded and kept."""
         objects = self._steps.kept.objects()
         modules = [each for each in fsdp.find_modules(objects) if each not in self._modules]
-        if modules and self.cut is not _WHOLE:
+        if modules and self.cut is not WHOLE:
             raise RuntimeError("a model was sharded and kept after the first step; expected that before it")
         for module in modules:
             module.reshard()
@@ -98,7 +70,7 @@ class ShardedState:
             if self.member.shard_optimizer and hasattr(each, "param_groups") and each not in self._optimizers:
                 self._optimizers.append(each)
                 optimizer.shard_state(self, each)
-        if self.cut is not _WHOLE:
+        if self.cut is not WHOLE:
             return
         for each in self._kept_tensors().values():
             if not isinstance(each, ShardedTensor):
@@ -131,125 +103,7 @@ class ShardedState:
         self.position.cut, self._is_released = [], True
         self.units, self._modules, self._on_meta, self._initializers, self._sum = [], [], [], {}, None
 
-    def _check_present(self) -> None:
-        if self._is_released:
-            raise RuntimeError("the sharded model of an earlier training is used after another model's "
-                               "training has begun; expected that it is saved before, and loaded again")
-
-    # ---- the kept tensors ------------------------------------------------------------------------
-    def reshard(self) -> None:
-        """After forward() alone, a module may still have its whole parameters."""
-        for module in self._modules:
-            module.reshard()
-
-    def _kept_tensors(self) -> Dict[str, Any]:
-        found: Dict[str, Any] = {}
-
-        def take(path: str, each: Any) -> int:
-            if isinstance(each, DTensor):
-                found[path] = each
-            return 0
-
-        model = self._steps.model()
-        tree.plain({"values": self._steps.kept.dump()[0], "parameters": model.parameters,
-                    "gradients": [each.grad for each in model.parameters]}, take)
-        return found
-
-    def kept_cells(self) -> Dict[str, Cell]:
-        """By their paths, in the same order on every worker."""
-        if any(map(torch_private.version, self.lent)):
-            raise RuntimeError("a result of to_local() was changed, which the shard's mirrors would miss; "
-                               "expected the operation on the sharded tensor itself")
-        self.lent.clear()
-        paths: Dict[Cell, str] = {}
-        for path, each in sorted(self._kept_tensors().items()):
-            if not isinstance(each, ShardedTensor):
-                raise ValueError(f"keep: {path} is a DTensor that no kept model or optimizer has made")
-            paths.setdefault(each.cell, path)
-        self.check_use(list(paths), "task.keep")
-        return {path: cell for cell, path in paths.items()}
-
-    def renew(self, kept: Dict[str, Cell]) -> None:
-        """From now on only the kept tensors have mirrors, so the others cannot be used any more."""
-        self.generation += 1
-        for cell in kept.values():
-            cell.generation = self.generation
-
-    def check_use(self, cells: List[Cell], what: str) -> None:
-        """Refuses an operation that a partner could not repeat."""
-        for each in cells:
-            each.state._check_present()
-        if self.running_sum or self._steps.open_call in ("once", "map"):
-            self._refuse_call(f"{what}() of a sharded tensor")
-        if any(each.generation != self.generation for each in cells):
-            raise RuntimeError(f"{what}(): a sharded tensor is from before task.split() or an earlier step; "
-                               "expected that task.keep() names it")
-
-    def check_forward(self) -> None:
-        """With one shard FSDP2 would allow what has to fail with more."""
-        self._check_present()
-        if self._steps.open_call in ("once", "map") and self.cut is not _WHOLE:
-            self._refuse_call("a sharded model")
-
-    def _refuse_call(self, what: str) -> NoReturn:
-        raise RuntimeError(f"{what} was called inside task.{self._steps.open_call}(); expected it outside, "
-                           "where all workers run it")
-
-    def rows_of(self, cell: Cell, shard: int) -> torch.Tensor:
-        """The present rows of a shard that this worker holds."""
-        if shard != self.shard:
-            self.journal.replay()
-            return cell.mirrors.rows[shard]
-        return cell.make_rows(cell.shape[0], cell.device) if cell.rows is None else cell.rows
-
-    def padded(self, cell: Cell, shard: int, transform: Optional[Transform]) -> torch.Tensor:
-        """transform(rows) on the tensor's device, with as many rows as the first shard has."""
-        rows = self.rows_of(cell, shard).to(cell.device, non_blocking=True)
-        rows = transform(rows) if transform else rows
-        missing = self.cut.most_rows(cell.shape[0]) - len(rows)
-        return torch.cat([rows, rows.new_zeros((missing, *rows.shape[1:]))]) if missing else rows.contiguous()
-
-    # ---- calls with all workers ------------------------------------------------------------------
-    def all_gather(self, whole: torch.Tensor, piece_of: Callable[[int], torch.Tensor], what: str) -> None:
-        """Collectives.all_gather(), in a round of its own unless a part is running."""
-        if self.running_sum:
-            self.collectives.all_gather(whole, piece_of, what)
-            if self.collectives.is_broken:
-                whole.zero_()  # The rest of the pass must not raise an error for what the memory held.
-            return
-        if self._steps.open_call:
-            self._refuse_call(f"a gathering of {what}")
-        self.collectives.in_round(lambda: self.collectives.all_gather(whole, piece_of, what))
-
-    def gather(self, cells: List[Cell], what: str,
-               transform: Optional[Transform] = None) -> List[torch.Tensor]:
-        """The whole tensors, or all rows that `transform` makes of theirs."""
-        self.check_use(cells, what.rstrip("()"))
-        with torch.inference_mode(False), torch.no_grad():  # The connection's thread writes the tensors.
-            own = [self.padded(each, self.shard, transform) for each in cells]
-            if self.cut is _WHOLE:
-                return [each.clone() for each in own]
-
-            def piece_of(shard: int) -> torch.Tensor:
-                pieces = own if shard == self.shard else [self.padded(one, shard, transform) for one in cells]
-                return torch.cat([as_bytes(each).to(whole.device) for each in pieces])
-
-            sizes = [len(as_bytes(each)) for each in own]
-            whole = torch.empty((self.cut.size, sum(sizes)), dtype=torch.uint8,
-                                device=self.collectives.meetings.device)
-            self.all_gather(whole, piece_of, what)
-            results = [each.new_empty((self.cut.size * len(each), *each.shape[1:])) for each in own]
-            for result, columns in zip(results, whole.split(sizes, dim=1)):
-                as_bytes(result).view(columns.shape).copy_(columns)
-            return [each[:cell.shape[0]] for each, cell in zip(results, cells)]
-
-    def reduce(self, unit: fsdp.Unit, gradients: torch.Tensor) -> None:
-        """FSDP2 calls this in backward()."""
-        if not self.running_sum:
-            raise RuntimeError("backward() of a sharded model was called outside of task.split(); expected "
-                               "it in that body")
-        self.running_sum.reduce(unit, gradients)
-
+    # ---- a step ----------------------------------------------------------------------------------
     def dealt_parts(self) -> List[int]:
         """The parts that this worker computes in turns. Without one, it runs part 0."""
         role, parts = self.member.runtime.role, self.member.parts
@@ -258,15 +112,11 @@ class ShardedState:
 
     def summand(self) -> Any:
         """What sums the gradients of task.split()."""
-        self._sum = self._sum or (ShardSum if self.units else OptimizerShardSum)(self)
+        self._sum = self._sum or (ShardSum(self, self._verifier, self.units) if self.units
+                                  else OptimizerShardSum(self, self._verifier))
         return self._sum
 
     # ---- losses, and new cuts --------------------------------------------------------------------
-    def _task_cut(self) -> Cut:
-        """A worker that lacks its rows knows the cut of the others from the state."""
-        told = self.position.cut
-        return self.cut if self.cut is not _WHOLE or not told else Cut(told[1:], told[0])
-
     def _living_holders(self) -> List[List[int]]:
         seats = self.collectives.meetings.seats
         return self._task_cut().living_holders([each.shard - 1 if each.shard else None for each in seats])
@@ -277,18 +127,12 @@ class ShardedState:
             holders = self._living_holders()
             self.collectives.set_holders(holders if all(holders) else self.give_up_shards(holders))
 
-    def give_up_shards(self, holders: List[List[int]]) -> NoReturn:
-        """Ends all programs. The task goes on from its newest checkpoint."""
-        shard = [bool(each) for each in holders].index(False)
-        self.member.runtime.go_back(f"shard {shard} was lost with all its mirrors, and "
-                                    f"--host-failures is {self._task_cut().host_failures}")
-
     def begin_step(self) -> None:
         """Holds the step's meeting, and cuts anew if the lineup is not that of the cut."""
         meetings, cells = self.collectives.meetings, self.kept_cells()
         self._is_cutting, self.running_sum = True, None
         meetings.meet()
-        if self.cut is _WHOLE or [each.shard - 1 for each in meetings.seats] != list(range(self.cut.size)):
+        if self.cut is WHOLE or [each.shard - 1 for each in meetings.seats] != list(range(self.cut.size)):
             cells = self.kept_cells()  # A newcomer has loaded the state again.
             self._cut_anew(cells)
         else:
@@ -363,7 +207,7 @@ class ShardedState:
         size = self._lay_out(self.kept_cells())
         if not self.position.cut or not size:
             return runtime.Offer(0, 0, None, [])
-        return runtime.Offer(self._task_cut().size, size, None if self.cut is _WHOLE else self.shard,
+        return runtime.Offer(self._task_cut().size, size, None if self.cut is WHOLE else self.shard,
                              self.journal.shards)
 
     def write(self, shard: int, room: memoryview) -> None:

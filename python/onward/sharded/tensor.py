@@ -1,48 +1,11 @@
 """A DTensor that stays valid when the rows are cut anew, and whose operations onward sees."""
-from typing import TYPE_CHECKING, Any, Dict, NoReturn, Optional, Sequence
+from typing import Any, Callable, ClassVar, NoReturn
 
 import torch
 from torch.distributed.tensor import DTensor
 
-from .._torch import memory
 from . import private
-
-if TYPE_CHECKING:
-    from .state import ShardedState
-
-
-class Mirrors:
-    """The rows of one tensor in other workers' shards, on the host. They lag by the journal."""
-
-    def __init__(self, device: torch.device) -> None:
-        self.device = device  # on which the owners compute
-        self.rows: Dict[int, torch.Tensor] = {}  # by shard
-        self.spare: Dict[int, torch.Tensor] = {}  # the next mirrors arrive here
-
-
-class Cell:
-    """The values behind a tensor, which its aliases share."""
-
-    def __init__(self, state: "ShardedState", shape: Sequence[int], dtype: torch.dtype, device: torch.device,
-                 rows: Optional[torch.Tensor]) -> None:
-        self.state, self.shape, self.dtype, self.device = state, torch.Size(shape), dtype, device
-        self.rows = rows  # of the own shard; None: the values are yet to come
-        self.mirrors = Mirrors(device)
-        self.is_changed = True  # since its mirrors were sent
-        self.generation = state.generation  # see ShardedState.renew()
-        self.shard_at = 0  # its offset within a shard of a checkpoint
-
-    @property
-    def row_bytes(self) -> int:
-        """The size of one row."""
-        size: int = self.shape[1:].numel() * self.dtype.itemsize
-        return size
-
-    def make_rows(self, count: int, device: Any = "cpu") -> torch.Tensor:
-        """Zeros for so many rows."""
-        if str(device) == "cpu":
-            return memory.host_zeros((count, *self.shape[1:]), self.dtype, self.device.type == "cuda")
-        return torch.zeros((count, *self.shape[1:]), dtype=self.dtype, device=device)
+from .shards import Cell, Shards
 
 
 class ShardedTensor(DTensor):
@@ -50,6 +13,7 @@ class ShardedTensor(DTensor):
 
     __slots__ = ()
     cell: Cell
+    dispatch: ClassVar[Callable[[Any, Any, Any], Any]]  # is set by operations.py, which makes such tensors
 
     def __new__(cls, cell: Cell) -> "ShardedTensor":
         tensor = private.make_wrapper(cls, cell.shape, cell.dtype, cell.device)
@@ -61,8 +25,7 @@ class ShardedTensor(DTensor):
 
     @classmethod
     def __torch_dispatch__(cls, operation: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
-        from .operations import dispatch
-        return dispatch(operation, args, kwargs or {})
+        return ShardedTensor.dispatch(operation, args, kwargs or {})
 
     @property
     def _local_tensor(self) -> torch.Tensor:
@@ -105,7 +68,7 @@ class ShardedTensor(DTensor):
         return f"ShardedTensor(shape={tuple(self.shape)}, dtype={self.dtype}, device={self.device})"
 
 
-def adopt(state: "ShardedState", tensor: Any) -> None:
+def adopt(state: Shards, tensor: Any) -> None:
     """Makes a DTensor of task.mesh a ShardedTensor. The object stays the same."""
     whole = private.local_tensor(tensor)
     if whole.is_meta:

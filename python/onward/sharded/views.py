@@ -11,7 +11,8 @@ import torch
 from torch.optim.optimizer import Optimizer, register_optimizer_step_post_hook  # type: ignore
 
 from .._values.copies import are_equal
-from .tensor import Cell, ShardedTensor
+from .shards import Cell
+from .tensor import ShardedTensor
 
 # The copy, and its values when it last agreed with the shards. That of a temporary tensor goes with it.
 _lent: "weakref.WeakKeyDictionary[Cell, Tuple[torch.Tensor, torch.Tensor]]" = weakref.WeakKeyDictionary()
