@@ -98,6 +98,7 @@ python_files = \
 	python/onward/_sums/watched_group.py \
 	python/onward/_torch/__init__.py \
 	python/onward/_torch/change_watch.py \
+	python/onward/_torch/compiling.py \
 	python/onward/_torch/connection.py \
 	python/onward/_torch/followers.py \
 	python/onward/_torch/gloo.py \

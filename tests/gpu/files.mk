@@ -14,7 +14,7 @@ gpu_more_tests = \
 	tests/gpu/doctor.mpi
 mpi_tests += $(gpu_tests)
 
-check-gpu: scenario_logs = $(gpu_tests:.mpi=.log) $(gpu_more_tests:.mpi=.log) tests/gpu/lora.log tests/gpu/hosts.log tests/gpu/links.log tests/gpu/doctor_job.log
+check-gpu: scenario_logs = $(gpu_tests:.mpi=.log) $(gpu_more_tests:.mpi=.log) tests/gpu/lora.log tests/gpu/hosts.log tests/gpu/links.log tests/gpu/off_bus.log tests/gpu/doctor_job.log
 check-gpu: all
 	@$(run_scenarios)
 .PHONY: check-gpu
@@ -22,6 +22,7 @@ check-gpu: all
 EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/hosts.lab \
 	tests/gpu/links.lab \
+	tests/gpu/off_bus.lab \
 	tests/gpu/lora.lab \
 	tests/gpu/doctor_job.slurm \
 	tests/gpu/README.md \

@@ -11,6 +11,7 @@ import pytest
 from onward._torch.sum_plan import Node, Plan, deal_by_hosts, most_nodes
 
 torch = pytest.importorskip("torch")
+from onward._sums.link_probe import plan_waves  # noqa: E402
 from onward._torch.tree_sum import TreeSum  # noqa: E402
 
 
@@ -74,3 +75,17 @@ def test_costs_grow_as_the_logarithm(size, per_host):
 
 def test_most_nodes():
     assert [most_nodes(*each) for each in ((8, 8), (8, 4), (6, 2), (8, 1))] == [1, 1, 2, 3]
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_probes_stay_on_their_rails_and_reach_the_same_hosts(seed):
+    draw = random.Random(seed)
+    places = [(host, rail) for host in range(draw.randint(2, 12))
+              for rail in draw.sample(range(8), draw.randint(5, 8))]
+    hosts, rails = zip(*places)
+    plan = Plan([range(rank, rank + 1) for rank in range(len(hosts))], hosts)
+    waves = plan_waves(plan, hosts, rails)
+    assert all(rails[a] == rails[b] for wave in waves for a, b in wave)
+    assert all(len({rank for pair in wave for rank in pair}) == 2 * len(wave) for wave in waves)
+    assert {(hosts[a], hosts[b]) for wave in waves for a, b in wave} \
+        == {(hosts[a], hosts[b]) for wave in plan_waves(plan, hosts, [0] * len(hosts)) for a, b in wave}

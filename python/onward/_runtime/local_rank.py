@@ -23,6 +23,13 @@ def _count_gpus() -> int:
     return gpus or (sys.modules["torch"].cuda.device_count() if "torch" in sys.modules else 0)
 
 
+def _host_numbers() -> List[int]:
+    """The host's own numbers of the visible GPUs. On a shared node Slurm numbers each job's GPUs from 0."""
+    given = (os.environ.get("SLURM_STEP_GPUS") or os.environ.get("SLURM_JOB_GPUS") or "").split(",")
+    count = _count_gpus()
+    return list(map(int, given) if len(given) == count and all(map(str.isdigit, given)) else range(count))
+
+
 def _preferred(directory: str) -> List[int]:
     try:
         with open(os.path.join(directory, "health.json")) as file:
@@ -31,7 +38,8 @@ def _preferred(directory: str) -> List[int]:
                       if each["host"] == socket.gethostname() and each["gpu"] >= 0}
     except (OSError, ValueError, KeyError, TypeError):
         return []
-    return sorted(range(_count_gpus() if doubts else 0), key=lambda number: doubts.get(number, (False, 0)))
+    numbers = _host_numbers() if doubts else []
+    return sorted(range(len(numbers)), key=lambda index: doubts.get(numbers[index], (False, 0)))
 
 
 def claim(directory: str) -> int:
@@ -77,6 +85,7 @@ os.register_at_fork(after_in_child=_release)  # The processes of a DataLoader ou
 
 
 def describe_gpu() -> Dict[str, int]:
-    """The number of this process's GPU, and how many the host has. Empty if it has chosen none."""
-    count = _count_gpus() if _claims else 0
-    return {"gpu": next(iter(_claims.values()))[0] % count, "gpus": count} if count else {}
+    """The host's number of this process's GPU, and how many the task has there. Empty: it has chosen none."""
+    numbers = _host_numbers() if _claims else []
+    index = next((index for index, _ in _claims.values()), 0)
+    return {"gpu": numbers[index % len(numbers)], "gpus": len(numbers)} if numbers else {}

@@ -22,6 +22,7 @@ from .torch_sum import accumulate, write
 
 BUCKET_BYTES = {"cpu": 4 << 20, "cuda": 25 << 20}  # The exchange of a bucket needs this much memory.
 _LEAST_ROOM = 1 << 16  # numbers, so that a tiny model has a single bucket
+_MOST_ROOMS = 64  # in a vector. Each bucket costs a few grouped calls, and NCCL starts a thread for each.
 _PEAK_SPLITS = 2  # Before so many, the optimizer's state is missing in the GPU's peak.
 _CHANGED = -2  # the place of one more flag
 
@@ -72,7 +73,8 @@ class GroupSum(DeferredSum):
 
     def _room(self) -> int:
         """The numbers on the device beside the vectors. No lineup needs more."""
-        most = BUCKET_BYTES[self._meetings.device.type] // WIDTHS[self.kind]
+        most = max(BUCKET_BYTES[self._meetings.device.type] // WIDTHS[self.kind],
+                   self._sums.length // _MOST_ROOMS)
         return min(most, max(self._sums.length, _LEAST_ROOM))
 
     # ---- an attempt ------------------------------------------------------------------------------

@@ -40,13 +40,28 @@ def standstill_s(directory: str) -> float:
     return 0
 
 
-def plan_waves(plan: sum_plan.Plan, hosts: Sequence[int]) -> List[List[Pair]]:
-    """The pairs on different hosts that a sum or a ring uses. No rank is twice in a wave."""
+def _along_rails(pair: Pair, hosts: Sequence[int], rank_at: Dict[Tuple[int, int], int]) -> Set[Pair]:
+    """The pairs of the same two hosts whose GPUs have one number, preferably a number of `pair`.
+
+    Many networks connect only such GPUs. A large group gets there over NVLink, which a group of two cannot.
+    """
+    first, second = (hosts[rank] for rank in pair)
+    same = [(rank, rank_at[second, rail]) for (host, rail), rank in rank_at.items()
+            if host == first and (second, rail) in rank_at]
+    return {each for each in same if each[0] == pair[0] or each[1] == pair[1]} or set(same[:1]) or {pair}
+
+
+def plan_waves(plan: sum_plan.Plan, hosts: Sequence[int], rails: Sequence[int]) -> List[List[Pair]]:
+    """The pairs for the links between hosts that a sum or a ring uses. No rank is twice in a wave."""
     size = len(hosts)
     used = {(rank, peer) for rank in range(size) for level in plan.levels(rank, size * size * sum_plan.UNIT)
             for peer, _ in level.targets} | {(rank, (rank + 1) % size) for rank in range(size)}
+    used = {each for each in used if hosts[each[0]] != hosts[each[1]]}
+    if any(rails):
+        rank_at = {place: rank for rank, place in enumerate(zip(hosts, rails))}
+        used = {each for pair in used for each in _along_rails(pair, hosts, rank_at)}
     waves: List[Dict[int, Pair]] = []
-    for pair in sorted({(min(each), max(each)) for each in used if hosts[each[0]] != hosts[each[1]]}):
+    for pair in sorted({(min(each), max(each)) for each in used}):
         wave: Dict[int, Pair] = next((each for each in waves if each.keys().isdisjoint(pair)), {})
         if not wave:
             waves.append(wave)
@@ -67,11 +82,10 @@ class LinkProbe:
         self._rank, self._hosts, self._is_current = rank, hosts, is_current
         self._connection: Optional[Connection] = None
 
-    def run(self, plan: sum_plan.Plan, has_worked: bool) -> None:
+    def run(self, waves: List[List[Pair]], has_worked: bool) -> None:
         """All workers call this. has_worked tells whether any group has ever carried a transfer."""
         # If no pair can talk, the cause is shared. But two hosts have only one link, and one can go on alone.
         may_all_fail = has_worked and len(set(self._hosts)) == 2
-        waves = plan_waves(plan, self._hosts)
         with contextlib.suppress(_LineupChanged):
             for attempt in range(3):
                 limit_s = detect_s() / 2 * _MARGIN ** attempt

@@ -16,9 +16,10 @@ from typing import Any, Callable, List, NamedTuple, Optional
 
 import torch
 
-from .._runtime import runtime
+from .._runtime import evidence, local_rank, runtime
 from .._runtime.member import Member
 from .._torch import nccl, sum_plan, torch_private
+from .._torch.compiling import Compiling
 from .._torch.connection import Connection, Job
 from .._torch.model import Model
 from .._torch.tree_sum import BackendSum, TreeSum
@@ -47,6 +48,7 @@ class _Seat(NamedTuple):
     most_workers: int  # in any meeting so far
     has_failed: int  # The worker's group has failed, and no worker was lost.
     has_worked: int  # Some group has carried its transfers.
+    rail: int  # the number of its GPU on its host
 
 
 def find_device(model: Model, backend: Optional[str]) -> Optional[torch.device]:
@@ -66,6 +68,7 @@ class Meetings:
 
     def __init__(self, member: Member, state: State) -> None:
         self._member, self._runtime, self._state = member, member.runtime, state
+        self._compiling = Compiling(member.runtime)
         self.device = torch.device("cpu")
         self._group: Optional[WatchedGroup] = None
         self.summing: Optional[TreeSum] = None
@@ -74,7 +77,7 @@ class Meetings:
         self._lineup: Any = None  # in which this worker has last taken its seat
         self._share = range(0)
         self.seats: List[_Seat] = []
-        self.rank = self._token = self._gpu = self._trained = self._name = 0
+        self.rank = self._token = self._gpu = self._rail = self._trained = self._name = 0
         self._failures = self._handovers = self._alarms = 0
         self._failed_among: Any = None  # the incarnation and the size of a group that has just failed
         self._has_warned = self._has_worked = False
@@ -90,6 +93,7 @@ class Meetings:
             self.device = device
             self._gpu = seeds.mix(*torch_private.name_gpu(device).encode()) >> 11 \
                 if device.type == "cuda" else 0
+            self._rail = local_rank.describe_gpu().get("gpu", device.index or 0) if self._gpu else 0
         self._trained = sum(each.numel() for each in model.parameters if each.requires_grad)
         return self
 
@@ -120,6 +124,7 @@ class Meetings:
         """Returns when all workers have the whole state. They have then begun to connect."""
         length = self._member.parts * len(_Seat._fields)
         self.seats = []
+        self._compiling.look()
         while not self.seats or any(each.lacks for each in self.seats):
             self._read_seats(list(map(int, self._runtime.sum_over_workers(length, self._take_seat))))
         self.after_meeting()
@@ -136,7 +141,7 @@ class Meetings:
         seat = _Seat(self._share.start, len(self._share), self._token, self._gpu, self._trained,
                      self._state.lacks_tensors, zlib.crc32(socket.gethostname().encode()),
                      0 if self.shard is None else self.shard + 1, self.least_workers, self.most_workers,
-                     self._failed_among == self._current_members(), self._has_worked)
+                     self._failed_among == self._current_members(), self._has_worked, self._rail)
         return [0] * len(seat) * self.rank + list(seat)
 
     def _read_seats(self, numbers: List[int]) -> None:
@@ -168,7 +173,8 @@ class Meetings:
         self._alarms = min(self._alarms + 1, _MOST_DOUBLINGS)
         probe = link_probe.LinkProbe(self._runtime, self._choose_backend(self.rank), self.device, name,
                                      self.rank, hosts, lambda: self._lineup == self._current_lineup())
-        probe.run(plan, any(each.has_worked for each in self.seats))
+        probe.run(link_probe.plan_waves(plan, hosts, [each.rail for each in self.seats]),
+                  any(each.has_worked for each in self.seats))
         if self._runtime.role.size < len(hosts):
             self._failures = self._alarms = 0
         self.seats = []
@@ -244,6 +250,10 @@ class Meetings:
             raise RuntimeError(f"this worker came for {connection.mismatch}, and another for something else; "
                                "with sharded state, expected the same modules, gradients and operations on "
                                "all workers and in all parts")
+        if nccl.finds_dead_gpu(connection.error):  # Every later process on this host would fail, too.
+            text = f"NCCL cannot start, since a GPU of the host does not answer: {connection.error}"
+            evidence.give(self._runtime.directory, "proof", self._member.step, text)
+            self._runtime.drop_out(text)
         if group.has_stalled or not self._runtime.await_loss():
             self._failed_among = self._current_members()
             self._interrupt(f"{connection.backend} failed: {connection.error}")

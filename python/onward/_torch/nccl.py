@@ -64,6 +64,11 @@ def functions() -> Dict[str, Any]:
     return found
 
 
+def finds_dead_gpu(error: Optional[str]) -> bool:
+    """Whether NCCL has failed to ask NVML about a GPU. It asks about all of the host, once in a process."""
+    return "nvmlDeviceGet" in (error or "")
+
+
 def _bytes(tensor: torch.Tensor) -> int:
     return tensor.numel() * tensor.element_size()
 

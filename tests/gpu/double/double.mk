@@ -15,7 +15,7 @@ $B/lacking.c:
 	  { nm -Du $(TORCH)/lib/lib*cuda.so $(TORCH)/lib/libtorch_python.so $(TORCH)/lib/libcaffe2_nvrtc.so; \
 	    strings $(TORCH)/lib/libc10_cuda.so | sed -n 's/^nvml/ &/p'; } \
 	  | grep -oE ' (cuda|cu|nccl|nvml|__cudaLaunch)[A-Z]\w+' | sort -u \
-	  | grep -vE 'GetError(String|Name)|ncclGetVersion|ncclGetLastError' \
+	  | grep -vE 'GetError(String|Name)|ncclGetVersion' \
 	  | sed 's/.*/__attribute__((weak)) int &() { return gpu_double_lacks(__func__); }/'; } > $@
 
 $B/libcuda.so.1: $B/runtime.o $B/nccl.o $B/lacking.c

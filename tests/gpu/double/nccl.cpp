@@ -165,8 +165,23 @@ int open_link(ncclComm_t comm, int peer, Lane lane)
     return link;
 }
 
+// NCCL asks NVML about all GPUs of the host at the first connecting of a process, and keeps the
+// result.
+bool is_off_bus()
+{
+    static const bool is_off = [] {
+        char host[64] = "";
+        gethostname(host, sizeof host - 1);
+        const char *prefix = getenv("GPU_DOUBLE_OFF_BUS");
+        return prefix && !access((prefix + std::string(".") + host).c_str(), F_OK);
+    }();
+    return is_off;
+}
+
 ncclResult_t connect_all(ncclComm_t comm)
 {
+    if (is_off_bus())
+        return ncclSystemError;
     count("nccl_inits");
     for (long ms = setting("GPU_DOUBLE_INIT_MS", 0); ms > 0 && goes_on(comm); ms -= 10)
         usleep(10000);
@@ -354,6 +369,10 @@ ncclResult_t ncclCommInitRankConfig(ncclComm_t *made, int size, ncclUniqueId id,
 ncclResult_t ncclCommInitRank(ncclComm_t *made, int size, ncclUniqueId id, int rank)
 {
     return ncclCommInitRankConfig(made, size, id, rank, nullptr);
+}
+const char *ncclGetLastError(ncclComm_t)
+{
+    return is_off_bus() ? "nvmlDeviceGetHandleByIndex(3) failed: Unknown Error" : "";
 }
 ncclResult_t ncclCommGetAsyncError(ncclComm_t comm, ncclResult_t *error)
 {

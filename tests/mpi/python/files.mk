@@ -15,6 +15,7 @@ mpi_tests += \
 	tests/mpi/python/python_places.mpi \
 	tests/mpi/python/python_ranks.mpi \
 	tests/mpi/python/python_resident.mpi \
+	tests/mpi/python/python_compile.mpi \
 	tests/mpi/python/python_stalls.mpi \
 	tests/mpi/python/python_starts.mpi \
 	tests/mpi/python/python_steps.mpi \
@@ -40,6 +41,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ranks_lightning.py \
 	tests/mpi/python/python_ranks_transformers.py \
 	tests/mpi/python/python_resident.py \
+	tests/mpi/python/python_compile.py \
 	tests/mpi/python/python_stalls.py \
 	tests/mpi/python/python_starts.py \
 	tests/mpi/python/python_trackers.py \
