@@ -27,11 +27,11 @@ struct heart {
     struct beat beat; /* the last heartbeat sent */
     struct beat_sender sender;
     double interval_s;
-    uint32_t stay_ms;   /* how long the main thread has been in the program since its last move */
-    uint32_t ended_ms;  /* the longest stay that has ended */
-    uint32_t told;      /* status updates counted on behalf of a blocked or busy controller */
-    uint64_t stop_mark; /* the program's process_stop_mark at the last heartbeat */
-    uint64_t moved;     /* moves counted on behalf of a busy main thread */
+    uint32_t stay_ms;  /* how long the main thread has been in the program since its last move */
+    uint32_t ended_ms; /* the longest stay that has ended */
+    uint32_t told;     /* status updates counted on behalf of a blocked or busy controller */
+    struct stop_watch stop;
+    uint64_t moved; /* moves counted on behalf of a busy main thread */
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -50,15 +50,6 @@ static void measure_stay(struct heart *heart, uint64_t moves, uint8_t place, int
         heart->ended_ms = last->longest_ms;
     heart->stay_ms = stays ? heart->stay_ms + (uint32_t)(heart->interval_s * 1e3) : 0;
     last->longest_ms = heart->stay_ms > heart->ended_ms ? heart->stay_ms : heart->ended_ms;
-}
-
-/* A relay's heartbeats go on while a signal holds its program, so they have to tell of it. */
-static void look_at_program(struct heart *heart, int32_t program)
-{
-    uint64_t mark = program > 0 ? process_stop_mark(program) : 0;
-    heart->beat.is_stopped = mark != 0 && mark == heart->stop_mark;
-    heart->beat.program = program;
-    heart->stop_mark = mark;
 }
 
 static bool is_busy(const struct heart_marks *marks)
@@ -95,7 +86,9 @@ static void read_marks(struct heart *heart)
     uint8_t place = atomic_load_explicit(&marks->place, memory_order_relaxed);
     int32_t program = atomic_load_explicit(&marks->program, memory_order_relaxed);
     measure_stay(heart, moves, place, program);
-    look_at_program(heart, program);
+    /* A relay's heartbeats go on while a signal holds its program, so they have to tell of it. */
+    heart->beat.is_stopped = process_look_for_stop(&heart->stop, program) > 1;
+    heart->beat.program = program;
     heart->beat.moves = moves;
     heart->beat.place = place;
     int64_t since_ns = atomic_load_explicit(&marks->waits_since_ns, memory_order_relaxed);

@@ -42,7 +42,7 @@ bool process_read(pid_t pid, struct process *process)
 }
 
 /* The kernel counts each stop as a voluntary context switch. */
-uint64_t process_stop_mark(pid_t pid)
+static uint64_t stop_mark(pid_t pid)
 {
     static const char key[] = "\nvoluntary_ctxt_switches:";
     char text[STATUS_BYTES];
@@ -52,6 +52,14 @@ uint64_t process_stop_mark(pid_t pid)
     process_read_file(pid, "status", text, sizeof text);
     const char *line = strstr(text, key);
     return 1 + (line ? strtoull(line + strlen(key), NULL, 10) : 0);
+}
+
+int process_look_for_stop(struct stop_watch *watch, pid_t pid)
+{
+    uint64_t mark = pid > 0 ? stop_mark(pid) : 0;
+    watch->looks = mark == 0 ? 0 : mark == watch->mark ? watch->looks + 1 : 1;
+    watch->mark = mark;
+    return watch->looks;
 }
 
 int process_killed_status(pid_t pid)

@@ -15,10 +15,14 @@ struct process {
 /* Returns false if the process does not exist or is a zombie. */
 bool process_read(pid_t pid, struct process *process);
 
-/* Returns 0 unless a signal has stopped the process. Otherwise it returns a number that changes if
- * the process runs and is stopped again. So two looks can tell one long stop from two short ones.
- */
-uint64_t process_stop_mark(pid_t pid);
+struct stop_watch {
+    uint64_t mark;
+    int looks;
+};
+
+/* Returns how many looks in a row have found the process in the same stop by a signal. A clock
+ * would mislead, because a batch system may suspend the caller together with the process. */
+int process_look_for_stop(struct stop_watch *watch, pid_t pid);
 
 /* Returns the wait status of a process that a signal has killed, even while the kernel is still
  * freeing its memory. Returns 0 for any other process. */

@@ -145,7 +145,8 @@ bool leftovers_have_daemon(const struct leftover_choice *choice)
     int count = find(choice, &list);
     for (int i = 0; i < count; i++)
         for (size_t k = 0; k < sizeof daemons / sizeof *daemons; k++)
-            found |= process_is_called(list[i], daemons[k]) && process_stop_mark(list[i]) == 0;
+            found |= process_is_called(list[i], daemons[k]) &&
+                     !process_look_for_stop(&(struct stop_watch){0}, list[i]);
     free(list);
     return found;
 }

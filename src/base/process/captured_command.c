@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/process/child.h"
 #include "base/process/descendants.h"
@@ -20,15 +19,9 @@ struct capture {
 static void capture(struct capture *capture, int *fd)
 {
     char bytes[4096];
-    ssize_t got;
-    while (*fd >= 0 && (got = read(*fd, bytes, sizeof bytes)) != -1) {
-        if (got == 0) {
-            close(*fd);
-            *fd = -1;
-            break;
-        }
+    for (size_t got; (got = child_read(fd, bytes, sizeof bytes)) > 0;) {
         size_t room = capture->room - 1 - capture->bytes;
-        size_t size = (size_t)got < room ? (size_t)got : room;
+        size_t size = got < room ? got : room;
         memcpy(capture->text + capture->bytes, bytes, size);
         capture->bytes += size;
     }
@@ -89,8 +82,7 @@ int captured_run(char *const *command, double limit_s, struct captured_result *r
         child_await(&child, is_open ? 0 : deadline_s - clock_now_s());
     }
     result->timed_out = !child.ended;
-    if (result->timed_out)
-        kill(-child.pid, SIGKILL);
+    child_signal(&child, SIGKILL);
     child_kill_below(is_elder, &elders, 5);
     child_await(&child, 0);
     free(elders.list);

@@ -15,8 +15,7 @@ struct captured_result {
 };
 
 /* Runs command for at most limit_s, and then kills the processes that it left. The caller's other
- * children are neither killed nor reaped. Returns an error only if the command cannot be started.
- */
+ * children are not killed. Returns an error only if the command cannot be started. */
 int captured_run(char *const *command, double limit_s, struct captured_result *result,
                  struct error *error);
 

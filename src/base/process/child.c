@@ -1,6 +1,6 @@
 /* child.c - see child.h.
  *
- * child_kill_all scans the process table until no descendant is left. One signal is not enough:
+ * child_kill_below scans the process table until no descendant is left. One signal is not enough:
  * ranks have their own process groups, and may fork while they are being killed. */
 #include "base/process/child.h"
 
@@ -12,11 +12,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
 
+#include "base/grow.h"
+#include "base/portable.h"
 #include "base/process/descendants.h"
 #include "base/say.h"
 #include "base/shield.h"
@@ -25,28 +30,61 @@ extern char **environ;
 
 enum { STREAMS = 3 };
 enum { QUICK_LOOKS = 200 }; /* After this many, looks at a process become rarer. */
+static const double killed_s = 1;
 
-/* Descendants that must survive, such as the background jobs of a script that ran `exec onward'. */
+/* A process that somebody will ask about, or that must survive. */
+struct record {
+    pid_t pid;
+    bool is_awaited; /* The record stays until child_await has taken the status. */
+    bool is_spared, ended;
+    int status;
+};
+
 static struct {
-    bool known;
-    struct process *list;
-    int count;
-} bystanders;
+    bool knows_bystanders;
+    struct record *list;
+    size_t count;
+} family;
 
-static bool is_bystander(pid_t pid)
+static struct record *find_record(pid_t pid)
 {
-    for (int i = 0; i < bystanders.count; i++)
-        if (bystanders.list[i].pid == pid)
-            return true;
-    return false;
+    for (size_t i = 0; i < family.count; i++)
+        if (family.list[i].pid == pid)
+            return &family.list[i];
+    return NULL;
 }
 
+/* Without memory, the process may be killed with the task, and its status may be lost. */
+static void add_record(struct record record)
+{
+    struct record *room = find_record(record.pid);
+    struct record *grown = room ? NULL : grow_by_one(family.list, family.count, sizeof *grown);
+    if (grown) {
+        family.list = grown;
+        room = &grown[family.count++];
+    }
+    if (room)
+        *room = record;
+}
+
+/* Another process may get the ID of a reaped one. */
+static void drop_record(struct record *record)
+{
+    if (record)
+        *record = family.list[--family.count];
+}
+
+/* The bystanders are, for example, the background jobs of a script that ran `exec onward'. */
 int child_adopt_orphans(struct error *error)
 {
-    if (!bystanders.known) {
-        bystanders.known = true;
-        bystanders.count = processes_below(&bystanders.list);
+    struct process *list = NULL;
+    for (int i = family.knows_bystanders ? 0 : processes_below(&list); i-- > 0;) {
+        if (!find_record(list[i].pid))
+            add_record((struct record){.pid = list[i].pid});
+        child_spare(list[i].pid);
     }
+    free(list);
+    family.knows_bystanders = true;
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0)
         return error_set_errno(error, ONWARD_ERR_IO, errno, "cannot adopt orphaned processes");
     return ONWARD_OK;
@@ -54,24 +92,19 @@ int child_adopt_orphans(struct error *error)
 
 void child_spare(pid_t pid)
 {
-    if (!bystanders.known) /* child_adopt_orphans will find it */
-        return;
-    size_t count = bystanders.count > 0 ? (size_t)bystanders.count : 0;
-    struct process *grown = realloc(bystanders.list, (count + 1) * sizeof *grown);
-    if (!grown) /* the child may then be killed with the task */
-        return;
-    grown[count] = (struct process){.pid = pid};
-    bystanders.list = grown;
-    bystanders.count = (int)count + 1;
+    struct record *record = find_record(pid);
+    if (record)
+        record->is_spared = true;
 }
 
-/* Another process may get the ID of a reaped one. */
-static void forget_bystander(pid_t pid)
+void child_follow(struct child *child, pid_t pid)
 {
-    for (int i = bystanders.count - 1; i >= 0; i--)
-        if (bystanders.list[i].pid == pid)
-            bystanders.list[i] = bystanders.list[--bystanders.count];
+    child->pid = pid;
+    child->ended = false;
+    add_record((struct record){.pid = pid, .is_awaited = true});
 }
+
+/* ---- starting ---- */
 
 /* exec resets the handlers by itself, and a call for each signal would slow a farm. But a pending
  * signal would run its handler before that, on the parent's memory. */
@@ -149,6 +182,8 @@ __attribute__((noinline)) static void become(const struct child_plan *plan, cons
         setsid();
     else if (!plan->same_group)
         setpgid(0, 0);
+    if (plan->cpus) /* The program also runs unbound. */
+        sched_setaffinity(0, sizeof *plan->cpus, plan->cpus);
     if (!plan->outlives_parent)
         prctl(PR_SET_PDEATHSIG, SIGKILL); /* mpirun can hang for ever after SIGTERM */
     if ((plan->outlives_parent || getppid() == parent) && set_streams(fds) &&
@@ -176,14 +211,32 @@ static pid_t spawn(const struct child_plan *plan, const int *fds, volatile int *
     return pid;
 }
 
+static bool open_terminal(int pair[2])
+{
+    char name[64];
+    struct termios mode;
+    pair[0] = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
+    pair[1] = -1;
+    if (pair[0] >= 0 && unlockpt(pair[0]) == 0 && ptsname_r(pair[0], name, sizeof name) == 0)
+        pair[1] = open(name, O_RDWR | O_NOCTTY | O_CLOEXEC);
+    if (pair[1] >= 0 && tcgetattr(pair[1], &mode) == 0) {
+        cfmakeraw(&mode);
+        if (tcsetattr(pair[1], TCSANOW, &mode) == 0)
+            return true;
+    }
+    for (int i = 0; i < 2 && pair[i] >= 0; i++)
+        close(pair[i]);
+    return false;
+}
+
 /* Replaces each CHILD_PIPE in fds by the child's end of a new pipe. `ends` gets the other ends. */
 static bool open_pipes(int *fds, int *const *ends)
 {
     for (int i = 0; i < STREAMS; i++) {
         int pair[2];
-        if (fds[i] != CHILD_PIPE)
+        if (fds[i] != CHILD_PIPE && fds[i] != CHILD_TERMINAL)
             continue;
-        if (pipe2(pair, O_CLOEXEC) != 0)
+        if (!(fds[i] == CHILD_TERMINAL && open_terminal(pair)) && pipe2(pair, O_CLOEXEC) != 0)
             return false;
         fds[i] = pair[i != STDIN_FILENO];
         *ends[i] = pair[i == STDIN_FILENO];
@@ -204,7 +257,7 @@ int child_launch(struct child *child, const struct child_plan *plan, struct erro
         if (*ends[i] >= 0)
             close(fds[i]);
     if (problem == 0) {
-        child->pid = pid;
+        child_follow(child, pid);
         return ONWARD_OK;
     }
     if (pid > 0)
@@ -232,26 +285,79 @@ bool child_may_start_later(const struct error *error)
     return number == EAGAIN || number == ENOMEM || number == EMFILE || number == ENFILE;
 }
 
-pid_t child_fork(int *socket)
+pid_t child_fork(struct child *child)
 {
     int ends[2];
+    *child = (struct child){.input = -1, .output = -1, .error_output = -1};
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
         return -1;
     pid_t pid = fork();
     int problem = errno;
     close(ends[pid == 0]);
-    *socket = ends[pid != 0];
-    if (pid < 0)
-        close(*socket);
+    child->input = ends[pid != 0];
+    if (pid < 0) {
+        child_close(child);
+    } else if (pid == 0) {
+        family.count = 0;
+        family.knows_bystanders = true;
+    } else {
+        child_follow(child, pid);
+        child_spare(pid);
+    }
     errno = problem;
     return pid;
 }
 
-pid_t child_reap_any(int *status)
+int child_detach(int socket)
 {
-    pid_t pid = waitpid(-1, status, WNOHANG);
-    forget_bystander(pid);
-    return pid > 0 ? pid : 0;
+    setsid();
+    prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
+    if (socket != STREAMS)
+        dup3(socket, STREAMS, O_CLOEXEC);
+    portable_close_range(STREAMS + 1, ~0u);
+    return STREAMS;
+}
+
+/* ---- hearing and reaping ---- */
+
+size_t child_read(int *fd, char *bytes, size_t room)
+{
+    ssize_t got = *fd >= 0 ? read(*fd, bytes, room) : 0;
+    /* A terminal without writers gives EIO. */
+    if (*fd >= 0 && (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR))) {
+        close(*fd);
+        *fd = -1;
+    }
+    return got > 0 ? (size_t)got : 0;
+}
+
+int child_signals_open(void)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    return signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+void child_signals_drop(int signals)
+{
+    struct signalfd_siginfo infos[16];
+    while (read(signals, infos, sizeof infos) == (ssize_t)sizeof infos)
+        ;
+}
+
+bool child_reap(void)
+{
+    int status;
+    pid_t pid;
+    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+        struct record *record = find_record(pid);
+        if (record && record->is_awaited)
+            *record = (struct record){pid, .is_awaited = true, .ended = true, .status = status};
+        else
+            drop_record(record);
+    }
+    return pid == 0;
 }
 
 /* Sleeps between two looks at processes. Returns false once the deadline has passed. */
@@ -263,48 +369,72 @@ static bool pause_before(double deadline_s, int looks)
     return true;
 }
 
-static void note_end(struct child *child, pid_t pid, int status)
-{
-    if (child && pid == child->pid) {
-        child->ended = true;
-        child->status = status;
-    }
-}
-
 bool child_await(struct child *child, double limit_s)
 {
     double deadline_s = clock_now_s() + limit_s;
-    for (int looks = 0; !child->ended; looks++) {
-        child->ended = waitpid(child->pid, &child->status, WNOHANG) != 0;
+    for (int looks = 0; child->pid > 0 && !child->ended; looks++) {
+        struct record *record = find_record(child->pid);
+        if (record && record->ended)
+            child->status = record->status;
+        child->ended =
+            (record && record->ended) || waitpid(child->pid, &child->status, WNOHANG) != 0;
         if (child->ended)
-            forget_bystander(child->pid);
+            drop_record(record);
         else if (!pause_before(deadline_s, looks))
             break;
     }
     return child->ended;
 }
 
-void child_reap(struct child *child)
+/* ---- ending ---- */
+
+void child_signal(struct child *child, int number)
 {
-    int status;
-    pid_t pid;
-    while ((pid = child_reap_any(&status)) > 0)
-        note_end(child, pid, status);
+    if (child->pid > 0 && !child_await(child, 0) && kill(-child->pid, number) != 0)
+        kill(child->pid, number); /* It has no group of its own. */
+}
+
+bool child_finish(struct child *child, double limit_s)
+{
+    if (child_await(child, limit_s))
+        return true;
+    child_signal(child, SIGKILL);
+    child_await(child, killed_s);
+    return false;
+}
+
+bool child_signal_session(int number)
+{
+    struct process *list = NULL;
+    pid_t session = getsid(0), last = 0;
+    int count = child_reap() ? processes_below(&list) : 0;
+    bool found = false;
+    for (int i = 0; i < count; i++) {
+        pid_t group = getpgid(list[i].pid);
+        /* A group's processes are mostly adjacent, so `last` avoids most repeated signals. */
+        if (group <= 1 || group == last || getsid(list[i].pid) != session)
+            continue;
+        kill(group == getpgrp() ? list[i].pid : -group, number);
+        last = group;
+        found = true;
+    }
+    free(list);
+    return found;
 }
 
 struct killing {
     bool (*is_spared)(void *context, pid_t child); /* may be NULL */
     void *context;
-    struct child *child; /* gets its status if it is among the killed; may be NULL */
-    pid_t *killed;       /* not reaped yet */
-    int count;
+    pid_t *killed;
+    size_t count;
 };
 
 /* Parents precede their children in the list. */
 static bool must_survive(const struct killing *killing, const struct process *list,
                          const bool *spared, int index)
 {
-    if (is_bystander(list[index].pid))
+    const struct record *record = find_record(list[index].pid);
+    if (record && record->is_spared)
         return true;
     for (int i = 0; i < index; i++)
         if (list[i].pid == list[index].parent)
@@ -314,10 +444,10 @@ static bool must_survive(const struct killing *killing, const struct process *li
 
 static void remember(struct killing *killing, pid_t pid)
 {
-    for (int i = 0; i < killing->count; i++)
+    for (size_t i = 0; i < killing->count; i++)
         if (killing->killed[i] == pid)
             return;
-    pid_t *grown = realloc(killing->killed, (size_t)(killing->count + 1) * sizeof *grown);
+    pid_t *grown = grow_by_one(killing->killed, killing->count, sizeof *grown);
     if (!grown) /* the caller's next child_reap finds the process */
         return;
     grown[killing->count++] = pid;
@@ -341,55 +471,58 @@ static bool kill_descendants(struct killing *killing)
     }
     free(spared);
     free(list);
-    if (!is_known && killing->child && killing->child->pid > 0)
-        kill(-killing->child->pid, SIGKILL);
+    for (size_t i = 0; !is_known && i < family.count; i++) {
+        const struct record *each = &family.list[i];
+        if (!each->ended && !each->is_spared &&
+            !(killing->is_spared && killing->is_spared(killing->context, each->pid)))
+            kill(-each->pid, SIGKILL);
+    }
     return found || !is_known;
 }
 
 /* Returns true if a killed child cannot be reaped yet. The process table may no longer show such a
  * child, although its last threads still hold its files and locks. */
-static bool reap_killed(struct killing *killing)
+static bool is_any_dying(const struct killing *killing)
 {
-    bool is_dying = false;
-    for (int i = killing->count - 1; i >= 0; i--) {
-        int status;
-        pid_t pid = waitpid(killing->killed[i], &status, WNOHANG);
-        is_dying = is_dying || pid == 0;
-        if (pid <= 0)
-            continue;
-        note_end(killing->child, pid, status);
-        killing->killed[i] = killing->killed[--killing->count];
-    }
-    return is_dying;
-}
-
-static bool kill_until_none(struct killing *killing, double limit_s)
-{
-    double deadline_s = clock_now_s() + limit_s;
-    bool is_left;
-    int looks = 0;
-    do {
-        /* Reap first: the orphans of a reaped child are ours, and so the scan cannot miss them. */
-        bool is_dying = reap_killed(killing);
-        is_left = kill_descendants(killing) || is_dying;
-    } while (is_left && pause_before(deadline_s, looks++));
-    reap_killed(killing);
-    free(killing->killed);
-    return !is_left;
+    siginfo_t info;
+    for (size_t i = 0; i < killing->count; i++)
+        if (waitid(P_PID, (id_t)killing->killed[i], &info, WEXITED | WNOHANG | WNOWAIT) == 0)
+            return true;
+    return false;
 }
 
 bool child_kill_below(bool (*is_spared)(void *context, pid_t child), void *context, double limit_s)
 {
     struct killing killing = {.is_spared = is_spared, .context = context};
-    return kill_until_none(&killing, limit_s);
+    double deadline_s = clock_now_s() + limit_s;
+    bool is_left;
+    int looks = 0;
+    do {
+        /* Reap first: the orphans of a reaped child are ours, and so the scan cannot miss them. */
+        bool has_children = child_reap(), is_dying = is_any_dying(&killing);
+        is_left = has_children && (kill_descendants(&killing) || is_dying);
+    } while (is_left && pause_before(deadline_s, looks++));
+    free(killing.killed);
+    return !is_left;
 }
 
-bool child_kill_all(struct child *child, double limit_s)
+int child_exit_code(int status)
 {
-    struct killing killing = {.child = child};
-    bool is_done = kill_until_none(&killing, limit_s);
-    child_reap(child);
-    return is_done;
+    return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+void child_exit_as(int status)
+{
+    if (WIFSIGNALED(status)) {
+        sigset_t own;
+        setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+        signal(WTERMSIG(status), SIG_DFL);
+        sigemptyset(&own);
+        sigaddset(&own, WTERMSIG(status));
+        raise(WTERMSIG(status));
+        sigprocmask(SIG_UNBLOCK, &own, NULL);
+    }
+    _exit(child_exit_code(status));
 }
 
 void child_describe(const struct child *child, char *text, size_t text_bytes)
@@ -403,6 +536,11 @@ void child_describe(const struct child *child, char *text, size_t text_bytes)
 
 void child_close(struct child *child)
 {
+    struct record *record = child->ended ? NULL : find_record(child->pid);
+    if (record && record->ended)
+        child_await(child, 0);
+    else if (record)
+        record->is_awaited = false;
     if (child->input > 0) /* a writing end is never 0, so a zeroed field means none */
         close(child->input);
     if (child->output >= 0)

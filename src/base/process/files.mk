@@ -1,4 +1,4 @@
-# src/base/process: starts, finds and ends processes.
+# src/base/process: starts, hears, kills and reaps every process.
 libbase_la_SOURCES += \
 	src/base/process/activity.c \
 	src/base/process/activity.h \

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,14 +107,11 @@ static int run(struct restore_drill *drill, struct trial *trial, const char *dig
         code = launch(&child, drill, trial, input, &error);
     if (stored >= 0)
         close(stored);
-    while (code == ONWARD_OK && waitpid(child.pid, &child.status, 0) < 0)
-        if (errno != EINTR)
-            code = error_set_errno(&error, ONWARD_ERR_IO, errno, "drill: waiting for onward run");
+    child_await(&child, INFINITY);
     if (code == ONWARD_OK)
         code = sandbox_keep(&trial->sandbox, drill->base, name, &error);
     trial->has_run = code == ONWARD_OK;
-    trial->status =
-        WIFEXITED(child.status) ? WEXITSTATUS(child.status) : 128 + WTERMSIG(child.status);
+    trial->status = child_exit_code(child.status);
     return code == ONWARD_OK ? 0 : say_error(&error);
 }
 

@@ -67,9 +67,8 @@ static int launch(const struct script_drill *drill, const struct trial *trial, i
     int code = child_launch(&child, &plan, error);
     close(output);
     free(arguments);
-    while (code == ONWARD_OK && waitpid(child.pid, status, 0) < 0) /* The launcher bounds this. */
-        if (errno != EINTR)
-            code = error_set_errno(error, ONWARD_ERR_IO, errno, "drill: waiting for onward");
+    child_await(&child, INFINITY); /* The launcher bounds this. */
+    *status = child.status;
     return code;
 }
 

@@ -87,10 +87,7 @@ static int run_command(const char *command, const char *first, const char *secon
                                     .keeps_ignored_signals = true};
     if (child_launch(&child, &plan, error) != ONWARD_OK)
         return ONWARD_ERR_IO;
-    if (!child_await(&child, command_limit_s)) {
-        kill(child.pid, SIGKILL);
-        child_await(&child, 1);
-    }
+    child_finish(&child, command_limit_s);
     int status = child.ended && WIFEXITED(child.status) ? WEXITSTATUS(child.status) : -1;
     return status == 0 ? ONWARD_OK
                        : error_set(error, ONWARD_ERR_IO, "%s %s %.64s: exit status %d, expected 0",

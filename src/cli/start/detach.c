@@ -31,12 +31,12 @@ static void tell_caller(void *context, struct display *display)
 }
 
 /* The launcher's own limits bound this wait. */
-static int await_start(struct child launcher, int socket, const char *task, int log, off_t offset)
+static int await_start(struct child launcher, const char *task, int log, off_t offset)
 {
     char bytes[BUFSIZ];
     while (!launcher.ended) {
         child_await(&launcher, look_s);
-        if (recv(socket, bytes, 1, MSG_DONTWAIT) != 1)
+        if (recv(launcher.input, bytes, 1, MSG_DONTWAIT) != 1)
             continue;
         say("task %s has started; `onward attach %s' follows it", task, task);
         puts(task);
@@ -44,8 +44,7 @@ static int await_start(struct child launcher, int socket, const char *task, int 
     }
     for (ssize_t got; (got = pread(log, bytes, sizeof bytes, offset)) > 0; offset += got)
         fwrite(bytes, 1, (size_t)got, stderr);
-    return WIFEXITED(launcher.status) ? WEXITSTATUS(launcher.status)
-                                      : 128 + WTERMSIG(launcher.status);
+    return child_exit_code(launcher.status);
 }
 
 /* The lock of the run directory belongs to its open file, so the new process keeps it. */
@@ -62,9 +61,11 @@ int detach_launcher(const struct rundir *rundir, const char *task, struct launch
         return error_set_errno(error, ONWARD_ERR_IO, errno, "--detach: %s", path);
     off_t offset = lseek(log, 0, SEEK_END);
     fflush(NULL);
-    pid_t pid = child_fork(&caller.socket);
+    struct child launcher;
+    pid_t pid = child_fork(&launcher);
+    caller.socket = launcher.input;
     if (pid > 0)
-        _exit(await_start((struct child){.pid = pid}, caller.socket, task, log, offset));
+        _exit(await_start(launcher, task, log, offset));
     if (pid < 0 || setsid() < 0 || dup2(log, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0 ||
         (isatty(STDIN_FILENO) && !freopen("/dev/null", "r", stdin)))
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "--detach: no process of its own");

@@ -125,8 +125,7 @@ void ask_look(struct ask *ask)
 {
     if (!ask->child.pid)
         return;
-    child_reap(&ask->child);
-    if (!ask->child.ended)
+    if (!child_await(&ask->child, 0))
         return;
     take_line(ask->child.output, ask->line, sizeof ask->line);
     take_line(ask->child.error_output, ask->line, sizeof ask->line);

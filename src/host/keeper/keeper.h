@@ -55,10 +55,10 @@ struct keeper {
     bool has_parted;
     int daemon_output[2]; /* the pipe that all daemons write to */
     struct {
-        pid_t pid; /* 0: the entry is free */
+        struct child child; /* 0: the entry is free */
         json_int_t caller;
     } daemons[KEEPER_DAEMONS];
-    pid_t preloader;           /* outlives mpirun, with the imports of a script; 0: none */
+    struct child preloader;    /* outlives mpirun, with the imports of a script; 0: none */
     struct programs *programs; /* NULL until the launcher asks for some */
 };
 

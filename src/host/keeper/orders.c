@@ -42,7 +42,7 @@ struct sparing {
 static bool is_spared(void *context, pid_t child)
 {
     const struct sparing *sparing = context;
-    return child == sparing->keeper->preloader ||
+    return child == sparing->keeper->preloader.pid ||
            (sparing->keeper->programs &&
             programs_owns(sparing->keeper->programs, child, sparing->incarnation)) ||
            (sparing->incarnation && leftovers_incarnation(child) == sparing->incarnation);
@@ -58,6 +58,11 @@ static bool kill_all(struct keeper *keeper, int64_t spared, bool searches, int64
     choice.before = before;
     do {
         bool are_gone = child_kill_below(is_spared, &sparing, slice_s);
+        for (int i = 0; i < KEEPER_DAEMONS; i++) { /* No caller waits for a killed daemon. */
+            struct child *daemon = &keeper->daemons[i].child;
+            if (child_await(daemon, 0) && daemon->status == SIGKILL)
+                *daemon = (struct child){.pid = 0};
+        }
         if ((!searches || leftovers_kill(&choice, slice_s) == 0) && are_gone)
             return true;
         keeper_beat(keeper);
@@ -142,9 +147,6 @@ static void sweep(struct keeper *keeper, const json_t *order)
     json_t *facts = await_facts(keeper);
     /* A process cannot die while its write hangs. The file server has answered by now. */
     is_clean = is_clean || kill_all(keeper, spared, is_first, before);
-    for (int i = 0; i < KEEPER_DAEMONS; i++) /* The standby's daemon may have been spared. */
-        if (keeper->daemons[i].pid > 0 && kill(keeper->daemons[i].pid, 0) != 0)
-            keeper->daemons[i].pid = 0;
     /* A launcher that has adopted this keeper knows neither its token nor its programs. */
     const char *token = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
     if (token)
@@ -164,7 +166,7 @@ void orders_abandon(struct keeper *keeper)
 {
     programs_close(keeper->programs, 0);
     keeper->programs = NULL;
-    keeper->preloader = 0;
+    keeper->preloader.pid = 0;
     kill_all(keeper, 0, false, 0);
     /* A killed launcher's pipe may close before its lock on the session directory is released. */
     double deadline_s = clock_now_s() + kill_limit_s;
@@ -178,7 +180,7 @@ static void part(struct keeper *keeper, const json_t *order)
     struct rundir *rundir = NULL;
     programs_close(keeper->programs, exit_grace_s);
     keeper->programs = NULL;
-    keeper->preloader = 0;
+    keeper->preloader.pid = 0;
     bool is_clean = kill_all(keeper, 0, true, number(order, "before"));
     if (is_clean && json_is_true(json_object_get(order, "copies")) &&
         rundir_open(keeper->task.base, keeper->task.task, NULL, &rundir, NULL) == ONWARD_OK)
@@ -296,9 +298,9 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
     json_int_t caller = number(order, "caller");
     if (command && environment && child_launch(&child, &plan, &error) == ONWARD_OK) {
         int entry = 0;
-        while (entry < KEEPER_DAEMONS - 1 && keeper->daemons[entry].pid > 0)
+        while (entry < KEEPER_DAEMONS - 1 && keeper->daemons[entry].child.pid > 0)
             entry++;
-        keeper->daemons[entry].pid = child.pid;
+        keeper->daemons[entry].child = child;
         keeper->daemons[entry].caller = caller;
     } else {
         dprintf(keeper->daemon_output[1], "onward-keeper: %s\n", error.text);
@@ -310,20 +312,18 @@ static void start_daemon(struct keeper *keeper, const json_t *order)
 
 void orders_reap(struct keeper *keeper)
 {
-    int status;
-    for (pid_t pid; (pid = child_reap_any(&status)) > 0;) {
-        if (pid == keeper->preloader)
-            keeper->preloader = 0;
-        if (keeper->programs && programs_take_exit(keeper->programs, pid, status))
+    child_reap();
+    if (keeper->programs)
+        programs_reap(keeper->programs);
+    for (int i = 0; i < KEEPER_DAEMONS; i++) {
+        struct child *daemon = &keeper->daemons[i].child;
+        if (!child_await(daemon, 0))
             continue;
-        for (int i = 0; i < KEEPER_DAEMONS; i++) {
-            if (keeper->daemons[i].pid != pid)
-                continue;
-            keeper->daemons[i].pid = 0;
-            tell_daemon_end(keeper, keeper->daemons[i].caller,
-                            WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
-        }
+        tell_daemon_end(keeper, keeper->daemons[i].caller, child_exit_code(daemon->status));
+        *daemon = (struct child){.pid = 0};
     }
+    if (child_await(&keeper->preloader, 0))
+        keeper->preloader = (struct child){.pid = 0};
 }
 
 static void send_warning(void *context, const char *text)
@@ -382,10 +382,8 @@ static void run_preloader(struct keeper *keeper, const json_t *order)
                               .input = CHILD_NULL,
                               .output = CHILD_NULL,
                               .error_output = CHILD_NULL};
-    struct child child;
-    if (!keeper->preloader && arguments && arguments[0] &&
-        child_launch(&child, &plan, NULL) == ONWARD_OK)
-        keeper->preloader = child.pid;
+    if ((!keeper->preloader.pid || child_await(&keeper->preloader, 0)) && arguments && arguments[0])
+        child_launch(&keeper->preloader, &plan, NULL);
     orders_free_words(arguments);
     free(directory);
 }

@@ -2,12 +2,8 @@
 libhost_la_SOURCES += \
 	src/host/programs/health_check.c \
 	src/host/programs/health_check.h \
-	src/host/programs/pairing.c \
 	src/host/programs/programs.c \
 	src/host/programs/programs.h \
-	src/host/programs/programs_internal.h \
-	src/host/programs/stream.c \
-	src/host/programs/stream.h \
 	src/host/programs/waiting.c \
 	src/host/programs/waiting.h \
 	src/host/programs/wire.c \

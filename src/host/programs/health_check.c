@@ -52,7 +52,7 @@ bool health_check_is_over(struct health_check *check)
     char end[64], tail[LINE_BYTES + 1];
     if (check->child.pid == 0)
         return true;
-    if (check->child.ended || child_await(&check->child, 0))
+    if (child_await(&check->child, 0))
         child_describe(&check->child, end, sizeof end);
     else if (clock_now_s() > check->until_s)
         snprintf(end, sizeof end, "no end in %d s", HEALTH_CHECK_LIMIT_S);
@@ -63,6 +63,7 @@ bool health_check_is_over(struct health_check *check)
     if (!check->child.ended || check->child.status != 0)
         snprintf(check->failure, sizeof check->failure, "%s%s%.120s", end, *line ? ": " : "", line);
     close(check->output);
+    child_close(&check->child);
     check->child.pid = 0;
     return true;
 }

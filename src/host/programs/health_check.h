@@ -9,7 +9,7 @@
 enum { HEALTH_CHECK_LIMIT_S = 300 };
 
 struct health_check {
-    struct child child; /* pid 0: no check runs. A caller that reaps the child notes that here. */
+    struct child child; /* pid 0: no check runs. */
     int output;
     double until_s;
     char failure[200]; /* of the finished check; "" if the host has passed */

@@ -50,9 +50,8 @@ void programs_want(struct programs *programs, uint32_t count);
 int programs_fd(const struct programs *programs);
 void programs_turn(struct programs *programs);
 
-/* Takes the end of a child that the caller has reaped. Call it at once, because a relay waits for
- * the status. Returns false if the process is no child of this module. */
-bool programs_take_exit(struct programs *programs, pid_t pid, int wait_status);
+/* Takes the ends of programs. Call it right after SIGCHLD, because a relay waits for the status. */
+void programs_reap(struct programs *programs);
 
 /* Returns whether the whole tree of this direct child must survive the end of an mpirun. */
 bool programs_owns(const struct programs *programs, pid_t pid, int64_t spared_incarnation);
@@ -60,7 +59,7 @@ bool programs_owns(const struct programs *programs, pid_t pid, int64_t spared_in
 struct programs_count programs_count(const struct programs *programs);
 
 /* Waits up to grace_s for the programs that know of the task's end, kills the rest, and passes on
- * the last output. Reaps only its own children. NULL is allowed. */
+ * the last output. NULL is allowed. */
 void programs_close(struct programs *programs, double grace_s);
 
 #endif

@@ -23,24 +23,22 @@ static void name_address(const char *keeper_address, char address[WIRE_ADDRESS_B
     snprintf(address, WIRE_ADDRESS_BYTES, "%.*s+", WIRE_ADDRESS_BYTES - 2, keeper_address);
 }
 
-pid_t waiting_start(const char *keeper_address, char *const *environment)
+void waiting_start(struct child *child, const char *keeper_address, char *const *environment)
 {
     char address[WIRE_ADDRESS_BYTES], file[PATH_MAX + sizeof RELAY_PROGRAM] = "";
     char *slash = readlink("/proc/self/exe", file, PATH_MAX - 1) > 0 ? strrchr(file, '/') : NULL;
     if (!slash)
-        return 0;
+        return;
     memcpy(slash + 1, RELAY_PROGRAM, sizeof RELAY_PROGRAM);
     name_address(keeper_address, address);
-    struct child child = {.pid = 0};
     struct child_plan plan = {.arguments = (char *const[]){file, (char *)WAITING_OPTION, NULL},
                               .environment = environment,
                               .input = wire_listen(address),
                               .output = CHILD_NULL,
                               .error_output = CHILD_NULL};
     if (plan.input >= 0)
-        child_launch(&child, &plan, NULL);
+        child_launch(child, &plan, NULL);
     wire_close(&plan.input);
-    return child.pid;
 }
 
 static bool send_request(int connection)

@@ -18,8 +18,8 @@
 enum { WAITING_DIRECTORY = 3, WAITING_ENVIRONMENT, WAITING_FDS };
 
 /* For the keeper: starts the waiting process, which lies beside the keeper's own file. Its standard
- * input is the socket that it listens at. Returns its ID, or 0. */
-pid_t waiting_start(const char *keeper_address, char *const *environment);
+ * input is the socket that it listens at. After a failure child->pid stays 0. */
+void waiting_start(struct child *child, const char *keeper_address, char *const *environment);
 
 /* For onward-rank: gets a relay if `file` is onward-relay, and sets child->pid. Returns the
  * connection, or -1 if the caller has to execute the file itself. */

@@ -26,10 +26,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/match.h"
@@ -42,6 +40,7 @@
 #include "host/programs/waiting.h"
 #include "host/rank/rank_report.h"
 #include "host/rank/rank_setup.h"
+#include "host/setup/stored_input.h"
 
 enum { NOT_STARTED = 1, NOT_EXECUTED = 127, LOOK_MS = 1000 };
 
@@ -58,31 +57,6 @@ struct program {
     struct rank_setup setup;
 };
 
-static int open_signals(void)
-{
-    sigset_t all;
-    sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, NULL);
-    return signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
-}
-
-/* Exits with the program's status or signal, but without a second core file. */
-static void end_as(int status)
-{
-    const struct rlimit none = {0, 0};
-    sigset_t own;
-    if (!WIFSIGNALED(status))
-        _exit(WEXITSTATUS(status));
-    int number = WTERMSIG(status);
-    setrlimit(RLIMIT_CORE, &none);
-    signal(number, SIG_DFL);
-    sigemptyset(&own);
-    sigaddset(&own, number);
-    raise(number);
-    sigprocmask(SIG_UNBLOCK, &own, NULL);
-    _exit(128 + number);
-}
-
 /* ---- the inner process ------------------------------------------------------------------------
  */
 
@@ -95,16 +69,19 @@ static bool start(const struct program *program, struct child *child)
     const struct child_plan plan = {.file = program->file,
                                     .arguments =
                                         program->restart_command ? shell : program->arguments,
-                                    .input = program->setup.input,
+                                    .input = CHILD_NULL,
                                     .output = CHILD_INHERIT,
                                     .error_output = CHILD_INHERIT,
                                     .keeps_ignored_signals = true,
                                     .blocks_sigterm = is_shielded,
                                     .ignores_warnings = is_shielded};
     struct error error;
-    if (child_launch(child, &plan, &error) == ONWARD_OK)
+    if (stored_input_launch(child, plan, program->setup.input, &error) == ONWARD_OK)
         return true;
-    fprintf(stderr, "onward-rank: %s: %s\n", plan.arguments[0], strerror(error.errno_value));
+    if (error.code == ONWARD_ERR_NOT_FOUND)
+        fprintf(stderr, "onward-rank: %s: %s\n", plan.arguments[0], strerror(error.errno_value));
+    else
+        say("onward-rank: %s", error.text);
     child->ended = true;
     child->status = W_EXITCODE(NOT_EXECUTED, 0);
     return error.code == ONWARD_ERR_NOT_FOUND;
@@ -125,27 +102,19 @@ static bool hand_on(int orders, pid_t pid)
 static void kill_program(const struct program *program, struct child *child)
 {
     if (!program->is_elastic)
-        child_kill_all(child, kill_limit_s);
-    else if (!child->ended)
+        child_kill_below(NULL, NULL, kill_limit_s);
+    else if (!child->ended) /* A forked relay is no child of this process. */
         kill(-child->pid, SIGKILL);
 }
-
-/* Counts the checks that found the program in the same stop. A clock would mislead, because a batch
- * system may suspend this process together with the program. */
-struct stop {
-    uint64_t mark;
-    int looks;
-};
 
 /* Kills a program that stays stopped. Before the task is open there are no heartbeats to miss, and
  * the launcher may be on another host. Once the task is open, the limit is long enough for the
  * launcher to act first. */
-static void end_stopped(const struct program *program, const struct child *child, struct stop *stop)
+static void end_stopped(const struct program *program, const struct child *child,
+                        struct stop_watch *stop)
 {
-    uint64_t mark = process_stop_mark(child->pid);
-    stop->looks = mark == 0 ? 0 : mark == stop->mark ? stop->looks + 1 : 1;
-    stop->mark = mark;
-    if (program->stopped_limit_s <= 0 || stop->looks * LOOK_MS / 1e3 <= program->stopped_limit_s)
+    int looks = process_look_for_stop(stop, child->pid);
+    if (program->stopped_limit_s <= 0 || looks * LOOK_MS / 1e3 <= program->stopped_limit_s)
         return;
     say("rank %d (process %d on host %s) was stopped for %g s, and was killed",
         program->report.notice->rank, child->pid, program->report.notice->host,
@@ -155,8 +124,7 @@ static void end_stopped(const struct program *program, const struct child *child
 
 static void await_end(struct program *program, struct child *child, int signals, int orders)
 {
-    struct signalfd_siginfo info;
-    struct stop stop = {0};
+    struct stop_watch stop = {0};
     struct pollfd fds[] = {{signals, POLLIN, 0}, {orders, POLLIN, 0}, {program->relay, POLLIN, 0}};
     while (!child->ended) {
         int events = poll(fds, sizeof fds / sizeof *fds, LOOK_MS);
@@ -166,14 +134,14 @@ static void await_end(struct program *program, struct child *child, int signals,
             rank_setup_look(&program->setup);
         if (events == 0 && program->is_elastic)
             end_stopped(program, child, &stop);
-        while (read(signals, &info, sizeof info) > 0)
-            ;
+        child_signals_drop(signals);
         if (fds[1].revents && !hand_on(orders, child->pid))
             kill_program(program, child);
+        child_reap();
         if (program->relay >= 0)
             waiting_reap(program->relay, child);
         else
-            child_reap(child);
+            child_await(child, 0);
     }
 }
 
@@ -183,67 +151,62 @@ static void keep(struct program *program, int orders, pid_t daemon)
     struct error error;
     struct child child;
     setsid();
-    int signals = open_signals();
+    int signals = child_signals_open();
     if (signals < 0 || (!program->is_elastic && child_adopt_orphans(&error) != ONWARD_OK))
         _exit(NOT_STARTED);
     /* The keeper sets a resident program up, and its relay needs nothing. */
-    if (!ends_with(program->arguments[0], "/" RELAY_PROGRAM) &&
-        !rank_setup_begin(&program->setup, program->report.notice->rank, program->is_elastic,
-                          daemon))
-        _exit(NOT_STARTED);
+    if (!ends_with(program->arguments[0], "/" RELAY_PROGRAM))
+        rank_setup_begin(&program->setup, program->report.notice->rank, program->is_elastic,
+                         daemon);
     program->relay = program->is_elastic ? waiting_ask(program->arguments[0], &child) : -1;
     if (program->relay < 0 && !start(program, &child))
         _exit(NOT_STARTED);
-    if (program->setup.input >= 0)
-        close(program->setup.input);
     if (!rank_report_begun(&program->report, child.ended ? getpid() : child.pid)) {
         kill_program(program, &child);
         _exit(NOT_STARTED);
     }
     await_end(program, &child, signals, orders);
     if (!program->is_elastic)
-        child_kill_all(&child, kill_limit_s);
+        child_kill_below(NULL, NULL, kill_limit_s);
     if (!rank_report_ended(&program->report, child.status))
         _exit(NOT_STARTED);
-    end_as(child.status);
+    child_exit_as(child.status);
 }
 
 /* ---- the outer process ------------------------------------------------------------------------
  */
 
-/* Forwards pending signals to the program. Returns true, and sets *status, once the inner process
- * has ended. */
-static bool take_signals(const struct program *program, int signals, int orders, pid_t inner,
-                         int *status)
+/* Forwards pending signals to the program. Returns true once the inner process has ended. */
+static bool take_signals(const struct program *program, int signals, struct child *inner)
 {
     struct signalfd_siginfo info;
     while (read(signals, &info, sizeof info) == (ssize_t)sizeof info) {
         bool asks_to_stop =
             info.ssi_signo == SIGUSR2 && info.ssi_code != SI_QUEUE && !program->is_elastic;
         unsigned char number = asks_to_stop ? SIGTERM : (unsigned char)info.ssi_signo;
-        if (info.ssi_signo != SIGCHLD && write(orders, &number, 1) < 0 && errno != EAGAIN)
+        if (info.ssi_signo != SIGCHLD && write(inner->input, &number, 1) < 0 && errno != EAGAIN)
             break; /* The inner process is about to end. */
     }
-    return waitpid(inner, status, WNOHANG) == inner;
+    return child_await(inner, 0);
 }
 
 /* Exits when the program ends. Also exits when mpirun's daemon is gone, which kills the program. */
-static void watch(struct program *program, pid_t inner, int orders, pid_t daemon)
+static void watch(struct program *program, struct child *inner, pid_t daemon)
 {
-    int status, signals = open_signals(), parent = portable_pidfd_open(daemon);
+    int signals = child_signals_open(), parent = portable_pidfd_open(daemon);
     struct pollfd fds[] = {{signals, POLLIN, 0}, {parent, POLLIN, 0}};
     if (signals < 0)
         _exit(NOT_STARTED);
-    while (!take_signals(program, signals, orders, inner, &status)) {
+    while (!take_signals(program, signals, inner)) {
         if (getppid() != daemon)
             _exit(NOT_STARTED); /* The socket closes, so the inner process kills the program. */
         poll(fds, parent >= 0 ? 2 : 1, LOOK_MS);
     }
     if (program->report.notice->pid == 0) /* the inner process died while it waited for a relay */
-        program->report.notice->pid = inner;
+        program->report.notice->pid = inner->pid;
     if (!program->report.notice->ended) /* the inner process was killed, and the program with it */
-        rank_report_ended(&program->report, status);
-    end_as(status);
+        rank_report_ended(&program->report, inner->status);
+    child_exit_as(inner->status);
 }
 
 /* Returns false if the arguments name no program. */
@@ -254,7 +217,6 @@ static bool read_arguments(int argc, char **argv, struct program *program)
     const char *detect = getenv("ONWARD_DETECT_S");
     *program = (struct program){.arguments = argv + 1,
                                 .is_elastic = is_spawned,
-                                .setup.input = CHILD_NULL,
                                 .stopped_limit_s = detect ? 2 * strtod(detect, NULL) : 0};
     if (is_spawned) {
         program->file = argv[2];
@@ -270,7 +232,7 @@ static bool read_arguments(int argc, char **argv, struct program *program)
 
 int main(int argc, char **argv)
 {
-    int orders;
+    struct child inner;
     struct error error;
     struct program program;
     pid_t daemon = getppid();
@@ -282,14 +244,13 @@ int main(int argc, char **argv)
     }
     if (rank_report_open(&program.report, !program.is_elastic, &error) != ONWARD_OK)
         return say_error(&error);
-    pid_t inner = child_fork(&orders);
-    if (inner < 0) {
+    if (child_fork(&inner) < 0) {
         say("onward-rank: fork: %s", strerror(errno));
         return NOT_STARTED;
     }
-    fcntl(orders, F_SETFL, O_NONBLOCK);
-    if (inner == 0)
-        keep(&program, orders, daemon);
-    watch(&program, inner, orders, daemon);
+    fcntl(inner.input, F_SETFL, O_NONBLOCK);
+    if (inner.pid == 0)
+        keep(&program, inner.input, daemon);
+    watch(&program, &inner, daemon);
     return NOT_STARTED; /* watch() never returns. */
 }

@@ -69,9 +69,8 @@ static void put_first_libraries_first(void)
     free(path);
 }
 
-bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon)
+void rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon)
 {
-    const char *path = getenv(INPUT_VARIABLE);
     long local = is_elastic && rank >= 0 ? local_ranks_renumber()
                                          : number_in("OMPI_COMM_WORLD_LOCAL_RANK", 0);
     take_cores(setup, rank, local, is_elastic);
@@ -79,12 +78,7 @@ bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, p
     put_first_libraries_first();
     if (rank == (is_elastic ? 1 : 0) && number_in("ONWARD_START", 1) == 1)
         warn_of_threads(daemon);
-    if (!path || number_in(INPUT_RANK_VARIABLE, rank) != rank)
-        return true;
-    setup->input = stored_input_open(path);
-    if (setup->input < 0)
-        say("onward-rank: %s: %m", path);
-    return setup->input >= 0;
+    setup->input = number_in(INPUT_RANK_VARIABLE, rank) == rank ? getenv(INPUT_VARIABLE) : NULL;
 }
 
 void rank_setup_look(struct rank_setup *setup)

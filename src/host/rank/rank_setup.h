@@ -10,14 +10,13 @@
 #define FIRST_LIBRARIES_VARIABLE "ONWARD_FIRST_LIBRARIES"
 
 struct rank_setup {
-    int input;        /* the program's standard input, if the task has one for this rank */
-    bool lacks_cores; /* The rank waits for the cores of a worker that is lost. */
+    const char *input; /* the path of the program's standard input, or NULL */
+    bool lacks_cores;  /* The rank waits for the cores of a worker that is lost. */
 };
 
 /* Call this in the program's parent, before it starts the program. A spawned process has the rank
- * -1. `daemon` is the process that started the rank. Prints an error and returns false if the input
- * cannot be opened. */
-bool rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon);
+ * -1. `daemon` is the process that started the rank. */
+void rank_setup_begin(struct rank_setup *setup, int32_t rank, bool is_elastic, pid_t daemon);
 
 /* Gives a spare the cores that have become free. Call this now and then while the program runs. */
 void rank_setup_look(struct rank_setup *setup);

@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include "base/process/child.h"
 #include "base/say.h"
 #include "host/relay/relay.h"
 #include "runtime/member/handle.h"
@@ -20,7 +21,7 @@ enum { LONG_STEP_MS = 10 };
 void calls_fail(const char *what)
 {
     say("onward-relay: %s: %s", what, strerror(errno));
-    relay_end_as(SIGKILL);
+    child_exit_as(SIGKILL);
 }
 
 void *calls_find_exchanged(struct program *program, int64_t place, size_t bytes)

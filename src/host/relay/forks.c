@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,7 +20,7 @@
 enum { REQUEST_LIMIT_MS = 5000 };
 
 struct forked {
-    pid_t pid;
+    struct child child;
     int connection;
 };
 
@@ -131,29 +130,27 @@ static bool take_over(int connection, pid_t asker, struct wire_message *request)
 
 static void tell_ends(struct forked *list, size_t count)
 {
-    int status;
-    for (pid_t pid; (pid = child_reap_any(&status)) > 0;)
-        for (size_t i = 0; i < count; i++) {
-            if (list[i].pid != pid)
-                continue;
-            struct wire_head ended = {.kind = WIRE_ENDED, .a = status};
-            wire_send(list[i].connection, ended, NULL, 0, NULL, 0);
-            wire_close(&list[i].connection);
-            list[i].pid = 0;
-        }
+    for (size_t i = 0; i < count; i++) {
+        if (!child_await(&list[i].child, 0))
+            continue;
+        struct wire_head ended = {.kind = WIRE_ENDED, .a = list[i].child.status};
+        wire_send(list[i].connection, ended, NULL, 0, NULL, 0);
+        wire_close(&list[i].connection);
+        list[i].child = (struct child){.pid = 0};
+    }
 }
 
 /* Returns a free entry, or NULL. */
 static struct forked *find_room(struct forked **list, size_t *count)
 {
     for (size_t i = 0; i < *count; i++)
-        if ((*list)[i].pid == 0)
+        if ((*list)[i].child.pid == 0)
             return &(*list)[i];
     struct forked *grown = grow_by_one(*list, *count, sizeof *grown);
     if (!grown)
         return NULL;
     *list = grown;
-    grown[*count] = (struct forked){0, -1};
+    grown[*count] = (struct forked){.connection = -1};
     return &grown[(*count)++];
 }
 
@@ -162,27 +159,21 @@ void forks_serve(struct wire_message *request)
 {
     struct forked *list = NULL;
     size_t count = 0;
-    sigset_t all;
-    sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, NULL);
-    struct pollfd fds[] = {{STDIN_FILENO, POLLIN, 0},
-                           {signalfd(-1, &all, SFD_NONBLOCK), POLLIN, 0}};
+    struct pollfd fds[] = {{STDIN_FILENO, POLLIN, 0}, {child_signals_open(), POLLIN, 0}};
     while (fds[1].fd >= 0 && poll(fds, 2, -1) >= 0) {
-        struct signalfd_siginfo info;
-        while (read(fds[1].fd, &info, sizeof info) > 0)
-            ;
+        child_signals_drop(fds[1].fd);
         tell_ends(list, count);
         pid_t asker;
-        int unused, connection = wire_accept(STDIN_FILENO, &asker);
+        int connection = wire_accept(STDIN_FILENO, &asker);
         struct forked *room = connection >= 0 ? find_room(&list, &count) : NULL;
-        pid_t pid = room ? child_fork(&unused) : -1;
+        pid_t pid = room ? child_fork(&room->child) : -1;
         if (pid < 0) {
             wire_close(&connection);
             continue;
         }
-        close(unused);
+        wire_close(&room->child.input);
         if (pid > 0) {
-            *room = (struct forked){pid, connection};
+            room->connection = connection;
             continue;
         }
         for (size_t i = 0; i < count; i++)

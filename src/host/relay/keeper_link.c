@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/process.h"
+#include "base/process/child.h"
 #include "base/say.h"
 #include "host/programs/programs.h"
 #include "host/relay/relay.h"
@@ -17,16 +17,6 @@
 
 /* A socket closes just before the keeper can reap the process. Below a wrapper it takes longer. */
 static const double status_limit_s = 0.02, welcome_limit_s = 60;
-
-void relay_end_as(int wait_status)
-{
-    if (WIFSIGNALED(wait_status)) {
-        setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
-        signal(WTERMSIG(wait_status), SIG_DFL);
-        raise(WTERMSIG(wait_status));
-    }
-    _exit(WIFSIGNALED(wait_status) ? 128 + WTERMSIG(wait_status) : WEXITSTATUS(wait_status));
-}
 
 void keeper_tell(const struct relay *relay, enum wire_kind kind, const char *text)
 {
@@ -88,7 +78,7 @@ void program_enter(struct relay *relay)
     if (relay->initial >= 0 && declaration_fits(&relay->declared, &relay->of_host) &&
         !declaration_read_initial(&relay->declared, relay->initial, relay->ow)) {
         say("onward-relay: the initial values cannot be read: %s", strerror(errno));
-        relay_end_as(SIGKILL);
+        child_exit_as(SIGKILL);
     }
     wire_close(&relay->initial);
     kept_calls_attach(relay);
@@ -110,7 +100,7 @@ static void take_program(struct relay *relay)
 static void take_end(struct relay *relay, int wait_status, bool is_own)
 {
     if (!relay->ow && (is_own || relay->declared.size == 0))
-        relay_end_as(wait_status);
+        child_exit_as(wait_status);
     if (is_own && relay->program.socket >= 0)
         vacate(relay, wait_status);
 }
@@ -140,7 +130,7 @@ bool keeper_listen(struct relay *relay, int limit_ms)
         poll(&(struct pollfd){relay->keeper, POLLIN, 0}, 1, limit_ms);
     enum wire_result result = wire_receive(relay->keeper, &relay->message);
     if (result == WIRE_CLOSED)
-        relay_end_as(SIGKILL);
+        child_exit_as(SIGKILL);
     if (result == WIRE_RECEIVED)
         take_message(relay);
     return result == WIRE_RECEIVED;

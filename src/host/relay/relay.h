@@ -58,8 +58,6 @@ void program_lose(struct relay *relay);
 /* Vacates the relay if a signal has killed its program, whose socket may still be open. */
 void program_look_for_kill(struct relay *relay);
 void program_release(struct relay *relay);
-/* Ends this process as the program has ended. */
-void relay_end_as(int wait_status) __attribute__((noreturn));
 
 /* forks.c */
 /* Serves as the waiting process. Returns only in a new process, which is to be a relay. */

@@ -3,12 +3,7 @@ libhost_la_SOURCES += \
 	src/host/runner/runner.c \
 	src/host/runner/runner.h \
 	src/host/runner/runner_environment.c \
-	src/host/runner/runner_internal.h \
-	src/host/runner/runner_limits.c \
 	src/host/runner/runner_output.c \
 	src/host/runner/runner_output.h \
-	src/host/runner/runner_run.c \
 	src/host/runner/runner_serve.c \
-	src/host/runner/runner_socket.c \
-	src/host/runner/runner_spawn.c \
-	src/host/runner/runner_spawn.h
+	src/host/runner/runner_serve.h

@@ -7,18 +7,16 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/process/child.h"
-#include "host/runner/runner_internal.h"
+#include "host/runner/runner_serve.h"
 
-enum { LEAVE_MS = 3000, SOCKET_BYTES = 1 << 20 };
+enum { LEAVE_MS = 3000, EXIT_S = 30, SOCKET_BYTES = 1 << 20 };
 
 struct runner {
     struct runner_settings settings;
-    pid_t pid;
-    int fd;
+    struct child child; /* Its input is the socket. */
 };
 
 static void enlarge(int fd)
@@ -30,28 +28,27 @@ static void enlarge(int fd)
 int runner_start(const struct runner_settings *settings, struct runner **result,
                  struct error *error)
 {
-    int fd;
+    struct child child;
     struct runner *runner = malloc(sizeof *runner);
     *result = NULL;
     if (!runner)
         return error_set(error, ONWARD_ERR_MEMORY, "runner: out of memory");
-    pid_t pid = child_fork(&fd);
-    if (pid < 0) {
+    if (child_fork(&child) < 0) {
         int problem = errno;
         free(runner);
         return error_set_errno(error, ONWARD_ERR_IO, problem, "runner: fork");
     }
-    enlarge(fd);
-    if (pid == 0)
-        runner_serve(settings, fd);
-    *runner = (struct runner){*settings, pid, fd};
+    enlarge(child.input);
+    if (child.pid == 0)
+        runner_serve(settings, child.input);
+    *runner = (struct runner){*settings, child};
     *result = runner;
     return ONWARD_OK;
 }
 
 int runner_fd(const struct runner *runner)
 {
-    return runner->fd;
+    return runner->child.input;
 }
 
 static bool send_message(struct runner *runner, uint32_t kind, uint32_t count, const void *bytes,
@@ -62,7 +59,7 @@ static bool send_message(struct runner *runner, uint32_t kind, uint32_t count, c
     struct msghdr message = {.msg_iov = parts, .msg_iovlen = size ? 2 : 1};
     ssize_t sent;
     do
-        sent = sendmsg(runner->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+        sent = sendmsg(runner->child.input, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
     while (sent < 0 && errno == EINTR);
     return sent == (ssize_t)(sizeof head + size);
 }
@@ -91,8 +88,8 @@ int runner_take(struct runner *runner, struct runner_result *results, int max)
 {
     int taken = 0;
     while (max - taken >= RUNNER_RESULTS_AT_ONCE) {
-        ssize_t got = recv(runner->fd, results + taken, RUNNER_RESULTS_AT_ONCE * sizeof *results,
-                           MSG_DONTWAIT);
+        ssize_t got = recv(runner->child.input, results + taken,
+                           RUNNER_RESULTS_AT_ONCE * sizeof *results, MSG_DONTWAIT);
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
@@ -108,7 +105,7 @@ int runner_take(struct runner *runner, struct runner_result *results, int max)
 static void await_end(struct runner *runner)
 {
     struct runner_result results[RUNNER_RESULTS_AT_ONCE];
-    struct pollfd fd = {runner->fd, POLLIN, 0};
+    struct pollfd fd = {runner->child.input, POLLIN, 0};
     int limit_ms = (int)(runner->settings.grace_s * 1e3) + LEAVE_MS;
     while (runner_take(runner, results, RUNNER_RESULTS_AT_ONCE) >= 0)
         if (poll(&fd, 1, limit_ms) <= 0)
@@ -121,7 +118,7 @@ void runner_stop(struct runner *runner, bool with_grace)
         return;
     if (with_grace && send_message(runner, RUNNER_STOP, 0, NULL, 0))
         await_end(runner);
-    close(runner->fd); /* a runner that still runs now exits at once */
-    waitpid(runner->pid, NULL, 0);
+    close(runner->child.input); /* a runner that still runs now exits at once */
+    child_finish(&runner->child, EXIT_S);
     free(runner);
 }

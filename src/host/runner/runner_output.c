@@ -13,7 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "host/runner/runner_internal.h"
 #include "host/runner/runner_output.h"
 
 enum { PIECE_BYTES = 1 << 18 };

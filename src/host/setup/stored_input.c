@@ -255,3 +255,15 @@ int stored_input_open(const char *path)
     errno = failure;
     return -1;
 }
+
+int stored_input_launch(struct child *child, struct child_plan plan, const char *path,
+                        struct error *error)
+{
+    *child = (struct child){.input = -1, .output = -1, .error_output = -1};
+    if (path && (plan.input = stored_input_open(path)) < 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    int code = child_launch(child, &plan, error);
+    if (path)
+        close(plan.input);
+    return code;
+}

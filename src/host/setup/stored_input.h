@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "base/error.h"
+#include "base/process/child.h"
 
 /* Holds the path of RUN/stdin if the task has an input. */
 #define INPUT_VARIABLE "ONWARD_STDIN"
@@ -31,5 +31,9 @@ bool stored_input_settle(const char *path);
 /* Opens the input at its beginning, and returns a descriptor that is close-on-exec, or -1. If the
  * input has not ended yet, the descriptor is a pipe, and a thread of this process fills it. */
 int stored_input_open(const char *path);
+
+/* As child_launch, with the input at `path`. With NULL the plan's input counts. */
+int stored_input_launch(struct child *child, struct child_plan plan, const char *path,
+                        struct error *error);
 
 #endif

@@ -421,7 +421,7 @@ const struct process_exit *detector_await_end(struct detector *detector, const c
     double deadline_s = now_s - detector->untold_s < told_end_s ? now_s : now_s + told_end_s;
     while (exits_awaits(&detector->exits, host, pid) && now_s < deadline_s && !mpirun->ended) {
         sleep_s(end_look_s);
-        child_reap(mpirun);
+        child_await(mpirun, 0);
         now_s = hear(detector);
     }
     if (exits_awaits(&detector->exits, host, pid))

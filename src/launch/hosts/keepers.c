@@ -358,17 +358,6 @@ void keepers_tell_all(struct keepers *keepers, json_t *order)
     json_decref(order);
 }
 
-void keepers_take_exit(struct keepers *keepers, pid_t pid, int status)
-{
-    for (uint32_t i = 0; i < keepers->places->count; i++) {
-        struct link *link = keepers->links[i];
-        if (link && link->agent.pid == pid && !link->agent.ended) {
-            link->agent.ended = true;
-            link->agent.status = status;
-        }
-    }
-}
-
 struct visit {
     struct keepers keepers;
     uint32_t left;

@@ -87,9 +87,6 @@ bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid);
 /* Sends an order that needs no answer to each keeper that has spoken, and releases it. */
 void keepers_tell_all(struct keepers *keepers, json_t *order);
 
-/* Takes the end of a child that the caller has reaped. */
-void keepers_take_exit(struct keepers *keepers, pid_t pid, int status);
-
 /* Blocks until a keeper on each host has answered a sweep, or has parted and removed the task's
  * copies, for at most limit_s. Then place->usable tells which did. No keeper remains. */
 int keepers_visit(struct places *places, bool parts, double limit_s, struct error *error);

@@ -44,8 +44,8 @@ void link_destroy(struct link *link, bool kills_agent)
     if (!link)
         return;
     /* The kill takes srun's clean-up child too. The job step thus stays, for a later adoption. */
-    if (kills_agent && link->agent.pid > 0 && !link->agent.ended)
-        kill(-link->agent.pid, SIGKILL);
+    if (kills_agent)
+        child_signal(&link->agent, SIGKILL);
     child_close(&link->agent);
     channel_close(&link->channel);
     channel_close(&link->complaints);
@@ -170,8 +170,7 @@ void link_send(struct link *link, json_t *message)
 void link_explain(struct link *link, struct place *place)
 {
     char *line = link->last_line;
-    if (!link->has_spoken && !link->agent.ended)
-        child_await(&link->agent, exit_s);
+    child_await(&link->agent, link->has_spoken ? 0 : exit_s);
     channel_receive(&link->complaints);
     for (json_t *other; (other = channel_take(&link->complaints, line, sizeof link->last_line));)
         json_decref(other);
@@ -193,8 +192,9 @@ void link_explain(struct link *link, struct place *place)
 }
 
 /* srun and shells pass a kill on as an exit status. ssh exits with 255, and says nothing. */
-bool link_was_killed(const struct link *link)
+bool link_was_killed(struct link *link)
 {
+    child_await(&link->agent, 0);
     int status = link->agent.status;
     if (!link->agent.ended || WEXITSTATUS(status) == SSH_FAILED)
         return !link->last_line[0];

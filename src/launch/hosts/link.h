@@ -43,7 +43,7 @@ void link_send(struct link *link, json_t *message);
 void link_explain(struct link *link, struct place *place);
 
 /* After link_explain: returns whether the keeper or its agent was killed, rather than refused. */
-bool link_was_killed(const struct link *link);
+bool link_was_killed(struct link *link);
 
 /* Writes NAME=VALUE for the variable that marks the keeper and its programs (host/leftovers.h). */
 void link_mark(const struct link *link, const struct place *place, char *text, size_t text_bytes);

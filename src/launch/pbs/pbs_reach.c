@@ -178,9 +178,9 @@ static int relay(int listener, const char *token, struct child *caller)
                 move(&flows[i], fds[i].fd);
         if (fds[STREAMS].revents)
             accept_stream(listener, token, flows);
-        child_reap(caller);
+        child_await(caller, 0);
     }
-    return WIFEXITED(caller->status) ? WEXITSTATUS(caller->status) : 128 + WTERMSIG(caller->status);
+    return child_exit_code(caller->status);
 }
 
 int pbs_reach(int argc, char **argv)

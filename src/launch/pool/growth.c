@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/portable.h"
 #include "launch/pool/host_changes.h"
 #include "launch/pool/joins.h"
 
@@ -93,23 +92,16 @@ static void make_round(const struct growth *growth, struct round *round)
 static void begin_round(struct growth *growth)
 {
     double now_s = clock_now_s();
-    int socket;
     growth->debt = fmax(0, growth->debt - (now_s - growth->asked_s) / forgiven_s);
     growth->asked_s = now_s;
     growth->round_s = now_s + calm_round_s;
-    pid_t pid = child_fork(&socket);
-    if (pid == 0) {
+    if (child_fork(&growth->clerk) == 0) {
         static struct round round;
+        int socket = child_detach(growth->clerk.input);
         prctl(PR_SET_PDEATHSIG, SIGKILL);
-        dup2(socket, STDIN_FILENO);
-        portable_close_range(STDERR_FILENO + 1, ~0u);
         make_round(growth, &round);
-        _exit(send(STDIN_FILENO, &round, sizeof round, MSG_NOSIGNAL) < 0);
+        _exit(send(socket, &round, sizeof round, MSG_NOSIGNAL) < 0);
     }
-    if (pid < 0)
-        return;
-    growth->clerk = (struct child){.pid = pid, .input = -1, .output = socket, .error_output = -1};
-    child_spare(pid);
 }
 
 /* The first host runs the first job's script, and cannot leave that job. */
@@ -218,7 +210,7 @@ void growth_look(struct growth *growth)
         begin_round(growth);
     if (growth->clerk.pid == 0)
         return;
-    ssize_t got = recv(growth->clerk.output, &round, sizeof round, MSG_DONTWAIT);
+    ssize_t got = recv(growth->clerk.input, &round, sizeof round, MSG_DONTWAIT);
     if (got < 0 && errno == EAGAIN)
         return;
     child_close(&growth->clerk);
@@ -231,7 +223,6 @@ void growth_close(struct growth *growth)
 {
     if (growth->clerk.pid == 0)
         return;
-    if (!child_await(&growth->clerk, last_round_s))
-        kill(growth->clerk.pid, SIGKILL);
+    child_finish(&growth->clerk, last_round_s);
     child_close(&growth->clerk);
 }

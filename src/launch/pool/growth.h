@@ -7,7 +7,7 @@
 
 struct growth {
     struct task *task;
-    struct child clerk; /* talks to the batch system, and answers through its `output` */
+    struct child clerk; /* talks to the batch system, and answers through its socket */
     struct demand_queue queue;
     double round_s, asked_s; /* when the next round is due, and when the last one began */
     double debt;             /* submissions that no node has made up for yet */

@@ -60,8 +60,7 @@ static void stop(struct source *source)
 {
     if (!source->runs)
         return;
-    if (!child_await(&source->child, 0))
-        kill(-source->child.pid, SIGTERM);
+    child_signal(&source->child, SIGTERM);
     child_close(&source->child);
     source->runs = false;
 }

@@ -5,7 +5,7 @@
 
 #include "launch/batch/batch.h"
 
-/* Listens through child processes, which child_kill_all spares. `stop` ends them without waiting.
+/* Listens through child processes, which child_kill_below spares. `stop` ends them without waiting.
  * Draining nodes are reported only with gives_back, because Slurm lets running jobs finish there.
  */
 extern const struct batch_listener slurm_listener;

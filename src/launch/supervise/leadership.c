@@ -34,13 +34,12 @@ static void renew_until_end(const struct leadership *leadership, int socket)
     int every_ms = leadership->task->places->is_alone
                        ? -1
                        : (int)(leadership->task->settings->detect_s * 1e3 / RENEWALS_PER_DETECTION);
-    setsid();
+    socket = child_detach(socket);
     prctl(PR_SET_NAME, "onward-lease");
-    dup2(socket, STDIN_FILENO);
-    portable_close_range(STDOUT_FILENO, ~0u);
+    portable_close_range(STDOUT_FILENO, STDERR_FILENO);
     for (lease_renew(run, &lease); lease.state < LEASE_RESIGNED; lease_renew(run, &lease)) {
-        if (poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, every_ms) <= 0 ||
-            recv(STDIN_FILENO, &lease.state, sizeof lease.state, 0) > 0)
+        if (poll(&(struct pollfd){socket, POLLIN, 0}, 1, every_ms) <= 0 ||
+            recv(socket, &lease.state, sizeof lease.state, 0) > 0)
             continue;
         sleep_s(crash_s);
         lease.state = LEASE_KILLED;
@@ -52,19 +51,14 @@ static void renew_until_end(const struct leadership *leadership, int socket)
 static void keep_renewing(struct leadership *leadership)
 {
     struct child *renewer = &leadership->renewer;
-    int socket;
     if (renewer->pid > 0 && !child_await(renewer, 0))
         return;
     if (renewer->pid > 0)
         close(renewer->input);
-    pid_t pid = child_fork(&socket);
+    pid_t pid = child_fork(renewer);
     if (pid == 0)
-        renew_until_end(leadership, socket);
-    *renewer = (struct child){
-        .pid = pid, .input = pid > 0 ? socket : -1, .output = -1, .error_output = -1};
-    if (pid > 0)
-        child_spare(pid);
-    else
+        renew_until_end(leadership, renewer->input);
+    if (pid < 0)
         lease_renew(rundir_path(leadership->task->settings->rundir), &leadership->lease);
 }
 

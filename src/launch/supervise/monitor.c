@@ -184,11 +184,8 @@ static void look_for_stopped(struct monitor *monitor, double now_s)
     if (now_s < watch->look_s)
         return;
     watch->look_s = now_s + look_every_s;
-    uint64_t mark = pid > 0 ? process_stop_mark(pid) : 0;
-    if (mark != watch->stop_mark)
-        watch->stopped_s = now_s;
-    watch->stop_mark = mark;
-    if (mark == 0 || now_s - watch->stopped_s < monitor->task->settings->detect_s)
+    if ((process_look_for_stop(&watch->stop, pid) - 1) * look_every_s <
+        monitor->task->settings->detect_s)
         return;
     gethostname(host, sizeof host - 1);
     snprintf(text, sizeof text,
@@ -197,7 +194,6 @@ static void look_for_stopped(struct monitor *monitor, double now_s)
              pid, host, monitor->task->settings->detect_s);
     if (kill(pid, SIGKILL) == 0)
         task_warn(monitor->task, text);
-    watch->stop_mark = 0;
 }
 
 static void look_at_opening(struct monitor *monitor)

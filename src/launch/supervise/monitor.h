@@ -3,6 +3,7 @@
 #ifndef LAUNCH_MONITOR_H
 #define LAUNCH_MONITOR_H
 
+#include "base/process.h"
 #include "base/process/activity.h"
 #include "launch/detect/detector.h"
 #include "launch/follow/losses.h"
@@ -32,8 +33,7 @@ struct opening_watch {
     uint32_t arrived;            /* the number of starts plus openings at moved_s */
     bool is_told;                /* The warning about a slow start was given. */
     double look_s;               /* when to look whether mpirun is stopped */
-    double stopped_s;            /* when mpirun's present stop was first seen */
-    uint64_t stop_mark;          /* mpirun's process_stop_mark at the last look */
+    struct stop_watch stop;
 };
 
 /* A task goes on while its run directory is full or read-only, because heartbeats show that its

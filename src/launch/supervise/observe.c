@@ -337,15 +337,6 @@ static void look_while_waiting(struct supervision *s)
     requests_answer_while_waiting(&s->requests);
 }
 
-static void reap(struct supervision *s)
-{
-    int status;
-    for (pid_t pid; (pid = child_reap_any(&status)) > 0;)
-        if (!mpirun_take_exit(&s->mpirun, pid, status) &&
-            !mpirun_take_exit(&s->standby, pid, status))
-            keepers_take_exit(&s->task.keepers, pid, status);
-}
-
 static void do_chores(struct supervision *s)
 {
     char text[PATH_MAX];
@@ -394,7 +385,9 @@ void observe(struct supervision *s)
     bool had_ended = s->mpirun.child.ended;
     keepers_wait(&s->task.keepers, fds, sizeof fds / sizeof *fds, turn_ms);
     signals_look(&s->signals);
-    reap(s);
+    child_reap();
+    child_await(&s->mpirun.child, 0);
+    child_await(&s->standby.child, 0);
     pump_output(s);
     mpirun_pump(&s->standby);
     signals_look_at_batch(&s->task);

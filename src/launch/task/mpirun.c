@@ -54,15 +54,6 @@ int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struc
     return code;
 }
 
-bool mpirun_take_exit(struct mpirun *mpirun, pid_t pid, int status)
-{
-    if (pid != mpirun->child.pid || mpirun->child.ended)
-        return false;
-    mpirun->child.ended = true;
-    mpirun->child.status = status;
-    return true;
-}
-
 void mpirun_pump(struct mpirun *mpirun)
 {
     output_pump(&mpirun->output, &mpirun->child.output);
@@ -86,16 +77,18 @@ bool mpirun_kill(struct mpirun *mpirun, pid_t standby)
     bool is_alive = mpirun->child.pid > 0 && !child_await(&mpirun->child, 0);
     bool are_gone = child_kill_below(is_spared, &standby, kill_limit_s);
     mpirun->was_killed = is_alive;
-    if (is_alive)
-        mpirun_take_exit(mpirun, mpirun->child.pid, SIGKILL);
+    if (is_alive) { /* It counts as gone even if it hangs in the kernel. */
+        child_await(&mpirun->child, 0);
+        mpirun->child.ended = true;
+        mpirun->child.status = SIGKILL;
+    }
     mpirun_pump(mpirun);
     return are_gone;
 }
 
 void mpirun_abandon(struct mpirun *standby)
 {
-    if (standby->child.pid > 0 && !standby->child.ended)
-        kill(-standby->child.pid, SIGKILL);
+    child_signal(&standby->child, SIGKILL);
     mpirun_close(standby);
 }
 

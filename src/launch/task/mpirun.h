@@ -26,8 +26,6 @@ void mpirun_init(struct mpirun *mpirun);
 int mpirun_start(struct mpirun *mpirun, const struct rundir *rundir, const struct viewer *viewer,
                  struct allotment *allotment, int64_t incarnation, struct error *error);
 
-/* Takes the end of a child that the caller has reaped. Returns false if it is another process. */
-bool mpirun_take_exit(struct mpirun *mpirun, pid_t pid, int status);
 /* Forwards mpirun's output. Never blocks. */
 void mpirun_pump(struct mpirun *mpirun);
 /* Kills mpirun and all that it started on this host, but spares the standby. Returns false if a

@@ -9,12 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/portable.h"
 #include "base/process/child.h"
 #include "base/say.h"
 
@@ -26,8 +24,7 @@ struct message {
 };
 
 struct notify {
-    struct child notifier;
-    int socket; /* Notifications go out here, and a text comes back if a command fails. */
+    struct child notifier; /* Notifications go into its socket, and a failure comes back as text. */
 };
 
 /* The notifier is the process that runs the commands. */
@@ -98,13 +95,9 @@ static void run_command(struct notifier *notifier, const struct message *message
     struct child child;
     if (!start_command(notifier, message, &child))
         return;
-    bool is_late = !child_await(&child, NOTIFY_LIMIT_S);
-    if (is_late) {
-        kill(-child.pid, SIGKILL);
-        child_await(&child, 1);
-    }
+    bool is_late = !child_finish(&child, NOTIFY_LIMIT_S);
     tell_failure(notifier, child.status, is_late);
-    child_reap(&child); /* the orphans of the command */
+    child_reap(); /* the orphans of the command */
 }
 
 static void run_lost(struct notifier *notifier)
@@ -171,19 +164,12 @@ static void serve(struct notifier *notifier)
         run_command(notifier, &message);
 }
 
-/* The notifier closes inherited descriptors so that it holds none of the launcher's, such as the
- * task's lock. */
+/* The notifier must not hold the task's lock. It adopts the orphans of commands, which the launcher
+ * would otherwise kill. */
 static void become_notifier(const char *command, const char *base, const char *task, int socket)
 {
-    struct notifier notifier = {.command = command, .socket = STDERR_FILENO + 1};
-    if (socket != notifier.socket)
-        dup2(socket, notifier.socket);
-    portable_close_range((unsigned)notifier.socket + 1, ~0u);
-    fcntl(notifier.socket, F_SETFD, FD_CLOEXEC);
+    struct notifier notifier = {.command = command, .socket = child_detach(socket)};
     snprintf(notifier.log, sizeof notifier.log, "%.2000s/%.100s/logs/notify.log", base, task);
-    setsid();
-    /* Adopt the orphans of commands, which the launcher would otherwise kill. */
-    prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
     signal(SIGINT, SIG_IGN);
     signal(SIGTERM, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
@@ -202,13 +188,11 @@ int notify_open(const char *command, const char *base, const char *task, struct 
     *notify = NULL;
     if (!opened)
         return error_set(error, ONWARD_ERR_MEMORY, "--notify: out of memory");
-    pid_t pid = child_fork(&opened->socket);
+    pid_t pid = child_fork(&opened->notifier);
     int problem = errno;
     if (pid == 0)
-        become_notifier(command, base, task, opened->socket);
+        become_notifier(command, base, task, opened->notifier.input);
     if (pid > 0) {
-        opened->notifier.pid = pid;
-        child_spare(pid);
         *notify = opened;
         return ONWARD_OK;
     }
@@ -225,7 +209,7 @@ void notify_tell(struct notify *notify, const struct notification *notice)
     snprintf(message.event, sizeof message.event, "%s", notice->event);
     snprintf(message.text, sizeof message.text, "%s", notice->text);
     snprintf(message.hosts, sizeof message.hosts, "%s", notice->hosts ? notice->hosts : "");
-    if (send(notify->socket, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+    if (send(notify->notifier.input, &message, sizeof message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
         say("--notify: %s is not told: %s", notice->event, strerror(errno));
 }
 
@@ -236,7 +220,7 @@ void notify_hand_over(struct notify *notify)
 
 bool notify_has_failed(struct notify *notify, char *text, size_t text_bytes)
 {
-    ssize_t got = notify ? recv(notify->socket, text, text_bytes - 1, MSG_DONTWAIT) : 0;
+    ssize_t got = notify ? recv(notify->notifier.input, text, text_bytes - 1, MSG_DONTWAIT) : 0;
     text[got > 0 ? got : 0] = '\0';
     return got > 0;
 }
@@ -246,10 +230,10 @@ void notify_close(struct notify *notify)
     char text[PATH_MAX];
     if (!notify)
         return;
-    shutdown(notify->socket, SHUT_WR);
+    shutdown(notify->notifier.input, SHUT_WR);
     child_await(&notify->notifier, NOTIFY_LIMIT_S + 1);
     if (notify_has_failed(notify, text, sizeof text))
         say("%s", text);
-    close(notify->socket);
+    child_close(&notify->notifier);
     free(notify);
 }

@@ -126,7 +126,7 @@ END_TEST
 
 START_TEST(ends_with_its_parent)
 {
-    int ends[2], status;
+    int ends[2];
     struct error error;
     pid_t pids[2];
     ck_assert_int_eq(child_adopt_orphans(&error), ONWARD_OK);
@@ -142,7 +142,7 @@ START_TEST(ends_with_its_parent)
     ck_assert_int_eq(status_of(parent), 0);
     ck_assert_int_eq(read(ends[0], pids, sizeof pids), sizeof pids);
     ck_assert_int_eq(WTERMSIG(status_of(pids[0])), SIGKILL);
-    ck_assert_int_eq(child_reap_any(&status), 0);
+    ck_assert(child_reap());
     kill(pids[1], SIGTERM);
     ck_assert_int_eq(WTERMSIG(status_of(pids[1])), SIGTERM);
 }
@@ -159,21 +159,20 @@ START_TEST(kill_spares_trees_and_statuses)
     const char *tree = "setsid sleep 60 & echo $!; wait";
     struct error error;
     siginfo_t info;
-    int status;
     ck_assert_int_eq(child_adopt_orphans(&error), ONWARD_OK);
     struct child spared = shell(piped, tree), doomed = shell(piped, tree);
-    pid_t ended = shell(piped, "exit 7").pid;
+    struct child ended = shell(piped, "exit 7");
     pid_t below_spared = (pid_t)strtol(line_of(spared.output), NULL, 10);
     pid_t below_doomed = (pid_t)strtol(line_of(doomed.output), NULL, 10);
-    pid_t listed[] = {spared.pid, ended, below_doomed}; /* The last is no direct child. */
-    ck_assert_int_eq(waitid(P_PID, (id_t)ended, &info, WEXITED | WNOWAIT), 0);
+    pid_t listed[] = {spared.pid, ended.pid, below_doomed}; /* The last is no direct child. */
+    ck_assert_int_eq(waitid(P_PID, (id_t)ended.pid, &info, WEXITED | WNOWAIT), 0);
     ck_assert(child_kill_below(is_listed, listed, 10));
     ck_assert_int_eq(kill(doomed.pid, 0), -1);
     ck_assert(kill(spared.pid, 0) == 0 && kill(below_spared, 0) == 0);
-    ck_assert_int_eq(child_reap_any(&status), ended);
-    ck_assert_int_eq(WEXITSTATUS(status), 7);
-    ck_assert(child_kill_all(&spared, 10));
-    ck_assert(spared.ended);
+    ck_assert(child_await(&ended, 0) && child_exit_code(ended.status) == 7);
+    ck_assert(child_await(&doomed, 0) && child_exit_code(doomed.status) == 128 + SIGKILL);
+    ck_assert(child_kill_below(NULL, NULL, 10));
+    ck_assert(child_await(&spared, 0) && !child_reap());
     ck_assert(kill(below_spared, 0) == -1 && kill(below_doomed, 0) == -1);
 }
 END_TEST
@@ -197,15 +196,46 @@ END_TEST
 
 START_TEST(fork_connects_both)
 {
-    int socket;
     char letter = 0;
-    struct child child = {.pid = child_fork(&socket)};
+    struct child child;
+    ck_assert_int_ge(child_fork(&child), 0);
+    int socket = child.pid == 0 ? child_detach(child.input) : child.input;
     if (child.pid == 0) /* The child ends once the parent has closed its end. */
         _exit(write(socket, "x", 1) == 1 && read(socket, &letter, 1) == 0 ? 5 : 1);
     ck_assert(read(socket, &letter, 1) == 1 && letter == 'x');
+    ck_assert(child_kill_below(NULL, NULL, 10) && getsid(child.pid) == child.pid);
     close(socket);
     ck_assert(child_await(&child, 10));
     ck_assert_int_eq(WEXITSTATUS(child.status), 5);
+}
+END_TEST
+
+START_TEST(a_terminal_is_heard_to_its_end)
+{
+    char text[16];
+    struct child_plan plan = piped;
+    plan.output = CHILD_TERMINAL;
+    struct child child = shell(plan, "test -t 1 && echo raw");
+    ck_assert(child_finish(&child, 10));
+    ck_assert_int_eq(poll(&(struct pollfd){child.output, POLLIN, 0}, 1, 10000), 1);
+    ck_assert_uint_eq(child_read(&child.output, text, sizeof text), 4);
+    ck_assert_mem_eq(text, "raw\n", 4);
+    ck_assert(child_read(&child.output, text, sizeof text) == 0 && child.output == -1);
+}
+END_TEST
+
+START_TEST(a_session_is_signalled_without_its_daemons)
+{
+    ck_assert_int_eq(child_adopt_orphans(NULL), ONWARD_OK);
+    struct child_plan plan = piped;
+    plan.own_session = true;
+    struct child daemon = shell(plan, "read x");
+    ck_assert(!child_signal_session(0));
+    struct child command = shell(piped, "read x");
+    ck_assert(child_signal_session(SIGTERM));
+    ck_assert(child_await(&command, 10) && WTERMSIG(command.status) == SIGTERM);
+    ck_assert(!child_finish(&daemon, 0.01));
+    ck_assert(daemon.ended && WTERMSIG(daemon.status) == SIGKILL);
 }
 END_TEST
 
@@ -236,6 +266,8 @@ int main(void)
     tcase_add_test(tests, kill_spares_trees_and_statuses);
     tcase_add_test(tests, captured_command_ends_only_its_own);
     tcase_add_test(tests, fork_connects_both);
+    tcase_add_test(tests, a_terminal_is_heard_to_its_end);
+    tcase_add_test(tests, a_session_is_signalled_without_its_daemons);
     tcase_add_test(tests, a_kill_shows_before_the_child_is_reaped);
     suite_add_tcase(suite, tests);
     return run_suite(suite);

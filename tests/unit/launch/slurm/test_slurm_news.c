@@ -63,13 +63,12 @@ END_TEST
 
 START_TEST(outlives_a_restart_until_it_is_stopped)
 {
-    struct child mpirun = {0};
     int status;
     begin_job("17", "n0");
     stand_in("onward-host", "exec /bin/sleep 60");
     ck_assert_int_eq(child_adopt_orphans(NULL), ONWARD_OK);
     start_news(1, false, "onward-host reach localhost");
-    ck_assert(child_kill_all(&mpirun, wait_limit_s));
+    ck_assert(child_kill_below(NULL, NULL, wait_limit_s));
     slurm_listener.stop();
     ck_assert_int_gt(wait(&status), 0);
     ck_assert_int_eq(WTERMSIG(status), SIGTERM);
