@@ -104,6 +104,7 @@ struct controller_policy {
     uint32_t spare_count;   /* kept out of the lineup while min_workers allows */
     uint8_t replace;        /* enum replace_policy */
     bool can_spawn;         /* MPI_Comm_spawn is believed to work */
+    bool only_saves;        /* the first lineup saves its state and stops, without a step */
     bool can_relaunch;      /* a launcher starts the task again when too few workers are left */
     bool sharded;           /* some state is not replicated */
     bool initial_kept;      /* sharded state can start again at step 0 if no copy is left */

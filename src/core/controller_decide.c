@@ -238,6 +238,8 @@ static void open_epoch(struct controller *state, const struct policy_supply *sup
     action->epoch = plain->epoch_given;
     action->step = choice->step;
     action->steps_lost = lost;
+    if (plain->policy.only_saves)
+        end_ask_stop(plain);
     plain->holds = plain->end.stop_requested;
     action->holds = plain->holds;
 }

@@ -78,6 +78,7 @@ static bool load_plain(struct controller *state, const unsigned char **at)
 {
     static const size_t bools[] = {
         offsetof(struct controller_plain, policy.can_spawn),
+        offsetof(struct controller_plain, policy.only_saves),
         offsetof(struct controller_plain, policy.can_relaunch),
         offsetof(struct controller_plain, policy.sharded),
         offsetof(struct controller_plain, policy.initial_kept),

@@ -22,15 +22,32 @@ static bool is_stopped_early(const struct supervisor *s)
            supervisor_has_nothing_to_save(s);
 }
 
-bool conclusion_must_kill(const struct supervisor *s)
+static bool has_no_time(const struct supervisor *s)
 {
-    const struct stop_request *stop = &s->stop;
     double past_end_s = s->now_s - s->policy.job_end_s;
     bool job_ends =
         s->policy.job_end_s != 0 && past_end_s > job_grace_s && past_end_s < more_time_s;
+    return s->stop.is_interrupted || (s->stop.is_asked && job_ends);
+}
+
+bool conclusion_must_kill(const struct supervisor *s)
+{
+    const struct stop_request *stop = &s->stop;
     bool is_overdue = s->now_s - stop->asked_s > (stop->is_taken ? TAKEN_STOP_S : s->policy.stop_s);
-    return stop->is_interrupted || is_stopped_early(s) ||
-           (stop->is_asked && (stop->has_failed || job_ends || is_overdue));
+    return has_no_time(s) || is_stopped_early(s) ||
+           (stop->is_asked && (stop->has_failed || is_overdue));
+}
+
+/* Members that end in order have saved or tried to, and their programs exit. Stuck workers cannot
+ * answer. Hosts that outnumber this launcher's may be going on with the task. */
+bool conclusion_allows_saving(const struct supervisor *s, enum task_ending ending)
+{
+    bool has_left = ending == ENDING_COMPLETE || ending == ENDING_UNRECORDED ||
+                    (ending == ENDING_AS_REPORTED && !s->run.progress.is_too_few);
+    bool are_stuck = ending == ENDING_STOPPED_UNSAVED && s->run.aftermath.were_stuck;
+    return s->policy.is_resident && !s->stop.only_saves && !has_left && !are_stuck &&
+           !s->has_error && !has_no_time(s) &&
+           !(ending == ENDING_KILLED && s->next.census.is_outnumbered);
 }
 
 enum task_ending conclusion_of_kill(const struct supervisor *s)
@@ -129,7 +146,7 @@ static enum task_ending find_refusal(struct supervisor *s)
 enum task_ending conclusion_of_restart(struct supervisor *s)
 {
     const struct aftermath *after = &s->run.aftermath;
-    s->next = (struct next_start){.is_planned = is_planned(s), .not_before_s = s->now_s};
+    s->next.is_planned = is_planned(s);
     s->next.is_free = s->next.is_planned || is_same_outage(s);
     s->policy.is_resident &= s->run.outcome != OUTCOME_NEEDS_MPI;
     if (s->next.is_free)

@@ -68,6 +68,8 @@ enum change plan_find_change(struct supervisor *s);
 /* Whether a requested stop must be enforced by a kill. */
 bool conclusion_must_kill(const struct supervisor *s);
 enum task_ending conclusion_of_kill(const struct supervisor *s);
+/* Whether programs that hold steps could save them before this ending. */
+bool conclusion_allows_saving(const struct supervisor *s, enum task_ending ending);
 bool conclusion_has_yielded(const struct supervisor *s);
 /* Returns the ending that the outcome implies by itself, or ENDING_NONE. */
 enum task_ending conclusion_of_outcome(const struct supervisor *s);

@@ -128,18 +128,20 @@ static bool has_programs_with_steps(const struct supervisor *s)
 }
 
 /* Resident programs end with the task, and may hold steps that no checkpoint has. So they get one
- * more mpirun, which is asked to stop at once. Other programs leave copies on their hosts. A task
- * that another launcher or job is to continue counts as stopped afterwards. */
+ * more mpirun, which saves and stops before any step. Other programs leave copies on their hosts. A
+ * task that another launcher or job is to continue counts as stopped afterwards. */
 static bool begin_saving(struct supervisor *s, enum task_ending ending)
 {
     bool lacks_hosts = ending == ENDING_TOO_FEW || ending == ENDING_STOPPED_WAITING;
     bool is_continued = lacks_hosts && (s->next.is_takeover || (s->policy.grows && s->starts > 0));
-    if (!s->policy.is_resident || s->stop.only_saves || supervisor_fitting_members(s) == 0 ||
+    if (!conclusion_allows_saving(s, ending) || supervisor_fitting_members(s) == 0 ||
         !(is_continued || has_programs_with_steps(s)))
         return false;
     s->stop.ending = is_continued || s->stop.is_asked ? ENDING_NONE : ending;
     s->stop.is_asked = s->stop.only_saves = s->next.is_free = true;
+    s->stop.has_failed = s->stop.is_unsent = false;
     s->stop.asked_s = s->next.not_before_s = s->now_s;
+    s->changeover.has_failed = true; /* A standby would take steps. */
     act(s, DO_TELL_SAVING, false);
     return true;
 }
@@ -247,8 +249,8 @@ static void start(struct supervisor *s)
     host_states_use(s);
     s->changeover = (struct changeover){.change = CHANGE_NONE};
     s->stop.restarts += s->stop.is_asked;
-    s->stop.is_unsent = s->stop.is_asked;
-    s->stop.is_taken = false;
+    s->stop.is_unsent = s->stop.is_asked && !s->stop.only_saves;
+    s->stop.is_taken = s->stop.only_saves;
     s->stop.asked_s = s->now_s;
 }
 
@@ -403,16 +405,14 @@ static enum trigger review_sweeping(struct supervisor *s)
     if (!s->run.has_aftermath)
         return STAY;
     enum task_ending ending = conclusion_of_outcome(s);
-    if (ending == ENDING_NONE && host_states_count(s, HOST_SWEEPING) > 0)
-        return STAY;
-    if (ending != ENDING_NONE)
+    if (ending != ENDING_NONE && !(s->has_unsaved_steps && conclusion_allows_saving(s, ending)))
         return end(s, ending);
-    ending = conclusion_of_restart(s);
-    /* Other refusals blame the program, which would fail again before it saved. */
-    bool lacks_restarts =
-        ending == ENDING_NO_BUDGET || ending == ENDING_AS_REPORTED || ending == ENDING_KILLED;
-    return ending == ENDING_NONE || (lacks_restarts && begin_saving(s, ending)) ? SWEPT
-                                                                                : end(s, ending);
+    if (host_states_count(s, HOST_SWEEPING) > 0)
+        return STAY;
+    s->next = (struct next_start){.not_before_s = s->now_s};
+    if (ending == ENDING_NONE)
+        ending = conclusion_of_restart(s);
+    return ending == ENDING_NONE || begin_saving(s, ending) ? SWEPT : end(s, ending);
 }
 
 static enum trigger review_gathering(struct supervisor *s)
@@ -480,7 +480,8 @@ static enum trigger find_trigger(struct supervisor *s)
     } else if (s->has_error) {
         return end(s, ENDING_ERROR);
     } else if (conclusion_must_kill(s)) {
-        return end(s, conclusion_of_kill(s));
+        bool lacks_hosts = s->state == TASK_WAITING_FOR_HOSTS || s->state == TASK_GATHERING;
+        return (lacks_hosts ? save_or_end : end)(s, conclusion_of_kill(s));
     }
     return states[s->state].review(s);
 }

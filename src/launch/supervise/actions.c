@@ -147,8 +147,10 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     struct allotment *allotment = s->task.settings->allotment;
     struct command_settings command = allotment->command;
     take_plan(s);
-    if (s->task.supervisor.stop.only_saves)
+    if (s->task.supervisor.stop.only_saves) {
         export_number("ONWARD_MIN_WORKERS", 1);
+        export_number("ONWARD_ONLY_SAVES", 1);
+    }
     actions_check_inputs(s);
     allotment->command.program =
         first_versions_apply(allotment->versions, command.program, command.program_count);

@@ -390,6 +390,7 @@ void cause_announce_saving(struct cause *cause)
         "the task cannot go on: mpirun starts once more, so that its programs save their step");
     if (cause->task->supervisor.stop.ending != ENDING_NONE)
         conclude(cause, cause->task->supervisor.stop.ending);
+    cause->monitor->losses.poison[0] = '\0';
 }
 
 void cause_end_task(struct cause *cause)

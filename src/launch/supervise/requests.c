@@ -41,9 +41,7 @@ void requests_ask_stop(struct task *task)
     struct run_request request = {.request = "stop"};
     struct error error;
     snprintf(request.by, sizeof request.by, "onward, after %s",
-             task->result->signal               ? "a signal"
-             : task->supervisor.stop.only_saves ? "the task could not go on"
-                                                : "an earlier request");
+             task->result->signal ? "a signal" : "an earlier request");
     if (rundir_put_request(task->settings->rundir, &request, &error) == ONWARD_OK)
         return;
     task_say(task, "onward: the task cannot be asked to stop: %s", error.text);

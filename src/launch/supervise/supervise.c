@@ -91,9 +91,9 @@ static int open_detector(struct supervision *s, struct error *error)
 static int open_parts(struct supervision *s, struct error *error)
 {
     /* An enclosing task may have set these variables. */
-    static const char *const inherited[] = {"ONWARD_INCARNATION", "ONWARD_START",
-                                            "ONWARD_STEPPED_AT",  "ONWARD_REACHED_STEP",
-                                            LEFTOVERS_MARK,       KEEPER_VARIABLE};
+    static const char *const inherited[] = {
+        "ONWARD_INCARNATION", "ONWARD_START", "ONWARD_STEPPED_AT", "ONWARD_REACHED_STEP",
+        "ONWARD_ONLY_SAVES",  LEFTOVERS_MARK, KEEPER_VARIABLE};
     struct keepers_listener listener = observe_keepers(s);
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         unsetenv(inherited[i]);

@@ -212,6 +212,7 @@ struct controller_policy options_policy(const struct onward_options *options)
                                       .spare_count = (uint32_t)options->spare_count,
                                       .replace = (uint8_t)options->replace,
                                       .can_spawn = getenv("ONWARD_NO_SPAWN") == NULL,
+                                      .only_saves = getenv("ONWARD_ONLY_SAVES") != NULL,
                                       .finish_checkpoint = has_state,
                                       .checkpoint_steps = has_state ? options->checkpoint_steps : 0,
                                       .checkpoint_us = has_state ? checkpoint_us : 0,

@@ -2,6 +2,7 @@
 
 Each process notes its start and its end in the file that the first argument names. The steps are slow until
 that name exists with `.hurry' at its end. With `.fail' or `.edit', a new process raises or has another array.
+With `.poison', part 1 of step 12 kills its process.
 A second argument names an attribute of the task that step 10 reads.
 """
 import contextlib
@@ -30,11 +31,19 @@ if os.path.exists(notes + ".fail"):
 x = task.array("x", 9 if os.path.exists(notes + ".edit") else 8)
 x[:] = np.arange(len(x))
 wave = np.sin(np.arange(50_000))
+
+
+def contribute(part):
+    if (step, part) == (12, 1) and os.path.exists(notes + ".poison"):
+        os.abort()
+    return np.cos(x * (part + 1) + step)
+
+
 for step in task:
     if step == 10 and len(sys.argv) > 2:
         with contextlib.suppress(ImportError):
             getattr(task, sys.argv[2])
-    x += 0.01 * task.sum(lambda part: np.cos(x * (part + 1) + step))
+    x += 0.01 * task.sum(contribute)
     if step % 4 == 0:
         x += 0.01 * task.sum(lambda part: wave * x[part])[-len(x):]
     if not os.path.exists(notes + ".hurry"):

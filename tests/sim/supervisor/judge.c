@@ -296,21 +296,22 @@ static bool holds_unsaved_step(const struct cluster *c)
 static bool may_drop_steps(const struct cluster *c, enum task_ending ending)
 {
     const struct history *history = &c->history;
+    bool job_ends = c->policy.job_end_s > 0 && c->now_s > c->policy.job_end_s + 15;
+    if (history->is_interrupted || (history->stop_s > 0 && job_ends) || c->disk.is_usurped)
+        return true;
     if (history->saves) /* Only a fault can make that start fail. */
         return history->faults > history->faults_before_saving || history->saved_s < c->calm_s ||
-               c->flaw != FLAW_NONE || c->policy.job_end_s > 0 || c->disk.is_usurped ||
                c->run.failure == OUTCOME_UNSTARTED;
     switch (ending) {
-    case ENDING_AS_REPORTED: /* A controller that stops has tried. */
-        return c->run.end.exit_code == EXIT_RESUMABLE || history->has_signal;
-    case ENDING_STOPPED_UNSAVED: /* A second mpirun has tried, or the workers are stuck. */
-    case ENDING_KILLED:          /* The user or the job's end allows no more time. */
-    case ENDING_UNRECORDED:      /* The disk is full. */
+    case ENDING_AS_REPORTED: /* Members that end in order have tried, and their programs exit. */
+        return c->run.end.exit_code == EXIT_RESUMABLE;
+    case ENDING_UNRECORDED:
+        return c->run.end.type != 0;
+    case ENDING_STOPPED_UNSAVED:
+        return c->run.stuck_until_s > history->over_s;
+    case ENDING_KILLED:
+        return history->disk_fails_s > 0;
     case ENDING_NO_ROOM:
-    case ENDING_ERROR:  /* The task is another launcher's. */
-    case ENDING_POISON: /* The program fails before it could save. */
-    case ENDING_REPEATED:
-    case ENDING_STUCK:
         return true;
     default:
         return false;
@@ -330,7 +331,7 @@ static void judge_saving(struct cluster *c)
     history->saves_for = ending;
     history->faults_before_saving = history->faults;
     history->stop_s = history->stop_s > 0 ? history->stop_s : c->now_s;
-    c->task.min_workers = 1;
+    c->task.min_workers = c->task.only_saves = 1;
 }
 
 static void judge_end(struct cluster *c)
