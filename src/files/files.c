@@ -31,11 +31,16 @@ static int describe_task(const char *run_directory)
 {
     struct stat status;
     struct statfs system;
+    char root[PATH_MAX];
     if (!realpath(run_directory, files.run) || stat(files.run, &status) != 0 ||
         statfs(files.run, &system) != 0 ||
         !path_format(files.own, "%s/files/%lld", files.run, (long long)files.start))
         return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the run directory %.500s",
                                run_directory);
+    /* A restore acts on what lies there, and copies keep the modes of the user's files. A failure
+     * shows when the first journal is written. */
+    if (path_join(root, files.run, "/files"))
+        (void)mkdir(root, 0700);
     if (!getcwd(files.first_directory, sizeof files.first_directory) ||
         gethostname(files.host, sizeof files.host - 1) != 0)
         return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "the working directory");

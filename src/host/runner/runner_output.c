@@ -80,18 +80,19 @@ static int make_parent(const char *path)
     if (!slash)
         return 0;
     *slash = '\0';
-    return mkdir(directory, 0777) == 0 || errno == EEXIST ? 0 : errno;
+    return mkdir(directory, 0755) == 0 || errno == EEXIST ? 0 : errno;
 }
 
 static int open_file(struct runner_output *output, const char *path, int flags)
 {
+    mode_t mode = output->appends ? 0666 : 0644; /* A resume takes a farm's outputs as results. */
     flags |= O_WRONLY | O_CREAT | O_CLOEXEC;
-    output->fd = open(path, flags, 0666);
+    output->fd = open(path, flags, mode);
     if (output->fd < 0 && errno == ENOENT) {
         int problem = make_parent(path);
         if (problem)
             return problem;
-        output->fd = open(path, flags, 0666);
+        output->fd = open(path, flags, mode);
     }
     return output->fd >= 0 ? 0 : errno;
 }

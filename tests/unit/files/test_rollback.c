@@ -34,6 +34,8 @@ START_TEST(logs_are_cut_and_their_bytes_kept)
     HOLDS("log", "1");
     HOLDS("older", "01");
     HOLDS("run/files/2/cut/older.0.1", "2");
+    struct stat status;
+    ck_assert(stat("run/files", &status) == 0 && (status.st_mode & 077) == 0);
     START (3, FRESH) {
     }
     IS_MISSING("log");
