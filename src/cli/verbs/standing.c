@@ -53,6 +53,8 @@ int standing_read(const struct rundir *rundir, struct standing *standing, struct
     standing->has_status = code == ONWARD_OK;
     if (code == ONWARD_ERR_NOT_FOUND) /* the program has not written a status yet */
         code = ONWARD_OK;
+    if (!standing->has_status)
+        standing->status.checkpoint_step = -1;
     if (code == ONWARD_OK)
         code = rundir_newest_incarnation(rundir, &newest, error);
     snprintf(standing->state, sizeof standing->state, "%s", state_of(standing, newest));
