@@ -34,6 +34,9 @@ void beats_destroy(struct beats *beats)
 
 void beats_begin(struct beats *beats, int64_t incarnation)
 {
+    for (uint32_t i = 0; i < beats->count; i++)
+        if (beats->entries[i].longest_ms > beats->earlier_longest_ms)
+            beats->earlier_longest_ms = beats->entries[i].longest_ms;
     beats->incarnation = incarnation;
     beats->count = 0;
     beats->telling = (struct beats_telling){.when_s = 0};

@@ -57,7 +57,8 @@ struct beats_finding {
 struct beats *beats_create(const struct beats_settings *settings); /* NULL: out of memory */
 void beats_destroy(struct beats *beats);
 
-/* Forgets all members. Only heartbeats of the given incarnation are accepted from now on. */
+/* Forgets all members, but not their longest step. Only heartbeats of the given incarnation are
+ * accepted from now on. */
 void beats_begin(struct beats *beats, int64_t incarnation);
 
 /* Shortens the limit for a hanging worker, regardless of hang_s. This is for a task that was asked

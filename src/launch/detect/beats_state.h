@@ -31,8 +31,10 @@ struct beats {
     struct beats_settings settings;
     char host[BEAT_HOST_BYTES];
     int64_t incarnation;
-    bool hurries;     /* the task is to stop */
-    bool has_stepped; /* a worker has completed a step of this incarnation */
+    uint32_t
+        earlier_longest_ms; /* A new host joins by a new mpirun, and has its slow first step. */
+    bool hurries;           /* the task is to stop */
+    bool has_stepped;       /* a worker has completed a step of this incarnation */
     bool has_told_standstill;
     struct beats_telling telling;
     int64_t telling_epoch; /* the epoch of the member that sent `telling` */

@@ -65,7 +65,7 @@ static void view_worker(const struct entry *entry, struct lineup_view *view)
 
 static struct lineup_view view_lineup(const struct beats *beats, double now_s)
 {
-    struct lineup_view view = {.settled = true};
+    struct lineup_view view = {.settled = true, .longest_ms = beats->earlier_longest_ms};
     int64_t epoch = 0;
     for (uint32_t i = 0; i < beats->count; i++) {
         const struct entry *entry = &beats->entries[i];

@@ -114,6 +114,20 @@ START_TEST(grants_twenty_long_steps)
 }
 END_TEST
 
+START_TEST(remembers_long_steps_in_the_next_mpirun)
+{
+    beats_of[2].longest_ms = 10000;
+    speak(1);
+    beats_begin(beats, 2);
+    beats_of[2].longest_ms = 0;
+    move(1, BEAT_STEP);
+    speak(200);
+    expect_nothing();
+    speak(1);
+    expect(BEATS_HANG, 101, "a");
+}
+END_TEST
+
 /* The step that hangs gets longer all the time: it must not set its own limit. */
 START_TEST(does_not_count_the_step_that_hangs)
 {
@@ -433,6 +447,7 @@ int main(void)
     tcase_add_test(test, waits_from_when_the_others_do);
     tcase_add_test(test, finds_all_who_hang);
     tcase_add_test(test, grants_twenty_long_steps);
+    tcase_add_test(test, remembers_long_steps_in_the_next_mpirun);
     tcase_add_test(test, does_not_count_the_step_that_hangs);
     tcase_add_test(test, warns_once_of_who_is_late);
     tcase_add_test(test, warns_late_where_steps_are_long);
