@@ -44,6 +44,8 @@ bool growing_job_leads(const struct launch_options *options, const struct task_r
     if (runs && (!realpath("/proc/self/exe", own) ||
                  execl(own, own, "join", "--dir", base, record->task, (char *)NULL) != 0))
         say("onward join cannot be started: %m");
+    if (!runs && !is_needless)
+        batch_now()->growing->prepare();
     *exit_code = runs;
     return !runs && !is_needless;
 }

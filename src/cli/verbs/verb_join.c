@@ -163,7 +163,7 @@ static int join_main(int argc, char **argv)
     if (code == ONWARD_OK) {
         catch_signals();
         watch_start(&watch, rundir, join.now.status.incarnation);
-        code = joins_put(rundir, join.job, join.hosts, &error);
+        code = joins_put(rundir, join.job, join.hosts, batch_now()->lending->count_gpus(), &error);
     }
     int exit_code = 0;
     if (code == ONWARD_OK) {

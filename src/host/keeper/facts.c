@@ -79,9 +79,10 @@ json_t *facts_gather(const char *run_directory)
     char host[256] = "", addresses[ADDRESSES_BYTES];
     gethostname(host, sizeof host - 1);
     list_addresses(addresses, sizeof addresses);
+    const char *gpus = getenv("SLURM_STEP_GPUS"); /* by the numbers of the host, not of the job */
     bool visible = access(run_directory, R_OK | X_OK) == 0;
-    return json_pack("{s:s, s:i, s:s, s:b, s:b, s:b}", "host", host, "cores",
+    return json_pack("{s:s, s:i, s:s, s:b, s:b, s:b, s:s*}", "host", host, "cores",
                      (int)core_sets_count_cores(), "addresses", addresses, "visible", visible,
                      "writable", visible && is_writable(run_directory), "locked",
-                     sees_lock(run_directory));
+                     sees_lock(run_directory), "gpus", gpus ? gpus : getenv("SLURM_JOB_GPUS"));
 }

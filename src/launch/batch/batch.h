@@ -31,7 +31,8 @@ struct batch_listener {
 /* These calls add and remove access to hosts that another job of the same user lends to this
  * job. */
 struct batch_lending {
-    int (*add)(const struct hosts *hosts, const char *job, struct error *error);
+    uint32_t (*count_gpus)(void); /* on each host of the current job */
+    int (*add)(const struct hosts *hosts, const char *job, uint32_t gpus, struct error *error);
     int (*drop)(const char *job, struct error *error);
 };
 
@@ -46,6 +47,8 @@ struct batch_family {
 
 /* These calls block, and return false with a reason in `error`. */
 struct batch_growing {
+    /* Exports what the processes of several jobs need to reach one another. */
+    void (*prepare)(void);
     /* Makes the current job a member of the family, and stores its script. */
     bool (*enrol)(const struct batch_family *family, struct error *error);
     bool (*list)(const struct batch_family *family, struct demand_queue *queue,

@@ -105,6 +105,15 @@ void places_refuse(struct place *place, const char *format, ...)
     snprintf(place->reason, sizeof place->reason, "host %.80s: %s", place->host.name, text);
 }
 
+static void take_gpus(struct place *place, const char *numbers)
+{
+    place->gpus = 0;
+    for (char *end; numbers && *numbers; numbers = *end == ',' ? end + 1 : NULL) {
+        unsigned long number = strtoul(numbers, &end, 10);
+        place->gpus |= end > numbers && number < 64 ? UINT64_C(1) << number : 0;
+    }
+}
+
 static void take_own_name(struct place *place, const char *name)
 {
     if (!name || strlen(name) >= sizeof place->own_name || !*name || strpbrk(name, "=,:"))
@@ -117,6 +126,7 @@ bool places_take_facts(const struct places *places, struct place *place, const j
 {
     json_int_t cores = json_integer_value(json_object_get(facts, "cores"));
     take_own_name(place, json_string_value(json_object_get(facts, "host")));
+    take_gpus(place, json_string_value(json_object_get(facts, "gpus")));
     places_take_addresses(place, json_string_value(json_object_get(facts, "addresses")));
     place->cores = cores > 0 ? (uint32_t)cores : 1;
     place->is_unknown = false;

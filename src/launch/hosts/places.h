@@ -26,7 +26,10 @@ struct place {
     uint32_t listed_slots;           /* the count in the host list; host.slots may have grown */
     char own_name[HOSTS_NAME_BYTES]; /* the name the host reports; "" if the same or unknown */
     char job[PLACES_JOB_BYTES];      /* the Slurm job that lent the host; "" if it is not lent */
-    bool is_offered;                 /* That job still waits for the launcher's answer. */
+    uint32_t job_gpus;               /* how many GPUs that job has here */
+    uint64_t
+        gpus; /* a bit for each GPU that the keeper has got, by the host's numbers; 0: unknown */
+    bool is_offered; /* That job still waits for the launcher's answer. */
     bool is_local;
     bool is_unhealthy; /* A requeued job must not get this host again. */
     bool is_shunned;   /* The host was drained, so no new job should get it. */

@@ -25,10 +25,12 @@ static int path_of(const struct rundir *rundir, const char *job, char *path, str
     return file_join(path, PATH_MAX, rundir_path(rundir), name, error);
 }
 
-int joins_put(const struct rundir *rundir, const char *job, const char *hosts, struct error *error)
+int joins_put(const struct rundir *rundir, const char *job, const char *hosts, uint32_t gpus,
+              struct error *error)
 {
     char path[PATH_MAX];
-    json_t *root = json_pack("{s:s, s:s}", "job", job, "hosts", hosts);
+    json_t *root =
+        json_pack("{s:s, s:s, s:I}", "job", job, "hosts", hosts, "gpus", (json_int_t)gpus);
     char *bytes = root ? json_dumps(root, JSON_COMPACT) : NULL;
     json_decref(root);
     int code = bytes ? file_join(path, sizeof path, rundir_path(rundir), directory_name, error)
@@ -159,20 +161,22 @@ static int check_hosts(const struct task *task, struct hosts *hosts, struct erro
     return ONWARD_OK;
 }
 
-static int take_hosts(struct task *task, const char *job, const char *text, struct error *error)
+static int take_hosts(struct task *task, const char *job, const char *text, uint32_t gpus,
+                      struct error *error)
 {
     struct hosts hosts = {.list = NULL};
     int code = hosts_parse_list(text, "hosts", &hosts, error);
     if (code == ONWARD_OK)
         code = check_hosts(task, &hosts, error);
     if (code == ONWARD_OK)
-        code = lending()->add(&hosts, job, error);
+        code = lending()->add(&hosts, job, gpus, error);
     for (uint32_t i = 0; code == ONWARD_OK && i < hosts.count; i++) {
         struct place *place = host_changes_want(task, &hosts.list[i]);
         if (!place)
             continue;
         snprintf(place->job, sizeof place->job, "%s", job);
         place->is_offered = true;
+        place->job_gpus = gpus;
     }
     hosts_clear(&hosts);
     return code;
@@ -201,7 +205,8 @@ static void take(struct task *task, const char *job)
         return;
     json_t *root = read_file(path);
     const char *hosts = root ? json_string_value(json_object_get(root, "hosts")) : "";
-    int code = root ? take_hosts(task, job, hosts, &error) : ONWARD_ERR_INPUT;
+    uint32_t gpus = (uint32_t)json_integer_value(json_object_get(root, "gpus"));
+    int code = root ? take_hosts(task, job, hosts, gpus, &error) : ONWARD_ERR_INPUT;
     if (code != ONWARD_OK)
         refuse(task, job, hosts, error.text);
     json_decref(root);

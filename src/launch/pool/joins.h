@@ -2,7 +2,7 @@
  * puts a file into the run directory, and takes it away when the hosts are to be free again; the
  * launcher looks for these files, and answers in the event log.
  *
- *     joins/JOB.json      {"job": "12", "hosts": "n2:2,n3:2"} */
+ *     joins/JOB.json      {"job": "12", "hosts": "n2:2,n3:2", "gpus": 2} */
 #ifndef LAUNCH_JOINS_H
 #define LAUNCH_JOINS_H
 
@@ -14,7 +14,8 @@ struct joins {
 };
 
 /* These functions create and delete the job's file. Deleting a missing file is not an error. */
-int joins_put(const struct rundir *rundir, const char *job, const char *hosts, struct error *error);
+int joins_put(const struct rundir *rundir, const char *job, const char *hosts, uint32_t gpus,
+              struct error *error);
 void joins_withdraw(const struct rundir *rundir, const char *job);
 
 /* Whether the hosts of a job that ends at end_s, in seconds since 1970, must leave the task now. */

@@ -36,7 +36,7 @@ static bool run_helper(int argc, char **argv, int *exit_code)
     return true;
 }
 
-static const struct batch_lending lending = {.add = slurm_joined_add, .drop = slurm_joined_drop};
+static const struct batch_lending lending = {slurm_count_gpus, slurm_joined_add, slurm_joined_drop};
 
 /* onward watches the time limit itself, because it knows how long a checkpoint takes. The signal
  * covers preemption, and a limit that is changed while the job runs. */

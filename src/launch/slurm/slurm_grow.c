@@ -42,6 +42,17 @@ static bool run(const char *const *command, struct error *error)
     return false;
 }
 
+/* Each job gets an IMEX channel of its own, yet NCCL would use NVLink between all nodes of a rack.
+ */
+static void prepare(void)
+{
+    const char *command[] = {"sh", "-c", "scontrol show config | grep '^SwitchType.*nvidia_imex'",
+                             NULL};
+    if (!getenv("NCCL_MNNVL_ENABLE") && run(command, NULL) &&
+        setenv("NCCL_MNNVL_ENABLE", "0", 0) == 0)
+        say("--grow: nodes of different jobs cannot share NVLink here, so NCCL_MNNVL_ENABLE is 0");
+}
+
 static bool enrol(const struct batch_family *family, struct error *error)
 {
     struct names names;
@@ -180,4 +191,4 @@ static bool finish(const struct batch_family *family, bool goes_on, bool was_sig
     return true;
 }
 
-const struct batch_growing slurm_growing = {enrol, list, submit, cancel, finish};
+const struct batch_growing slurm_growing = {prepare, enrol, list, submit, cancel, finish};

@@ -7,10 +7,16 @@
 
 static const char variable[] = "ONWARD_JOINED";
 
-/* One HOST=JOB of the text. */
+uint32_t slurm_count_gpus(void)
+{
+    const char *count = getenv("SLURM_GPUS_ON_NODE");
+    return count ? (uint32_t)strtoul(count, NULL, 10) : 0;
+}
+
+/* One HOST=JOB[:GPUS] of the text. */
 struct entry {
     const char *host, *job;
-    size_t host_size, job_size;
+    size_t size, host_size, job_size;
 };
 
 /* Reads the next valid entry, and advances *text past it. Returns false at the end. */
@@ -25,7 +31,8 @@ static bool take_entry(const char **text, struct entry *entry)
             continue;
         entry->host_size = (size_t)(equals - entry->host);
         entry->job = equals + 1;
-        entry->job_size = size - entry->host_size - 1;
+        entry->job_size = strcspn(entry->job, ":,");
+        entry->size = size;
         return true;
     }
     return false;
@@ -37,7 +44,7 @@ static bool is_text(const char *found, size_t size, const char *text)
 }
 
 /* Adds `hosts` to the job's entries in the variable. NULL removes all its entries. */
-static int rewrite(const struct hosts *hosts, const char *job, struct error *error)
+static int rewrite(const struct hosts *hosts, const char *job, uint32_t gpus, struct error *error)
 {
     char *text = NULL;
     size_t size;
@@ -48,12 +55,13 @@ static int rewrite(const struct hosts *hosts, const char *job, struct error *err
     while (stream && take_entry(&before, &entry)) {
         if (!hosts && is_text(entry.job, entry.job_size, job))
             continue;
-        fprintf(stream, "%s%.*s=%.*s", comma, (int)entry.host_size, entry.host, (int)entry.job_size,
-                entry.job);
+        fprintf(stream, "%s%.*s", comma, (int)entry.size, entry.host);
         comma = ",";
     }
     for (uint32_t i = 0; stream && hosts && i < hosts->count; i++) {
         fprintf(stream, "%s%s=%s", comma, hosts->list[i].name, job);
+        if (gpus > 0)
+            fprintf(stream, ":%u", gpus);
         comma = ",";
     }
     bool written = stream && fclose(stream) == 0 &&
@@ -62,17 +70,17 @@ static int rewrite(const struct hosts *hosts, const char *job, struct error *err
     return written ? ONWARD_OK : error_set(error, ONWARD_ERR_MEMORY, "%s: out of memory", variable);
 }
 
-int slurm_joined_add(const struct hosts *hosts, const char *job, struct error *error)
+int slurm_joined_add(const struct hosts *hosts, const char *job, uint32_t gpus, struct error *error)
 {
-    return rewrite(hosts, job, error);
+    return rewrite(hosts, job, gpus, error);
 }
 
 int slurm_joined_drop(const char *job, struct error *error)
 {
-    return rewrite(NULL, job, error);
+    return rewrite(NULL, job, 0, error);
 }
 
-bool slurm_joined_find(const char *host, char job[SLURM_JOINED_JOB_BYTES])
+bool slurm_joined_find(const char *host, char job[SLURM_JOINED_JOB_BYTES], uint32_t *gpus)
 {
     struct entry entry;
     const char *text = getenv(variable);
@@ -81,6 +89,8 @@ bool slurm_joined_find(const char *host, char job[SLURM_JOINED_JOB_BYTES])
             continue;
         memcpy(job, entry.job, entry.job_size);
         job[entry.job_size] = '\0';
+        const char *rest = entry.job + entry.job_size;
+        *gpus = *rest == ':' ? (uint32_t)strtoul(rest + 1, NULL, 10) : 0;
         return true;
     }
     return false;

@@ -92,14 +92,13 @@ static void forget_options(void)
 
 /* Returns srun's option for the step's GPUs, possibly stored in text. NULL leaves the choice to
  * Slurm, as in a job without GPUs. */
-static char *choose_gpus(bool is_helper, bool is_joined, char *text, size_t text_bytes)
+static char *choose_gpus(bool is_helper, uint32_t count, char *text, size_t text_bytes)
 {
-    const char *count = getenv("SLURM_GPUS_ON_NODE");
     if (is_helper)
         return (char *)"--gres=none";
-    if (!count || !*count || is_joined) /* A joined job may have a different number of GPUs. */
+    if (count == 0)
         return NULL;
-    snprintf(text, text_bytes, "--gpus-per-node=%.16s", count);
+    snprintf(text, text_bytes, "--gpus-per-node=%u", count);
     return text;
 }
 
@@ -146,9 +145,11 @@ int slurm_reach(int argc, char **argv)
         return 2;
     }
     char job[SLURM_JOINED_JOB_BYTES], gpus[40];
-    bool joined = slurm_joined_find(argv[0], job), is_helper = getenv("ONWARD_HELPER") != NULL;
+    uint32_t gpu_count = slurm_count_gpus();
+    bool joined = slurm_joined_find(argv[0], job, &gpu_count),
+         is_helper = getenv("ONWARD_HELPER") != NULL;
     char *command = write_command(argc - 1, argv + 1, !is_helper, joined);
-    char *gpu_option = choose_gpus(is_helper, joined, gpus, sizeof gpus);
+    char *gpu_option = choose_gpus(is_helper, gpu_count, gpus, sizeof gpus);
     if (!command) {
         say("onward-host reach: out of memory");
         return 1;

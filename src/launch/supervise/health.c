@@ -288,11 +288,58 @@ void health_note_lost_daemon(struct health *health, uint32_t host)
     health->lost_daemon = (struct lost_daemon){host, clock_now_s()};
 }
 
+/* A job on a shared node may lack the suspected GPU. Only its keeper's answer tells that. */
+static bool has_gpu(const struct place *place, json_t *entry, bool has_answered)
+{
+    int64_t gpu = number_or_unknown(entry, "gpu");
+    if (gpu < 0 || place->gpus == 0)
+        return gpu < 0 || has_answered || !batch_now();
+    json_object_set_new(entry, "gpus", json_integer(__builtin_popcountll(place->gpus)));
+    return gpu < 64 && place->gpus >> gpu & 1;
+}
+
+static void inherit(struct health *health, json_t *entry, const struct place *answering)
+{
+    char own[HOSTS_NAME_BYTES] = "", line[HEALTH_LINE_BYTES];
+    gethostname(own, sizeof own - 1);
+    bool is_elsewhere =
+        health->task->places->is_alone && strcmp(own, event_text(entry, "host")) != 0;
+    const struct place *place =
+        is_elsewhere ? NULL : find_place(health->task, event_text(entry, "listed"));
+    struct suspect *suspect =
+        place && has_gpu(place, entry, place == answering)
+            ? add(health, place, EVIDENCE_REMARK, entry, event_text(entry, "text"))
+            : NULL;
+    if (!suspect) {
+        json_array_append(health->absent, entry);
+        return;
+    }
+    *suspect = (struct suspect){.last = suspect->last,
+                                .score = json_number_value(json_object_get(entry, "score")),
+                                .count = (uint32_t)event_number(entry, "count")};
+    if (json_is_true(json_object_get(entry, "quarantined")))
+        task_say(health->task, "warning: %s; %s", health_record_describe(entry, line),
+                 enforce(health, (uint32_t)(suspect - health->blame.suspects))
+                     ? "`onward undrain' uses it again"
+                     : "it is used all the same, since too few workers would be left");
+}
+
+/* Takes over the list's suspects, and keeps the others for a later answer or launcher. */
+static void inherit_all(struct health *health, json_t *list, const struct place *answering)
+{
+    health->absent = json_array();
+    for (size_t i = 0; i < json_array_size(list); i++)
+        inherit(health, json_array_get(list, i), answering);
+    json_decref(list);
+}
+
 void health_note_answer(struct health *health, uint32_t host)
 {
     /* A later answer comes after an outage or a reboot. */
     static const double answer_limit_s = 3, repeat_limit_s = 600;
     struct lost_daemon lost = health->lost_daemon, before = health->survived_daemon;
+    if (batch_now())
+        inherit_all(health, health->absent, &health->task->places->list[host]);
     if (lost.host != host || clock_now_s() > lost.at_s + answer_limit_s ||
         lost.at_s == before.at_s || health->task->supervisor.stop.is_asked)
         return;
@@ -369,39 +416,11 @@ void health_see_event(struct health *health, const json_t *event)
     }
 }
 
-static void inherit(struct health *health, json_t *entry)
-{
-    char own[HOSTS_NAME_BYTES] = "", line[HEALTH_LINE_BYTES];
-    gethostname(own, sizeof own - 1);
-    bool is_elsewhere =
-        health->task->places->is_alone && strcmp(own, event_text(entry, "host")) != 0;
-    const struct place *place =
-        is_elsewhere ? NULL : find_place(health->task, event_text(entry, "listed"));
-    struct suspect *suspect =
-        place ? add(health, place, EVIDENCE_REMARK, entry, event_text(entry, "text")) : NULL;
-    if (!suspect) {
-        json_array_append(health->absent, entry);
-        return;
-    }
-    *suspect = (struct suspect){.last = suspect->last,
-                                .score = json_number_value(json_object_get(entry, "score")),
-                                .count = (uint32_t)event_number(entry, "count")};
-    if (json_is_true(json_object_get(entry, "quarantined")))
-        task_say(health->task, "warning: %s; %s", health_record_describe(entry, line),
-                 enforce(health, (uint32_t)(suspect - health->blame.suspects))
-                     ? "`onward undrain' uses it again"
-                     : "it is used all the same, since too few workers would be left");
-}
-
 void health_open(struct health *health)
 {
-    json_t *list = health_record_load(rundir_path(health->task->settings->rundir));
-    health->absent = json_array();
     health->explained = json_object();
     health->stepped_s = clock_now_s();
-    for (size_t i = 0; i < json_array_size(list); i++)
-        inherit(health, json_array_get(list, i));
-    json_decref(list);
+    inherit_all(health, health_record_load(rundir_path(health->task->settings->rundir)), NULL);
     read_files(health, health->task->settings->succession.won.term == 0);
     health->acquitted_step = -1;
 }

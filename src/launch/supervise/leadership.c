@@ -219,12 +219,12 @@ static json_t *describe(const struct leadership *leadership)
         const struct supervised_host *host = &supervisor->hosts[i];
         bool is_gone = place->is_offered || (host->standing == STANDING_LEAVING &&
                                              host->state == HOST_RELEASED && !place->job[0]);
-        json_array_append_new(hosts, json_pack("{s:s, s:i, s:i, s:i, s:s, s:b, s:b}", "name",
-                                               place->host.name, "slots", (int)place->host.slots,
-                                               "share", (int)host->share, "standing",
-                                               (int)(is_gone ? STANDING_RETIRED : host->standing),
-                                               "job", place->is_offered ? "" : place->job, "local",
-                                               place->is_local, "shunned", place->is_shunned));
+        json_array_append_new(
+            hosts, json_pack("{s:s, s:i, s:i, s:i, s:s, s:b, s:b, s:i}", "name", place->host.name,
+                             "slots", (int)place->host.slots, "share", (int)host->share, "standing",
+                             (int)(is_gone ? STANDING_RETIRED : host->standing), "job",
+                             place->is_offered ? "" : place->job, "local", place->is_local,
+                             "shunned", place->is_shunned, "job_gpus", (int)place->job_gpus));
     }
     return json_pack(
         "{s:s, s:o, s:o*, s:i, s:I, s:i, s:i, s:i, s:b, s:b}", "launcher", own, "hosts", hosts,
@@ -316,9 +316,10 @@ static bool take_host(struct leadership *leadership, const json_t *entry, bool h
                                               .count = (uint32_t)share,
                                               .flag = is_doubtful});
     snprintf(place->job, sizeof place->job, "%s", event_text(entry, "job"));
-    return !place->job[0] ||
-           (batch && batch->lending &&
-            batch->lending->add(&(struct hosts){&place->host, 1}, place->job, NULL) == ONWARD_OK);
+    place->job_gpus = (uint32_t)event_number(entry, "job_gpus");
+    return !place->job[0] || (batch && batch->lending &&
+                              batch->lending->add(&(struct hosts){&place->host, 1}, place->job,
+                                                  place->job_gpus, NULL) == ONWARD_OK);
 }
 
 static void take_counts(struct task *task, const json_t *root)
