@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "base/inject.h"
+#include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
 #include "core/cadence.h"
@@ -475,7 +476,23 @@ void launch_options_override(const struct launch_options *options, struct task_r
     }
 }
 
-/* A word of a later release matches no row, and is left out. */
+static bool is_of_row(const char *word, const struct option_row *row)
+{
+    size_t length = strlen(row->name);
+    return !strncmp(word, "--", 2) && !strncmp(word + 2, row->name, length) &&
+           word[2 + length] == (row->value ? '=' : '\0');
+}
+
+/* Such a word is of a later release, or was mistyped in an edit. */
+static void warn_if_unknown(const char *word, const char *run)
+{
+    for (const struct option_row *row = rows; row < rows + ROW_COUNT; row++)
+        if (row->span == SPAN_TASK && !row->key && is_of_row(word, row))
+            return;
+    say("warning: %s/options.yaml: %.100s is left out: expected --NAME=VALUE of a kept option", run,
+        word);
+}
+
 static void recall(struct launch_options *options, const struct option_row *row,
                    const struct task_words *stored, const char *run)
 {
@@ -484,8 +501,7 @@ static void recall(struct launch_options *options, const struct option_row *row,
     snprintf(where, sizeof where, "%s/options.yaml: --%s", run, row->name);
     for (uint32_t i = 0; i < stored->count; i++) {
         const char *word = stored->words[i];
-        if (!strncmp(word, "--", 2) && !strncmp(word + 2, row->name, length) &&
-            word[2 + length] == (row->value ? '=' : '\0'))
+        if (is_of_row(word, row))
             read_value(options, row, where, row->value ? word + 2 + length + 1 : NULL);
     }
 }
@@ -502,6 +518,8 @@ void launch_options_resume(struct launch_options *options, struct task_record *r
         else if (!row->key && !is_successor)
             recall(options, row, &record->options, run);
     }
+    for (uint32_t i = 0; !is_successor && i < record->options.count; i++)
+        warn_if_unknown(record->options.words[i], run);
     launch_options_override(options, record);
 }
 

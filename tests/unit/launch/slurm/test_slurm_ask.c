@@ -122,6 +122,23 @@ START_TEST(knows_no_end_without_a_limit)
 }
 END_TEST
 
+static const char *const switches[][2] = {{"echo 'SwitchType   = switch/nvidia_imex'", "0"},
+                                          {"echo 'SwitchType   = (null)'", NULL}};
+
+START_TEST(keeps_growing_jobs_off_nvlink_only_with_imex)
+{
+    begin_job("17", "n0");
+    stand_in("scontrol", switches[_i][0]);
+    unsetenv("NCCL_MNNVL_ENABLE");
+    batch_now()->growing->prepare();
+    ck_assert_pstr_eq(getenv("NCCL_MNNVL_ENABLE"), switches[_i][1]);
+    setenv("NCCL_MNNVL_ENABLE", "1", 1);
+    batch_now()->growing->prepare();
+    ck_assert_str_eq(getenv("NCCL_MNNVL_ENABLE"), "1");
+    end_job();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slurm_ask");
@@ -136,6 +153,7 @@ int main(void)
     tcase_add_test(tests, takes_a_refusal_for_the_last_word);
     tcase_add_test(tests, asks_once_for_the_end_of_the_time);
     tcase_add_test(tests, knows_no_end_without_a_limit);
+    tcase_add_loop_test(tests, keeps_growing_jobs_off_nvlink_only_with_imex, 0, 2);
     suite_add_tcase(suite, tests);
     return run_suite(suite);
 }

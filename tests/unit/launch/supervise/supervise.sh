@@ -11,8 +11,10 @@ run complete-hang 0; relaunches 0; state complete
 run dies-twice 0; relaunches 2; says 'starting again'; says '2 restarts'
 run dies-always 1 --max-restarts 1; relaunches 1; says 'no restart is left'; state failed
 run dies-always:keeps 1 --max-restarts 0 --mpirun "$ONWARD_MPIRUN" --mpirun-arg --kept; rm "$work/keeps/arguments"
+sed -i 's/--detect=/--detekt=/' "$work/keeps/options.yaml"
 ONWARD_MPIRUN=false STORY=dies-always timeout -k 1 40 "$onward" resume keeps >"$work/out" 2>"$work/err"
 relaunches 0; grep -q -- --kept "$work/keeps/arguments" || fail "keeps: the resume has forgotten options"
+says 'options.yaml: --detekt=.* is left out'
 sed -i 's/restarts=0/restarts=x/' "$work/keeps/options.yaml"
 refused 2 'keeps/options.yaml: --max-restarts x: expected a whole number' resume keeps
 for STORY_LEAD in a aa aaa; do # One of them ends within a character, wherever the text is cut.
