@@ -3,6 +3,8 @@ libstore_la_SOURCES += \
 	src/store/io/fence.h \
 	src/store/io/file.c \
 	src/store/io/file.h \
+	src/store/io/file_system.c \
+	src/store/io/file_system.h \
 	src/store/io/h5.c \
 	src/store/io/h5.h \
 	src/store/io/h5_driver.c \

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/io/file_system.h"
 #include "store/rundir/rundir_internal.h"
 
 int rundir_check_task(const char *task, struct error *error)
@@ -250,6 +251,9 @@ static int own(struct rundir *rundir, const char *base, const struct task_record
     if (code == ONWARD_OK && record) {
         rundir->made_base = access(base, F_OK) != 0;
         code = rundir_judge_access(file_make_user_directories(base, error), error);
+        if (code == ONWARD_OK && (code = file_system_check(base, error)) != ONWARD_OK &&
+            rundir->made_base)
+            rmdir(base);
     } else if (code == ONWARD_OK) {
         code = rundir_read_task(rundir, &there, error);
         if (code == ONWARD_OK)
