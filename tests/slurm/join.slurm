@@ -44,6 +44,11 @@ refused 'expected no -- and verb' --join lead -N 2 -- run true
 
 join asked
 grep -q "n2:1,n3:1 joined task lead" "$work/asked.log" || fail "not told: $(cat "$work/asked.log")"
+mv "$work/lead" "$work/away"
+sleep 4 # several looks of the launcher and of the joined job
+mv "$work/away" "$work/lead"
+sleep 4
+{ works_with lead 4 && [ -e "$work/lead/joins/$joined.json" ]; } || fail "a run directory that was away has released nodes"
 before_loss lead
 at_login scancel --signal=TERM --batch "$joined"
 job_ends 90 "$joined" COMPLETED 0:0

@@ -20,7 +20,7 @@
 #include "launch/follow/watch.h"
 #include "launch/pool/joins.h"
 
-static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120;
+static const double look_s = 0.2, answer_limit_s = 300, leave_limit_s = 120, away_limit_s = 300;
 
 struct join {
     const struct task_options *task;
@@ -30,6 +30,7 @@ struct join {
     char reason[256];
     struct standing now;
     double missed_s;
+    double read_s; /* when the run directory was last there */
 };
 
 static volatile sig_atomic_t asked_to_leave;
@@ -76,8 +77,14 @@ static bool look(struct join *join, struct rundir *rundir, struct watch *watch)
 {
     sleep_s(look_s);
     watch_look(watch, take_event, join);
-    return standing_read(rundir, &join->now, NULL) == ONWARD_OK &&
-           follower_sees_launcher(rundir, &join->missed_s);
+    bool is_read =
+        rundir_is_at(rundir_path(rundir)) && standing_read(rundir, &join->now, NULL) == ONWARD_OK;
+    bool runs = is_read && follower_sees_launcher(rundir, &join->missed_s);
+    /* A run directory that is away shows no launcher, although the task goes on. */
+    if (!runs && (!is_read || !rundir_is_at(rundir_path(rundir))))
+        return clock_now_s() < join->read_s + away_limit_s;
+    join->read_s = clock_now_s();
+    return runs;
 }
 
 static int tell_end(const struct join *join, bool runs)
@@ -98,7 +105,7 @@ static int tell_end(const struct join *join, bool runs)
 
 static int lend(struct join *join, struct rundir *rundir, struct watch *watch)
 {
-    double deadline_s = clock_now_s() + answer_limit_s;
+    double deadline_s = (join->read_s = clock_now_s()) + answer_limit_s;
     bool runs = true;
     while (runs && !join->answered && !asked_to_leave && clock_now_s() < deadline_s)
         runs = look(join, rundir, watch);

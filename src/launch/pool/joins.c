@@ -2,7 +2,6 @@
 #include "launch/pool/joins.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -223,7 +222,8 @@ void joins_let_go(struct task *task, const struct place *place)
     host_changes_set_members(task, members >= slots + least ? members - slots : least);
 }
 
-/* Lists up to MAX_JOBS jobs that have a file. Returns false if the directory cannot be read. */
+/* Lists up to MAX_JOBS jobs that have a file. Returns false if the directory cannot be read. A
+ * missing one counts so too, since no job removes it: the whole run directory may be away. */
 static bool list_jobs(const struct rundir *rundir, char (*jobs)[PLACES_JOB_BYTES], uint32_t *count)
 {
     char path[PATH_MAX];
@@ -233,7 +233,7 @@ static bool list_jobs(const struct rundir *rundir, char (*jobs)[PLACES_JOB_BYTES
         return false;
     DIR *list = opendir(path);
     if (!list)
-        return errno == ENOENT;
+        return false;
     while (*count < MAX_JOBS && (entry = readdir(list)) != NULL) {
         size_t digits = strspn(entry->d_name, "0123456789_");
         if (digits > 0 && digits < PLACES_JOB_BYTES && !strcmp(entry->d_name + digits, suffix))
