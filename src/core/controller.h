@@ -46,7 +46,7 @@ enum {
     CONTROLLER_MAX_ACTIONS = 32,
     CONTROLLER_MAX_HELD = 8,
     CONTROLLER_MAX_CHECKPOINTS = 64, /* the most committed checkpoints that are tracked */
-    CONTROLLER_WAIT_S = 600,         /* the longest wait for the programs of vacant members */
+    CONTROLLER_WAIT_S = 600,         /* the default of program_wait_s */
     CONTROLLER_NO_RANK = -1
 };
 
@@ -97,18 +97,19 @@ struct program_needs {
 
 /* The task's settings. Only min_workers, can_spawn, sharded and initial_kept change later. */
 struct controller_policy {
-    uint32_t subtask_count; /* >= 1 */
-    int64_t step_count;     /* >= 0 */
-    uint32_t min_workers;   /* >= 1 */
-    uint32_t max_workers;   /* >= min; at most subtask_count are ever used */
-    uint32_t spare_count;   /* kept out of the lineup while min_workers allows */
-    uint8_t replace;        /* enum replace_policy */
-    bool can_spawn;         /* MPI_Comm_spawn is believed to work */
-    bool only_saves;        /* the first lineup saves its state and stops, without a step */
-    bool can_relaunch;      /* a launcher starts the task again when too few workers are left */
-    bool sharded;           /* some state is not replicated */
-    bool initial_kept;      /* sharded state can start again at step 0 if no copy is left */
-    bool finish_checkpoint; /* commit a checkpoint at step_count before the task completes */
+    uint32_t subtask_count;  /* >= 1 */
+    int64_t step_count;      /* >= 0 */
+    uint32_t min_workers;    /* >= 1 */
+    uint32_t max_workers;    /* >= min; at most subtask_count are ever used */
+    uint32_t spare_count;    /* kept out of the lineup while min_workers allows */
+    uint32_t program_wait_s; /* the longest wait for the programs of vacant members; 0: default */
+    uint8_t replace;         /* enum replace_policy */
+    bool can_spawn;          /* MPI_Comm_spawn is believed to work */
+    bool only_saves;         /* the first lineup saves its state and stops, without a step */
+    bool can_relaunch;       /* a launcher starts the task again when too few workers are left */
+    bool sharded;            /* some state is not replicated */
+    bool initial_kept;       /* sharded state can start again at step 0 if no copy is left */
+    bool finish_checkpoint;  /* commit a checkpoint at step_count before the task completes */
     int64_t checkpoint_steps;
     int64_t checkpoint_us;
     bool checkpoint_auto;

@@ -109,7 +109,9 @@ static void wait_for_programs(struct controller_plain *plain, const struct polic
                               struct controller_actions *actions)
 {
     if (plain->change.wait_until_us == 0) {
-        plain->change.wait_until_us = plain->now_us + CONTROLLER_WAIT_S * (int64_t)1000000;
+        uint32_t wait_s = plain->policy.program_wait_s;
+        plain->change.wait_until_us =
+            plain->now_us + (wait_s ? wait_s : CONTROLLER_WAIT_S) * (int64_t)1000000;
         if (supply->usable < plain->policy.min_workers)
             controller_note(actions, NOTE_WAITING, 0, plain->best_step, supply->usable);
     }

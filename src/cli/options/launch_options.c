@@ -210,7 +210,7 @@ static const struct option_row rows[] = {
     {"start-limit", "SECONDS", GROUP_LOSSES,
      "start again if the program does no work for so long before it opens its task (default 600)",
      FIELD(TYPE_SECONDS, supervise.start_s), .span = SPAN_TASK, .least = 1, .most = 30 * DAY_S,
-     .otherwise = "600"},
+     .otherwise = "600", .variable = "ONWARD_START_LIMIT_S"},
     {"requeue", NULL, GROUP_JOB,
      "put the job back into the queue when it was stopped or has too few hosts",
      FIELD(TYPE_FLAG, requeue), .span = SPAN_START},

@@ -197,6 +197,14 @@ void options_release(struct onward_options *options)
     options->inject = options->program = options->hosts = options->checkpoint_keep_best = NULL;
 }
 
+/* This wait does not see whether a program works, so a short --start-limit does not shorten it. */
+static uint32_t start_limit_s(void)
+{
+    const char *text = getenv("ONWARD_START_LIMIT_S");
+    double limit_s = text ? strtod(text, NULL) : 0;
+    return limit_s > CONTROLLER_WAIT_S && limit_s < 1e9 ? (uint32_t)limit_s : CONTROLLER_WAIT_S;
+}
+
 struct controller_policy options_policy(const struct onward_options *options)
 {
     uint32_t max =
@@ -210,6 +218,7 @@ struct controller_policy options_policy(const struct onward_options *options)
                                       .min_workers = (uint32_t)options->min_workers,
                                       .max_workers = max,
                                       .spare_count = (uint32_t)options->spare_count,
+                                      .program_wait_s = start_limit_s(),
                                       .replace = (uint8_t)options->replace,
                                       .can_spawn = getenv("ONWARD_NO_SPAWN") == NULL,
                                       .only_saves = getenv("ONWARD_ONLY_SAVES") != NULL,
