@@ -33,6 +33,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/files.md \
 	doc/developers/kept.md \
 	doc/developers/blame.md \
+	doc/developers/channel.md doc/developers/channel.svg \
 	doc/developers/links.md \
 	doc/developers/loss.svg \
 	doc/developers/open-mpi.md \

@@ -25,6 +25,7 @@ python_files = \
 	python/onward/_ranks/world.py \
 	python/onward/_runtime/__init__.py \
 	python/onward/_runtime/alone.py \
+	python/onward/_runtime/channel.py \
 	python/onward/_runtime/detour.py \
 	python/onward/_runtime/evidence.py \
 	python/onward/_runtime/failure.py \

@@ -10,12 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/keeper_call.h"
 #include "base/match.h"
 
 extern char **environ;
 
 static const char *const of_one_process[] = {
-    "PMIX_", "PMI_", "PRTE_", "OMPI_", SPAWNED_VARIABLE "=", NULL};
+    "PMIX_", "PMI_", "PRTE_", "OMPI_", SPAWNED_VARIABLE "=", CHANNEL_VARIABLE "=", NULL};
 
 static bool is_handed_down(const char *entry)
 {

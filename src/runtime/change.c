@@ -146,8 +146,10 @@ static int gather_and_decide(struct onward *ow, struct pass *pass)
         worker_forget_warning(ow);
         pass->change->restore_code = ONWARD_OK;
     }
-    if (code == ONWARD_OK && pass->rank == 0)
+    if (code == ONWARD_OK && pass->rank == 0) {
+        control_confirm_hosts(ow, all, pass->size);
         control_take_warnings(ow, all, pass->size);
+    }
     fault_at_phase(ow, INJECT_PHASE_REFORM);
     if (code == ONWARD_OK)
         code = gather_copies(ow, pass, all, copies, mine.copy_count);

@@ -1,8 +1,10 @@
-"""cached_mount.py SOURCE TARGET: shows SOURCE at TARGET with the caches of one NFS client.
+"""cached_mount.py SOURCE TARGET [bucket]: shows SOURCE at TARGET with the caches of one NFS client.
 
 A missing name stays missing for 30 s, unless this host opens or changes its directory. Attributes, and so the
 size of an open file, are 3 s old at most, and fresh after an open. Every call hangs while the host's cable is
-out. Locks stay on the host, as with the option nolock.
+out. Locks stay on the host, as with the option nolock, and there are no hard links. While
+SOURCE/evicting.HOST exists, this host's calls for a lease hang, as Lustre holds them until it has evicted a
+dead client. A bucket writes only new files.
 """
 import errno
 import fcntl
@@ -17,7 +19,7 @@ import fusepy
 NAMES_S, ATTRIBUTES_S = 30, 3
 SIOCGIFFLAGS, IFF_RUNNING = 0x8913, 0x40
 FIELDS = "st_mode st_ino st_nlink st_uid st_gid st_size st_atime st_mtime st_ctime".split()
-CHANGES = {"create", "mkdir", "rmdir", "unlink", "rename", "link", "symlink"}
+CHANGES = {"create", "mkdir", "rmdir", "unlink", "rename", "symlink"}
 
 
 class Client(fusepy.Operations):
@@ -30,10 +32,11 @@ class Client(fusepy.Operations):
         return struct.unpack_from("H", answer, 16)[0] & IFF_RUNNING
 
     def __call__(self, call, path, *rest):
-        while not self.has_cable():
+        evicting = f"{self.source}/evicting.{socket.gethostname()}"
+        while not self.has_cable() or "/lease/" in (path or "") and os.path.exists(evicting):
             time.sleep(0.1)
         paths = [os.path.normpath(self.source + (path or "/"))]
-        if call in ("rename", "link"):
+        if call == "rename":
             paths, rest = paths + [self.source + rest[0]], ()
         for each in paths if call not in ("getattr", "read", "access") else ():
             self.attributes.pop(each, None)
@@ -47,14 +50,17 @@ class Client(fusepy.Operations):
         if fd is None and missing.get(path, 0) > now:
             raise fusepy.FuseOSError(errno.ENOENT)
         try:
-            if self.attributes.get(path, (0,))[0] < now:
-                self.attributes[path] = now + ATTRIBUTES_S, os.lstat(path) if fd is None else os.fstat(fd)
+            if (known := self.attributes.get(path, (0,)))[0] < now:
+                status = os.lstat(path) if fd is None else os.fstat(fd)
+                known = self.attributes[path] = now + ATTRIBUTES_S, status
         except FileNotFoundError:
             missing[path] = now + NAMES_S
             raise
-        return {field: getattr(self.attributes[path][1], field) for field in FIELDS}
+        return {field: getattr(known[1], field) for field in FIELDS}
 
     def open(self, path, file, mode=0):
+        if sys.argv[3:] == ["bucket"] and file.flags & os.O_ACCMODE and not file.flags & os.O_CREAT:
+            raise fusepy.FuseOSError(errno.EPERM)
         file.fh = os.open(path, file.flags & ~os.O_DIRECT, mode)
         file.direct_io = ".h5" not in path  # Checkpoints are mapped, and never change.
         self.getattr(path, file.fh)
@@ -78,7 +84,7 @@ class Client(fusepy.Operations):
         return [".", "..", *os.listdir(path)]
 
     def link(self, new, old):
-        os.link(old, new)
+        raise fusepy.FuseOSError(errno.EPERM)
 
     def statfs(self, path):
         status = os.statvfs(path)
@@ -89,5 +95,5 @@ class Client(fusepy.Operations):
 
 
 # onward knows that the locks of this subtype stay on their host.
-fusepy.FUSE(Client(sys.argv[1]), sys.argv[2], nothreads=True, use_ino=True, raw_fi=True, subtype="sshfs",
-            attr_timeout=0, entry_timeout=0)
+fusepy.FUSE(Client(sys.argv[1]), sys.argv[2], use_ino=True, raw_fi=True, subtype="sshfs", attr_timeout=0,
+            entry_timeout=0)

@@ -24,6 +24,7 @@ lab_more_tests = \
 	tests/lab/as_mpirun.lab \
 	tests/lab/bad_links.lab \
 	tests/lab/below_min.lab \
+	tests/lab/cut_off.lab \
 	tests/lab/cached.lab \
 	tests/lab/catch_up.lab \
 	tests/lab/last_save.lab \

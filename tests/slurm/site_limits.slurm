@@ -24,7 +24,6 @@ trains_with limited 6 200
 [ "$(opening limited 1 | field workers)" = 6 ] || fail "it began without some nodes: $(opening limited 1)"
 grep -q 'rate limit exceeded' "$SLURM_LAB/log/slurmctld.log" || fail "Slurm has limited no call"
 
-unreached=$(program_on limited n1)
 agent=$(on n0 "pgrep -o -f '^srun.*nodelist n1 .*onward-keeper'")
 on n0 kill -KILL "-$agent"
 await_event 60 limited relaunch
@@ -39,4 +38,4 @@ await 120 test -e "$work/limited/logs/exit.json"
 nothing_runs n1 n2 n3 n4 n5
 touch "$work/next"
 job_ends 120 "$job" COMPLETED 0:0
-is_undisturbed limited n1 "$unreached"
+is_undisturbed limited

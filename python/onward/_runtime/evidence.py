@@ -1,84 +1,68 @@
-"""What a worker tells the launcher and other workers of a failure, by files in RUN/evidence.
+"""What a worker tells the launcher and other workers of a failure.
 
 src/launch/supervise/health.h weighs the evidence.
 """
 import contextlib
 import json
 import os
-import pathlib
 import socket
 import struct
-import time
 import zlib
-from typing import Any, Callable, Dict, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Optional, Set, Tuple, Union
 
-from . import local_rank
+from . import channel, local_rank
 
 _MOST_TOLERATED = 3
-_WRITER_S, SAVER_S = 5, 900  # in which another worker has written a few words, or the whole state
+_ANSWER_S, SAVER_S = 2, 900  # in which the launcher has answered, and a worker has written the whole state
 
 
-def _place(directory: str, name: str) -> str:
-    with contextlib.suppress(FileExistsError):
-        os.mkdir(os.path.join(directory, "evidence"), 0o755)
-    return os.path.join(directory, "evidence", name)
-
-
-def _open_own(path: str, flags: int) -> int:
-    """The launcher acts on these files, so no other user may write them."""
-    return os.open(path, flags, 0o644)
-
-
-def _wait(is_over: Callable[[], Any], limit_s: float) -> None:
-    deadline_s = time.monotonic() + limit_s
-    while not is_over() and time.monotonic() < deadline_s:
-        time.sleep(0.02)
-
-
-def claim(directory: str, name: str, facts: Dict[str, Any]) -> None:
-    """Makes a file, or raises FileExistsError. A reader may find it empty for a moment."""
-    with open(_place(directory, name), "x", opener=_open_own) as file:
-        file.write(json.dumps(facts))
+def _replace(directory: str, name: str, *pieces: Union[bytes, memoryview]) -> None:
+    """The launcher acts on the files in RUN/evidence, so no other user may write them."""
+    os.makedirs(os.path.join(directory, "evidence"), 0o755, exist_ok=True)
+    path = os.path.join(directory, "evidence", name)
+    try:
+        with open(f"{path}.draft", "wb", opener=lambda draft, flags: os.open(draft, flags, 0o644)) as file:
+            file.writelines(pieces)
+        os.rename(f"{path}.draft", path)
+    finally:
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(f"{path}.draft")
 
 
 def write(directory: str, name: str, facts: Dict[str, Any]) -> None:
-    """Makes a whole file, or none."""
-    draft = f".{os.urandom(8).hex()}"
-    claim(directory, draft, facts)
-    os.rename(_place(directory, draft), _place(directory, name))
+    """Makes a whole record, or none. Only one worker may write it."""
+    _replace(directory, name, json.dumps(facts).encode())
+
+
+def claim(directory: str, name: str, facts: Dict[str, Any]) -> None:
+    """Raises FileExistsError unless this is the first claim of the name."""
+    own = json.dumps([facts, os.urandom(8).hex()])
+    if channel.put(directory, f"evidence/{name}", own) != own:
+        raise FileExistsError(name)
 
 
 def leave_last_step(directory: str, pack: Callable[[], Optional[Tuple[int, memoryview]]]) -> None:
     """Writes a step and its state for src/launch/supervise/last_step.h, or waits for its writer."""
-    path, draft = _place(directory, "last_step"), _place(directory, "last_step.draft")
-    try:
-        file = open(draft, "xb", opener=_open_own)
-    except FileExistsError:
-        _wait(lambda: "last_step.draft" not in os.listdir(os.path.dirname(draft)), SAVER_S)
-        return
-    try:
-        with file:
-            if os.path.exists(path) or not (packed := pack()):
-                return
-            file.write(struct.pack("=q", packed[0]))
-            file.write(packed[1])
-        os.rename(draft, path)
-    finally:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(draft)
+    def save() -> None:
+        if packed := pack():
+            _replace(directory, "last_step", struct.pack("=q", packed[0]), packed[1])
+
+    if channel.has_keeper():
+        channel.once(directory, f"last_step {os.environ.get('ONWARD_INCARNATION')}", save, SAVER_S)
 
 
-def give(directory: str, kind: str, step: int, text: str, is_of_gpu: bool = False) -> None:
+def give(_directory: str, kind: str, step: int, text: str, is_of_gpu: bool = False) -> None:
     """Accuses this host, or this process's GPU. `kind` is "kill", "failure" or "proof".
 
     The kind "program" withdraws the evidence of the step instead, and "gpu" only tells the process's GPU.
-    After an "excuse" the death of this process counts against nobody.
+    After an "excuse" the death of this process counts against nobody. The call waits for the launcher, which
+    must have the evidence before it hears of that death.
     """
     facts = {"kind": kind, "step": step, "host": socket.gethostname(), "pid": os.getpid(),
              "text": "".join(each if each.isprintable() else "?" for each in text),
              **(local_rank.describe_gpu() if is_of_gpu else {})}
     with contextlib.suppress(OSError):  # The launcher then counts an unexplained death.
-        write(directory, f"{os.urandom(8).hex()}.json", facts)
+        channel.ask("evidence", 0 if kind == "gpu" else _ANSWER_S, facts=facts)
 
 
 def _working_hosts(directory: str) -> Set[str]:
@@ -88,12 +72,15 @@ def _working_hosts(directory: str) -> Set[str]:
 
 
 def _name(failure: str, number: int) -> str:
-    return f"{zlib.crc32(failure.encode(errors='replace')):08x}.{number}.raised"
+    return f"evidence/{zlib.crc32(failure.encode(errors='replace')):08x}.{number}.raised"
 
 
 def is_recorded(directory: str, failure: str) -> bool:
     """Whether any worker has called has_failed_alike() with this failure."""
-    return os.path.exists(os.path.join(directory, "evidence", _name(failure, 0)))
+    try:
+        return channel.put(directory, _name(failure, 0), None) is not None
+    except OSError:
+        return False
 
 
 def has_failed_alike(directory: str, failure: str, part: Optional[int], workers: int) -> bool:
@@ -104,17 +91,12 @@ def has_failed_alike(directory: str, failure: str, part: Optional[int], workers:
     """
     try:
         hosts = len(_working_hosts(directory))
-        own = {"place": socket.gethostname() if hosts > 1 else os.getpid(), "part": part}
+        own = {"place": socket.gethostname() if hosts > 1 else os.getpid(), "part": part,
+               "token": os.urandom(8).hex()}
         for number in range(min(max((hosts if hosts > 1 else workers) // 2, 1), _MOST_TOLERATED)):
-            name = _name(failure, number)
-            with contextlib.suppress(FileExistsError):
-                claim(directory, name, own)
-                return False
-            path = pathlib.Path(directory, "evidence", name)
-            _wait(path.read_text, _WRITER_S)
-            earlier = json.loads(path.read_text())
+            earlier = json.loads(channel.put(directory, _name(failure, number), json.dumps(own)))
             if earlier["place"] == own["place"] or earlier["part"] == part:
                 return bool(earlier["place"] != own["place"])
-    except (OSError, ValueError, KeyError):
-        return False  # This host may have lost its file server. The launcher bounds the losses in a step.
+    except (OSError, ValueError, KeyError, TypeError):
+        return False  # This host may have lost its network. The launcher bounds the losses in a step.
     return True

@@ -6,6 +6,7 @@ import array
 import ctypes as C
 import mmap
 import os
+import select
 import socket
 import struct
 import weakref
@@ -107,6 +108,12 @@ class Link:
         kind, code, a, _, serial = HEAD.unpack_from(content)
         fd = struct.unpack("=i", rights[0][2][:4])[0] if rights else -1
         return Message(kind, code, a, serial, content[HEAD.size:], fd)
+
+    def receive_bytes(self, most_bytes: int, limit_s: float) -> Optional[bytes]:
+        """A message without a head. None: none came within limit_s. Empty: the peer is gone."""
+        poller = select.poll()
+        poller.register(self._socket, select.POLLIN)
+        return self._socket.recv(most_bytes) if poller.poll(limit_s * 1e3) else None
 
     def close(self) -> None:
         """Closes this process's end."""

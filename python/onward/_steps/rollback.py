@@ -6,10 +6,9 @@ from an older checkpoint. src/launch/supervise/rollback.h sets the later checkpo
 import contextlib
 import os
 import sys
-import time
 from typing import Any, Callable, List, Optional, Tuple
 
-from .._runtime import evidence
+from .._runtime import channel, evidence
 from .._runtime.runtime import Allocate, Runtime
 
 _AUTO_STEPS = 200  # One pass more in so many steps costs 0.5 %.
@@ -93,13 +92,12 @@ class Rollback:
         def ask() -> List[float]:
             nonlocal asked
             if runtime.role.rank == 0 and not asked:
-                evidence.write(runtime.directory, "rollback", {"step": step})
-                asked, limit = True, time.monotonic() + _LAUNCHER_S
                 runtime.busy(_LAUNCHER_S)
-                while "rollback" in os.listdir(os.path.join(runtime.directory, "evidence")):
-                    if time.monotonic() > limit:
-                        runtime.give_up("a worker was outvoted, and no launcher has taken the task back")
-                    time.sleep(0.02)
+                try:  # A call from an mpirun that has ended meanwhile is refused, and made again.
+                    asked = channel.ask("rollback", _LAUNCHER_S, incarnation=int(runtime.incarnation),
+                                        step=step)
+                except OSError as error:
+                    runtime.give_up(f"a worker was outvoted, and the task was not taken back: {error}")
             return []
 
         runtime.sum_over_workers(1, ask)

@@ -5,7 +5,6 @@ all workers the same results. The launcher then chooses the hosts to leave out.
 """
 import contextlib
 import functools
-import json
 import os
 import socket
 import threading
@@ -14,15 +13,15 @@ from typing import Callable, Dict, List, Optional, Sequence, Set, Tuple
 
 import torch
 
+from .._runtime import channel
 from .._runtime.runtime import Runtime
 from .._torch import sum_plan
 from .._torch.connection import Connection
 
 Pair = Tuple[int, int]  # of ranks, the lower one first
 
-_STANDSTILL, _DEAD_LINKS = "standstill.json", "dead_links.json"  # as in src/launch/detect/link_watch.h
 _PROBE_BYTES, _NAME_BYTES = 1 << 18, 64
-_LOOK_S, _VERDICT_S = 0.02, 90
+_LOOK_S, _ANSWER_S, _VERDICT_S = 0.02, 0.2, 90
 _MARGIN = 4  # A probe has failed only if it had so many times as long as the slowest good one.
 
 
@@ -31,12 +30,10 @@ def detect_s() -> float:
     return float(os.environ.get("ONWARD_DETECT_S") or 5)
 
 
-def standstill_s(directory: str) -> float:
+def standstill_s() -> float:
     """How long the launcher has seen all workers wait for transfers."""
-    with contextlib.suppress(OSError, ValueError):
-        if _STANDSTILL in os.listdir(directory):  # The listing makes NFS forget that the file was missing.
-            with open(os.path.join(directory, _STANDSTILL)) as file:
-                return float(json.load(file)["seconds"])
+    with contextlib.suppress(OSError):
+        return float(channel.ask("standstill", _ANSWER_S))
     return 0
 
 
@@ -158,16 +155,12 @@ class LinkProbe:
         self._gather(1, tell)
 
     def _await_launcher(self, pairs: List[List[str]]) -> None:
-        """The launcher restarts mpirun, or removes the file if no host can go."""
-        runtime, limit = self._runtime, time.monotonic() + _VERDICT_S
-        path = os.path.join(runtime.directory, _DEAD_LINKS)
-        result = dict(incarnation=int(runtime.incarnation), backend=self._backend, pairs=pairs)
+        """The launcher restarts mpirun, or answers if no host can go."""
+        runtime = self._runtime
         try:
-            with open(path, "w") as file:
-                json.dump(result, file)
+            with contextlib.suppress(TimeoutError):
+                channel.ask("dead_links", _VERDICT_S, runtime.waiting, incarnation=int(runtime.incarnation),
+                            backend=self._backend, pairs=pairs)
         except OSError as error:
             runtime.warn(f"{' and '.join(pairs[0])} cannot talk, and the launcher cannot be told: {error}")
-            return
-        while runtime.waiting() and os.path.exists(path) and time.monotonic() < limit:
-            time.sleep(_LOOK_S)
         runtime.poll()

@@ -73,7 +73,7 @@ class WatchedGroup:
         if progress != self._progress:
             self._progress, self._moved = progress, now
             self._runtime.end_waiting()  # The launcher sees a new wait.
-        elif now - self._moved > limit_s and link_probe.standstill_s(self._runtime.directory) > limit_s:
+        elif now - self._moved > limit_s and link_probe.standstill_s() > limit_s:
             self.has_stalled = True
             self.connection.abort(f"all workers waited for a transfer for {limit_s:.0f} s")
 

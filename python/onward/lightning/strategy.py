@@ -102,8 +102,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
         if self.ranks:
             self._sharding = rank_loaders.Sharding(trainer, self._installed)
         connector = trainer._data_connector
-        self._installed.enter_context(replaced(
-            connector, prepare_data=functools.partial(writing.prepare_data_in_turn, connector.prepare_data)))
+        self._installed.enter_context(replaced(connector, prepare_data=functools.partial(
+            writing.prepare_data, trainer, connector.prepare_data)))
 
     def setup(self, trainer: pl.Trainer) -> None:
         is_fit = trainer.state.fn == "fit"

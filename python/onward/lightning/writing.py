@@ -1,19 +1,20 @@
 """Lets the writer alone write a Trainer's logs and checkpoints, and lets another worker take that over."""
 import contextlib
 import csv
-import fcntl
 import functools
 import os
+import socket
 import sys
 import tempfile
 import weakref
 from typing import Any, Callable, Dict, Iterator, Optional
 
 from .._ranks.world import world
+from .._runtime import channel
 from ..trainers import process
 from ..trainers.attributes import replaced
 from ..trainers.session import Session
-from .private import pl, rank_zero_only
+from .private import is_overridden, pl, rank_zero_only
 
 _rows: "weakref.WeakKeyDictionary[Any, int]" = weakref.WeakKeyDictionary()  # that each logger has got
 
@@ -24,23 +25,13 @@ def _agree_on_folder(owner: Any, *names: str) -> None:
             vars(owner)[name] = process.agree_on_folder(name, vars(owner)[name])
 
 
-@contextlib.contextmanager
-def _in_turn(name: str) -> Iterator[None]:
-    with contextlib.ExitStack() as stack:
-        if process.directory():
-            lock = stack.enter_context(open(process.path(f"{name}.lock"), "w"))
-            with contextlib.suppress(OSError):  # a file system without locks
-                fcntl.lockf(lock, fcntl.LOCK_EX)
-        yield
-
-
 def _agree_on_run(logger: Any, name: str) -> None:
     """Any worker may become the writer, and the folder of the checkpoints has the run in its name."""
     if isinstance(logger, pl.loggers.MLFlowLogger):
         if not logger._tracking_uri.startswith("file://") and logger.save_dir and not logger._initialized:
             logger._tracking_uri = "file:" + process.agree_on_folder("mlflow", logger.save_dir)
             logger._mlflow_client = type(logger._mlflow_client)(logger._tracking_uri)
-        with _in_turn(name), replaced(rank_zero_only, rank=0):
+        with channel.in_turn(name), replaced(rank_zero_only, rank=0):
             logger._run_id = process.agree(name, None) or logger._run_id
             process.agree(name, logger.run_id)
     elif isinstance(logger, pl.loggers.WandbLogger):
@@ -68,11 +59,33 @@ def prepare(trainer: pl.Trainer) -> None:
         _rows.setdefault(logger, 0)
 
 
-def prepare_data_in_turn(prepare: Callable[[], None]) -> None:
-    """One worker downloads, and the others then find the files. Afterwards no logger opens by itself."""
-    with _in_turn("prepare_data"), replaced(world, is_writer=lambda: True):
-        rank_zero_only.rank = 0
+def prepare_data(trainer: pl.Trainer, prepare: Callable[[], None]) -> None:
+    """One worker downloads. Then the hosts go on side by side, as they do under Lightning.
+
+    With ranks, one worker of each host runs the hook, or none if it is wanted once in all. Without ranks
+    every worker runs it, since a script for one process may keep what it makes. Afterwards no logger opens
+    by itself.
+    """
+    directory, key = process.directory() or "", f"prepare_data {process.count_call('prepare_data')}"
+    of_host = f"{key} on {socket.gethostname()}"
+    owners = [each for each in (trainer.datamodule, trainer.lightning_module)
+              if each is not None and is_overridden("prepare_data", each)]
+
+    def prepare_first() -> None:
         prepare()
+        channel.put(directory, f"{of_host} done", "yes")
+
+    with replaced(world, is_writer=lambda: True):
+        rank_zero_only.rank = 0
+        if not owners or not channel.has_keeper():
+            prepare()
+        elif channel.once(directory, key, prepare_first):
+            pass
+        elif not world.size:
+            with channel.in_turn(of_host):
+                prepare()
+        elif any(each.prepare_data_per_node for each in owners):
+            channel.once(directory, of_host, prepare)
     rank_zero_only.rank = 1
 
 

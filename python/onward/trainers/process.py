@@ -8,15 +8,15 @@ import json
 import os
 import re
 import sys
-import tempfile
 import types
 from typing import Any, Dict, Iterator, Optional, Union
 
 from .._ranks.world import FRAMEWORKS
+from .._runtime import channel
 from .._runtime.library import PROGRAM_VARIABLE
 from .._values import seeds, tree
 
-REPETITION = "ONWARD_REPETITION"  # is set for a process that repeats the end of the script
+REPETITION = channel.REPETITION
 FIRST_DIRECTORY = os.getcwd()
 LOGGER_NUMBERS = itertools.count()  # for both names of Lightning
 _calls: "collections.Counter[str]" = collections.Counter()
@@ -95,21 +95,10 @@ def agree(name: str, value: Any) -> Any:
 
     The workers need not have met, so a newcomer makes nobody wait. A value of None only asks.
     """
-    if directory() is None:
+    if (folder := directory()) is None:
         return value
-    target = path(f"{name}.json")
-    if not os.path.exists(target):
-        if value is None:
-            return None
-        with tempfile.NamedTemporaryFile("w", dir=os.path.dirname(target)) as file:
-            json.dump(value, file)
-            file.flush()
-            os.fsync(file.fileno())
-            os.chmod(file.name, 0o644)
-            with contextlib.suppress(FileExistsError):
-                os.link(file.name, target)
-    with open(target) as agreed:
-        return json.load(agreed)
+    agreed = channel.put(folder, f"trainer/{name}.json", None if value is None else json.dumps(value))
+    return None if agreed is None else json.loads(agreed)
 
 
 @functools.lru_cache(maxsize=None)
@@ -119,25 +108,16 @@ def is_first() -> bool:
     return bool(agree("first", token) == token)
 
 
-def _launch() -> str:
-    return f"first{os.environ.get('ONWARD_INCARNATION')}"
-
-
-def is_first_of_launch() -> bool:
-    """As is_first(), but anew after a resume, and for the program that will most likely play rank 0."""
-    if os.environ.get("ONWARD_START", "1") != "1" or REPETITION in os.environ:
-        return REPETITION in os.environ
+def token_of_first() -> Optional[str]:
+    """Names this program if it will most likely play rank 0, and belongs to the launcher's first start."""
+    if os.environ.get("ONWARD_START", "1") != "1":
+        return None
     if os.environ.get("OMPI_COMM_WORLD_RANK", "1") != "1":  # Rank 0 of MPI is the controller.
-        return False
+        return None
     host, program = os.environ.get("ONWARD_KEPT", "").partition("/")[0], os.environ.get(PROGRAM_VARIABLE)
     first_host = os.environ.get("ONWARD_HOST_NAMES", "").partition("=")[0] or host
-    token = [host, program or os.getpid()]
-    return (program is None or token == [first_host, "1"]) and bool(agree(_launch(), token) == token)
-
-
-def has_first_of_launch() -> bool:
-    """Whether that process has begun."""
-    return agree(_launch(), None) is not None
+    is_first_program = program is None or (host, program) == (first_host, "1")
+    return f"{host} {program or os.getpid()}" if is_first_program else None
 
 
 def agree_on_folder(name: str, folder: Any) -> Any:

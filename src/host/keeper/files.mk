@@ -11,6 +11,8 @@ onward_keeper_CPPFLAGS = $(libhost_la_CPPFLAGS)
 onward_keeper_LDADD = libhost.la libstore.la libcore.la libbase.la -lm
 onward_keeper_SOURCES = \
 	src/host/keeper/adoption.c \
+	src/host/keeper/calls.c \
+	src/host/keeper/calls.h \
 	src/host/keeper/keeper.h \
 	src/host/keeper/keeper_main.c \
 	src/host/keeper/orders.c \

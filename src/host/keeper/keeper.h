@@ -9,9 +9,11 @@
 
 #include <limits.h>
 
+#include "base/background.h"
 #include "base/process/activity.h"
 #include "base/process/child.h"
 #include "core/supervisor/election.h"
+#include "host/keeper/calls.h"
 #include "host/keeper/channel.h"
 #include "host/keeper/traffic.h"
 #include "host/leftovers.h"
@@ -29,10 +31,20 @@ struct adoption {
     int session; /* the connection to the process that holds the agent's session open, or -1 */
 };
 
+/* One look at the lease, or one try to take a term. A thread does it, see orphan.c. */
+struct lease_access {
+    struct background_task task;
+    struct lease lease; /* what was read, or what is to be taken */
+    bool is_running, takes, renews, has_succeeded;
+    enum election_verdict errand;
+};
+
 struct orphan {
+    struct lease_access access;
     struct election election;
     json_t *charter; /* NULL until the launcher has sent one */
     double silent_s, turned_s, looked_s;
+    double passed_s; /* between the last two looks at the lease */
     bool misses_launcher, was_closed;
     struct lease won; /* the newest term that this keeper has won, and its launcher */
     enum election_verdict errand;
@@ -44,6 +56,8 @@ struct keeper {
     struct orphan orphan;
     bool is_local; /* The launcher runs on this host, so its death closes the channel. */
     struct channel channel;
+    struct calls calls;
+    const char *token; /* unique to this keeper; NULL: it was given none */
     struct traffic traffic;
     struct activity_meter activity;
     struct leftover_choice task; /* the task's processes on this host */

@@ -15,6 +15,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/keeper_call.h"
 #include "base/match.h"
 #include "base/process/child.h"
 #include "base/say.h"
@@ -90,6 +91,7 @@ static void wait_for_work(struct keeper *keeper, int signals, bool is_full)
     struct pollfd fds[] = {
         {keeper->channel.is_closed ? -1 : STDIN_FILENO, POLLIN, 0},
         {keeper->adoption.listener, POLLIN, 0},
+        {keeper->calls.epoll, POLLIN, 0},
         {signals, POLLIN, 0},
         {channel_flush(&keeper->channel) > 0 ? STDOUT_FILENO : -1, POLLOUT, 0},
         {is_full ? -1 : keeper->daemon_output[0], POLLIN, 0},
@@ -115,8 +117,11 @@ static void serve(struct keeper *keeper, int signals)
             pass_on_daemon_output(keeper);
         orders_reap(keeper);
         bool is_adopted = adoption_accept(keeper);
-        if (is_adopted)
+        if (is_adopted) {
             told = (struct programs_count){.ready = 0};
+            calls_repeat(&keeper->calls);
+        }
+        calls_turn(&keeper->calls, keeper->is_local);
         has_heard = take_orders(keeper) || is_adopted;
         if (keeper->programs && !is_full)
             programs_turn(keeper->programs);
@@ -159,7 +164,8 @@ static void forget_task_variables(void)
     char name[128];
     for (char **each = environ; *each;) {
         size_t length = strcspn(*each, "=");
-        bool is_ours = begins_with(*each, "ONWARD_") || begins_with(*each, KEEPER_VARIABLE "=");
+        bool is_ours = begins_with(*each, "ONWARD_") || begins_with(*each, KEEPER_VARIABLE "=") ||
+                       begins_with(*each, CHANNEL_VARIABLE "=");
         if (!is_ours || length >= sizeof name) {
             each++;
             continue;
@@ -177,6 +183,8 @@ static bool read_arguments(struct keeper *keeper, int argc, char **argv)
                                             .mark = getenv(LEFTOVERS_MARK)};
     if (argc < 3 || argc > 4 || !keeper->task.task || !keeper->task.base)
         return false;
+    const char *slash = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
+    keeper->token = slash ? slash + 1 : NULL;
     keeper->local_directory = argv[1];
     keeper->is_local = argc == 4;
     keeper->detect_s = keeper->orphan.election.detect_s = strtod(argv[2], NULL);
@@ -210,7 +218,12 @@ int main(int argc, char **argv)
     if (child_adopt_orphans(&error) != ONWARD_OK)
         return say_error(&error);
     channel_open(&keeper.channel, STDIN_FILENO, STDOUT_FILENO);
+    if (!calls_open(&keeper.calls, &keeper.channel, keeper.token)) {
+        say("onward-keeper: cannot listen to the processes of its host: %m");
+        return 1;
+    }
     serve(&keeper, signals);
+    calls_close(&keeper.calls);
     wire_close(&keeper.adoption.listener);
     if (keeper.has_parted)
         send_last_words(&keeper);

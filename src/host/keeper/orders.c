@@ -8,6 +8,7 @@
 
 #include "base/background.h"
 #include "base/clock.h"
+#include "base/keeper_call.h"
 #include "base/match.h"
 #include "base/process.h"
 #include "base/process/child.h"
@@ -148,9 +149,8 @@ static void sweep(struct keeper *keeper, const json_t *order)
     /* A process cannot die while its write hangs. The file server has answered by now. */
     is_clean = is_clean || kill_all(keeper, spared, is_first, before);
     /* A launcher that has adopted this keeper knows neither its token nor its programs. */
-    const char *token = keeper->task.mark ? strchr(keeper->task.mark, '/') : NULL;
-    if (token)
-        json_object_set_new(facts, "token", json_string(token + 1));
+    if (keeper->token)
+        json_object_set_new(facts, "token", json_string(keeper->token));
     if (keeper->programs)
         json_object_set_new(facts, "programs",
                             json_integer(programs_count(keeper->programs).running));
@@ -395,6 +395,16 @@ static void tell_activity(struct keeper *keeper, const json_t *order)
                  json_pack("{s:i}", "activity", (int)activity_look(&keeper->activity, getpid())));
 }
 
+static void take_board(struct keeper *keeper, const json_t *order)
+{
+    calls_take_board(&keeper->calls, order);
+}
+
+static void take_reply(struct keeper *keeper, const json_t *order)
+{
+    calls_take_reply(&keeper->calls, order);
+}
+
 /* The first order brings the user's environment, which all children of the keeper inherit. */
 static void take_variables(struct keeper *keeper, const json_t *list)
 {
@@ -403,7 +413,7 @@ static void take_variables(struct keeper *keeper, const json_t *list)
         char *value = name ? strchr(name, '=') : NULL;
         if (value)
             *value++ = '\0';
-        if (!value || setenv(name, value, 1) != 0)
+        if (!value || setenv(name, value, strcmp(name, CHANNEL_VARIABLE) != 0) != 0)
             send_warning(keeper, "a variable of the environment could not be set on a host");
         free(name);
     }
@@ -414,12 +424,19 @@ void orders_obey(struct keeper *keeper, const json_t *order)
     static const struct {
         const char *name;
         void (*run)(struct keeper *keeper, const json_t *order);
-    } orders[] = {{"sweep", sweep},           {"part", part},
-                  {"kill", kill_one},         {"charter", orphan_take_charter},
-                  {"signal", signal_ranks},   {"daemon", start_daemon},
-                  {"programs", run_programs}, {"stacks", stacks_send},
-                  {"survey", survey},         {"preloader", run_preloader},
-                  {"activity", tell_activity}};
+    } orders[] = {{"sweep", sweep},
+                  {"part", part},
+                  {"kill", kill_one},
+                  {"charter", orphan_take_charter},
+                  {"signal", signal_ranks},
+                  {"daemon", start_daemon},
+                  {"programs", run_programs},
+                  {"stacks", stacks_send},
+                  {"survey", survey},
+                  {"preloader", run_preloader},
+                  {"activity", tell_activity},
+                  {"board", take_board},
+                  {"reply", take_reply}};
     const char *name = json_string_value(json_object_get(order, "order"));
     take_variables(keeper, json_object_get(order, "variables"));
     for (size_t i = 0; name && i < sizeof orders / sizeof *orders; i++)

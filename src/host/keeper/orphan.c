@@ -16,6 +16,7 @@
 
 /* The lease is renewed for a successor that starts, for at most this long. */
 static const double successor_start_s = 60;
+static const double prompt_access_s = 0.02, access_look_s = 0.0005;
 
 void orphan_take_charter(struct keeper *keeper, const json_t *order)
 {
@@ -67,47 +68,82 @@ static void start_successor(struct keeper *keeper)
     orders_free_words(environment);
 }
 
-static void run_for_term(struct keeper *keeper, int64_t term, enum election_verdict errand)
+static void access_lease(void *context)
 {
-    struct orphan *orphan = &keeper->orphan;
-    struct lease next = {.term = term,
-                         .lineage = orphan->election.lineage,
-                         .state = LEASE_STARTING,
-                         .only_saves = errand == ELECTION_SAVE};
-    if (!lease_take(keeper->run_directory, &next))
+    struct keeper *keeper = context;
+    struct lease_access *access = &keeper->orphan.access;
+    if (access->takes) {
+        access->has_succeeded = lease_take(keeper->run_directory, &access->lease);
         return;
-    orphan->won = next;
-    orphan->errand = errand;
-    orphan->election.has_led = true;
-    start_successor(keeper);
+    }
+    lease_show_orphan(keeper->run_directory, keeper->adoption.address);
+    access->has_succeeded = lease_read(keeper->run_directory, &access->lease);
+    if (access->has_succeeded && access->renews && access->lease.state == LEASE_STARTING &&
+        access->lease.term == keeper->orphan.won.term)
+        lease_renew(keeper->run_directory,
+                    &keeper->orphan.won); /* Otherwise another orphan leads. */
 }
 
-static bool is_successor_starting(struct orphan *orphan, const struct lease *lease)
+/* Lustre and GPFS hold an access to a dead host's files for a minute or two, until they have
+ * evicted that host. A keeper that blocked meanwhile would miss its adoption, and be killed as
+ * stuck together with its programs. Without a thread the access is left to the next look. */
+static void begin_access(struct keeper *keeper, struct lease_access wanted)
 {
-    return lease->term == orphan->won.term && lease->state == LEASE_STARTING &&
-           orphan->election.watch.in_state_s < successor_start_s && orphan->successor.pid > 0 &&
+    struct lease_access *access = &keeper->orphan.access;
+    double deadline_s = clock_now_s() + prompt_access_s;
+    *access = wanted;
+    access->is_running =
+        background_begin(&access->task, BACKGROUND_NORMAL, access_lease, keeper, NULL) == ONWARD_OK;
+    while (access->is_running && !background_is_done(&access->task) && clock_now_s() < deadline_s)
+        sleep_s(access_look_s);
+}
+
+static bool may_successor_be_starting(struct orphan *orphan)
+{
+    return orphan->election.watch.in_state_s < successor_start_s && orphan->successor.pid > 0 &&
            !child_await(&orphan->successor, 0);
 }
 
 /* A launcher that was stopped by Ctrl-Z is silent too, but its mpirun goes on. A daemon that has
  * lost mpirun ends within --detect, by TCP keepalive. */
-static bool look_at_lease(struct keeper *keeper, double passed_s)
+static bool weigh_lease(struct keeper *keeper, const struct lease *lease)
 {
     struct orphan *orphan = &keeper->orphan;
     struct election *election = &orphan->election;
-    struct lease lease = {.renewals = election->watch.seen.renewals + 1, .state = LEASE_LEADING};
-    if (orphan->charter)
-        lease_show_orphan(keeper->run_directory, keeper->adoption.address);
-    bool is_read = !orphan->charter || lease_read(keeper->run_directory, &lease);
-    if (is_read && is_successor_starting(orphan, &lease))
-        lease_renew(keeper->run_directory, &orphan->won); /* Otherwise another orphan leads. */
     election->holds_state = keeper->programs && programs_count(keeper->programs).ready > 0;
-    enum election_verdict verdict = election_step(election, is_read ? &lease : NULL, passed_s);
-    if (verdict >= ELECTION_LEAD)
-        run_for_term(keeper, lease.term + 1, verdict);
+    enum election_verdict verdict = election_step(election, lease, orphan->passed_s);
+    if (lease && verdict >= ELECTION_LEAD)
+        begin_access(keeper,
+                     (struct lease_access){.takes = true,
+                                           .errand = verdict,
+                                           .lease = {.term = lease->term + 1,
+                                                     .lineage = election->lineage,
+                                                     .state = LEASE_STARTING,
+                                                     .only_saves = verdict == ELECTION_SAVE}});
     return verdict == ELECTION_EXPIRED
                ? !keeper->channel.is_closed && leftovers_have_daemon(&keeper->task)
                : verdict != ELECTION_GIVE_UP;
+}
+
+/* A term that was won needs its launcher, even if the former one has called meanwhile. */
+static bool end_accesses(struct keeper *keeper)
+{
+    struct orphan *orphan = &keeper->orphan;
+    struct lease_access *access = &orphan->access;
+    bool goes_on = true;
+    while (access->is_running && background_is_done(&access->task)) {
+        background_end(&access->task);
+        access->is_running = false;
+        if (access->takes && access->has_succeeded) {
+            orphan->won = access->lease;
+            orphan->errand = access->errand;
+            orphan->election.has_led = true;
+            start_successor(keeper);
+        } else if (!access->takes && orphan->misses_launcher) {
+            goes_on = weigh_lease(keeper, access->has_succeeded ? &access->lease : NULL);
+        }
+    }
+    return goes_on;
 }
 
 /* A long turn counts as a second at most: a batch system may have suspended the whole job. */
@@ -129,10 +165,17 @@ bool orphan_turn(struct keeper *keeper, bool has_heard)
         orphan->election.watch = (struct election_watch){.outage_s = 0};
     }
     orphan->misses_launcher = is_closed || orphan->silent_s > keeper->detect_s;
-    if (!orphan->misses_launcher || passed_s < election_look_s(&orphan->election))
-        return true;
+    if (!orphan->misses_launcher || orphan->access.is_running ||
+        passed_s < election_look_s(&orphan->election))
+        return end_accesses(keeper);
     orphan->looked_s = now_s;
-    return look_at_lease(keeper, passed_s);
+    orphan->passed_s = passed_s;
+    if (!orphan->charter)
+        return weigh_lease(keeper,
+                           &(struct lease){.renewals = orphan->election.watch.seen.renewals + 1,
+                                           .state = LEASE_LEADING});
+    begin_access(keeper, (struct lease_access){.renews = may_successor_be_starting(orphan)});
+    return end_accesses(keeper);
 }
 
 /* A batch system ends the successor with the keeper's job step, so the keeper stays as long. */

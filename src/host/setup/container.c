@@ -57,13 +57,9 @@ static void pass_on(FILE *pairs, const char *runtime, const char *name, const ch
 /* Writes the new pairs, each with its NUL. */
 static void write_pairs(FILE *pairs, const char *runtime, char *const *environment)
 {
-    static const char *const passed[] = {"ONWARD_",
-                                         "KEEPER_OF_ONWARD=",
-                                         "PROGRAM_OF_ONWARD=",
-                                         "OMP_NUM_THREADS=",
-                                         "CUDA_VISIBLE_DEVICES=",
-                                         "ROCR_VISIBLE_DEVICES=",
-                                         NULL};
+    static const char *const passed[] = {
+        "ONWARD_",          "CHANNEL_OF_ONWARD=",    "KEEPER_OF_ONWARD=",     "PROGRAM_OF_ONWARD=",
+        "OMP_NUM_THREADS=", "CUDA_VISIBLE_DEVICES=", "ROCR_VISIBLE_DEVICES=", NULL};
     char module[PATH_MAX], name[128];
     for (char *const *each = environment; *each; each++) {
         snprintf(name, sizeof name, "ENV_%.*s=", (int)strcspn(*each, "="), *each);

@@ -38,9 +38,9 @@ int detector_open(struct detector *detector, const struct detector_settings *set
     detector->listener.fd = -1;
     detector->beats = beats_create(&(struct beats_settings){
         .detect_s = settings->detect_s, .hang_s = settings->hang_s, .host = host});
-    detector->links = link_watch_create(&(struct link_watch_settings){
-        settings->keepers, detector->beats, rundir_path(settings->rundir), settings->detect_s,
-        settings->accuse, settings->context});
+    detector->links = link_watch_create(
+        &(struct link_watch_settings){settings->keepers, detector->beats, settings->detect_s,
+                                      settings->accuse, settings->context});
     if (!detector->beats || !detector->links)
         return error_set(error, ONWARD_ERR_MEMORY, "failure detector: out of memory");
     snprintf(number, sizeof number, "%.6g", settings->detect_s);

@@ -10,8 +10,6 @@
 #include "base/words.h"
 #include "host/keeper/traffic.h"
 #include "launch/follow/event.h"
-#include "store/io/file.h"
-#include "store/rundir/run_file.h"
 
 enum { SURVEYS_PER_DETECTION = 5, SURVEYS_PER_WINDOW = 15, MOST_PAIRS = 8192, MOST_NAMED = 3 };
 /* A window is judged so many surveys after its end, since a bad link delays the reports. */
@@ -45,7 +43,8 @@ struct link_watch {
     double survey_s;              /* when the next survey is due */
     uint64_t surveys;
     double restarted_s; /* when mpirun last started again, or 0 */
-    bool tells_standstill;
+    json_t *probes;     /* the result of the workers' probes, or NULL */
+    struct keepers_call prober;
     struct step_window {
         double begun_s;
         int64_t step;
@@ -70,13 +69,6 @@ struct link_watch *link_watch_create(const struct link_watch_settings *settings)
     return watch;
 }
 
-static void remove_file(const struct link_watch *watch, const char *name)
-{
-    char path[PATH_MAX];
-    if (file_join(path, sizeof path, watch->settings.run_directory, name, NULL) == ONWARD_OK)
-        unlink(path);
-}
-
 static void replace_rows(json_t **rows, json_t *newer)
 {
     json_decref(*rows);
@@ -90,6 +82,7 @@ static void forget_surveys(struct link_watch *watch)
         replace_rows(&host->traffic, NULL);
         host->asked_s = 0;
     }
+    replace_rows(&watch->probes, NULL);
 }
 
 void link_watch_destroy(struct link_watch *watch)
@@ -102,12 +95,18 @@ void link_watch_destroy(struct link_watch *watch)
 void link_watch_begin(struct link_watch *watch, int64_t incarnation)
 {
     forget_surveys(watch);
-    watch->tells_standstill = true; /* The launcher before may have left the file. */
     watch->restarted_s = watch->incarnation > 0 ? clock_now_s() : 0;
     watch->incarnation = incarnation;
     watch->stepped_s = watch->computed_s = clock_now_s();
     watch->survey_s = watch->stepped_s + least_survey_s;
     watch->step = watch->window.step = -1;
+}
+
+void link_watch_take_probes(struct link_watch *watch, struct keepers_call call,
+                            const json_t *result)
+{
+    replace_rows(&watch->probes, (json_t *)result);
+    watch->prober = call;
 }
 
 void link_watch_take(struct link_watch *watch, uint32_t host, const json_t *survey)
@@ -280,10 +279,7 @@ static bool read_probes(struct link_watch *watch)
 {
     char evidence[EVIDENCE_BYTES];
     const struct places *places = places_of(watch);
-    json_t *result = run_file_load(watch->settings.run_directory, LINK_WATCH_DEAD_LINKS);
-    bool is_there = result != NULL,
-         is_current = event_number(result, "incarnation") == watch->incarnation;
-    const json_t *pairs = is_current ? json_object_get(result, "pairs") : NULL;
+    const json_t *result = watch->probes, *pairs = json_object_get(result, "pairs");
     snprintf(evidence, sizeof evidence, "is dead: %.16s failed, and so did a probe",
              event_text(result, "backend"));
     for (size_t i = 0; i < json_array_size(pairs); i++) {
@@ -296,11 +292,10 @@ static bool read_probes(struct link_watch *watch)
                 (struct link_pair){{(uint32_t)(a - places->list), (uint32_t)(b - places->list)}},
                 evidence);
     }
-    json_decref(result);
-    return is_there;
+    return result != NULL;
 }
 
-/* The workers wait for the restart as long as their result stays in the run directory. */
+/* The workers wait for the restart until their call is answered. */
 static bool judge_dead_links(struct link_watch *watch, char *cause, size_t cause_bytes)
 {
     clear_findings(watch);
@@ -310,21 +305,11 @@ static bool judge_dead_links(struct link_watch *watch, char *cause, size_t cause
             judge_unanswered(watch, host, json_array_get(watch->hosts[host].unanswered, i));
     bool has_probes = clock_now_s() - watch->stepped_s > least_survey_s && read_probes(watch);
     bool has_removed = watch->found.count > 0 && act(watch, true, cause, cause_bytes);
-    if (has_probes && !has_removed)
-        remove_file(watch, LINK_WATCH_DEAD_LINKS);
+    if (has_probes && !has_removed) {
+        keepers_reply(watch->settings.keepers, watch->prober, NULL);
+        replace_rows(&watch->probes, NULL);
+    }
     return has_removed;
-}
-
-/* Without the file a stuck process group waits for the limit of hangs.c. */
-static void tell_standstill(struct link_watch *watch)
-{
-    double seconds = beats_standstill_s(watch->settings.beats, clock_now_s());
-    if (seconds > 0)
-        run_file_save(watch->settings.run_directory, LINK_WATCH_STANDSTILL,
-                      json_pack("{s:f}", "seconds", seconds), NULL);
-    else if (watch->tells_standstill)
-        remove_file(watch, LINK_WATCH_STANDSTILL);
-    watch->tells_standstill = seconds > 0;
 }
 
 /* ---- lossy and slow links ---- */
@@ -462,6 +447,5 @@ bool link_watch_look(struct link_watch *watch, char *cause, size_t cause_bytes)
         measure_pace(watch, workers);
     if (phase == REPORT_SURVEYS)
         judge_window(watch);
-    tell_standstill(watch);
     return judge_dead_links(watch, cause, cause_bytes);
 }

@@ -9,16 +9,9 @@
 #include "launch/detect/beats.h"
 #include "launch/hosts/keepers.h"
 
-/* Files of the run directory, shared with python/onward/_sums/link_probe.py. The launcher has the
- * first, with {"seconds"}, while all workers wait for transfers. A worker writes the second, with
- * {"incarnation", "backend", "pairs": [[HOST, HOST]]}, and the launcher removes it. */
-#define LINK_WATCH_STANDSTILL "standstill.json"
-#define LINK_WATCH_DEAD_LINKS "dead_links.json"
-
 struct link_watch_settings {
     struct keepers *keepers;
     const struct beats *beats;
-    const char *run_directory;
     double detect_s;
     /* Gives evidence against a host, or only warns if host is NULL. With `removes` the host is to
      * go, and the result tells whether it does. */
@@ -32,6 +25,10 @@ void link_watch_destroy(struct link_watch *watch);
 void link_watch_begin(struct link_watch *watch, int64_t incarnation);
 /* Takes a keeper's survey. */
 void link_watch_take(struct link_watch *watch, uint32_t host, const json_t *survey);
+/* Takes the call by which a worker names the pairs of hosts that failed its probes
+ * (python/onward/_sums/link_probe.py). It is answered only if no host can go. */
+void link_watch_take_probes(struct link_watch *watch, struct keepers_call call,
+                            const json_t *result);
 /* Call this in each turn. Returns true, and fills cause, if mpirun must start without some host. */
 bool link_watch_look(struct link_watch *watch, char *cause, size_t cause_bytes);
 

@@ -27,6 +27,7 @@ void watch_start(struct watch *watch, struct rundir *rundir, int64_t incarnation
         .rundir = rundir, .incarnation = incarnation, .events_fd = -1, .changed_s = clock_now_s()};
     watch->status.exit_code = -1;
     watch->status.checkpoint_step = -1;
+    json_decref(rundir_take_events(rundir));
     open_events(watch);
     if (watch->events_fd >= 0)
         watch->events_offset = lseek(watch->events_fd, 0, SEEK_END);
@@ -82,7 +83,24 @@ void watch_look(struct watch *watch, void (*event)(void *context, const json_t *
 {
     look_at_completion(watch); /* read first, so that the status is at least as new */
     look_at_status(watch);
-    look_at_events(watch, event, context);
+    json_t *logged = rundir_take_events(watch->rundir);
+    if (!logged)
+        look_at_events(watch, event, context);
+    for (size_t i = 0; i < json_array_size(logged); i++)
+        event(context, json_array_get(logged, i));
+    json_decref(logged);
+}
+
+static void append(void *events, const json_t *event)
+{
+    json_array_append(events, (json_t *)event);
+}
+
+void watch_leave_log(struct watch *watch)
+{
+    json_t *unread = json_array();
+    look_at_events(watch, append, unread);
+    rundir_remember_events(watch->rundir, unread);
 }
 
 void watch_end(struct watch *watch)

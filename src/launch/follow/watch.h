@@ -24,6 +24,9 @@ void watch_start(struct watch *watch, struct rundir *rundir, int64_t incarnation
 void watch_look(struct watch *watch, void (*event)(void *context, const json_t *event),
                 void *context);
 
+/* For the log's only writer: from now on the events come from its handle, and not from the file. */
+void watch_leave_log(struct watch *watch);
+
 void watch_end(struct watch *watch);
 
 #endif

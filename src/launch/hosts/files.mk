@@ -2,6 +2,8 @@
 liblaunch_la_SOURCES += \
 	src/launch/hosts/allot.c \
 	src/launch/hosts/allot.h \
+	src/launch/hosts/board.c \
+	src/launch/hosts/board.h \
 	src/launch/hosts/command.c \
 	src/launch/hosts/command.h \
 	src/launch/hosts/daemon_calls.c \

@@ -358,6 +358,26 @@ void keepers_tell_all(struct keepers *keepers, json_t *order)
     json_decref(order);
 }
 
+static void reply(struct keepers *keepers, struct keepers_call call, json_t *value,
+                  const char *error)
+{
+    struct link *link = call.number ? keepers->links[call.host] : NULL;
+    if (link && link->has_spoken && !link->has_failed)
+        link_send(link, json_pack("{s:s, s:I, s:O*, s:s*}", "order", "reply", "call", call.number,
+                                  "value", value, "error", error));
+    json_decref(value);
+}
+
+void keepers_reply(struct keepers *keepers, struct keepers_call call, json_t *value)
+{
+    reply(keepers, call, value, NULL);
+}
+
+void keepers_refuse(struct keepers *keepers, struct keepers_call call, const char *error)
+{
+    reply(keepers, call, NULL, error);
+}
+
 struct visit {
     struct keepers keepers;
     uint32_t left;

@@ -87,6 +87,15 @@ bool keepers_kill(struct keepers *keepers, uint32_t host, int32_t pid);
 /* Sends an order that needs no answer to each keeper that has spoken, and releases it. */
 void keepers_tell_all(struct keepers *keepers, json_t *order);
 
+/* A call of a process, which its keeper has passed on (base/keeper_call.h). */
+struct keepers_call {
+    uint32_t host;
+    json_int_t number; /* 0: no call */
+};
+/* Each answers a call. The first releases the value, which may be NULL. */
+void keepers_reply(struct keepers *keepers, struct keepers_call call, json_t *value);
+void keepers_refuse(struct keepers *keepers, struct keepers_call call, const char *error);
+
 /* Blocks until a keeper on each host has answered a sweep, or has parted and removed the task's
  * copies, for at most limit_s. Then place->usable tells which did. No keeper remains. */
 int keepers_visit(struct places *places, bool parts, double limit_s, struct error *error);

@@ -25,7 +25,7 @@ struct link {
     int64_t incarnation;       /* marks the keeper, for later ones to find it */
     uint32_t programs;         /* the resident programs that ran at the newest sweep */
     bool may_detach, is_detaching; /* before and after the first answer from a joined job */
-    bool checks_job, is_parting, has_spoken, has_failed, has_charter;
+    bool checks_job, is_parting, has_spoken, has_failed, has_charter, has_board;
 };
 
 /* Returns a link whose agent has not started yet, or NULL if out of memory. */

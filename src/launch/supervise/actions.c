@@ -71,7 +71,7 @@ static void claim(struct supervision *s, bool is_again)
 {
     struct rundir *rundir = s->task.settings->rundir;
     struct error error = {.errno_value = 0};
-    if (rollback_carry_out(&s->task, &error) != ONWARD_OK) {
+    if (rollback_carry_out(&s->rollback, &s->task, &error) != ONWARD_OK) {
         task_fail(&s->task, &error);
         return;
     }
@@ -369,7 +369,7 @@ static void kill_mpirun(struct supervision *s)
     if (!mpirun_kill(&s->mpirun, s->standby.child.pid))
         task_say(&s->task, "onward: some processes of the task could not be killed");
     await_file_server(s);
-    health_look(&s->health, true);
+    keepers_wait(&s->task.keepers, NULL, 0, 0); /* for the last events */
     observe_files(s);
     watch_end(&s->task.watch);
     joins_look(&s->joins, true);

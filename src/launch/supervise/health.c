@@ -14,8 +14,6 @@
 
 enum { EARLY_STEPS = 20, MOST_EXPLAINED = 65536, KEY_BYTES = RUNDIR_HOST_BYTES + 32 };
 
-static const double look_every_s = 0.5;
-
 static const char *name_of(const struct place *place)
 {
     return *place->own_name ? place->own_name : place->host.name;
@@ -221,7 +219,7 @@ static void remember(struct health *health, const char *key, const json_t *facts
     json_object_set_new(health->explained, key, json_copy((json_t *)facts));
 }
 
-static void take_file(struct health *health, const json_t *facts)
+void health_take_evidence(struct health *health, const json_t *facts)
 {
     char key[KEY_BYTES];
     const char *kind = event_text(facts, "kind");
@@ -243,37 +241,14 @@ static void take_file(struct health *health, const json_t *facts)
     }
 }
 
-/* The other files record exceptions, by which a program learns that it is not the first to fail. */
-static void read_files(struct health *health, bool forgets_exceptions)
+void health_look(struct health *health)
 {
-    char path[PATH_MAX + 16];
-    snprintf(path, sizeof path, "%s/evidence", rundir_path(health->task->settings->rundir));
-    DIR *folder = opendir(path);
-    if (!folder)
-        return;
-    for (const struct dirent *entry; (entry = file_next_entry(folder));) {
-        json_t *facts =
-            ends_with(entry->d_name, ".json") ? run_file_load(path, entry->d_name) : NULL;
-        bool is_stale = forgets_exceptions && ends_with(entry->d_name, ".raised");
-        if ((facts || is_stale) && unlinkat(dirfd(folder), entry->d_name, 0) == 0 && facts)
-            take_file(health, facts);
-        json_decref(facts);
-    }
-    closedir(folder);
-}
-
-void health_look(struct health *health, bool is_urgent)
-{
-    double now_s = clock_now_s();
-    if (!is_urgent && now_s < health->look_s)
-        return;
-    health->look_s = now_s + look_every_s;
+    double now_s = health->look_s = clock_now_s();
     if (health->task->watch.status.step != health->step) {
         blame_fade(&health->blame, now_s - health->stepped_s);
         health->step = health->task->watch.status.step;
         health->stepped_s = now_s;
     }
-    read_files(health, false);
 }
 
 void health_note_hang(struct health *health, int32_t pid)
@@ -372,7 +347,7 @@ static enum evidence_kind weigh_loss(struct health *health, const json_t *lost, 
 static void take_loss(struct health *health, const json_t *lost)
 {
     char key[KEY_BYTES], text[96];
-    health_look(health, true);
+    health_look(health);
     enum evidence_kind kind = weigh_loss(health, lost, text, sizeof text);
     json_t *told = json_object_get(health->explained, name_process(lost, "pid", key));
     bool is_explained = told && strcmp(event_text(told, "kind"), "gpu") != 0;
@@ -421,7 +396,6 @@ void health_open(struct health *health)
     health->explained = json_object();
     health->stepped_s = clock_now_s();
     inherit_all(health, health_record_load(rundir_path(health->task->settings->rundir)), NULL);
-    read_files(health, health->task->settings->succession.won.term == 0);
     health->acquitted_step = -1;
 }
 

@@ -1,7 +1,7 @@
 /* health.h - collects the evidence for core/blame.h, records it, and carries out quarantines.
  *
- * Evidence comes from the event log, from the launcher's own findings, and from the files that
- * Python programs leave in RUN/evidence (python/onward/_runtime/evidence.py). */
+ * Evidence comes from the event log, from the launcher's own findings, and from the calls of
+ * Python programs (python/onward/_runtime/evidence.py). */
 #ifndef LAUNCH_HEALTH_H
 #define LAUNCH_HEALTH_H
 
@@ -31,8 +31,9 @@ struct health {
 /* Takes over the quarantines of earlier launchers. */
 void health_open(struct health *health);
 void health_close(struct health *health);
-/* Reads the programs' evidence. Unless is_urgent, that happens a few times a second. */
-void health_look(struct health *health, bool is_urgent);
+/* Lets the evidence fade while steps complete. */
+void health_look(struct health *health);
+void health_take_evidence(struct health *health, const json_t *facts);
 void health_see_event(struct health *health, const json_t *event);
 /* The loss of this process will count as a hang. */
 void health_note_hang(struct health *health, int32_t pid);

@@ -43,6 +43,7 @@ static void note_heard(void *context, uint32_t host)
 static void note_answer(void *context, uint32_t host)
 {
     struct supervision *s = context;
+    board_send(&s->task.board, host);
     health_note_answer(&s->health, host); /* The answer may complete the hosts of the next start. */
     task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_HOST_ANSWERED,
                                                   .host = host,
@@ -95,6 +96,48 @@ static void note_failed_check(struct supervision *s, uint32_t host, const json_t
     health_accuse(&s->health, name, EVIDENCE_PROOF, text);
 }
 
+/* A controller that makes no calls is of an earlier release. So the launcher follows the log's file
+ * until the first call. A full disk only delays the line. */
+static void log_event(struct task *task, json_t *event)
+{
+    if (request_queue_begin(&task->requests))
+        watch_leave_log(&task->watch);
+    if (json_is_object(event))
+        rundir_log(task->settings->rundir, event, NULL);
+}
+
+/* doc/developers/channel.md lists the calls. A call of an earlier incarnation has no effect. */
+static void take_call(struct supervision *s, uint32_t host, const json_t *message)
+{
+    struct task *task = &s->task;
+    struct keepers_call call = {host, event_number(message, "call")};
+    const char *kind = event_text(message, "kind");
+    bool is_current = event_number(message, "incarnation") == task->incarnation;
+    bool is_running = is_current && supervisor_is_running(&task->supervisor);
+    json_t *value = NULL;
+    if (board_take(&task->board, call, message))
+        return;
+    if (!strcmp(kind, "rollback") && is_current) {
+        rollback_take(&s->rollback, task, call, event_number(message, "step"));
+        return;
+    }
+    if (!strcmp(kind, "dead_links") && is_running) {
+        link_watch_take_probes(s->monitor.detector.links, call, message);
+        return;
+    }
+    if (!strcmp(kind, "event") && is_current)
+        log_event(task, json_object_get(message, "event"));
+    else if (!strcmp(kind, "request") && is_running)
+        value = request_queue_fetch(&task->requests);
+    else if (!strcmp(kind, "confirm"))
+        value = json_boolean(is_running);
+    else if (!strcmp(kind, "evidence"))
+        health_take_evidence(&s->health, json_object_get(message, "facts"));
+    else if (!strcmp(kind, "standstill"))
+        value = json_real(beats_standstill_s(s->monitor.detector.beats, clock_now_s()));
+    keepers_reply(&task->keepers, call, value);
+}
+
 static void take_message(void *context, uint32_t host, const json_t *message)
 {
     struct supervision *s = context;
@@ -104,6 +147,8 @@ static void take_message(void *context, uint32_t host, const json_t *message)
     bool is_error = event_number(message, "stream") == STDERR_FILENO;
     if (output)
         output_take(is_error ? &s->mpirun.error_output : &s->mpirun.output, output, size);
+    else if (json_object_get(message, "kind"))
+        take_call(s, host, message);
     else if (json_object_get(message, "unhealthy"))
         note_failed_check(s, host, message);
     else if (warning)
@@ -285,8 +330,9 @@ static void look_for_failure(struct supervision *s, bool is_gone, bool lingers)
     bool is_cut_off = detector_look(&s->monitor.detector, &s->task.watch.status, s->task.cut_off,
                                     sizeof s->task.cut_off);
     monitor_look(&s->monitor);
-    health_look(&s->health, false);
-    rollback_look(&s->task);
+    health_look(&s->health);
+    board_release_lost(&s->task.board);
+    rollback_look(&s->rollback, &s->task);
     if (s->task.supervisor.policy.outlives_hosts && mpirun_lost_host(&s->mpirun))
         look_for_lost_daemons(s);
     if (*s->monitor.losses.poison)
@@ -341,6 +387,7 @@ static void do_chores(struct supervision *s)
 {
     char text[PATH_MAX];
     rundir_live(s->task.settings->rundir);
+    rundir_write_kept(s->task.settings->rundir, NULL);
     if (notify_has_failed(s->task.settings->notify, text, sizeof text))
         task_warn(&s->task, text);
     if (clock_now_s() < s->chores.metrics_s)

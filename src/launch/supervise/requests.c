@@ -42,7 +42,7 @@ void requests_ask_stop(struct task *task)
     struct error error;
     snprintf(request.by, sizeof request.by, "onward, after %s",
              task->result->signal ? "a signal" : "an earlier request");
-    if (rundir_put_request(task->settings->rundir, &request, &error) == ONWARD_OK)
+    if (request_queue_put(&task->requests, &request, &error) == ONWARD_OK)
         return;
     task_say(task, "onward: the task cannot be asked to stop: %s", error.text);
     task_tell_type(task, SUPERVISOR_STOP_FAILED);
@@ -105,7 +105,7 @@ void requests_ask_yield(struct requests *requests, bool keeps_copies)
              keeps_copies && has_staying_worker(task) ? "handover" : "restart");
     describe_change(task, yield->cause, sizeof yield->cause);
     snprintf(request.by, sizeof request.by, "onward, because %.255s", yield->cause);
-    if (rundir_put_request(task->settings->rundir, &request, &error) == ONWARD_OK) {
+    if (request_queue_put(&task->requests, &request, &error) == ONWARD_OK) {
         snprintf(yield->request, sizeof yield->request, "%s", request.name);
         return;
     }
@@ -116,7 +116,7 @@ void requests_ask_yield(struct requests *requests, bool keeps_copies)
 bool requests_withdraw_yield(struct requests *requests)
 {
     const char *name = requests->yield.request;
-    return *name && rundir_withdraw_request(requests->task->settings->rundir, name);
+    return *name && request_queue_withdraw(&requests->task->requests, name);
 }
 
 void requests_tell_yielded(struct requests *requests)
@@ -141,7 +141,7 @@ void requests_look_for_early_stop(struct requests *requests)
         !supervisor_has_nothing_to_save(&requests->task->supervisor))
         return;
     requests->stop_look_s = now_s + look_every_s;
-    if (rundir_take_request_of(requests->task->settings->rundir, "stop", &request, &found, NULL) ==
+    if (request_queue_take(&requests->task->requests, "stop", &request, &found, NULL) ==
             ONWARD_OK &&
         found)
         answer(requests, &request, NULL);

@@ -2,7 +2,6 @@
 #include "launch/supervise/rollback.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "launch/follow/event.h"
@@ -12,26 +11,41 @@
 
 static const char file_name[] = "evidence/rollback";
 
-void rollback_look(struct task *task)
+void rollback_take(struct rollback *rollback, struct task *task, struct keepers_call call,
+                   int64_t step)
 {
-    json_t *wish = run_file_load(rundir_path(task->settings->rundir), file_name);
-    if (wish) {
-        snprintf(task->cut_off, sizeof task->cut_off,
-                 "the steps from %lld on are done again, since a worker was outvoted",
-                 event_number(wish, "step"));
-        task_tell_outcome(task, OUTCOME_CUT_OFF);
-    }
-    json_decref(wish);
+    char path[PATH_MAX];
+    struct error error;
+    const char *run = rundir_path(task->settings->rundir);
+    int code = file_join(path, sizeof path, run, "evidence", &error);
+    if (code == ONWARD_OK)
+        code = file_make_directories(path, &error);
+    if (code == ONWARD_OK)
+        code = run_file_save(run, file_name, json_pack("{s:I}", "step", (json_int_t)step), &error);
+    if (code == ONWARD_OK)
+        *rollback = (struct rollback){call, step};
+    else
+        keepers_refuse(&task->keepers, call, run_file_mend_text(error.text));
 }
 
-int rollback_carry_out(struct task *task, struct error *error)
+void rollback_look(struct rollback *rollback, struct task *task)
+{
+    if (!rollback->call.number)
+        return;
+    snprintf(task->cut_off, sizeof task->cut_off,
+             "the steps from %lld on are done again, since a worker was outvoted",
+             (long long)rollback->step);
+    task_tell_outcome(task, OUTCOME_CUT_OFF);
+}
+
+int rollback_carry_out(struct rollback *rollback, struct task *task, struct error *error)
 {
     char path[PATH_MAX + sizeof file_name];
     const char *run = rundir_path(task->settings->rundir);
     json_t *wish = run_file_load(run, file_name);
-    if (!wish)
+    if (!wish && !rollback->call.number)
         return ONWARD_OK;
-    int64_t step = event_number(wish, "step");
+    int64_t step = wish ? event_number(wish, "step") : rollback->step;
     json_decref(wish);
     snprintf(path, sizeof path, "%s/%s", run, file_name);
     int code = rundir_check_fence(task->settings->rundir, error);
@@ -40,7 +54,10 @@ int rollback_carry_out(struct task *task, struct error *error)
                                      error);
     if (code == ONWARD_OK)
         last_step_discard(task);
-    if (code == ONWARD_OK && unlink(path) != 0)
+    if (code == ONWARD_OK && unlink(path) != 0 && errno != ENOENT)
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    if (code == ONWARD_OK)
+        keepers_reply(&task->keepers, rollback->call, json_true());
+    rollback->call.number = 0;
     return code;
 }

@@ -1,16 +1,24 @@
 /* rollback.h - the launcher's part when a task goes back to its last verified step.
  *
- * Workers that have outvoted one of them write that step into RUN/evidence/rollback. The later
- * checkpoints may be wrong, and a controller must not find them. So they are set aside between two
- * starts of mpirun. The file goes last, which tells the workers that they may go on. */
+ * Workers that have outvoted one of them call the launcher with that step. The later checkpoints
+ * may be wrong, and a controller must not find them. So they are set aside between two starts of
+ * mpirun, and then the call is answered. RUN/evidence/rollback holds the step meanwhile, for a
+ * successor. */
 #ifndef LAUNCH_ROLLBACK_H
 #define LAUNCH_ROLLBACK_H
 
 #include "launch/task/task.h"
 
+struct rollback {
+    struct keepers_call call; /* that waits for the answer */
+    int64_t step;
+};
+
+void rollback_take(struct rollback *rollback, struct task *task, struct keepers_call call,
+                   int64_t step);
 /* Ends the incarnation if the workers wait for that. */
-void rollback_look(struct task *task);
+void rollback_look(struct rollback *rollback, struct task *task);
 /* Call this while no controller runs. */
-int rollback_carry_out(struct task *task, struct error *error);
+int rollback_carry_out(struct rollback *rollback, struct task *task, struct error *error);
 
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/keeper_call.h"
 #include "host/leftovers.h"
 #include "host/programs/health_check.h"
 #include "host/programs/programs.h"
@@ -93,10 +94,12 @@ static int open_parts(struct supervision *s, struct error *error)
     /* An enclosing task may have set these variables. */
     static const char *const inherited[] = {
         "ONWARD_INCARNATION", "ONWARD_START", "ONWARD_STEPPED_AT", "ONWARD_REACHED_STEP",
-        "ONWARD_ONLY_SAVES",  LEFTOVERS_MARK, KEEPER_VARIABLE};
+        "ONWARD_ONLY_SAVES",  LEFTOVERS_MARK, KEEPER_VARIABLE,     CHANNEL_VARIABLE};
     struct keepers_listener listener = observe_keepers(s);
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         unsetenv(inherited[i]);
+    board_open(&s->task.board, &s->task.keepers, rundir_path(s->task.settings->rundir));
+    s->task.requests = (struct request_queue){s->task.settings->rundir, &s->task.board, NULL};
     int code = signals_open(&s->signals, error);
     if (code == ONWARD_OK)
         code = child_adopt_orphans(error);
@@ -106,7 +109,7 @@ static int open_parts(struct supervision *s, struct error *error)
     if (code == ONWARD_OK)
         code = leadership_inherit(&s->leadership, s->cause.text, sizeof s->cause.text, error);
     if (code == ONWARD_OK)
-        code = rollback_carry_out(&s->task, error);
+        code = rollback_carry_out(&s->rollback, &s->task, error);
     health_open(&s->health);
     if (s->task.settings->succession.won.term == 0)
         last_step_discard(&s->task);
@@ -165,6 +168,9 @@ static void close_parts(struct supervision *s)
     if (!s->leadership.has_left)
         prometheus_write(s->task.settings->rundir,
                          *s->task.result->state ? s->task.result->state : NULL);
+    rundir_write_kept(s->task.settings->rundir, NULL);
+    request_queue_close(&s->task.requests);
+    board_close(&s->task.board);
     health_close(&s->health);
     signals_close(&s->signals);
     monitor_close(&s->monitor);

@@ -11,6 +11,7 @@
 #include "launch/supervise/cause.h"
 #include "launch/supervise/health.h"
 #include "launch/supervise/leadership.h"
+#include "launch/supervise/rollback.h"
 #include "launch/supervise/signals.h"
 
 /* When the launcher next does each of its periodic jobs. */
@@ -32,6 +33,7 @@ struct supervision {
     struct plain plain;
     struct monitor monitor;
     struct requests requests;
+    struct rollback rollback;
     struct signals signals;
     struct cause cause;
     struct health health;

@@ -4,6 +4,8 @@ liblaunch_la_SOURCES += \
 	src/launch/task/mpirun.h \
 	src/launch/task/notify.c \
 	src/launch/task/notify.h \
+	src/launch/task/request_queue.c \
+	src/launch/task/request_queue.h \
 	src/launch/task/residents.c \
 	src/launch/task/residents.h \
 	src/launch/task/settings.h \

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/keeper_call.h"
 #include "host/programs/programs.h"
 
 /* mpirun starts ranks without a daemon on the host that it takes for its own. */
@@ -53,7 +54,11 @@ static void order_preloaders(const struct task *task)
 void residents_prepare(struct task *task, struct command_settings *command)
 {
     const struct link *own = find_own_link(task);
+    char address[64];
     unsetenv(KEEPER_VARIABLE);
+    unsetenv(CHANNEL_VARIABLE);
+    if (own && snprintf(address, sizeof address, CHANNEL_ADDRESS, own->token) > 0)
+        setenv(CHANNEL_VARIABLE, address, 1);
     order_preloaders(task);
     if (!task->supervisor.policy.is_resident)
         return;

@@ -82,7 +82,7 @@ bool task_take_request(struct task *task, struct run_request *request)
 {
     struct error error = {.text = ""};
     bool found = false;
-    int code = rundir_take_request(task->settings->rundir, request, &found, &error);
+    int code = request_queue_take(&task->requests, NULL, request, &found, &error);
     bool is_new = code == ONWARD_ERR_INPUT || code != task->request_code;
     task->request_code = code;
     if (is_new && code != ONWARD_OK && code != ONWARD_ERR_FENCED)
@@ -96,7 +96,7 @@ void task_put_request(struct task *task, struct run_request *request)
     if (task->supervisor.state ==
         TASK_WAITING_FOR_HOSTS) /* The next start uses the hosts as they are by then. */
         return;
-    if (rundir_put_request(task->settings->rundir, request, &error) != ONWARD_OK)
+    if (request_queue_put(&task->requests, request, &error) != ONWARD_OK)
         task_warn(task, error.text);
 }
 

@@ -8,8 +8,8 @@
 #include "launch/batch/batch.h"
 #include "launch/follow/watch.h"
 #include "launch/hosts/keepers.h"
+#include "launch/task/request_queue.h"
 #include "launch/task/settings.h"
-#include "store/rundir/rundir_request.h"
 
 struct task {
     const struct supervise_settings *settings;
@@ -17,6 +17,8 @@ struct task {
     struct supervisor supervisor;
     struct places *places;
     struct keepers keepers;
+    struct board board;
+    struct request_queue requests;
     int64_t incarnation;
     struct watch watch; /* the status and the events of that incarnation */
     struct {

@@ -6,6 +6,7 @@
 #ifndef RUNTIME_CONTROL_H
 #define RUNTIME_CONTROL_H
 
+#include "runtime/controller/control_calls.h"
 #include "runtime/controller/control_change.h"
 #include "runtime/controller/control_commit.h"
 #include "runtime/controller/control_copies.h"
@@ -50,6 +51,7 @@ struct control {
         bool had_several_hosts; /* an earlier host list had more than one host */
     };
 
+    struct control_calls calls;
     struct control_status status;
     struct control_members members;
     struct control_end end;
@@ -109,8 +111,5 @@ void control_feed(struct onward *ow, struct controller_event event);
 /* Sends an order to every member; with workers_only, just to the workers. */
 void control_order(struct onward *ow, struct message message, bool workers_only);
 void control_warn(struct onward *ow, const char *format, ...) __attribute__((format(printf, 2, 3)));
-void control_event(struct onward *ow, const char *event, json_t *extra);
-/* Logs an event with an explicit step, for when the core does not know the newest step yet. */
-void control_event_at(struct onward *ow, const char *event, int64_t step, json_t *extra);
 
 #endif

@@ -8,19 +8,6 @@
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"
 
-void control_event_at(struct onward *ow, const char *event, int64_t step, json_t *extra)
-{
-    struct control *control = ow->control;
-    /* A log on a full disk must not stop the training; the status says how things stand. */
-    rundir_event(control->rundir, event, controller_epoch(control->core), step, extra, NULL);
-    json_decref(extra);
-}
-
-void control_event(struct onward *ow, const char *event, json_t *extra)
-{
-    control_event_at(ow, event, controller_best_step(ow->control->core), extra);
-}
-
 void control_warn(struct onward *ow, const char *format, ...)
 {
     char text[512];
@@ -102,11 +89,11 @@ static void note(struct onward *ow, const struct controller_action *action)
         break;
     case NOTE_WAITING:
         snprintf(text, sizeof text,
-                 "%s: %u of at least %u workers (%s) are left: waiting up to %d s for programs "
+                 "%s: %u of at least %u workers (%s) are left: waiting up to %u s for programs "
                  "that are starting",
                  ow->control->cause, action->count,
                  controller_get_policy(ow->control->core)->min_workers, control_name_minimum(ow),
-                 CONTROLLER_WAIT_S);
+                 controller_get_policy(ow->control->core)->program_wait_s);
         break;
     case NOTE_NO_FINAL_CHECKPOINT:
         control_lack_final_state(ow);

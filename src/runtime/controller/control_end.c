@@ -37,6 +37,7 @@ static int record_completion(struct onward *ow, struct error *error)
     struct control *control = ow->control;
     struct run_completion completion = {ow->run.incarnation, controller_epoch(control->core),
                                         control_step_count(ow), control_seconds(ow)};
+    control_await_log(ow);
     if (!control->end.is_unsaved)
         return rundir_write_completion(control->rundir, &completion, error);
     int code = rundir_check_fence(control->rundir, error);

@@ -277,6 +277,7 @@ static void write_members(struct onward *ow)
         snprintf(one->role, sizeof one->role, "%s", role_of(seat));
         snprintf(one->host, sizeof one->host, "%s", seat->host);
     }
+    control_await_log(ow);
     /* A failed write is tolerated, as for the status: a full disk must not stop the training. */
     int code = rundir_write_members(ow->control->rundir, &members, NULL);
     ow->control->members.is_unwritten = code != ONWARD_OK;

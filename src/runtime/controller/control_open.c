@@ -84,6 +84,9 @@ static int install_control(struct onward *ow, struct controller *core, bool crea
     control->host_index = control_index_hosts();
     control_begin_status(ow);
     control_begin_saved(ow);
+    control_begin_calls(ow);
+    if (!create)
+        control_await_log(ow);
     rundir_read_told(control->rundir, &control->told, NULL);
     return ONWARD_OK;
 }
@@ -119,6 +122,7 @@ int control_create(struct onward *ow)
 
 int control_take_over(struct onward *ow)
 {
+    control_confirm_takeover(ow);
     struct controller *core = controller_load(ow->heritage.core, ow->heritage.core_size);
     int code = install_control(ow, core, false);
     if (code != ONWARD_OK)
@@ -151,6 +155,7 @@ void control_destroy(struct onward *ow)
     control_forget_waits(ow);
     inputs_watch(ow->control->inputs, ow->control->rundir, true);
     inputs_destroy(ow->control->inputs);
+    control_end_calls(ow);
     rundir_close(ow->control->rundir);
     controller_destroy(ow->control->core);
     control_release_copies(ow);

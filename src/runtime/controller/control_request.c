@@ -1,5 +1,5 @@
-/* control_request.c - the operator's requests: from a file in the run directory to an event of the
- * core, with an answer in the event log. */
+/* control_request.c - a request, from the launcher or from an operator's file, becomes an event
+ * of the core, with an answer in the event log. */
 #include <stdio.h>
 #include <string.h>
 
@@ -252,8 +252,9 @@ bool control_take_request(struct onward *ow)
 {
     struct run_request request;
     struct error error = {0};
-    bool found = false;
-    int code = rundir_take_request(ow->control->rundir, &request, &found, &error);
+    bool found = control_fetch_request(ow, &request);
+    int code =
+        found ? ONWARD_OK : rundir_take_request(ow->control->rundir, &request, &found, &error);
     if (code == ONWARD_ERR_FENCED)
         return false; /* the log belongs to another incarnation */
     if (code != ONWARD_OK)

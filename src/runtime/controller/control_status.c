@@ -122,6 +122,7 @@ void control_write_status(struct onward *ow, const char *state)
     }
     snprintf(status->state, sizeof status->state, "%s", state);
     struct error error = {.errno_value = 0};
+    control_await_log(ow);
     int code = rundir_write_status(ow->control->rundir, status, &error);
     inputs_watch(ow->control->inputs, ow->control->rundir, false);
     rundir_write_history(ow->control->rundir, status);

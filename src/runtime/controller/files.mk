@@ -5,6 +5,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control.c \
 	src/runtime/controller/control.h \
 	src/runtime/controller/control_act.c \
+	src/runtime/controller/control_calls.c \
+	src/runtime/controller/control_calls.h \
 	src/runtime/controller/control_change.c \
 	src/runtime/controller/control_change.h \
 	src/runtime/controller/control_commit.c \

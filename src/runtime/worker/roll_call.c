@@ -169,7 +169,7 @@ static void retire(struct onward *ow, const struct roll *roll)
     pid_t program = ow->occupant.is_relay ? ow->occupant.pid : getpid();
     if (program <= 0 || ow->kept->place->rejoins)
         return;
-    health_record_excuse(ow->run.path, ow->host, program);
+    health_record_excuse(ow->host, program);
     kill(program, SIGKILL);
 }
 

@@ -2,10 +2,13 @@
 #include "store/rundir/health_record.h"
 
 #include <limits.h>
-#include <sys/stat.h>
+#include <stdlib.h>
 
+#include "base/keeper_call.h"
 #include "base/words.h"
 #include "store/rundir/run_file.h"
+
+static const double answer_limit_s = 1;
 
 json_t *health_record_load(const char *run)
 {
@@ -34,13 +37,15 @@ const char *health_record_describe(const json_t *suspect, char line[HEALTH_LINE_
     return line;
 }
 
-/* If the file cannot be written, the death counts as a kill. */
-void health_record_excuse(const char *run, const char *host, int pid)
+/* Without the launcher's answer the death may count as a kill. */
+void health_record_excuse(const char *host, int pid)
 {
-    char folder[PATH_MAX + 16], name[128];
-    snprintf(folder, sizeof folder, "%s/evidence", run);
-    snprintf(name, sizeof name, "%.80s.%d.json", host, pid);
-    mkdir(folder, 0755);
-    run_file_save(folder, name,
-                  json_pack("{s:s, s:s, s:i}", "kind", "excuse", "host", host, "pid", pid), NULL);
+    json_t *request = json_pack("{s:s, s:{s:s, s:s, s:i}}", "kind", "evidence", "facts", "kind",
+                                "excuse", "host", host, "pid", pid);
+    char *text = keeper_call_is_possible() ? json_dumps(request, JSON_COMPACT) : NULL;
+    int call = text ? keeper_call(text) : -1;
+    free(keeper_call_await(&call, answer_limit_s));
+    keeper_call_end(&call);
+    free(text);
+    json_decref(request);
 }

@@ -14,6 +14,6 @@ json_t *health_record_load(const char *run);
 const char *health_record_describe(const json_t *suspect, char line[HEALTH_LINE_BYTES]);
 /* Tells the launcher that onward itself ends this process, which is no evidence against its host.
  */
-void health_record_excuse(const char *run, const char *host, int pid);
+void health_record_excuse(const char *host, int pid);
 
 #endif

@@ -296,7 +296,7 @@ static int open_task(const char *base, const char *task, const struct task_recor
     struct rundir *opened = calloc(1, sizeof *opened);
     if (!opened)
         return error_set(error, ONWARD_ERR_MEMORY, "run directory of %s: out of memory", task);
-    opened->lock_fd = opened->events_fd = -1;
+    opened->lock_fd = -1;
     memcpy(opened->task, task, strlen(task) + 1);
     code = owns ? own(opened, absolute, record, error) : ONWARD_OK;
     if (code == ONWARD_OK)
@@ -342,8 +342,7 @@ void rundir_close(struct rundir *rundir)
 {
     if (!rundir)
         return;
-    if (rundir->events_fd >= 0)
-        close(rundir->events_fd);
+    json_decref(rundir->unread);
     rundir_let_go(rundir);
     free(rundir->kept);
     free(rundir);

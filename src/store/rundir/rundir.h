@@ -306,6 +306,17 @@ json_t *run_members_hosts(const struct run_members *members);
 int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
                  json_t *extra, struct error *error);
 
+/* The two halves of rundir_event, for an event that travels to the log's writer. The first returns
+ * a new reference, or NULL. The second borrows the event. */
+json_t *rundir_make_event(const struct rundir *rundir, const char *event, int64_t epoch,
+                          int64_t step, json_t *extra);
+int rundir_log(struct rundir *rundir, json_t *event, struct error *error);
+/* From now on each event that this handle logs is also added to the array, which it takes over. */
+void rundir_remember_events(struct rundir *rundir, json_t *unread);
+/* Returns the events since the call before, which the caller releases. NULL: none are remembered.
+ */
+json_t *rundir_take_events(struct rundir *rundir);
+
 /* Writes the events that could not be written when they came. */
 int rundir_write_kept(struct rundir *rundir, struct error *error);
 

@@ -13,26 +13,12 @@
 #include "base/match.h"
 #include "store/rundir/rundir_internal.h"
 
-enum { KEPT_LIMIT_BYTES = 1 << 18 };
+enum { KEPT_LIMIT_BYTES = 1 << 18, MOST_UNREAD = 1 << 16 };
 
 static const char *const event_names[] = {
     "start",   "registered", "epoch",    "lost",    "joined",     "drained", "spawned",
     "restore", "leave",      "relaunch", "request", "checkpoint", "warning", "complete",
     "failed",  "stopped",    "ended",    "slow",    "shares",     "heavy",   NULL};
-
-static int open_events(struct rundir *rundir, struct error *error)
-{
-    char path[PATH_MAX];
-    if (rundir->events_fd >= 0)
-        return ONWARD_OK;
-    int code = file_join(path, sizeof path, rundir->path, "events.jsonl", error);
-    if (code != ONWARD_OK)
-        return code;
-    rundir->events_fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-    if (rundir->events_fd < 0)
-        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
-    return ONWARD_OK;
-}
 
 static bool last_line_is_whole(int fd)
 {
@@ -41,17 +27,24 @@ static bool last_line_is_whole(int fd)
     return size <= 0 || pread(fd, &last, 1, size - 1) != 1 || last == '\n';
 }
 
-/* Returns the event's line between two newlines, or NULL if memory runs out. */
-static char *make_line(const struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
-                       json_t *extra)
+json_t *rundir_make_event(const struct rundir *rundir, const char *event, int64_t epoch,
+                          int64_t step, json_t *extra)
 {
     char time[40];
     time_text(time, sizeof time);
     json_t *root = json_pack("{s:s, s:I, s:I, s:I, s:s}", "time", time, "incarnation",
                              (json_int_t)rundir->incarnation, "epoch", (json_int_t)epoch, "step",
                              (json_int_t)step, "event", event);
-    bool is_whole = root && (!extra || json_object_update_missing(root, extra) == 0);
-    char *text = is_whole ? json_dumps(root, JSON_COMPACT) : NULL;
+    if (root && (!extra || json_object_update_missing(root, extra) == 0))
+        return root;
+    json_decref(root);
+    return NULL;
+}
+
+/* Returns the event's line between two newlines, or NULL if memory runs out. */
+static char *make_line(const json_t *event)
+{
+    char *text = json_dumps(event, JSON_COMPACT);
     size_t length = text ? strlen(text) : 0;
     char *line = text ? malloc(length + 3) : NULL;
     if (line) {
@@ -59,7 +52,6 @@ static char *make_line(const struct rundir *rundir, const char *event, int64_t e
         memcpy(line + 1, text, length);
         memcpy(line + 1 + length, "\n", 2);
     }
-    json_decref(root);
     free(text);
     return line;
 }
@@ -90,19 +82,27 @@ static void forget_written(struct rundir *rundir, size_t written)
     rundir->kept_bytes = left > 1 ? left : 0;
 }
 
-/* Appends the whole buffer with one write. */
+/* Appends the whole buffer with one write. NFS shows that to other hosts once the file is closed.
+ */
 static int append_kept(struct rundir *rundir, struct error *error)
 {
-    size_t skipped = last_line_is_whole(rundir->events_fd) ? 1 : 0;
+    char path[PATH_MAX];
+    int code = file_join(path, sizeof path, rundir->path, "events.jsonl", error);
+    if (code != ONWARD_OK)
+        return code;
+    int fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    if (fd < 0)
+        return error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
+    size_t skipped = last_line_is_whole(fd) ? 1 : 0;
     errno = ENOSPC; /* a short write means a full disk */
-    ssize_t written =
-        write(rundir->events_fd, rundir->kept + skipped, rundir->kept_bytes - skipped);
+    ssize_t written = write(fd, rundir->kept + skipped, rundir->kept_bytes - skipped);
     int problem = errno;
-    if (written > 0)
+    if (close(fd) != 0)
+        problem = errno;
+    else if (written > 0)
         forget_written(rundir, (size_t)written + skipped);
-    return rundir->kept_bytes == 0
-               ? ONWARD_OK
-               : error_set_errno(error, ONWARD_ERR_IO, problem, "%s/events.jsonl", rundir->path);
+    return rundir->kept_bytes == 0 ? ONWARD_OK
+                                   : error_set_errno(error, ONWARD_ERR_IO, problem, "%s", path);
 }
 
 static void tell_dropped(struct rundir *rundir)
@@ -119,12 +119,37 @@ int rundir_write_kept(struct rundir *rundir, struct error *error)
 {
     if (rundir->kept_bytes == 0)
         return ONWARD_OK;
-    int code = open_events(rundir, error);
-    if (code == ONWARD_OK)
-        code = append_kept(rundir, error);
+    int code = append_kept(rundir, error);
     if (code == ONWARD_OK && rundir->dropped > 0)
         tell_dropped(rundir);
     return code;
+}
+
+int rundir_log(struct rundir *rundir, json_t *event, struct error *error)
+{
+    char *line = make_line(event);
+    if (!line)
+        return error_set(error, ONWARD_ERR_MEMORY, "an event cannot be put into JSON");
+    if (rundir->unread && json_array_size(rundir->unread) < MOST_UNREAD)
+        json_array_append(rundir->unread, event);
+    keep(rundir, line);
+    free(line);
+    return rundir_write_kept(rundir, error);
+}
+
+void rundir_remember_events(struct rundir *rundir, json_t *unread)
+{
+    json_decref(rundir->unread);
+    rundir->unread = unread;
+}
+
+json_t *rundir_take_events(struct rundir *rundir)
+{
+    json_t *unread = rundir->unread, *empty = unread ? json_array() : NULL;
+    if (!empty)
+        return NULL;
+    rundir->unread = empty;
+    return unread;
 }
 
 int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_t step,
@@ -133,12 +158,10 @@ int rundir_event(struct rundir *rundir, const char *event, int64_t epoch, int64_
     if (!is_one_of(event, event_names))
         return error_set(error, ONWARD_ERR_ARGUMENT, "event \"%s\": not one of the documented",
                          event);
-    char *line = make_line(rundir, event, epoch, step, extra);
-    if (!line)
-        return error_set(error, ONWARD_ERR_MEMORY, "event %s: cannot be put into JSON", event);
-    keep(rundir, line);
-    free(line);
-    return rundir_write_kept(rundir, error);
+    json_t *whole = rundir_make_event(rundir, event, epoch, step, extra);
+    int code = rundir_log(rundir, whole, error);
+    json_decref(whole);
+    return code;
 }
 
 static int add_loss(struct run_told *told, json_int_t member)

@@ -16,7 +16,7 @@ struct rundir {
     int lock_fd;         /* -1: not the owner */
     bool shares_locks;   /* other hosts see the owner's lock (rundir_life.c) */
     time_t touched;      /* when the owner last touched the lock file, if locks are not shared */
-    int events_fd;       /* -1: not open yet */
+    json_t *unread;      /* see rundir_remember_events; NULL: none are remembered */
     int64_t incarnation; /* 0: neither claimed nor joined */
     int64_t start;       /* see rundir_name_start; 0: any start */
     int64_t term;        /* see rundir_name_term */

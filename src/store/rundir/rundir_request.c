@@ -45,6 +45,16 @@ static void name_asker(struct run_request *request)
         snprintf(request->by, sizeof request->by, "%ld@%s", (long)geteuid(), host);
 }
 
+json_t *rundir_encode_request(const struct rundir *rundir, struct run_request *request)
+{
+    name_request(request);
+    name_asker(request);
+    return json_pack("{s:s, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "task", rundir->task, "name",
+                     request->name, "request", request->request, "count",
+                     (json_int_t)request->count, "member", (json_int_t)request->member, "host",
+                     request->host, "hosts", request->hosts, "by", request->by);
+}
+
 int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error)
 {
     char path[PATH_MAX], name[96];
@@ -58,16 +68,10 @@ int rundir_put_request(struct rundir *rundir, struct run_request *request, struc
         code = file_make_directories(path, error);
     if (code != ONWARD_OK)
         return rundir_judge_access(code, error);
-    name_request(request);
-    name_asker(request);
+    json_t *root = rundir_encode_request(rundir, request);
+    json_object_del(root, "name"); /* The file has that name. */
     snprintf(name, sizeof name, "requests/%s" SUFFIX, request->name);
-    code = rundir_write_json(rundir, name,
-                             json_pack("{s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "task", rundir->task,
-                                       "request", request->request, "count",
-                                       (json_int_t)request->count, "member",
-                                       (json_int_t)request->member, "host", request->host, "hosts",
-                                       request->hosts, "by", request->by),
-                             NULL, error);
+    code = rundir_write_json(rundir, name, root, NULL, error);
     return rundir_judge_access(code, error);
 }
 
@@ -136,6 +140,14 @@ static const char *decode_request(json_t *root, const char *task, struct run_req
     request->count = count;
     request->member = member;
     return NULL;
+}
+
+bool rundir_decode_request(const struct rundir *rundir, json_t *root, struct run_request *request)
+{
+    const char *name = json_string_value(json_object_get(root, "name"));
+    *request = (struct run_request){.count = 0};
+    snprintf(request->name, sizeof request->name, "%s", name ? name : "");
+    return name && !decode_request(root, rundir->task, request);
 }
 
 /* `reason` follows the new name of the file in the message. */

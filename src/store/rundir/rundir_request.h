@@ -21,6 +21,12 @@ struct run_request {
 };
 /* Writes a request for the task. Fills in request->name, and request->by if that is empty. */
 int rundir_put_request(struct rundir *rundir, struct run_request *request, struct error *error);
+/* The launcher's own requests travel through the keeper instead. The board has this key while one
+ * waits. The first function fills in the request as rundir_put_request does, and may return NULL.
+ */
+#define REQUESTS_KEY "requests"
+json_t *rundir_encode_request(const struct rundir *rundir, struct run_request *request);
+bool rundir_decode_request(const struct rundir *rundir, json_t *root, struct run_request *request);
 /* Withdraws the named request. Returns false if the request was already taken. */
 bool rundir_withdraw_request(const struct rundir *rundir, const char *name);
 /* Takes the oldest waiting request, and sets *found. A malformed request, a stranger's, or one for

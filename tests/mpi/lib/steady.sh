@@ -14,13 +14,10 @@ saved_all() {
         fail "$1: the checkpoint has step $(status_of "$1" checkpoint_step), expected $(newest_step "$1")"
 }
 
-# is_undisturbed TASK [HOST PID]: the task never went back, and has the bits of the program alone. A worker may note its step late.
-# HOST and PID name a program that the launcher could not reach. It may run ahead alone, and those steps are not the task's.
+# is_undisturbed TASK: the task never went back, and has the bits of the program alone. A worker may note its step late.
 is_undisturbed() {
-    awk -v fenced="${2:-} ${3:-}" '$1 == "step" {
-        if (seen[$2, $3, $4]++ || $4 < most - 1) exit 1
-        if ($4 > most && $2 " " $3 != fenced) most = $4
-    }' "$work/$1.notes" || fail "$1: a step was done twice"
+    awk '$1 == "step" { if (seen[$2, $3, $4]++ || $4 < most - 1) exit 1; if ($4 > most) most = $4 }' "$work/$1.notes" ||
+        fail "$1: a step was done twice"
     "$python" "$steady" "$work/$1.alone" "$(newest_step "$1")" >"$work/alone.log" 2>&1 || fail "the program alone"
     [ "$(sort -u "$work/$1.model")" = "$(cat "$work/$1.alone.model")" ] || fail "$1: other bits than alone"
 }

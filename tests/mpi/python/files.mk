@@ -1,6 +1,7 @@
 mpi_tests += \
 	tests/mpi/python/python.mpi \
 	tests/mpi/python/python_as_mpirun.mpi \
+	tests/mpi/python/python_board.mpi \
 	tests/mpi/python/python_ddp.mpi \
 	tests/mpi/python/python_ddp_waits.mpi \
 	tests/mpi/python/python_ends.mpi \
@@ -25,6 +26,7 @@ mpi_tests += \
 	tests/mpi/python/python_units_older.mpi \
 	tests/mpi/python/python_trackers.mpi
 EXTRA_DIST += \
+	tests/mpi/python/python_board.py \
 	tests/mpi/python/python_ddp.py \
 	tests/mpi/python/python_ddp_waits.py \
 	tests/mpi/python/python_ends.py \

@@ -134,7 +134,7 @@ void onward_give_up(struct onward *ow, int code, const char *text)
 }
 
 /* A roll call warns only when it ends a program that cannot catch up. */
-void health_record_excuse(const char *run, const char *host, int pid) {}
+void health_record_excuse(const char *host, int pid) {}
 
 void worker_note_warning(struct onward *ow, const char *text)
 {

@@ -1,0 +1,33 @@
+/* keeper_call.h - how a process of a task calls its launcher: through the keeper of its host.
+ *
+ * A call is one connection to the keeper's local socket, with one JSON object in each direction.
+ * The request names its "kind", and the answer has a "value". doc/developers/channel.md lists the
+ * kinds, and python/onward/_runtime/channel.py is the same for Python. */
+#ifndef BASE_KEEPER_CALL_H
+#define BASE_KEEPER_CALL_H
+
+#include <stdbool.h>
+
+/* Holds the socket's abstract address, which differs from host to host. mpirun would forward a name
+ * that begins with ONWARD_. */
+#define CHANNEL_VARIABLE "CHANNEL_OF_ONWARD"
+/* The address, from the keeper's token. */
+#define CHANNEL_ADDRESS "onward-calls-%.32s"
+
+enum { KEEPER_CALL_BYTES = 1 << 17 }; /* the limit of a request, and of an answer */
+
+/* Returns whether this process runs under a launcher, and was given a keeper. */
+bool keeper_call_is_possible(void);
+
+/* Sends a request, and never blocks. Returns the call's socket, or -1 if no keeper takes it. The
+ * request counts although the caller closes the socket early. */
+int keeper_call(const char *request);
+
+/* Waits for the answer, and closes *call once that has come or the keeper is gone. *call is -1
+ * then. Returns the answer, which the caller frees, or NULL. */
+char *keeper_call_await(int *call, double limit_s);
+
+/* Closes *call, unless it is -1. */
+void keeper_call_end(int *call);
+
+#endif
