@@ -25,6 +25,7 @@ lab_more_tests = \
 	tests/lab/bad_links.lab \
 	tests/lab/below_min.lab \
 	tests/lab/cut_off.lab \
+	tests/lab/prepare_data.lab \
 	tests/lab/cached.lab \
 	tests/lab/catch_up.lab \
 	tests/lab/last_save.lab \
