@@ -24,7 +24,7 @@ from .loaders import MOST_AHEAD, Loaders, is_loader_iterator
 _SAMPLES: Any = ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(), set(), "a", "ä", b"")
 _PLAIN = frozenset(type(iter(each)) for each in _SAMPLES) | {type(reversed([])), reversed}
 _TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
-_MOST_NOTES, _MOST_RECORDS, _PROGRESS_S = 64, 256, 5.0
+_MOST_NOTES, _MOST_RECORDS, _PROGRESS_S, _RUN = 64, 256, 5.0, 1024
 
 
 def _sources(iterator: Any) -> List[Any]:
@@ -330,13 +330,26 @@ class Iterators:
         while record.count < goal:
             if record.count in notes:
                 generators.write(generators.on_host(), notes[record.count][1])
-            try:
-                self.pull(records, iterator.__next__, False)
-            except StopIteration:
+            end = min([goal, record.count + _RUN, *(count for count in notes if count > record.count)])
+            if not self._take_run(iterator, records, end - record.count if self.loaders.to_skip else 1):
                 raise Mismatch(f"{record.name} ends after {record.count} items, and had {goal} in the first "
-                               "start") from None
-            self.loaders.to_skip -= self.loaders.to_skip > 0
+                               "start")
             if time.monotonic() > tell_s:
                 tell_s = time.monotonic() + _PROGRESS_S
                 self._show_life()
                 self._tell(f"reading the data again up to the saved position: item {record.count} of {goal}")
+
+    def _take_run(self, iterator: Any, records: List[Record], count: int) -> bool:
+        """As so many calls of pull() without notes, in less time. False: the iterator has ended."""
+        loaders, take, self._pulling = self.loaders, iterator.__next__, records
+        try:
+            for _ in range(count):
+                take()
+                loaders.to_skip -= loaders.to_skip > 0
+                for record in records:
+                    record.count += 1
+        except StopIteration:
+            return False
+        finally:
+            self._pulling = []
+        return True

@@ -65,6 +65,8 @@ class Loaders:
         self.has_random_workers = False  # Loading processes have skipped batches, and their random numbers.
         self._take, self._opened, self._note_batch = take, opened, note_batch
         self._owed: Dict[Any, int] = {}  # the indices that loading processes have not been given
+        self._passing: Any = None  # the iterator without processes that is being skipped
+        self._stand_in: Any = None  # and what it hands out
         self._references: Dict[int, int] = {}
         self._states: Any = weakref.WeakKeyDictionary()
         base = dataloader._BaseDataLoaderIter
@@ -77,6 +79,10 @@ class Loaders:
             return index
 
         def fetch(iterator: Any) -> Any:
+            if iterator is self._passing and self.to_skip:  # This runs once for each skipped batch.
+                next(iterator._sampler_iter)
+                iterator._num_yielded += 1
+                return self._stand_in
             if not place.is_on():
                 return self._plain_next(iterator)
             return self._take(iterator, lambda: self._fetch(iterator))
@@ -137,6 +143,7 @@ class Loaders:
     def _pass_over(self, iterator: Any) -> None:
         if iterator._num_workers == 0:
             next(iterator._sampler_iter)
+            self._passing, self._stand_in = iterator, (self.stand_ins or {})[id(iterator._dataset)]
             return
         self.has_random_workers = True
         if iterator not in self._owed:
@@ -151,7 +158,7 @@ class Loaders:
 
     def end_skipping(self) -> bool:
         """Returns False if a wrapper has kept the stand-ins, as itertools.cycle does."""
-        self.to_skip = 0
+        self.to_skip, self._passing, self._stand_in = 0, None, None
         for iterator, count in self._owed.items():
             del iterator._try_put_index
             for _ in range(0 if iterator._shutdown else count):
