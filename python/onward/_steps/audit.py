@@ -3,6 +3,9 @@
 In a *pass* each part is computed once. A *shifted* pass computes part p + shift in the place of part p, so on
 another worker. A shifted pass adds in another order, so its total is dropped.
 The last pass of a split() is never shifted.
+
+Bits prove a fault only where kernels repeat. A kernel may add in varying order, and a process may choose its
+kernels by timing them. Only a gradient's norm can then outvote a worker.
 """
 import contextlib
 import functools
@@ -23,7 +26,7 @@ from .steps import Steps
 Results = List[vote.Result]
 Plan = Generator[int, Results, None]  # yields the shift of each pass, and gets its results
 # What a worker knows. A newcomer knows none of it.
-_HAS_COPY, _IS_RANDOM, _WAS_NOT_FINITE, _HAS_KEPT_UP = 1, 2, 4, 8
+_HAS_COPY, _IS_RANDOM, _WAS_NOT_FINITE, _HAS_KEPT_UP, _TUNES, _VARIES = 1, 2, 4, 8, 16, 32
 _UPDATES = 4
 
 
@@ -35,6 +38,15 @@ def _describe_processor() -> int:
                  if each.startswith(("model", "flags", "Features", "CPU part"))]
     gpu = torch and torch.cuda.is_initialized() and torch.cuda.get_device_name()
     return zlib.crc32(repr((lines, gpu, torch and torch.get_num_threads())).encode())
+
+
+def _may_tune_kernels() -> bool:
+    """cuDNN, Triton and torch.compile do."""
+    torch = sys.modules.get("torch")
+    if not torch:
+        return False
+    from .._torch import torch_private
+    return bool(torch.cuda.is_initialized() or torch.backends.cudnn.benchmark or torch_private.has_compiled())
 
 
 class Audit:
@@ -55,6 +67,7 @@ class Audit:
         # A single worker does the same, since checkpoints count the rounds and must not depend on the lineup.
         self.compares = self._steps.rollback.is_audit_due()
         self._steps.rollback.is_unchecked = not self.compares
+        self._knowledge |= _TUNES * (self.compares and _may_tune_kernels())
         self._splits += 1
         self._plan = self._make_plan()
         self.shift = next(self._plan)
@@ -65,7 +78,8 @@ class Audit:
         if not self.compares:
             return knowledge, self._host, self._worker
         checksum, norm = summand.fingerprint() if has_weight else (0, 0.0)
-        checksum += injected.WRONG in injected.received  # A rehearsal must not spoil the model.
+        if injected.WRONG in injected.received:  # A rehearsal must not spoil the model.
+            checksum, norm = checksum + 1, norm * 2
         return knowledge, self._host, self._worker, checksum, norm, _describe_processor()
 
     def note_equal_weights(self) -> None:
@@ -111,16 +125,25 @@ class Audit:
         parts = range(self._member.parts)
         passes = [(yield len(parts) // 2 | 1), (yield 0)]  # FSDP2 deals in turns, so the shift is odd.
         has_moved = any(one.worker != other.worker for one, other in zip(*passes))
-        is_alone = len({each.worker for each in passes[1]}) == 1
-        if (has_moved or is_alone) and not vote.disputed_parts(passes) or self._is_known(_IS_RANDOM):
+        is_alone, by_norms = len({each.worker for each in passes[1]}) == 1, self._is_known(_VARIES)
+        if (has_moved or is_alone) and not vote.disputed_parts(passes, by_norms):
             return passes[1]
-        passes.append((yield vote.best_shift(passes, passes[1], vote.disputed_parts(passes) or parts)))
+        if self._is_known(_IS_RANDOM):
+            self._steps.rollback.note_unjudged()
+            return passes[1]
+        disputed = vote.disputed_parts(passes, by_norms)
+        passes.append((yield vote.best_shift(passes, passes[1], disputed or parts)))
         passes.append((yield 0))
-        if verdict := vote.outvote(passes):
+        do_bits_count = not by_norms and not self._is_known(_TUNES)
+        if verdict := do_bits_count and vote.outvote(passes) or vote.outvote(passes, by_norms=True):
             self._remove(verdict)
             return (yield 0)
-        if vote.disputed_parts(passes):
-            self._tell_undecided(is_random=bool(vote.disputed_parts(passes[1::2])))
+        if vote.disputed_parts(passes, by_norms=True):
+            self._tell_undecided(is_random=bool(vote.disputed_parts(passes[1::2], by_norms=True)))
+        elif do_bits_count and vote.disputed_parts(passes) and not vote.disputed_parts(passes[1::2]):
+            self._tell_undecided(is_random=False)
+        elif vote.disputed_parts(passes) and not by_norms:
+            self._tell_varying()
         return passes[-1]
 
     def _check_finite(self, results: Results) -> Plan:
@@ -150,7 +173,14 @@ class Audit:
                           self._member.step, text, is_of_gpu=True)
         self._steps.rollback.begin(self._is_known(_HAS_COPY, without=verdict.workers), text)
 
+    def _tell_varying(self) -> None:
+        self._knowledge |= _VARIES
+        if self._runtime.role.rank == 0:
+            self._doubts.warn("--verify: the kernels are not deterministic, so onward now compares the "
+                              f"norms of gradients, and finds a fault of over {vote.NORM_TOLERANCE:.0%}")
+
     def _tell_undecided(self, is_random: bool) -> None:
+        self._steps.rollback.note_unjudged()
         self._knowledge |= _IS_RANDOM * is_random
         text = f"--verify: a part of step {self._member.step} gave other bits when it was computed again"
         if self._steps.sharded and self._runtime.setting("verify").isdigit():

@@ -34,6 +34,7 @@ class Rollback:
         self.is_unchecked = False  # The last split() was not audited.
         self._copy: Optional[Tuple[int, memoryview]] = None
         self._last_index = -1
+        self.unjudged: List[int] = []  # the first and the last step of the newest audits without a result
 
     def is_audit_due(self) -> bool:
         """Whether the parts of this step are computed twice."""
@@ -42,7 +43,16 @@ class Rollback:
 
     def _verified_step(self) -> int:
         audited = (self._runtime.role.step - 1) // self._every_steps * self._every_steps
+        if self.unjudged and self.unjudged[0] <= audited <= self.unjudged[1]:
+            audited = self.unjudged[0] - self._every_steps
         return audited + 1 if audited > 0 else 0
+
+    def note_unjudged(self) -> None:
+        """The audit of this step has shown neither that its numbers are right, nor who is wrong."""
+        step, self.is_unchecked = self._runtime.role.step, True
+        if step % self._every_steps == 0:
+            goes_on = self.unjudged and self.unjudged[1] >= step - self._every_steps
+            self.unjudged = [min(self.unjudged[0], step) if goes_on else step, step]
 
     def begin_loop(self, data: Any, is_last: bool) -> None:
         """A copy is of no use in another loop, since the code between the loops cannot be undone."""
@@ -68,8 +78,10 @@ class Rollback:
         """At the end of the program. A part cannot be computed again once its loop is left."""
         runtime = self._runtime
         if self.is_on and self.is_unchecked and runtime.role.rank == 0 and runtime.role.size > 1:
-            print(f"onward: --verify has not checked the steps from {self._verified_step()} on, since the "
-                  "loop's last step was not known in advance", file=sys.stderr, flush=True)
+            cause = "their audits had no result" if self.unjudged or self.is_last_step else \
+                "the loop's last step was not known in advance"
+            print(f"onward: --verify has not checked the steps from {self._verified_step()} on, since "
+                  f"{cause}", file=sys.stderr, flush=True)
 
     def has_copy(self) -> bool:
         """Whether this worker can go back in place."""

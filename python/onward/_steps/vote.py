@@ -3,6 +3,7 @@ import math
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Set
 
 _ROUNDING = 1e-5
+NORM_TOLERANCE = 0.02  # Kernels of 16 bits that add in another order stay well within this.
 
 
 class Result(NamedTuple):
@@ -26,10 +27,16 @@ class Verdict(NamedTuple):
     is_lasting: bool = False  # They were wrong more than once.
 
 
-def disputed_parts(passes: Passes) -> List[int]:
-    """The parts that got different bits on one kind of processor."""
+def _differ(one: Result, other: Result, by_norms: bool) -> bool:
+    if by_norms:
+        return not math.isclose(one.norm, other.norm, rel_tol=NORM_TOLERANCE)
+    return one.checksum != other.checksum
+
+
+def disputed_parts(passes: Passes, by_norms: bool = False) -> List[int]:
+    """The parts that got different norms, or else different bits on one kind of processor."""
     return [part for part, results in enumerate(zip(*passes))
-            if any(one.processor == other.processor and one.checksum != other.checksum
+            if any((by_norms or one.processor == other.processor) and _differ(one, other, by_norms)
                    for one in results for other in results)]
 
 
@@ -58,16 +65,19 @@ def odd_one(values: Dict[int, Any], differ: Callable[[Any, Any], bool]) -> Optio
     return None
 
 
-def _judge(passes: Passes, voter_of: Callable[[Result], int], suspect: int) -> Optional[Verdict]:
+def _judge(passes: Passes, voter_of: Callable[[Result], int], suspect: int,
+           by_norms: bool) -> Optional[Verdict]:
     """A verdict if this voter alone explains all differences, and two others agree against it."""
     wrong: List[Result] = []
     has_majority = is_gross = False
-    for part in disputed_parts(passes):
+    for part in disputed_parts(passes, by_norms):
         results = [each[part] for each in passes]
         others = [each for each in results if voter_of(each) != suspect]
-        if len({each.checksum for each in others}) != 1:
+        if not others or any(_differ(each, others[0], by_norms) for each in others):
             return None
-        odd = [each for each in results if each.checksum != others[0].checksum]
+        odd = [each for each in results if all(_differ(each, other, by_norms) for other in others)]
+        if not odd:
+            return None
         wrong += odd
         has_majority |= len(set(map(voter_of, others))) > 1
         is_gross |= not math.isclose(odd[0].norm, others[0].norm, rel_tol=_ROUNDING)
@@ -76,12 +86,12 @@ def _judge(passes: Passes, voter_of: Callable[[Result], int], suspect: int) -> O
     return Verdict({each.worker for each in wrong}, len(wrong) > 1) if is_sure else None
 
 
-def outvote(passes: Passes) -> Optional[Verdict]:
+def outvote(passes: Passes, by_norms: bool = False) -> Optional[Verdict]:
     """The one worker, or the one host, that is wrong. None: there is no such culprit."""
     voters: List[Callable[[Result], int]] = [lambda each: each.worker, lambda each: each.host]
     for voter_of in voters:
-        suspects = {voter_of(each[part]) for part in disputed_parts(passes)[:1] for each in passes}
-        verdicts = [verdict for each in suspects if (verdict := _judge(passes, voter_of, each))]
+        suspects = {voter_of(each[part]) for part in disputed_parts(passes, by_norms)[:1] for each in passes}
+        verdicts = [verdict for each in suspects if (verdict := _judge(passes, voter_of, each, by_norms))]
         if len(verdicts) == 1:
             return verdicts[0]
     return None
