@@ -9,6 +9,7 @@ gpu_tests = \
 gpu_more_tests = \
 	tests/gpu/sharded.mpi \
 	tests/gpu/script.mpi \
+	tests/gpu/narrow.mpi \
 	tests/gpu/sick.mpi \
 	tests/gpu/trainers.mpi \
 	tests/gpu/doctor.mpi
@@ -44,6 +45,7 @@ EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/programs/lora.py \
 	tests/gpu/programs/losses.py \
 	tests/gpu/programs/memory.py \
+	tests/gpu/programs/narrow.py \
 	tests/gpu/programs/peers.py \
 	tests/gpu/programs/script.py \
 	tests/gpu/requirements-older.txt \

@@ -3,6 +3,9 @@
 The library sums only the flags and the notes, and does so last; see process_group.py. A worker's last part
 sends its gradients in buckets while backward() computes the others. The vector therefore has the parameters
 in reverse, the order in which backward() mostly reaches them, and then the buffers.
+
+Ranks on GPUs sum gradients of bfloat16 in that type, as DDP does, and need no more memory than DDP then.
+All other numbers have a second vector, which is sent last.
 """
 import functools
 import itertools
@@ -12,7 +15,7 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 import torch
 
 from .._runtime.member import Member
-from .._runtime.runtime import WIDTHS, Vector
+from .._runtime.runtime import Vector
 from .._torch import sum_plan, torch_private
 from .deferred_sum import DeferredSum
 from .partial_sums import PartialSums
@@ -23,6 +26,7 @@ from .torch_sum import accumulate, write
 BUCKET_BYTES = {"cpu": 4 << 20, "cuda": 25 << 20}  # The exchange of a bucket needs this much memory.
 _LEAST_ROOM = 1 << 16  # numbers, so that a tiny model has a single bucket
 _MOST_ROOMS = 64  # in a vector. Each bucket costs a few grouped calls, and NCCL starts a thread for each.
+_NARROW_BUCKETS = 16  # at least, so that a small model of bfloat16 needs hardly more memory than under DDP
 _PEAK_SPLITS = 2  # Before so many, the optimizer's state is missing in the GPU's peak.
 _CHANGED = -2  # the place of one more flag
 
@@ -35,55 +39,68 @@ class _Early(NamedTuple):
     checksum: torch.Tensor  # shows a change through .data, which the version does not
 
 
+class _Lane:
+    """The rooms of one type. `order` has their numbers, as they lie in a vector."""
+
+    def __init__(self, shapes: List[Any], order: List[int], like: torch.Tensor, parts: int) -> None:
+        self.order, self.sums = order, PartialSums(shapes, order, like, parts)
+        self.ends = list(itertools.accumulate(shapes[i].numel() for i in order))
+        # The numbers on the device beside the vectors. No lineup needs more.
+        most = max(BUCKET_BYTES[like.device.type] // like.element_size(), self.sums.length // _MOST_ROOMS)
+        share = _NARROW_BUCKETS if like.dtype == torch.bfloat16 else 1
+        self.room = min(most, max(self.sums.length // share, _LEAST_ROOM))
+        self.sent = 0  # numbers of the running part
+
+
 class GroupSum(DeferredSum):
     """Has the vectors of this worker's nodes. The newest ends as the total."""
 
     _MORE_FLAGS = 2
-    _sums: PartialSums
 
-    def __init__(self, member: Member, meetings: Meetings) -> None:
+    def __init__(self, member: Member, meetings: Meetings, sums_bfloat16: bool = False) -> None:
         super().__init__(member, meetings)
         self._fits: Any = None  # what the vectors were made for
-        self._order: List[int] = []  # the parameters and buffers that have room, as they lie in a vector
-        self._ends: List[int] = []  # of their rooms
+        self._sums_bfloat16 = sums_bfloat16
+        self._lanes: List[_Lane] = []  # Only the first is sent during backward().
+        self._lane_of: Dict[int, _Lane] = {}  # by the number of a parameter or buffer
         self._share = range(0)
         self._is_eager = hasattr(torch.Tensor, "register_post_accumulate_grad_hook")
         # These are of the running part:
         self._part, self._weight, self._accumulates = 0, 0.0, False
         self._hooks: List[Any] = []
         self._early: Dict[int, _Early] = {}
-        self._written = self._sent = 0  # rooms in their order, and numbers
+        self._written = 0  # rooms of the first lane, in their order
 
     def _lay_out(self) -> None:
         super()._lay_out()
         self.length = self._flag_count + self._MORE_FLAGS
         shapes: List[Any] = self._shapes
         count, device = len(self._model.parameters), self._meetings.device
-        if (shapes, self._dtype, device) == self._fits:
+        narrow = {i for i, each in enumerate(self._model.parameters) if each.dtype == torch.bfloat16} \
+            if self._sums_bfloat16 and device.type == "cuda" else set()
+        if (shapes, self._dtype, device, narrow) == self._fits:
             return
-        self._fits = shapes, self._dtype, device
-        self._order = [i for i in (*reversed(range(count)), *range(count, len(shapes)))
-                       if shapes[i] is not None]
-        self._ends = list(itertools.accumulate(shapes[i].numel() for i in self._order))
-        self._sums = PartialSums(shapes, self._order, torch.empty(0, dtype=self._dtype, device=device),
-                                 self._parts)
+        self._fits = shapes, self._dtype, device, narrow
+        order = [i for i in (*reversed(range(count)), *range(count, len(shapes))) if shapes[i] is not None]
+        orders = {torch.bfloat16: [i for i in order if i in narrow],
+                  self._dtype: [i for i in order if i not in narrow]}
+        self._lanes = [_Lane(shapes, some, torch.empty(0, dtype=dtype, device=device), self._parts)
+                       for dtype, some in orders.items() if some or not order and dtype == self._dtype]
+        self._lane_of = {i: lane for lane in self._lanes for i in lane.order}
 
     def _find(self, vector: Vector) -> Tuple[torch.Tensor, List[Any]]:
-        return self._sums.newest, self._sums.rooms
-
-    def _room(self) -> int:
-        """The numbers on the device beside the vectors. No lineup needs more."""
-        most = max(BUCKET_BYTES[self._meetings.device.type] // WIDTHS[self.kind],
-                   self._sums.length // _MOST_ROOMS)
-        return min(most, max(self._sums.length, _LEAST_ROOM))
+        return self._lanes[0].sums.newest, [self._lane_of[i].sums.rooms[i] if i in self._lane_of else None
+                                            for i in range(len(self._shapes))]
 
     # ---- an attempt ------------------------------------------------------------------------------
     def begin_share(self, share: range) -> bool:
         is_ready = self._meetings.is_ready()
         share = self._meetings.dealt_parts()
-        if share != self._share:
-            self._sums.free_host()
-        self._share, self._part, self._sums.nodes, self._fills = share, share.start, [], []
+        for lane in self._lanes:
+            lane.sums.nodes = []
+            if share != self._share:
+                lane.sums.free_host()
+        self._share, self._part, self._fills = share, share.start, []
         return is_ready
 
     def deal(self, share: range) -> Iterator[Tuple[Optional[int], bool]]:
@@ -99,55 +116,58 @@ class GroupSum(DeferredSum):
         return super().widen(total) or has_changed
 
     # ---- a part ----------------------------------------------------------------------------------
-    def _bucket(self) -> int:
+    def _bucket(self, lane: _Lane) -> int:
         """The numbers in a bucket, or 0 unless this part is sent."""
         summing = self._meetings.summing
-        return summing.bucket_length(self._room()) if summing and self._part == self._share[-1] else 0
+        return summing.bucket_length(lane.room) if summing and self._part == self._share[-1] else 0
 
     def begin_part(self, weight: float) -> None:
         super().begin_part(weight)
-        self._weight, self._early, self._written, self._sent = weight, {}, 0, 0
+        self._weight, self._early, self._written = weight, {}, 0
         usual_vectors = sum_plan.most_nodes(self._parts, self._meetings.most_workers)
-        self._accumulates = self._sums.begin_part(self._part, self._member.exact,
-                                                  usual_vectors if self._splits > _PEAK_SPLITS else 1)
-        parameters, device = self._model.parameters, self._meetings.device
-        if weight and self._is_eager and 0 < self._bucket() < self._sums.length \
+        for lane in self._lanes:
+            lane.sent = 0
+            self._accumulates = lane.sums.begin_part(self._part, self._member.exact,
+                                                     usual_vectors if self._splits > _PEAK_SPLITS else 1)
+        parameters, device, lane = self._model.parameters, self._meetings.device, self._lanes[0]
+        if weight and self._is_eager and 0 < self._bucket(lane) < lane.sums.length \
                 and all(each.device == device for each in parameters):
             self._hooks = [parameters[i].register_post_accumulate_grad_hook(  # type: ignore[attr-defined]
                 functools.partial(self._take_early, i))
-                for i in self._order if i < len(parameters) and parameters[i].requires_grad]
+                for i in lane.order if i < len(parameters) and parameters[i].requires_grad]
 
     def _put(self, i: int, value: Optional[torch.Tensor], factor: float) -> None:
+        sums = self._lane_of[i].sums
         if self._accumulates:
-            accumulate(self._sums.rooms[i], value, factor, max(self._sums.length // 32, _LEAST_ROOM))
+            accumulate(sums.rooms[i], value, factor, max(sums.length // 32, _LEAST_ROOM))
         else:
-            write(self._sums.rooms[i], value, factor)
+            write(sums.rooms[i], value, factor)
 
     @torch.no_grad()  # type: ignore[misc]
     def _take_early(self, i: int, parameter: torch.Tensor) -> None:
-        gradient = parameter.grad
+        gradient, lane = parameter.grad, self._lanes[0]
         if i in self._early or gradient is None:
             return
         self._put(i, gradient, self._weight)
         self._early[i] = _Early(gradient, torch_private.version(gradient), self._checksum(gradient))
-        while self._written < len(self._order) and self._order[self._written] in self._early:
+        while self._written < len(lane.order) and lane.order[self._written] in self._early:
             self._written += 1
         if self._written:
-            self._send(self._ends[self._written - 1] // self._bucket() * self._bucket())
+            self._send(lane, lane.ends[self._written - 1] // self._bucket(lane) * self._bucket(lane))
 
     def _checksum(self, gradient: torch.Tensor) -> torch.Tensor:
         values = torch_private.values_of(gradient) if gradient.is_sparse else gradient
         return (torch.view_as_real(values) if values.is_complex() else values).sum(dtype=self._dtype)
 
-    def _send(self, end: int) -> None:
+    def _send(self, lane: _Lane, end: int) -> None:
         """Hands the buckets before `end` to the connection, whose thread also adds this worker's nodes."""
-        connection, summing, bucket = self._meetings.connection, self._meetings.summing, self._bucket()
+        connection, summing, bucket = self._meetings.connection, self._meetings.summing, self._bucket(lane)
         assert connection and summing
-        for begin in range(self._sent, end, bucket):
-            scratch = self._sums.scratch(summing.scratch_length(self._room()))
-            nodes = [each._replace(values=each.values[begin:begin + bucket]) for each in self._sums.nodes]
+        for begin in range(lane.sent, end, bucket):
+            scratch = lane.sums.scratch(summing.scratch_length(lane.room))
+            nodes = [each._replace(values=each.values[begin:begin + bucket]) for each in lane.sums.nodes]
             connection.submit(functools.partial(summing.add_up, nodes, scratch))
-        self._sent = max(self._sent, end)
+        lane.sent = max(lane.sent, end)
 
     def _has_changed(self, values: List[Any]) -> Any:
         """Whether a gradient is no longer the one that was written. The answer may be a tensor."""
@@ -161,16 +181,17 @@ class GroupSum(DeferredSum):
     def _write(self, values: List[Any], factors: List[float]) -> Fill:
         while self._hooks:
             self._hooks.pop().remove()
-        for i in self._order:
+        for i in self._lane_of:
             if i not in self._early:
                 self._put(i, values[i], factors[i])
         # The connection may be adding to what was sent, so only the rest of the vector can be read.
-        checksum = self.fetch(torch.stack([self._sums.newest[self._sent:].sum(),
-                                           *(each.checksum for each in self._early.values())]).sum())
-        if self._bucket():
-            self._send(self._sums.length)
-        else:
-            self._sums.fold(self._room())
+        rests = (lane.sums.newest[lane.sent:].sum().to(self._dtype) for lane in self._lanes)
+        checksum = self.fetch(torch.stack([*rests, *(each.checksum for each in self._early.values())]).sum())
+        for lane in self._lanes:
+            if self._bucket(lane):
+                self._send(lane, lane.sums.length)
+            else:
+                lane.sums.fold(lane.room)
         has_changed = self.fetch(bool(self._early) and self._has_changed(values))
         self._part, self._early = self._part + 1, {}
 
