@@ -1,10 +1,14 @@
 """Reports the exception that ended the program."""
 import contextlib
+import ctypes
 import dis
 import errno
+import gc
 import io
 import os
+import pathlib
 import re
+import shlex
 import sys
 import traceback
 import types
@@ -21,30 +25,59 @@ def summary(kind: Type[BaseException], error: BaseException, trace: Optional[typ
     """The exception and its place in one line, which the launcher prints at the end."""
     frames = traceback.extract_tb(trace)
     place = f" ({os.path.basename(frames[-1].filename)}, line {frames[-1].lineno})" if frames else ""
-    lines = str(error).strip().splitlines()
-    return ": ".join([kind.__name__, *lines[:1]])[:200] + place
+    lines = [each.strip() for each in str(error).strip().splitlines() if each.strip()]
+    if len(lines) > 1 and lines[1].startswith("Original Traceback"):  # of a loading process
+        lines = lines[-1:]
+    text = kind.__name__ + (": " + " ".join(lines[:1 + lines[0].endswith(":")]) if lines else "")
+    return (text if len(text) <= 200 else f"{text[:120]} ... {text[-75:]}") + place
+
+
+def _watch_exit_codes(note: Callable[[SystemExit], None]) -> None:
+    """Python calls no hook for the SystemExit that ends it, but reads its code. This replaces that field."""
+    field = vars(SystemExit)["code"]
+
+    def read(error: SystemExit) -> Any:
+        if sys._getframe().f_back is None:
+            note(error)
+        return field.__get__(error)
+
+    gc.get_referents(vars(SystemExit))[0]["code"] = property(read, field.__set__)
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(SystemExit))
 
 
 class ExitWatch:
-    """Learns of sys.exit() with a failure. Python tells its functions at exit nothing of the status."""
+    """Learns of an exit with a failure. Python tells its functions at exit nothing of the status."""
 
     def __init__(self) -> None:
-        self._exit, self._status = sys.exit, None
+        self._status: Any = None
         self.handled: Optional[BaseException] = None  # A framework may turn an exception into sys.exit(1).
-        self._outermost = sys._getframe()
-        while self._outermost.f_back:
-            self._outermost = self._outermost.f_back
-        sys.exit = self._note  # type: ignore[assignment]
+        sys.exit = _exit  # type: ignore[assignment]
+        _watch_exit_codes(self._note)
 
-    def _note(self, status: Any = None) -> NoReturn:
-        self._status, self.handled = status, sys.exc_info()[1]
-        self._exit(status)
+    def _note(self, error: SystemExit) -> None:
+        self._status, self.handled = error.code, error.__context__
 
     def failure(self) -> Optional[str]:
-        """At exit: describes the call, unless it meant success or the program has caught its exception."""
-        frame = self._outermost
-        has_returned = dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
-        return None if has_returned or self._status in (None, 0) else f"sys.exit({self._status!r})"
+        """At exit: describes the call, unless it meant success."""
+        return None if self._status in (None, 0) else f"sys.exit({self._status!r})"
+
+
+def _exit(status: Any = None) -> NoReturn:
+    """Before Python 3.12 the built-in function makes no object that _watch_exit_codes() could see."""
+    raise SystemExit(status)
+
+
+def _describe_other_way() -> str:
+    words = pathlib.Path("/proc/self/cmdline").read_bytes().split(b"\0")[:-1]
+    is_module = b"-m" in words[:len(words) - len(sys.argv) + 1]
+    script = map(os.fsdecode, words[-len(sys.argv) - is_module:])
+    return shlex.join(["onward", "torchrun", "--nproc-per-node", os.environ["ONWARD_RANKS"], *script])
+
+
+def tell_other_way(error: BaseException) -> None:
+    """After a refusal under `onward run --ranks'."""
+    if "ONWARD_RANKS" in os.environ and is_refusal(error):
+        tell(f"onward: --ranks has refused this script. It runs unchanged as\n    {_describe_other_way()}\n")
 
 
 class Whereabouts:

@@ -390,5 +390,6 @@ class Member:
                             kind, error, trace):
             with failure.uncaptured():
                 self._hook(kind, error, trace)
+            failure.tell_other_way(error)
         self._leave_last_step(error)
         self._blame_program(failure.summary(kind, error, trace))
