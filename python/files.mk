@@ -16,6 +16,7 @@ python_files = \
 	python/onward/_data/loaders.py \
 	python/onward/_data/ranks.py \
 	python/onward/_data/sources.py \
+	python/onward/_data/streams.py \
 	python/onward/_ranks/__init__.py \
 	python/onward/_ranks/deferred.py \
 	python/onward/_ranks/distributed.py \
@@ -127,10 +128,13 @@ python_files = \
 	python/onward/_variables/capture.py \
 	python/onward/_variables/choices.py \
 	python/onward/_variables/fields.py \
+	python/onward/_variables/layers.py \
 	python/onward/_variables/memory.py \
 	python/onward/_variables/ownership.py \
 	python/onward/_variables/restore.py \
 	python/onward/_variables/rules.py \
+	python/onward/_variables/sight.py \
+	python/onward/_variables/watch.py \
 	python/onward/checkpoint.py \
 	python/onward/lightning/__init__.py \
 	python/onward/lightning/choice.py \
@@ -175,16 +179,19 @@ python_files = \
 	python/onward/trainers/__init__.py \
 	python/onward/trainers/accelerate_state.py \
 	python/onward/trainers/attributes.py \
+	python/onward/trainers/beginnings.py \
 	python/onward/trainers/changes.py \
 	python/onward/trainers/finished.py \
 	python/onward/trainers/gathering.py \
 	python/onward/trainers/lookahead.py \
 	python/onward/trainers/private_names.py \
 	python/onward/trainers/process.py \
+	python/onward/trainers/proofs.py \
 	python/onward/trainers/session.py \
 	python/onward/trainers/sharding.py \
 	python/onward/trainers/trackers.py \
 	python/onward/trainers/trial.py \
+	python/onward/trainers/variables.py \
 	python/onward/trainers/writer.py \
 	python/onward/transformers/__init__.py \
 	python/onward/transformers/batches.py \

@@ -14,7 +14,7 @@ from ._runtime.member import Member, Setting
 from ._runtime.relay import Relay
 from ._steps.loop import Loop
 from ._steps.parts import Parts, Weight
-from ._steps.shared_map import shared_map
+from ._steps.shared_map import Workers, shared_map
 from ._steps.steps import Steps
 from ._values import seeds
 from ._values.kept import Values
@@ -44,7 +44,7 @@ def _make_known() -> None:
         raise RuntimeError(f"the launcher has not seen {note}; expected a run directory that all hosts share")
 
 
-def _is_below_launcher() -> bool:
+def is_below_launcher() -> bool:
     """Whether a keeper or a rank has started this process, through wrappers that are no Python."""
     pid = os.getppid()
     with contextlib.suppress(OSError):
@@ -57,12 +57,12 @@ def _is_below_launcher() -> bool:
     return False
 
 
-def _calls() -> library.Calls:
+def open_calls() -> library.Calls:
     """The relay of a resident program, the library in an MPI process, or else one worker alone."""
     if any(name in os.environ for name in (library.PROGRAM_VARIABLE, *_LAUNCH_VARIABLES)):
         _make_known()
         return _launched_calls()
-    if "ONWARD_REPETITION" not in os.environ and _is_below_launcher():
+    if "ONWARD_REPETITION" not in os.environ and is_below_launcher():
         raise RuntimeError("onward has started this program, and its variables are gone, so each process "
                            "would train alone; expected a wrapper that keeps the environment")
     return Alone()
@@ -96,7 +96,7 @@ class Task(Member):
         self.ranks = world.size = choose_size(ranks)
         self.at_end: Callable[[], None] = lambda: None  # is called before the task is complete
         with without_torchrun():
-            super().__init__(steps, self.ranks or parts, seed or 0, settings, _calls())
+            super().__init__(steps, self.ranks or parts, seed or 0, settings, open_calls())
         world.has_task = True
         if self.ranks:
             from ._ranks import distributed
@@ -108,6 +108,7 @@ class Task(Member):
                 sys.modules["torch"].manual_seed(seed)  # also for a GPU that is not yet in use
         self.step_loop = Steps(self)
         self.step_parts = Parts(self, self.step_loop, bool(self.ranks))
+        world.workers = Workers(self, self.step_loop)
 
     def _is_first_worker(self) -> bool:
         return self.rank == 0

@@ -68,7 +68,7 @@ def start(monkeypatch):
     """start(parts, **script) makes a task. Its library is task.script."""
     def make(parts=4, steps=None, pickled=False, **script):
         scripted = Scripted(**script)
-        monkeypatch.setattr(onward.task, "_calls", lambda: scripted)
+        monkeypatch.setattr(onward.task, "open_calls", lambda: scripted)
         task = onward.Task(steps, parts, pickled=pickled)
         task.script = scripted
         return task

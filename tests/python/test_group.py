@@ -79,7 +79,7 @@ def make_tasks(monkeypatch, tmp_path):
         for rank in range(workers):
             calls = Worker(team, rank)
             calls.is_launched = False  # or the task would take over the end of this process
-            monkeypatch.setattr(onward.task, "_calls", lambda: calls)
+            monkeypatch.setattr(onward.task, "open_calls", lambda: calls)
             task = onward.Task(parts=sum(count for _, count in deals[0]), **settings)
             calls.is_launched, task.step_metrics._file = True, os.open(os.devnull, os.O_WRONLY)
             yield task

@@ -160,6 +160,7 @@ def test_lightning_with_ranks_in_code(alike):
     class Module(pl.LightningModule):
         def training_step(self, batch, _index):
             self.seen.append(batch)
+            assert self.layer.rank + 0 == dist.get_rank()
             return self.weight * batch.sum()
 
         def on_train_epoch_end(self):
@@ -169,10 +170,13 @@ def test_lightning_with_ranks_in_code(alike):
             return torch.optim.SGD(self.parameters(), 1)
 
     def program(_task):
+        strategy = importlib.import_module("onward.lightning").OnwardStrategy(ranks=2)
         module = Module()
+        module.layer = torch.nn.Identity()
+        module.layer.rank = dist.get_rank()
         module.seen, module.weight = [], torch.nn.Parameter(torch.zeros(()))
-        pl.Trainer(strategy=importlib.import_module("onward.lightning").OnwardStrategy(ranks=2), devices=2,
-                   accelerator="cpu", max_epochs=1, barebones=True).fit(module, data.DataLoader(range(12), 2))
+        pl.Trainer(strategy=strategy, devices=2, accelerator="cpu", max_epochs=1,
+                   barebones=True).fit(module, data.DataLoader(range(12), 2))
         return module.all, module.weight.item()
 
     assert alike(program) == (list(range(12)), -33)

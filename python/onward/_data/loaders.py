@@ -243,6 +243,8 @@ class Loader(sources.Source):
         for loaded in self._prefetched(self._requests(batches, asked)):
             self._request = asked.popleft()
             self.index += 1
+            if mark:
+                self.on_found()
             if mark and (mark.get("checksum", self.checksum()) != self.checksum()
                          or digests.differ(mark["digest"], digests.digest(self.sample()))):
                 break

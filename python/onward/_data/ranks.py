@@ -1,30 +1,17 @@
 """Reads the loaders of all ranks as one loader, whose items are the ranks' whole batches."""
-import copy
 import itertools
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
 import torch
-from torch.utils.data import DataLoader, DistributedSampler, IterableDataset
+from torch.utils.data import DataLoader, DistributedSampler
 
-from .._ranks.world import Rank, world
-from .._values import copies, cutting, seeds
+from .._ranks.world import world
+from .._values import copies, cutting, digests, seeds
 from . import loaders, sources
+from .streams import Round, Streams, for_rank
 
 # Begins a pass, and gives an iterable for each rank: of lists of indices, or of batches.
 Begin = Callable[[], Sequence[Iterable[Any]]]
-
-
-def for_rank(owner: Any, rank: int) -> Any:
-    """A shallow copy of a loader, a sampler or a stream, as another rank would have made it."""
-    if not hasattr(owner, "__dict__"):
-        return owner
-    result = copy.copy(owner)
-    for name, value in vars(owner).items():
-        if isinstance(value, Rank) or name == "rank" and isinstance(owner, DistributedSampler):
-            vars(result)[name] = rank
-        elif name in ("sampler", "batch_sampler") or name == "dataset" and isinstance(value, IterableDataset):
-            vars(result)[name] = for_rank(value, rank)
-    return result
 
 
 def is_sharded(loader: Any) -> bool:
@@ -50,12 +37,22 @@ def in_turn(batches: Iterable[Any]) -> List[Iterator[Any]]:
     return [filled()] * world.size
 
 
+class Likeness(NamedTuple):
+    """Of the ranks' first batches."""
+
+    are_same_batches: bool = False
+    are_same_items: bool = False  # also if random augmentations make the batches differ
+    do_items_vary: bool = False  # The data are no dummies.
+
+
 class RankBatch(cutting.Batch):
     """One batch of each rank. Outside of task.split() it acts as that of rank 0."""
 
-    def __init__(self, fetch: Callable[[int], Any]) -> None:
+    def __init__(self, fetch: Callable[[int], Any], compare_ranks: Callable[[], Likeness],
+                 share: Optional[Callable[[], Any]]) -> None:
         super().__init__(world.size)
-        self._fetch = fetch
+        self._fetch, self.compare_ranks, self._share = fetch, compare_ranks, share
+        self.is_on_every_worker = share is None
         self._loaded: Dict[int, Any] = {}
 
     def peek(self, rank: int) -> Any:
@@ -76,12 +73,17 @@ class RankBatch(cutting.Batch):
     def cut(self, part: int, parts: int) -> Any:
         return self.load(part)
 
+    def share(self) -> None:
+        if self._share:
+            self._share()
+
 
 class _Rounds:
     """For each step, what each rank takes from its iterable: a list of up to `length` entries."""
 
     def __init__(self, begin: Begin, owners: List[Any], length: int, has_indices: bool) -> None:
         self._begin, self._length, self._has_indices = begin, length, has_indices
+        self.streams: Optional[Streams] = None
         self.flattened, self.skipped = owners, 0  # `flattened` is for sources.samplers().
 
     def _take(self, rank: int, entries: Iterator[Any]) -> List[Any]:
@@ -97,11 +99,17 @@ class _Rounds:
             with world.playing(rank):
                 iterators.append(iter(each))
             taken.append(self._take(rank, iterators[-1]))
+        if self.streams and self.streams.facts.get("probed") and all(taken):
+            self.streams.facts["first"] = [digests.digest(each[0]) for each in taken]
+            self.streams.check_first(self.streams.facts["first"][0])
         while all(taken):  # Under torchrun a rank with more batches than the others would hang.
             yield [each[0] for each in taken]
             taken = list(itertools.starmap(self._take, enumerate(iterators)))
 
-    def __iter__(self) -> Iterator[List[Any]]:
+    def __iter__(self) -> Iterator[Any]:
+        if self.streams and self.streams.begin():
+            yield from self.streams.rounds(self._length, self.skipped)
+            return
         singles = itertools.islice(self._singles(), self.skipped * self._length, None)
         while some := list(itertools.islice(singles, self._length)):
             by_rank = list(map(list, zip(*some)))
@@ -150,12 +158,17 @@ class RankLoader:
     def of(cls, owners: List[Any], accumulated: int = 0) -> "RankLoader":
         """For loaders that know their rank themselves. A single one is copied for each rank and pass."""
         has_indices = all(map(loaders.only_collates, owners))
+        streams = Streams(owners) if not has_indices and Streams.can_read(owners) else None
 
         def begin() -> List[Any]:
+            if streams:
+                return [streams.loader(rank, is_private=True) for rank in range(world.size)]
             own = [each.batch_sampler if has_indices else each for each in owners]
             return own if len(own) > 1 else [own[0], *(for_rank(own[0], r) for r in range(1, world.size))]
 
-        return cls(owners, begin, has_indices, accumulated)
+        result = cls(owners, begin, has_indices, accumulated)
+        result._rounds.streams = streams
+        return result
 
     @classmethod
     def dealing(cls, data: Any) -> "RankLoader":
@@ -175,7 +188,25 @@ class RankLoader:
         def fetch(rank: int) -> Any:
             batches = step.load(rank)[0] if isinstance(step, cutting.Batch) else step[rank]
             return batches if self._accumulated else batches[0]
-        return RankBatch(fetch)
+        return RankBatch(fetch, lambda: self._compare_ranks(step),
+                         step.share if isinstance(step, Round) else None)
+
+    def _compare_ranks(self, step: Any) -> Likeness:
+        def are_alike(found: Sequence[Any]) -> bool:
+            return len(found) > 1 and not any(digests.differ(found[0], each) for each in found[1:])
+
+        if not isinstance(step, cutting.Batch):
+            facts = self._rounds.streams.facts if self._rounds.streams else {}
+            is_same = are_alike(facts.get("first") or [digests.digest(each) for each in step])
+            return Likeness(is_same, is_same, not are_alike(facts.get("probed", [])))
+        keys = step.keys_of_items
+        if len(keys) < 2 or any(repr(each[1]) != repr(keys[0][1]) for each in keys):
+            return Likeness()
+        first, size = keys[0][1][0][0], len(self._rounds.flattened[0].dataset)
+        others = [(0, [[first]]), (0, [[(first + 1) % size]])] if type(first) is int else []
+        found = [digests.digest(step.load_some([each], 1)[0]) for each in (keys[0], keys[-1], *others)]
+        return Likeness(are_alike([digests.digest(step.load(rank)) for rank in (0, len(keys) - 1)]),
+                        are_alike(found[:2]), not are_alike(found[2:]))
 
     def read(self, seed: int, own_ranks: Callable[[], Sequence[int]]) -> Iterator[RankBatch]:
         """A pass outside of task.steps(), as for a validation."""

@@ -55,6 +55,11 @@ class Source:
         self._is_stateful = bool(torch and isinstance(data, torch.utils.data.DataLoader)
                                  and hasattr(data, "state_dict"))
         self._first_state = self._state = self._generators = None
+        self.on_found: Callable[[], None] = lambda: None  # A newcomer's pass has come to the marked batch.
+
+    def find_persistent(self) -> Any:
+        """A loader whose processes outlast the pass, with the variables as they found them. Or else None."""
+        return next((each for each in samplers(self._data) if getattr(each, "persistent_workers", 0)), None)
 
     def batches(self, mark: Optional[Mark], stay_alive: Callable[[], None]) -> Iterator[Any]:
         """The batches from the first on, or from the marked one."""

@@ -68,12 +68,12 @@ def _from_source(name: str, value: Any, arguments: Arguments) -> Any:
 def _new_group(_name: str, _arguments: Arguments, ranks: Any, *_: Any) -> None:
     if ranks is not None and len(ranks) != max(world.size, 1):
         raise RuntimeError(f"onward does not support torch.distributed.new_group({list(ranks)}); expected "
-                           "a group of all ranks, or `onward gang'")
+                           "a group of all ranks")
 
 
 def _refuse(name: str, *_: Any) -> None:
     raise RuntimeError(f"onward does not support torch.distributed.{name}(); expected calls such as "
-                       "all_gather() and all_reduce(), or `onward gang'")
+                       "all_gather() and all_reduce()")
 
 
 # Each gets the call's name, its arguments by their names, and the same in their order.

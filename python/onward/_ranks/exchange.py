@@ -59,7 +59,7 @@ class Exchange:
                 continue
             if self._passes == _MOST_PASSES:
                 raise RuntimeError(f"a step has a chain of {_MOST_PASSES} calls such as {calls[0][0]}, each "
-                                   "of which needs the result before it; expected fewer, or `onward gang'")
+                                   "of which needs the result before it; expected fewer")
             self._known[self._settled:] = map(list, zip(*(each[self._settled:] for each in sent)))
             self._settled = index + 1
             return False

@@ -6,12 +6,15 @@ only the writer passes a test for rank 0.
 import contextlib
 import operator
 import os
+import sys
 from typing import Any, Callable, Iterator, List, Optional, Tuple
 
 VARIABLE = "ONWARD_RANKS"
 TORCHRUN_VARIABLES = ("WORLD_SIZE", "RANK", "LOCAL_RANK")
 FRAMEWORKS = ("torch", "torchmetrics", "onward", "accelerate", "transformers", "peft", "trl", "lightning",
               "sentence_transformers", "pytorch_lightning", "lightning_fabric", "lightning_utilities")
+# The functions of those packages by which a script asks for its rank, and onward's own wrappers of them.
+_GETTERS = ("global_rank", "local_rank", "process_index", "local_process_index", "function", "get")
 Gather = Callable[[str, Any], List[Any]]  # gets a collective's name and this rank's value; gives all values
 
 
@@ -24,6 +27,9 @@ class World:
         self.played: Optional[int] = None
         self.gather: Optional[Gather] = None  # None: the other ranks cannot be asked here
         self.questions = 0  # counts the calls of rank()
+        self.main_questions = 0  # counts those of is_main()
+        self.numbers = 0  # the script's own Ranks that it may have used as a number, and not just compared
+        self.workers: Any = None  # a streams.Workers
         self.is_writer: Callable[[], bool] = lambda: True
         self.share: Callable[[Any], Any] = lambda value: value  # waits for the writer, and gives its value
         self.write: Callable[[Callable[[], Any]], Any] = lambda work: work()  # on the writer alone
@@ -31,10 +37,23 @@ class World:
     def rank(self) -> int:
         """The rank that is played, or else a Rank."""
         self.questions += 1
-        return Rank() if self.played is None else self.played
+        if self.played is not None:
+            return self.played
+        frame: Any = sys._getframe()
+        while frame.f_back and frame.f_back.f_globals.get("__name__", "").partition(".")[0] in FRAMEWORKS:
+            frame = frame.f_back
+        rank = Rank()
+        rank.is_of_script = frame.f_code.co_name in _GETTERS
+        self.numbers += rank.is_of_script
+        return rank
+
+    def has_taken_number(self) -> bool:
+        """Whether the script may have chosen its data by the rank that it has outside of a part."""
+        return self.numbers > 0
 
     def is_main(self) -> bool:
         """Whether the script may write files and logs here."""
+        self.main_questions += 1
         return self.is_writer() if self.played is None else self.played == 0
 
     def all_gather(self, name: str, value: Any) -> List[Any]:
@@ -56,7 +75,8 @@ world = World()
 
 
 def _comparison(compare: Callable[[Any, Any], Any]) -> Any:
-    def compare_rank(_self: "Rank", other: Any) -> Any:
+    def compare_rank(self: "Rank", other: Any) -> Any:
+        self.was_compared = True
         return compare(int(not world.is_main()) if world.played is None else world.played, other)
     return compare_rank
 
@@ -71,8 +91,13 @@ class Rank(int):
     __lt__, __le__ = _comparison(operator.lt), _comparison(operator.le)
     __gt__, __ge__ = _comparison(operator.gt), _comparison(operator.ge)
     __hash__ = int.__hash__
+    is_of_script = was_compared = False
+
+    def __del__(self, world: World = world) -> None:  # The module's globals may be gone by then.
+        world.numbers -= self.is_of_script and self.was_compared
 
     def __bool__(self) -> bool:
+        self.was_compared = True
         return not world.is_main()
 
     def __deepcopy__(self, _memo: Any) -> "Rank":

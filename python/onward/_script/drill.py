@@ -13,7 +13,9 @@ import torch
 
 from .._values import digests
 from .._variables import fields, memory, rules
-from .._variables.baseline import Baseline, Entry, describe_opaque, is_name, is_watched
+from .._variables.baseline import Baseline, Entry, describe_opaque
+from .._variables.fields import is_name
+from .._variables.memory import is_watched
 from .._variables.rules import Kind
 from . import files, output
 

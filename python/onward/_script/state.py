@@ -1,18 +1,14 @@
 """Copies and loads all that a script has at the top of a loop: variables, iterators and random generators."""
-import contextlib
 import ctypes
-import gc
 import sys
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
-import torch
-
-from .._torch import torch_private
 from .._variables import choices
 from .._variables.baseline import Baseline
 from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
+from .._variables.sight import Sight, undisturbed
 from . import generators
 from .iterators import Iterators
 from .place import Loop
@@ -23,19 +19,6 @@ _HAS_LIVE_LOCALS = sys.version_info >= (3, 13)  # Before, f_locals is a copy tha
 class Copy(NamedTuple):
     tree: Dict[str, Any]
     blobs: List[Any]  # tensors of bytes
-
-
-@contextlib.contextmanager
-def undisturbed() -> Iterator[None]:
-    """A walk makes many small objects, and each full collection would visit all of the script's."""
-    collects = gc.isenabled()
-    gc.disable()
-    try:
-        with torch.no_grad(), torch_private.without_overrides():
-            yield
-    finally:
-        if collects:
-            gc.enable()
 
 
 def running_frames(innermost: Any, outermost: Any) -> List[Any]:
@@ -68,11 +51,11 @@ class State:
         return scopes
 
     def walk(self, loop: Loop) -> Baseline:
-        return Baseline(self._scopes(loop), set(choices.ignored))
+        return Baseline(self._scopes(loop), Sight())
 
     def copy(self, loop: Loop, is_light: bool, counts: Dict[str, Any]) -> Tuple[Copy, Capture]:
         assert self.baseline
-        capture = Capture(self.baseline, set(choices.ignored), self._iterators.describe, is_light)
+        capture = Capture(self.baseline, self._iterators.describe, is_light)
         extra = {"generators": generators.read(generators.everywhere()), "counts": counts,
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "pulls": self._iterators.describe_record(loop.pulls.records[0]) if loop.pulls else None}

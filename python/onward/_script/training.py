@@ -13,13 +13,14 @@ import torch
 
 from .._variables import memory
 from .._variables.restore import Mismatch
+from .._variables.sight import undisturbed
 from . import files, member, model, place, rewriting
 from .drill import Drill
 from .fingerprints import Collector, Fingerprint, Journal, Judge
 from .iterators import Iterators
 from .place import Loop, Place
 from .snapshot import FIRST_DATA
-from .state import Copy, State, running_frames, undisturbed
+from .state import Copy, State, running_frames
 from .transfer import Transfer
 
 _FORMAT = 1

@@ -109,7 +109,8 @@ class Parts:
         elif meetings:
             from .._sums.group_sum import GroupSum
             if not isinstance(self._of_torch, GroupSum):
-                self._of_torch = GroupSum(self._member, meetings)
+                self._of_torch = GroupSum(self._member, meetings,
+                                          self._has_ranks and self._steps.position.sums_bfloat16)
         elif type(self._of_torch) is not TorchSum:
             self._of_torch = TorchSum()
         summand: Summand = self._of_torch.of(model, self._steps.position.summed)
@@ -146,12 +147,17 @@ class Parts:
         generators = [each for each in steps.kept.objects() if seeds.is_generator(each)]
         call = _Call(batch, count, weight, summand, self._make_checks(batch, summand), generators)
         outside = seeds.snapshot(generators)
-        self._stage.begin(model, is_careful=len(call.checks) > 1)
+        self._stage.begin(model, len(call.checks) > 1, None if steps.variables else generators)
         summand.begin()
         self._audit.begin()
         summand.is_audited = self._audit.compares
+        is_shared = not isinstance(batch, cutting.Batch)
         try:
             while True:
+                if self._audit.shift and not is_shared:
+                    steps.open_call, is_shared = "", True
+                    batch.share()
+                    steps.begin_round("split")
                 total = yield from self._sum(call)
                 if summand.widen(total):
                     continue

@@ -1,9 +1,9 @@
 """What a part does beside its body: it plays a rank, and leaves the model as the next part needs it."""
 import contextlib
-from typing import Any, Iterator, List, Tuple
+from typing import Any, Iterator, List, Optional, Tuple
 
 from .._ranks.exchange import Exchange, Sent
-from .._ranks.world import FRAMEWORKS, Rank
+from .._ranks.world import Rank
 from .doubts import Doubts
 
 
@@ -16,10 +16,13 @@ class Stage:
         self._model: Any = None
         self._followers: Any = None
         self._stored_ranks: List[Tuple[Any, str]] = []  # as after `self.rank = dist.get_rank()' in a loss
-        self._numbers: List[Tuple[Any, str, Any]] = []  # as of `self.calls += 1'; each rank begins alike
+        self._layers: Any = None  # undoes a `self.calls += 1', so that each rank begins alike
 
-    def begin(self, model: Any, is_careful: bool) -> None:
-        """Is called before the parts of a split(). `model` is None without PyTorch."""
+    def begin(self, model: Any, is_careful: bool, generators: Optional[List[Any]]) -> None:
+        """Is called before the parts of a split(). `model` is None without PyTorch.
+
+        `generators` are seeded for each part. They are None under a trainer, which undoes each part itself.
+        """
         is_new = not self._model or not model or self._model.modules != model.modules
         self.exchange, self._model = Exchange(), model
         if not model:
@@ -30,13 +33,11 @@ class Stage:
         if self._has_ranks and (is_new or is_careful):
             self._stored_ranks = [(each, name) for each in model.modules for name, value in vars(each).items()
                                   if isinstance(value, Rank)]
-            self._numbers = [(vars(each), name, None) for each in model.modules
-                             if type(each).__module__.partition(".")[0] not in FRAMEWORKS
-                             for name, value in vars(each).items() if type(value) in (int, float)]
             if any(type(each).__name__ == "SyncBatchNorm" and each.training for each in model.modules):
-                raise ValueError("onward does not support SyncBatchNorm; expected BatchNorm, or "
-                                 "`onward gang'")
-        self._numbers = [(own, name, own[name]) for own, name, _ in self._numbers if name in own]
+                raise ValueError("onward does not support SyncBatchNorm; expected BatchNorm")
+        if self._has_ranks and generators is not None:
+            from .._variables.layers import Layers
+            self._layers = Layers(model.modules, generators, None if is_new else self._layers)
 
     def _store_rank(self, rank: int) -> None:
         for module, name in self._stored_ranks:
@@ -51,8 +52,8 @@ class Stage:
             if self._model and items == 1 and not self._has_ranks:
                 stack.enter_context(self._model.sparing_batch_norm(lambda: self._doubts.warn(
                     "a part has one item, so BatchNorm uses its running statistics there")))
-            for own, name, value in self._numbers:
-                own[name] = value
+            if self._layers:
+                self._layers.undo()
             self._store_rank(part)
             stack.callback(self._store_rank, Rank())
             yield stack.enter_context(self.exchange.playing(part)) if self._has_ranks else []

@@ -1,6 +1,7 @@
 """task.map(): shares out calls that change nothing, such as those of a validation."""
 import itertools
-from typing import Any, Callable, Dict, List, Sequence
+import sys
+from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from .._ranks.exchange import Exchange
 from .._runtime import runtime
@@ -64,6 +65,36 @@ def map_ranks(member: Member, steps: Steps, work: Callable[[int], Any],
             return results
 
 
+class Workers:
+    """See streams.Workers."""
+
+    def __init__(self, member: Member, steps: Steps) -> None:
+        self._member, self._steps = member, steps
+
+    def ask_ranks(self, work: Callable[[int], Any], ranks: Sequence[int]) -> List[Any]:
+        member, steps = self._member, self._steps
+        steps.join()
+        found: Dict[int, Any] = {rank: work(rank) for rank in ranks} if steps.is_arriving else {}
+        own = steps.dealt_parts
+
+        def compute(part: int) -> bytes:
+            is_first = part == member.own_parts.start
+            return parcels.wrap({rank: work(rank) for rank in own() if rank in missing}) if is_first else b""
+
+        while missing := set(ranks) - found.keys():
+            for each in exchange(member, steps, compute):
+                found.update(each or {})
+            own = lambda: member.own_parts  # noqa: E731 - After a loss the dealt parts are out of date.
+        return [found[rank] for rank in ranks]
+
+    def open_pass(self) -> Optional[Dict[str, Any]]:
+        return self._steps.open_pass()
+
+    def tell_progress(self, text: str) -> None:
+        self._member.runtime.busy()
+        print(f"onward: {text}", file=sys.__stderr__, flush=True)
+
+
 def _in_turns(member: Member, steps: Steps, result_of: Callable[[int], Any], count: int) -> List[Any]:
     """Under FSDP2 all workers run the model together, each with an item of its own."""
     if steps.open_call:
@@ -97,7 +128,7 @@ def exchange(member: Member, steps: Steps, compute: Callable[[int], bytes]) -> L
             sizes = [int(each) for each in vector[:parts]]
             if all(size <= room for size, room in zip(sizes, rooms)):
                 steps.open_call = ""
-                return [parcels.unwrap(parcels.read_bytes(vector[start:], _KIND, size))
+                return [parcels.unwrap(parcels.read_bytes(vector[start:], _KIND, size)) if size else None
                         for start, size in zip(starts, sizes)]
             rooms = [max(size, room) for size, room in zip(sizes, rooms)]
             continue

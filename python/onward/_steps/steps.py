@@ -8,6 +8,7 @@ import gc
 import os
 import pickle
 import sys
+import weakref
 from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional, Sequence, Tuple, Union
 
 from .._data import sources
@@ -36,6 +37,7 @@ class Position:
     is_finite: bool = True  # no gradient was found that is not
     parcel_bytes: int = 0  # the room of each part for task.collect()
     cut: List[int] = dataclasses.field(default_factory=list)  # of sharded state: host failures, then hosts
+    sums_bfloat16: bool = False  # A task of onward 0.4 keeps its bits, and so sums in float32.
 
 
 class _Arrival(NamedTuple):
@@ -65,6 +67,11 @@ class Steps:
         self.start = StepStart()
         self._saver: Any = None
         self._meetings: Any = None
+        self.variables: Any = None  # a trainers.variables.Variables
+        self.at_pass: Any = None  # those that the running pass over the data has begun with
+        self._persistent: Callable[[], Any] = lambda: None  # the newest pass's loader, if its processes stay
+        self._streams: List[Dict[str, Any]] = []  # the facts of each pass over a stream within this loop
+        self._passes, self._is_fetching = 0, False  # So many of those have begun in this process.
         self.sharded: Any = None  # a sharded.state.ShardedState
         member.whereabouts.is_in_round = lambda: bool(self.open_call)
         self._limit_threads()
@@ -196,7 +203,12 @@ class Steps:
         return {"configs": self._configs(), "shards": self.sharded and self.sharded.describe(),
                 "values": values, "how": how, "position": dataclasses.asdict(self.position),
                 "torch": model and model.dump(), "mark": self.source and self.source.mark(),
-                "generators": seeds.snapshot()}
+                "generators": seeds.snapshot(), **self._describe_pass(),
+                "variables": self.variables and self.variables.save()}
+
+    def _describe_pass(self) -> Dict[str, Any]:
+        found = {"streams": self._streams, "at_pass": self.at_pass, "unjudged": self.rollback.unjudged}
+        return {name: each for name, each in found.items() if each}
 
     def _configs(self) -> Dict[str, str]:
         """For `onward ckpt export'."""
@@ -207,6 +219,8 @@ class Steps:
         """Without `has_batch` the data have raised an exception, so that the next step cannot begin."""
         def state(is_large: Callable[[Any], bool]) -> Dict[str, Any]:
             values, how = self.kept.dump(is_large)
+            if self.variables:
+                self.variables.note_start()
             return {"values": values, "how": how, "position": vars(self.position),
                     "mark": {**source.place(), "index": source.index + (not has_batch)},
                     "generators": seeds.snapshot() if has_batch else []}
@@ -220,7 +234,8 @@ class Steps:
         state, model = self.start.restore(), self.model()
         if not state or not self.position.is_finite and tree.has_nan(state["values"]):
             return None
-        state.update(configs=self._configs(), shards=None, torch=model and model.dump())
+        state.update(configs=self._configs(), shards=None, torch=model and model.dump(),
+                     variables=self.variables and self.variables.save_start(), **self._describe_pass())
         return self.start.step, (self._tensor_saver().pack_alone(state, model, _allocate) if model
                                  else packing.pack(state, _allocate))
 
@@ -278,10 +293,15 @@ class Steps:
         pickled: Union[bool, tree.Names] = True
         if self._arrival.is_stored and not self._member.pickled:
             pickled = tree.classes_in(tree.plain(self.kept.dump()[0], lambda _path, _tensor: 0))
-        branch = self._arrival.packed.tree[key]
+        branch = self._arrival.packed.tree.get(key)  # Earlier releases lack some.
         if only_kept:  # The tensors of an object that is yet to be kept would take memory for nothing.
             branch = {name: each for name, each in branch.items() if name in self.kept.named()}
         return self._arrival.packed.unpack(branch, pickled, True, make)
+
+    def _load_variables(self, key: str = "variables") -> None:
+        assert self._arrival
+        if self.variables and (branch := self._arrival.packed.tree.get(key)):
+            self.variables.load(self._arrival.packed.unpack(branch, False))
 
     def _load(self, is_whole: bool, loader: Any = None) -> None:
         self._adopt_shards()
@@ -290,6 +310,7 @@ class Steps:
         loader = loader or self._make_loader()
         if loader and (of_torch := self._unpack("torch", loader)):
             self.model().load(of_torch, is_whole)
+        self._load_variables()
         self.kept.load(self._unpack("values", loader, not is_whole), self._unpack("how"), is_whole)
         seeds.restore(self._unpack("generators"))
         if loader and is_whole:
@@ -372,7 +393,9 @@ class Steps:
             self.position.seed, mark = self._goal.seed, self._unpack("mark")
         elif self.position.seed is None:
             self._share_generators()
+            self.position.sums_bfloat16 = True
         source = self._open(data)
+        self._begin_pass(source)
         self.rollback.begin_loop(data, self._is_last_epoch if self.position.epoch_loops
                                  else self.position.step_loops == 1)
         self._runtime.may_detour = lambda: self._may_detour(data)
@@ -405,12 +428,40 @@ class Steps:
         if self._runtime.is_behind or self.rollback.is_pending:
             yield from self._catch_up(data)
 
+    def _begin_pass(self, source: sources.Source) -> None:
+        """A newcomer opens the data with the variables that the others had when they did."""
+        self._streams, self._passes = self._arrival and self._unpack("streams") or [], 0
+        before, persistent = self._persistent(), source.find_persistent()
+        self._persistent = weakref.ref(persistent) if persistent is not None else lambda: None
+        if self._arrival:
+            self.at_pass = self._unpack("at_pass")
+            self._load_variables()
+            self._load_variables("at_pass")
+            source.on_found = self._load_variables
+        elif persistent is None or persistent is not before or not self.at_pass:
+            self.at_pass = self.variables and self.variables.save(is_light=True)
+
+    def open_pass(self) -> Optional[Dict[str, Any]]:
+        """See streams.Workers. In a state of onward 0.4 every worker has read all ranks."""
+        if not self._is_fetching:
+            return None
+        if self._passes == len(self._streams):
+            self._streams.append({"are_independent": False} if self._arrival else {})
+        self._passes += 1
+        return self._streams[self._passes - 1]
+
     def _fetch(self, source: sources.Source, mark: Optional[sources.Mark]) -> Iterator[Any]:
         try:
-            yield from source.batches(mark, self._runtime.busy)
+            self._is_fetching = True
+            for batch in source.batches(mark, self._runtime.busy):
+                self._is_fetching = False
+                yield batch
+                self._is_fetching = True
         except Exception:
             self._note_start(source, has_batch=False)
             raise
+        finally:
+            self._is_fetching = False
 
     def _can_begin_again(self, data: Any) -> bool:
         return self.catches_up and not self.sharded and not hasattr(data, "__next__")
@@ -438,7 +489,8 @@ class Steps:
         self.lacks_tensors = any("apart" in each for each in self._arrival.packed.places)
         position, goal = self.position, self._goal
         position.results, position.summed, position.is_finite = goal.results, goal.summed, goal.is_finite
-        position.parcel_bytes = goal.parcel_bytes
+        position.parcel_bytes, position.sums_bfloat16 = goal.parcel_bytes, goal.sums_bfloat16
+        self.rollback.unjudged = self._unpack("unjudged") or []
         self._member.step_metrics.pending.clear()
         self._arrival, self._runtime.is_joining = None, self.lacks_tensors
 

@@ -11,6 +11,7 @@ from typing import Any
 import torch
 
 from .._runtime.runtime import Error, Runtime
+from . import torch_private
 
 _FILE = "compile-cache"
 
@@ -60,7 +61,7 @@ class Compiling:
 
     def look(self) -> None:
         """Call this before each step. torch.compiler.reset() forgets who watches the compiler."""
-        handler = getattr(sys.modules.get("torch._dynamo"), "callback_handler", None)
+        handler = getattr(sys.modules.get(torch_private.COMPILER), "callback_handler", None)
         if handler and self._runtime.is_launched and self._note_start not in handler.start_callbacks:
             handler.register_start_callback(self._note_start)
         if self._has_news and self._shares and self._runtime.role.rank == 0:

@@ -5,6 +5,7 @@ _script/loaders.py also replaces private methods of the DataLoader's iterators.
 import contextlib
 import os
 import socket
+import sys
 import weakref
 from typing import Any, Callable, ContextManager, Dict, Iterator, List, Tuple
 
@@ -15,6 +16,11 @@ COMPILER = "torch._dynamo"
 # The objects of these modules are handles, caches or constants of one process.
 STATELESS_MODULES = (COMPILER, "torch._C", "torch._functorch", "torch._inductor", "torch._ops",
                      "torch._streambase", "torch.distributed.tensor._dtensor_spec")
+TENSOR_TABLES = ("_parameters", "_buffers")
+MODULE_TABLES = ("_modules", *TENSOR_TABLES)
+# The last is a flag of transformers, which says that hooks are registered.
+_MODULE_INTERNALS = frozenset((*vars(torch.nn.Module()), "_output_capturing_hooks_installed"))
+_QUANTIZERS = ("bitsandbytes.", "torchao.")  # Their layers repack the weights as they run.
 
 
 def version(tensor: torch.Tensor) -> int:
@@ -59,6 +65,19 @@ def own_buffers(module: torch.nn.Module) -> Dict[str, Any]:
     """The dict in which a module has its buffers, so that a replaced one is found, too."""
     buffers: Dict[str, Any] = module._buffers
     return buffers
+
+
+def parameter_table(module: torch.nn.Module) -> Any:
+    return module._parameters
+
+
+def changeable_fields(module: torch.nn.Module, hides_private: bool) -> Dict[str, Any]:
+    """The attributes of a module, without its hooks and without what a hook or a lazy setup derives."""
+    derives = bool(module._forward_pre_hooks) and hides_private  # as weight_norm does
+    hides_all = type(module).__module__.startswith(_QUANTIZERS)
+    return {name: each for name, each in vars(module).items() if name in MODULE_TABLES or not (
+        hides_all or name in _MODULE_INTERNALS or hides_private and name.startswith("_")
+        or derives and isinstance(each, torch.Tensor))}
 
 
 def call_after_backward(function: Callable[[], None]) -> None:
@@ -121,6 +140,11 @@ def find_local_offset(tensor: Any) -> List[int]:
 def as_subclass(kind: Any, tensor: torch.Tensor) -> torch.Tensor:
     """Calls no code of the class."""
     return torch.Tensor._make_subclass(kind, tensor)
+
+
+def has_compiled() -> bool:
+    """Whether Inductor has made kernels in this process, or has taken them from its cache."""
+    return any(name.startswith("torch._inductor.runtime.compile_tasks.") for name in list(sys.modules))
 
 
 def find_is_compiling() -> Callable[[], bool]:

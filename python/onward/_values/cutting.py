@@ -18,6 +18,8 @@ class Batch:
     Any other use loads all of it, and the batch then acts as what the DataLoader gives.
     """
 
+    is_on_every_worker = True  # False: loading another worker's part would read that worker's stream.
+
     def __init__(self, item_count: int) -> None:
         self.item_count, self.is_whole = item_count, False
         self._whole: Any = None
@@ -30,6 +32,9 @@ class Batch:
         """A part. The program may have changed the whole batch, so that is cut if it has a row an item."""
         is_cut = self.is_whole and _has_rows(self._whole, self.item_count)
         return cut(self._whole, self.item_count, part, parts) if is_cut else self.load(part)
+
+    def share(self) -> None:
+        """All workers call this before they compute each other's parts."""
 
     @property
     def whole(self) -> Any:

@@ -7,6 +7,7 @@ import sys
 import zlib
 from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
+from .cutting import Batch
 from .tensor_pieces import pieces
 
 Digest = Tuple[int, float, float]  # a checksum of shapes and texts, a weighted sum, and the norm
@@ -52,7 +53,8 @@ def digest(value: Any) -> Digest:
     checksum = 0
     measures: Dict[str, List[Tuple[Any, Any]]] = {"": []}  # by device, so that the host waits for each once
     for leaf in _leaves(value):
-        if hasattr(leaf, "shape") and hasattr(leaf, "dtype"):
+        is_at_hand = not isinstance(leaf, Batch) or leaf.is_on_every_worker
+        if is_at_hand and hasattr(leaf, "shape") and hasattr(leaf, "dtype"):
             text = repr(tuple(leaf.shape))
             for i, piece in enumerate(_pieces(leaf) if math.prod(leaf.shape) else ()):
                 measures.setdefault(str(getattr(piece, "device", "")), []).append(_measure(piece, i))

@@ -36,13 +36,26 @@ def _children(value: Any) -> Iterator[Tuple[Any, Any]]:
 def load_state_dict(target: Any, state: Any) -> None:
     """As target.load_state_dict(state), for a state that has passed through JSON."""
     torch = sys.modules.get("torch")
-    if torch and isinstance(target, torch.nn.Module):
-        # The state_dict() of a model has version numbers of its layers as well. load_state_dict() reads them.
-        named = target.state_dict()
-        named.clear()
-        named.update(state)
-        state = named
-    target.load_state_dict(state)
+    if not torch or not isinstance(target, torch.nn.Module):
+        target.load_state_dict(state)
+        return
+    # The state_dict() of a model has version numbers of its layers as well. load_state_dict() reads them.
+    named = target.state_dict()
+    own = dict(named)
+    named.clear()
+    named.update(state)
+    try:
+        target.load_state_dict(named)
+    except RuntimeError:
+        if own.keys() != state.keys():
+            raise
+        # A quantized layer saves its scales, and has no code to load them.
+        unread = target.load_state_dict(named, strict=False).unexpected_keys
+        for key in unread:
+            own[key].copy_(state[key])
+        loaded = target.state_dict()
+        if not all(torch.equal(loaded[key].cpu(), state[key].cpu()) for key in unread):
+            raise
 
 
 class _Variable:

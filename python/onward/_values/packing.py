@@ -31,7 +31,7 @@ def _is_torch(value: Any) -> bool:
     return "torch" in sys.modules and isinstance(value, sys.modules["torch"].Tensor)
 
 
-def _describe(value: Any) -> Tuple[Dict[str, Any], Any]:
+def describe(value: Any) -> Tuple[Dict[str, Any], Any]:
     """Returns the description of a tensor, and the dense tensor or NumPy array to be stored."""
     if _is_torch(value) and hasattr(value, "cell"):  # A ShardedTensor has its rows in kept.shards.
         return {"owner": "torch", "type": str(value.dtype).split(".")[1], "shape": list(value.shape),
@@ -89,7 +89,7 @@ def pack(value: Any, allocate: Callable[[int], memoryview], locate: Optional[Loc
         return inside[-1][0]["at"] + inside[-1][0]["bytes"] if inside else 0
 
     def take(path: str, each: Any) -> int:
-        place, tensor = _describe(each)
+        place, tensor = describe(each)
         more = locate(path, tensor) if locate and place.get("sparse") == 0 else {}
         places.append({"path": path, "at": aligned(end()), **place, **more})
         if "tail_at" not in more:

@@ -34,7 +34,7 @@ def set_state(generator: Any, state: Any) -> None:
         generator.bit_generator.state = state
 
 
-def _global_generators() -> List[Any]:
+def global_generators() -> List[Any]:
     """Those of Python, NumPy, PyTorch and its current GPU. None stands for one that is not in use."""
     numpy, torch = sys.modules.get("numpy"), sys.modules.get("torch")
     has_gpu = torch and torch.cuda.is_initialized()
@@ -44,12 +44,12 @@ def _global_generators() -> List[Any]:
 
 def snapshot(generators: Iterable[Any] = ()) -> List[Any]:
     """The states of the global generators, and of `generators`."""
-    return [None if each is None else state_of(each) for each in (*_global_generators(), *generators)]
+    return [None if each is None else state_of(each) for each in (*global_generators(), *generators)]
 
 
 def restore(states: List[Any], generators: Iterable[Any] = ()) -> None:
     """The reverse of snapshot()."""
-    for generator, state in zip((*_global_generators(), *generators), states):
+    for generator, state in zip((*global_generators(), *generators), states):
         if generator is not None and state is not None:
             set_state(generator, state)
 

@@ -87,6 +87,12 @@ def plain(value: Any, take: Callable[[str, Any], int], path: str = "") -> Any:
         return _mark("number", [value.dtype.name, value.item()])
     if type(value) is collections.Counter:
         return _mark("counter", plain(dict(value), take, path))
+    if hasattr(type(value), "__tensor_flatten__") and not hasattr(value, "cell") \
+            and not hasattr(value, "device_mesh"):  # as the moments of an optimizer of 8 bits
+        names, context = value.__tensor_flatten__()
+        inner = {name: getattr(value, name) for name in names}
+        return _mark("wrapper", [type(value).__module__, type(value).__name__, plain(inner, take, path),
+                                 plain([context, tuple(value.shape), value.stride()], take, path)])
     if hasattr(value, "shape") and hasattr(value, "dtype"):
         return _mark("tensor", take(path, value))
     if isinstance(value, (list, tuple)) and type(value) in (list, tuple):
@@ -124,6 +130,14 @@ def dump(value: Any) -> bytes:
     return json.dumps(value, separators=(",", ":")).encode()
 
 
+def _wrap(module: str, name: str, inner: Dict[str, Any], rest: List[Any]) -> Any:
+    """A subclass of tensor from the tensors within it. A program that has not imported it gets those."""
+    kind: Any = getattr(sys.modules.get(module), "__dict__", {}).get(name)
+    are_read = all(hasattr(each, "dtype") for each in inner.values())
+    return kind.__tensor_unflatten__(inner, *rest) if are_read and hasattr(kind, "__tensor_unflatten__") \
+        else inner
+
+
 def whole(value: Any, give: Callable[[int], Any], pickled: Union[bool, Names]) -> Any:
     """The reverse of `plain`. `give` gets the number of a tensor and returns the tensor.
 
@@ -138,6 +152,8 @@ def whole(value: Any, give: Callable[[int], Any], pickled: Union[bool, Names]) -
     kind, content = value[_KIND], value[_VALUE]
     if kind == "tensor":
         return give(content)
+    if kind == "wrapper":
+        return _wrap(*whole(content, give, pickled))
     if kind == "number":
         import numpy
         return numpy.dtype(content[0]).type(content[1])

@@ -9,29 +9,20 @@ import hashlib
 import pickle
 import sys
 import weakref
-from typing import Any, Deque, Dict, Iterable, List, Optional, Set, Tuple
+from typing import Any, Deque, Dict, List, Optional, Tuple
 
 import torch
 
-from . import fields, memory
-from .fields import ABSENT
-from .ownership import is_own_module
+from . import memory
+from .fields import ABSENT, is_flat, is_name, items_of, keys_of
+from .ownership import own_modules
 from .rules import SCALARS, Kind, kind_of
+from .sight import Sight
 
 SMALL_BYTES = 4096  # Smaller memory is always copied, since a check would cost as much.
 LONG = 256  # The items of a longer container are data, and decide nothing about a loop.
-_ADDRESS = 1 << 32  # A larger key is probably the id() of an object.
 _PLAIN = (dict, collections.OrderedDict, list, set)
 FIELD, ITEM, PLACE = "field", "item", "place"
-
-
-def is_name(key: Any) -> bool:
-    """Whether a key is the same in another process."""
-    return type(key) in SCALARS and not (type(key) is int and key > _ADDRESS)
-
-
-def is_flat(values: Iterable[Any]) -> bool:
-    return SCALARS.issuperset(map(type, values))
 
 
 def is_heavy(value: Any) -> bool:
@@ -40,26 +31,6 @@ def is_heavy(value: Any) -> bool:
 
 def _is_occupied(container: Any) -> bool:
     return bool(container or getattr(container, "__dict__", None))
-
-
-def _base_of_map(kind: type) -> Any:
-    return collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict
-
-
-def items_of(value: Any) -> Any:
-    """Returns the values of a container in their order, or None for another object."""
-    kind = type(value)
-    if issubclass(kind, dict):
-        return _base_of_map(kind).values(value)
-    base: Any
-    for base in (list, tuple, collections.deque):
-        if issubclass(kind, base):
-            return value if kind is base else list(base.__iter__(value))
-    return None
-
-
-def keys_of(value: Any) -> Any:
-    return _base_of_map(type(value)).keys(value)
 
 
 def describe_opaque(value: Any) -> bytes:
@@ -139,32 +110,51 @@ class Entry:
 class Baseline:
     """`scopes` are the variables of the running functions, by a name that another process would give too."""
 
-    def __init__(self, scopes: Dict[str, Dict[str, Any]], ignored: Set[int]) -> None:
+    def __init__(self, scopes: Dict[str, Dict[str, Any]], sight: Sight) -> None:
         self.entries: List[Entry] = []
         self.by_id: Dict[int, Entry] = {}
         self.checksums: Dict[int, Optional[str]] = {}  # of storages; None once one has changed
         self.roots: Dict[str, Entry] = {}
-        self._ignored = ignored
+        self.sight = sight
         self._queues: Tuple[Deque[Entry], Deque[Entry]] = (collections.deque(), collections.deque())
         for name, variables in scopes.items():
-            root = self.roots[name] = Entry(None, (FIELD, name), None, Kind.OBJECT)
-            root.fields = self._note(root, FIELD, list(variables), variables.values())
-        for name, module in sorted(sys.modules.copy().items()):
-            if is_own_module(module) and id(module) not in self.by_id:
+            self._add_scope(name, variables)
+        for name, module in own_modules(is_fresh=True).items():
+            if id(module) not in self.by_id:
                 self.roots[name] = self._add(None, (FIELD, name), module)
+        self._walk()
+
+    def _add_scope(self, name: str, variables: Dict[str, Any]) -> None:
+        root = self.roots[name] = Entry(None, (FIELD, name), None, Kind.OBJECT)
+        root.fields = self._note(root, FIELD, list(variables), variables.values())
+
+    def _walk(self) -> None:
         while any(self._queues):  # An object that a model merely refers to must not count as heavy.
             self._visit((self._queues[0] or self._queues[1]).popleft())
+
+    def extend(self, name: str, variables: Dict[str, Any]) -> None:
+        """Adds a scope, in place of an older one of that name. A light capture will see what it reaches."""
+        gone = {id(self.roots.get(name))}
+        for entry in self.entries:  # A parent comes before its children.
+            gone.update([id(entry)] if entry.parent and id(entry.parent) in gone else ())
+        self.entries = [entry for entry in self.entries if id(entry) not in gone]
+        self.by_id = {entry.identity: entry for entry in self.entries}
+        self._add_scope(name, variables)
+        self._walk()
+        reached = [self.roots[name]]
+        seen = set(map(id, reached))
+        for entry in reached:
+            entry.is_heavy = False
+            items = entry.items.held if entry.items and len(entry.items.held) <= LONG else ()
+            for each in (*entry.fields.held, *items):
+                if type(each) is Entry and id(each) not in seen and not is_heavy(each.get()):
+                    seen.add(id(each))
+                    reached.append(each)
 
     def _add(
         self, parent: Optional[Entry], step: Tuple[str, Any], value: Any, in_data: bool = False
     ) -> Entry:
-        kind = kind_of(type(value))
-        if id(value) in self._ignored:
-            kind = Kind.ALONE
-        elif kind is Kind.ALONE and (is_own_module(value) or issubclass(type(value), type)
-                                     and fields.is_own_class(value)):
-            kind = Kind.OBJECT
-        entry = self.by_id[id(value)] = Entry(parent, step, value, kind)
+        entry = self.by_id[id(value)] = Entry(parent, step, value, self.sight.kind(value))
         entry.is_heavy = in_data or bool(parent and parent.is_heavy) or is_heavy(value)
         self.entries.append(entry)
         self._queues[entry.is_heavy].append(entry)
@@ -182,7 +172,7 @@ class Baseline:
             if kind in SCALARS or kind_of(kind) is Kind.VALUE or kind is tuple and is_flat(value):
                 continue
             step = (how, keys[index]) if keys and is_name(keys[index]) else (PLACE, index)
-            held[index] = self.by_id.get(ids[index]) or self._add(entry, step, value, in_data)
+            held[index] = self.find(value) or self._add(entry, step, value, in_data)
         return Contents(keys, ids, held)
 
     def _visit(self, entry: Entry) -> None:
@@ -195,7 +185,7 @@ class Baseline:
             return
         if entry.kind is Kind.OPAQUE:
             entry.mark = describe_opaque(value)
-        elif entry.kind is Kind.ARRAY and value.nbytes > SMALL_BYTES and is_watched(value):
+        elif entry.kind is Kind.ARRAY and value.nbytes > SMALL_BYTES and memory.is_watched(value):
             entry.mark = memory.checksum(memory.array_bytes(value))
         elif entry.kind is Kind.TENSOR:
             entry.mark = memory.geometry(value)
@@ -204,7 +194,7 @@ class Baseline:
                 self.checksums[entry.mark[0]] = memory.checksum(data) if data.numel() > SMALL_BYTES else None
         if entry.kind not in (Kind.OBJECT, Kind.TENSOR):
             return
-        named, items = fields.read(value), items_of(value)
+        named, items = self.sight.fields(value), items_of(value)
         entry.fields = self._note(entry, FIELD, list(named), named.values())
         if items is not None:
             entry.items = self._note(
@@ -216,6 +206,10 @@ class Baseline:
     def find(self, value: Any) -> Optional[Entry]:
         entry = self.by_id.get(id(value))
         return entry if entry and entry.get() is value else None
+
+    def is_ignored(self, entry: Optional[Entry]) -> bool:
+        """The sight may have left out an object since the baseline was taken."""
+        return bool(entry and (entry.identity in self.sight.ignored or self.is_ignored(entry.parent)))
 
     def occupied(self) -> List[Entry]:
         """Leaves out the containers that were and are empty. Each torch.nn.Module has a dozen of them."""
@@ -236,14 +230,6 @@ class Baseline:
             for contents in (entry.items, entry.fields):
                 if contents and contents.ids and not dead.isdisjoint(contents.ids):
                     contents.ids = [0 if each in dead else each for each in contents.ids]
-
-
-def is_watched(array: Any) -> bool:
-    """An array that cannot be written, or whose bytes are a file's, is no state."""
-    base = array
-    while hasattr(base, "base") and base.base is not None:
-        base = base.base
-    return memory.is_copyable(array) and array.flags.writeable and type(base).__name__ != "mmap"
 
 
 def has_members(entry: Entry, members: Any) -> bool:

@@ -15,13 +15,12 @@ A *light* capture leaves out models, optimizers and large data. It suffices to s
 """
 import collections
 from types import MethodType
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from . import fields, memory, rules
-from .baseline import (LONG, SMALL_BYTES, Baseline, Contents, Entry, describe_opaque, has_members, is_flat,
-                       is_heavy, is_name, is_watched, items_of, keys_of)
-from .fields import ABSENT
-from .rules import SCALARS, Kind, kind_of, name_class
+from .baseline import LONG, SMALL_BYTES, Baseline, Contents, Entry, describe_opaque, has_members, is_heavy
+from .fields import ABSENT, is_flat, is_name, items_of, keys_of
+from .rules import SCALARS, Kind, name_class
 
 KEEP = ["keep"]
 _LIGHT_BYTES = 8 << 20
@@ -30,13 +29,12 @@ _LIGHT_BYTES = 8 << 20
 class Capture:
     """`describe_iterator` returns the place of an iterator as plain data, or None if it is unknown."""
 
-    def __init__(self, baseline: Baseline, ignored: Set[int], describe_iterator: Callable[[Any], Any],
-                 is_light: bool) -> None:
+    def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool) -> None:
         self.blobs: List[Any] = []  # tensors of bytes, which share the program's memory unless is_light
         self.uncopyable: Dict[str, str] = {}  # the class of each variable
         self.constants: Dict[int, Tuple[Entry, Any, str]] = {}  # unchanged storages, with bytes and checksum
         self.storages: Dict[int, Any] = {}  # the node of each storage that was seen
-        self._baseline, self._ignored, self._describe_iterator = baseline, ignored, describe_iterator
+        self._baseline, self._sight, self._describe_iterator = baseline, baseline.sight, describe_iterator
         self._is_light, self._light_bytes = is_light, 0
         self._occupied: List[Entry] = []
         self._paths: List[Any] = []
@@ -53,8 +51,8 @@ class Capture:
         self._occupied = baseline.occupied()
         entries = [each for each in self._occupied
                    if each.kind is not Kind.ALONE and not (self._is_light and each.is_heavy)]
-        if self._ignored:
-            entries = [each for each in entries if not self._is_ignored(each)]
+        if self._sight.ignored:
+            entries = [each for each in entries if not baseline.is_ignored(each)]
         memories = [found for each in entries if each.kind in (Kind.TENSOR, Kind.ARRAY)
                     if (found := self._memory(each))]
         changes = [[self.path(each), changed] for each in entries if (changed := self._changes(each))]
@@ -76,9 +74,6 @@ class Capture:
         """Returns the objects that the capture has met, each with its entry of the baseline or None."""
         return [*((entry.get(), entry) for entry in self._occupied if entry.kind is Kind.OBJECT),
                 *((value, None) for _, value in self._seen.values())]
-
-    def _is_ignored(self, entry: Optional[Entry]) -> bool:
-        return bool(entry and (entry.identity in self._ignored or self._is_ignored(entry.parent)))
 
     def path(self, entry: Entry) -> int:
         number = self._path_numbers.get(id(entry))
@@ -104,7 +99,7 @@ class Capture:
         if value is ABSENT:
             return None
         if entry.kind is Kind.ARRAY:
-            if not is_watched(value) or not self._fits(value.nbytes):
+            if not memory.is_watched(value) or not self._fits(value.nbytes):
                 return None
             key, data, before = id(value), memory.array_bytes(value), entry.mark
         else:
@@ -157,11 +152,11 @@ class Capture:
             found["items"] = self._items(value, None)
         if type(value) in rules.CONTAINERS:
             return
-        named = fields.read(value)
+        named = self._sight.fields(value)
         if (named or entry.fields.held) and not (entry.fields.has_values(named.values())
                                                  and entry.fields.keys == list(named)):
             changed = self._fields(named, entry)
-            if changed:
+            if changed and not self._sight.is_setup(value, KEEP in changed.values()):
                 found["fields"] = changed
 
     def _fields(self, named: Dict[str, Any], entry: Optional[Entry]) -> Dict[str, Any]:
@@ -247,7 +242,7 @@ class Capture:
             return ["base", self.path(entry)]
         if id(value) in self._seen:
             return self._seen[id(value)][0]
-        how = Kind.ALONE if id(value) in self._ignored else kind_of(kind)
+        how = self._sight.kind(value, True)
         if how is Kind.VALUE:
             return ["value", name_class(kind), self.node(rules.value_row(kind).split(value))]
         if kind is tuple:

@@ -3,7 +3,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
 Value = TypeVar("Value")
 
-is_used = False  # Without `onward torchrun` both functions hold on to nothing.
+is_used = False  # Without `onward torchrun` or a trainer both functions hold on to nothing.
 kept: List[Any] = []
 kept_by_calls: List[Tuple[Callable[[], Any], Callable[[Any], Any]]] = []
 ignored: Dict[int, Any] = {}

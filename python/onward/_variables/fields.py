@@ -1,16 +1,61 @@
-"""Reads and writes the named parts of any object, without calling the object's own code."""
+"""Reads and writes the fields and the items of any object, without calling the object's own code."""
+import collections
 import functools
 import sys
 from types import FunctionType, MethodType, ModuleType
-from typing import Any, Dict
+from typing import Any, Dict, Iterable, List, Optional
 
 import torch
 
 from .ownership import is_own_file, is_own_module
-from .rules import slot_descriptors
+from .rules import CONTAINERS, SCALARS, slot_descriptors
 
 ABSENT: Any = type("Absent", (), {})()  # in place of a value that does not exist, or cannot be made
 _CELL = "closure of "
+_ADDRESS = 1 << 32  # A larger key is probably the id() of an object.
+
+
+def is_name(key: Any) -> bool:
+    """Whether a key is the same in another process."""
+    return type(key) in SCALARS and not (type(key) is int and key > _ADDRESS)
+
+
+def is_flat(values: Iterable[Any]) -> bool:
+    return SCALARS.issuperset(map(type, values))
+
+
+def base_of_map(kind: type) -> Any:
+    return collections.OrderedDict if issubclass(kind, collections.OrderedDict) else dict
+
+
+def items_of(value: Any) -> Any:
+    """Returns the values of a container in their order, or None for another object."""
+    kind = type(value)
+    if issubclass(kind, dict):
+        return base_of_map(kind).values(value)
+    base: Any
+    for base in (list, tuple, collections.deque):
+        if issubclass(kind, base):
+            return value if kind is base else list(base.__iter__(value))
+    return None
+
+
+def keys_of(value: Any) -> Any:
+    return base_of_map(type(value)).keys(value)
+
+
+def fill(container: Any, values: List[Any], keys: Optional[List[Any]] = None) -> None:
+    base: Any = next(
+        each for each in (collections.OrderedDict, *CONTAINERS) if isinstance(container, each)
+    )
+    if base in (tuple, frozenset):
+        return
+    base.clear(container)
+    if keys is None:
+        (base.update if base is set else base.extend)(container, values)
+    for key, value in zip(keys or (), values):
+        if key is not ABSENT and value is not ABSENT:
+            base.__setitem__(container, key, value)
 
 
 def _public(names: Any) -> Dict[str, Any]:

@@ -6,6 +6,9 @@ from typing import Any, Optional, Tuple
 
 import torch
 
+from .._torch import torch_private
+from .._values.copies import are_equal
+
 Geometry = Tuple[int, int, Any, Any, Any]  # storage, offset, shape, strides, type
 _ROW = 1023  # An odd length notices that all signs have flipped.
 
@@ -64,3 +67,23 @@ def sums(data: Any) -> Any:
 def checksum(data: Any) -> str:
     summed = sums(data).cpu()
     return hashlib.blake2b(as_buffer(summed), digest_size=16).hexdigest()
+
+
+def is_watched(array: Any) -> bool:
+    """An array that cannot be written, or whose bytes are a file's, is no state."""
+    base = array
+    while hasattr(base, "base") and base.base is not None:
+        base = base.base
+    return is_copyable(array) and array.flags.writeable and type(base).__name__ != "mmap"
+
+
+def count_changes(tensor: Any) -> int:
+    """A tensor of torch.inference_mode() has no count."""
+    return 0 if tensor.is_inference() else torch_private.version(tensor)
+
+
+def have_same_bits(tensor: Any, copy: Any) -> bool:
+    if (tensor.shape, tensor.dtype) != (copy.shape, copy.dtype):
+        return False
+    tensor = tensor.detach().to(copy.device)
+    return bool(torch.equal(tensor, copy) or are_equal(tensor, copy))  # The second call is for NaNs.

@@ -13,8 +13,8 @@ import torch
 
 from .._torch import torch_private
 from . import fields, memory, rules
-from .baseline import Baseline, Contents, Entry, has_members, is_name, items_of, keys_of
-from .fields import ABSENT
+from .baseline import Baseline, Contents, Entry, has_members
+from .fields import ABSENT, is_name, items_of, keys_of
 from .rules import Kind, find_class, kind_of, name_class
 
 _BASES: Any = (collections.OrderedDict, collections.defaultdict, *rules.CONTAINERS, SimpleNamespace, object)
@@ -38,20 +38,6 @@ def _make(kind: Any) -> Any:
         return next(each for each in _BASES if issubclass(kind, each)).__new__(kind)
     except TypeError:  # A class of C needs its own constructor.
         return ABSENT
-
-
-def _fill(container: Any, values: List[Any], keys: Optional[List[Any]] = None) -> None:
-    base: Any = next(
-        each for each in (collections.OrderedDict, *rules.CONTAINERS) if isinstance(container, each)
-    )
-    if base in (tuple, frozenset):
-        return
-    base.clear(container)
-    if keys is None:
-        (base.update if base is set else base.extend)(container, values)
-    for key, value in zip(keys or (), values):
-        if key is not ABSENT and value is not ABSENT:
-            base.__setitem__(container, key, value)
 
 
 class Restore:
@@ -83,9 +69,10 @@ class Restore:
         return str(key) if parent is None or self._tree["paths"][parent][0] is None else \
             f"{self.name(parent)}.{key}"
 
-    def load_memories(self) -> None:
+    def load_memories(self, is_strict: bool = True) -> None:
+        """Unless `is_strict`, this process may lack a variable, as one that only the main process makes."""
         for path, blob in self._tree["memories"]:
-            if self._entries[path] is None and self._blob(blob).numel() > 0:
+            if is_strict and self._entries[path] is None and self._blob(blob).numel() > 0:
                 raise Mismatch(f"{self.name(path)} was a tensor or array in the first start, and is none now")
             if self.base(path) is not ABSENT:
                 self.load_memory(path, self._blob(blob))
@@ -114,8 +101,11 @@ class Restore:
                 found[path] = checksum
         return found
 
-    def load_objects(self, scopes: Dict[str, Dict[str, Any]]) -> None:
-        """Changes the dictionaries of `scopes`, too. A second call loads the same again."""
+    def load_objects(self, scopes: Dict[str, Dict[str, Any]], goes_back: bool = False) -> None:
+        """Changes the dictionaries of `scopes`, too. A second call loads the same again.
+
+        With `goes_back`, a light capture also resets the light objects that it has found unchanged.
+        """
         self._made.clear()
         self._claimed.clear()
         changes = {id(self._entries[path]): found for path, found in self._tree["changes"]}
@@ -125,7 +115,8 @@ class Restore:
                 continue
             found = changes.get(id(entry))
             value = entry.get()
-            if value is ABSENT or not (found or not self._tree["is_light"]):
+            is_covered = found or not self._tree["is_light"] or goes_back and not entry.is_heavy
+            if value is ABSENT or not is_covered or self._baseline.is_ignored(entry):
                 continue
             if found and "state" in found and entry.kind is Kind.CALLS:
                 rules.calls_row(type(value)).put(value, self.value(found["state"]))
@@ -145,11 +136,11 @@ class Restore:
         elif before and not before.has_values(items_of(value)):  # The repeated steps have changed it.
             held = [_resolve(each, ABSENT) for each in before.held]
             if not any(each is ABSENT for each in held):
-                _fill(value, held, before.keys if isinstance(value, dict) else None)
+                fields.fill(value, held, before.keys if isinstance(value, dict) else None)
         elif isinstance(value, set) and not has_members(entry, value) and all(map(is_name, entry.mark)):
-            _fill(value, list(entry.mark))
+            fields.fill(value, list(entry.mark))
         if type(value) not in rules.CONTAINERS:
-            named = fields.read(value)
+            named = self._baseline.sight.fields(value)
             if "fields" in found or not entry.fields.has_values(named.values()):
                 self._load_fields(value, named, found.get("fields", {}), entry)
 
@@ -171,7 +162,10 @@ class Restore:
         if memory.is_wrapper(value) and nodes.get("grad") is not None and offered.get("grad") is None:
             offered["grad"] = torch.zeros_like(value)
         wanted = self._field_values(offered, nodes, entry)
-        present = dict(fields.read(value))
+        sight = self._baseline.sight
+        present = dict(sight.fields(value) if entry else fields.read(value))
+        wanted.update({name: each for name, each in present.items() if nodes.get(name) in (None, [])
+                       and sight.is_handle(each) and not self._baseline.find(each)})
         for name in nodes if is_made else ():
             wanted.setdefault(name, None)
         for name in present.keys() - wanted.keys():
@@ -197,9 +191,9 @@ class Restore:
         if node[0] == "set":
             members = [self.value(each) for each in node[1]]
             if not any(each is ABSENT for each in members):
-                _fill(container, members)
+                fields.fill(container, members)
         elif node[0] != "map":
-            _fill(container, self._item_values(donor, node))
+            fields.fill(container, self._item_values(donor, node))
         else:
             self._load_map(container, donor if isinstance(donor, dict) else {}, node[1], before)
 
@@ -219,7 +213,7 @@ class Restore:
             here = present.get(key, ABSENT)
             keys.append(key)
             values.append(self.value(nodes[0], here) if nodes else _resolve(old.get(key, ABSENT), here))
-        _fill(container, values, keys)
+        fields.fill(container, values, keys)
 
     def _claim(self, live: Any, name: str) -> bool:
         """Whether an object of this process can stand for a new object of the capture."""

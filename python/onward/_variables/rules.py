@@ -165,6 +165,14 @@ _ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeTyp
                 types.MethodWrapperType, property, memoryview, BaseException, random.SystemRandom,
                 weakref.ref, *weakref.ProxyTypes, type(...), type(NotImplemented), type({}.keys()),
                 type({}.values()), type({}.items()), type(functools.lru_cache(len)))
+# A trainer keeps the state of these itself, or makes them anew. So it does with their subclasses.
+_OF_TRAINERS = tuple(name + "." for name in """
+    accelerate bitsandbytes.functional torch.distributed transformers.training_args
+    transformers.trainer.Trainer transformers.trainer_callback.CallbackHandler
+    transformers.trainer_callback.TrainerControl transformers.trainer_callback.TrainerState""".split() + [
+    f"{package}.{module}" for package in ("lightning.pytorch", "pytorch_lightning", "lightning.fabric",
+                                          "lightning_fabric")
+    for module in "accelerators core.optimizer loggers loops plugins profilers strategies trainer".split()])
 CONTAINERS = (dict, list, tuple, collections.deque, set, frozenset)
 _WALKED = (*CONTAINERS, types.FunctionType, types.MethodType, functools.partial, staticmethod, classmethod)
 
@@ -203,6 +211,25 @@ def _is_alone(kind: type) -> bool:
                "pytorch_lightning.")
     return issubclass(kind, _ALONE_TYPES) or next(names).startswith(_ALONE) or \
         any(name.startswith(_ALONE) and name.startswith(handles) for name in names)
+
+
+@_cached
+def is_trainer_part(kind: type) -> bool:
+    return not issubclass(kind, torch.nn.Module) and any(
+        f"{each.__module__}.{each.__name__}.".startswith(_OF_TRAINERS) for each in kind.__mro__)
+
+
+@_cached
+def is_process_bound(kind: type) -> bool:
+    """Only some workers of a trainer have such an object, although onward can copy it."""
+    return _inherits(kind, "tqdm") or issubclass(kind, io.IOBase) and not hasattr(kind, "getvalue")
+
+
+@_cached
+def is_kept_apart(kind: type) -> bool:
+    """Data, optimizers and metrics, which a step's watch leaves out."""
+    return any(each.__name__ in ("Dataset", "DataLoader", "Sampler", "Optimizer", "LRScheduler", "Metric")
+               and each.__module__.startswith("torch") for each in kind.__mro__)
 
 
 def _inherits(kind: type, name: str) -> bool:

@@ -34,7 +34,7 @@ def _translate(strategy: Any) -> OnwardStrategy:
     is_known = type(strategy) is kinds.DDPStrategy \
         or type(strategy) is kinds.ModelParallelStrategy and strategy._tensor_parallel_size == 1
     refusals.refuse({strategy if isinstance(strategy, str) else type(strategy).__name__: not is_known},
-                    "DDP or FSDP, or `onward gang'")
+                    "DDP or FSDP")
     return OnwardStrategy()
 
 

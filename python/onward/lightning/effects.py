@@ -12,8 +12,10 @@ import torch
 import torchmetrics
 
 from .._ranks.world import world
+from .._torch import torch_private
 from ..trainers.attributes import replaced
 from ..trainers.changes import Changes, is_same, merge, merge_parts
+from ..trainers.session import Session
 from . import metrics
 from .private import pl
 
@@ -23,7 +25,8 @@ Record = Dict[str, Any]
 @functools.lru_cache(maxsize=None)
 def own_attributes() -> FrozenSet[str]:
     """The attributes that Lightning itself gives a module."""
-    return frozenset((*vars(pl.LightningModule()), "log", "_hparams", "_hparams_initial", "_hparams_name"))
+    return frozenset((*vars(pl.LightningModule()), "log", "_hparams_initial", "_hparams_name")) \
+        - {*torch_private.MODULE_TABLES}
 
 
 def reduce_logged(values: List[Any], reduction: Any, shares: List[float]) -> Any:
@@ -40,21 +43,16 @@ def reduce_logged(values: List[Any], reduction: Any, shares: List[float]) -> Any
 class Effects:
     """Of the steps of one module."""
 
-    def __init__(self, module: pl.LightningModule) -> None:
+    def __init__(self, module: pl.LightningModule, session: Session) -> None:
         self._module, self.metrics = module, metrics.find(module)
-        self.changes = Changes(module, own_attributes())
-        self._start: Dict[str, Any] = {}
-
-    def begin(self) -> None:
-        """Is called before the parts of a batch."""
-        self._start = self.changes.begin()
+        self.changes = Changes(module, own_attributes(), lambda: session)
 
     @contextlib.contextmanager
     def recording(self, piece: Any, records_metrics: bool = True) -> Iterator[Record]:
         """The step runs within this. The record is complete afterwards."""
         recorded = self.metrics if records_metrics else {}
         with contextlib.ExitStack() as stack:
-            record = stack.enter_context(self.changes.recording(self._start))
+            record = stack.enter_context(self.changes.recording())
             record["logs"] = []
             if world.size:
                 record["items"] = next(pl.utilities.data._extract_batch_size(piece), None) or 1

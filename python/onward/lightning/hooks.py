@@ -11,11 +11,14 @@ from .._ranks import exchange
 from .._ranks.world import world
 from .._values import copies, cutting
 from ..trainers.attributes import replaced
+from ..trainers.beginnings import Answer, Beginnings
+from ..trainers.session import Session
 from . import metrics, rank_loaders, refusals
 from .effects import Effects, reduce_logged
-from .private import is_of_lightning, is_overridden, pl
+from .private import is_of_lightning, is_overridden, pl, rank_zero_only
 
 _EPOCH_ENDS = ("on_train_epoch_end", "on_validation_epoch_end", "on_test_epoch_end")
+_BEGINNINGS = ("on_fit_start", "on_train_start")
 PLAYED = ("on_validation_batch_end", "on_test_batch_end")  # Each rank calls these of the module itself.
 _CAREFUL_BATCHES = 4
 
@@ -43,9 +46,12 @@ def _reads(owner: Any, name: str, place: int) -> bool:
 class Hooks:
     """During one fit(), validate() or test(). transfer(batch) moves a batch to the device."""
 
-    def __init__(self, effects: Effects, transfer: Callable[[Any], Any], warn: Callable[[str], None],
-                 stack: contextlib.ExitStack) -> None:
-        self._effects, self._transfer, self._warn, call = effects, transfer, warn, pl.trainer.call
+    def __init__(self, trainer: pl.Trainer, effects: Effects, transfer: Callable[[Any], Any],
+                 session: Session, stack: contextlib.ExitStack) -> None:
+        self._effects, self._transfer, self._warn, call = effects, transfer, session.warn, pl.trainer.call
+        self._beginnings = Beginnings(session, [
+            each for each in (trainer.lightning_module, *trainer.callbacks) if trainer.state.fn == "fit"
+            and not all(is_of_lightning(getattr(type(each), name).__module__) for name in _BEGINNINGS)])
         stack.enter_context(replaced(call, **{
             name: functools.partial(method, getattr(call, name)) for name, method in (
                 ("_call_lightning_module_hook", self._of_module), ("_call_callback_hooks", self._of_callback),
@@ -55,6 +61,8 @@ class Hooks:
         run, module = functools.partial(call, trainer, name, **options), trainer.lightning_module
         if name == "on_before_batch_transfer" and is_unloaded(arguments[0]):
             return arguments[0]
+        if name in _BEGINNINGS and is_overridden(name, module):
+            return self._begin(module, run)
         if not world.size or name in PLAYED:
             return None if world.size else run(*arguments)
         if name in _EPOCH_ENDS and is_overridden(name, module):
@@ -63,7 +71,22 @@ class Hooks:
 
     def _of_callback(self, call: Any, trainer: pl.Trainer, name: str, *arguments: Any, **options: Any) -> Any:
         run = functools.partial(call, trainer, name, **options)
+        if name in _BEGINNINGS:
+            with contextlib.ExitStack() as stack:
+                for each in (each for each in trainer.callbacks if is_overridden(name, each, pl.Callback)):
+                    stack.enter_context(replaced(each, **{
+                        name: functools.partial(self._begin, each, getattr(each, name))}))
+                return run(*arguments)
+        if name in ("on_train_batch_start", "on_train_batch_end", *_EPOCH_ENDS, "on_train_end"):
+            self._beginnings.follow_role()
         return self._with_batch(run, name, trainer.callbacks if world.size else [], 2, list(arguments))
+
+    def _begin(self, owner: Any, hook: Callable[..., Any], *arguments: Any) -> Any:
+        def call() -> Any:
+            with replaced(rank_zero_only, rank=Answer(rank_zero_only.rank)):
+                return hook(*arguments)
+
+        return self._beginnings.call(owner, call)
 
     def _with_batch(self, run: Any, name: str, owners: List[Any], first: int, arguments: List[Any]) -> Any:
         """A hook around a batch gets that of rank 0, if it looks at it."""
@@ -91,7 +114,7 @@ class Hooks:
     def _lead(self, module: pl.LightningModule, run: Callable[[], Any]) -> Any:
         """The end of an epoch may gather what each rank has appended or counted."""
         changes, found, log = self._effects.changes, self._effects.metrics.values(), module.log
-        start = changes.begin()
+        changes.begin()
         states = copies.clone([metrics.dump(each) for each in found]) if changes.ranks_differ else []
 
         def log_of_all(name: str, value: Any, *arguments: Any, **options: Any) -> None:
@@ -108,7 +131,7 @@ class Hooks:
                 stack.enter_context(replaced(pl.utilities.rank_zero_only, rank=1))
                 for each, state in zip(found, states):
                     stack.enter_context(replaced(each, **copies.clone(state)))
-                stack.enter_context(changes.recording(start))
+                stack.enter_context(changes.recording())
                 run()
 
         with replaced(module, log=_Picklable(log_of_all, log)):

@@ -29,13 +29,15 @@ OF_TRAINER = {
     "strategy": "_optimizers _root_device"}
 OF_PACKAGE = {
     "callbacks.ModelCheckpoint": "file_exists _link_checkpoint _last_time_checked",
+    "callbacks.Timer": "_start_time _end_time",
     "loggers.CSVLogger": "_version _experiment _fs _root_dir _save_dir",
     "loggers.TensorBoardLogger": "_version _root_dir",
     "loggers.MLFlowLogger": "_run_id _tracking_uri _mlflow_client _initialized",
     "loggers.WandbLogger": "_wandb_init _id _save_dir",
     "strategies.FSDPStrategy": "_activation_checkpointing_kwargs",
     "strategies.ModelParallelStrategy": "_tensor_parallel_size",
-    "trainer.call": "_call_lightning_module_hook _call_lightning_datamodule_hook _call_callback_hooks",
+    "trainer.call": "_call_lightning_module_hook _call_lightning_datamodule_hook _call_callback_hooks "
+                    "_call_setup_hook",
     "trainer.connectors.accelerator_connector": "_AcceleratorConnector",
     "trainer.connectors.data_connector": "_get_distributed_sampler _update_dataloader _set_sampler_epoch "
                                          "_is_dataloader_shuffled",

@@ -8,6 +8,7 @@ from typing import Any, Dict, List
 import torch
 
 from ..trainers import attributes
+from ..trainers.variables import Owners
 from . import metrics
 from .effects import own_attributes
 from .private import pl
@@ -17,7 +18,7 @@ _OF_CONNECTOR = ("_progress_bar_metrics", "_logged_metrics", "_callback_metrics"
 _LOG_OPTIONS = ("fx", "name", "prog_bar", "logger", "on_step", "on_epoch", "enable_graph",
                 "add_dataloader_idx", "metric_attribute")
 _OF_RESULT = ("value", "cumulated_batch_size", "has_reset", "_forward_cache", "_computed", "_update_count")
-_OF_PROCESS = ("_last_time_checked",)  # a time of this host's clock
+_OF_PROCESS = ("_last_time_checked", "_start_time", "_end_time")  # times of this host's clock
 
 
 class Progress:
@@ -37,6 +38,14 @@ class Progress:
     def _callbacks(self) -> List[Any]:
         return [each for each in self._trainer.callbacks if not isinstance(each, pl.callbacks.ProgressBar)]
 
+    def list_owners(self) -> Owners:
+        """Where the search for the variables begins."""
+        trainer = self._trainer
+        return {"module": (trainer.lightning_module, own_attributes()),
+                "datamodule": (trainer.datamodule, ("trainer",)),
+                **{f"callback {number}": (each, _OF_PROCESS)
+                   for number, each in enumerate(self._callbacks())}}
+
     def _counters(self) -> Dict[Any, Any]:
         return {self._trainer: ("should_stop", "accumulate_grad_batches"),
                 self._trainer._logger_connector: _OF_CONNECTOR, self._loop: ("_batches_that_stepped",),
@@ -49,17 +58,15 @@ class Progress:
                 "counters": [{name: getattr(owner, name) for name in names}
                              for owner, names in self._counters().items()],
                 "steps": self._steps.state_dict(),
-                "module": attributes.dump(module, own_attributes()),
-                "callbacks": [attributes.dump(each, _OF_PROCESS) for each in self._callbacks()],
                 "metrics": {name: metrics.dump(each) for name, each in metrics.find(module).items()},
                 "results": [_dump_result(each) for each in self._loop._results.values()]}
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         module = self._trainer.lightning_module
-        attributes.load(module, state["module"])
+        attributes.load(module, state.get("module", {}))  # onward 0.4 has kept no other variables.
         if "steps" in state:  # onward 0.3 has not kept it.
             self._steps.load_state_dict(state["steps"])
-        for callback, each in zip(self._callbacks(), state["callbacks"]):
+        for callback, each in zip(self._callbacks(), state.get("callbacks", ())):
             attributes.load(callback, each)
         for owner, each in zip(self._stateful(), state["objects"]):
             if each:
@@ -92,4 +99,4 @@ def _dump_result(result: Any) -> Dict[str, Any]:
     options = {name: getattr(meta, name) for name in _LOG_OPTIONS}
     options.update(reduce_fx=meta.reduce_fx.__name__, rank_zero_only=meta.sync.rank_zero_only)
     return {"options": options, "values": {name: value for name, value in vars(result).items()
-                                           if name in _OF_RESULT and attributes.is_plain(value)}}
+                                           if name in _OF_RESULT and not isinstance(value, torch.nn.Module)}}

@@ -4,7 +4,6 @@ from typing import Any, Callable, Dict, List, Mapping, Optional
 
 import torch
 
-from .._data.ranks import is_sharded
 from .._ranks.world import world
 from .._steps.parts import Weight
 from .._values import cutting
@@ -37,7 +36,7 @@ class SharedSteps:
 
     def __init__(self, trainer: pl.Trainer, session: Session, weight: Weight) -> None:
         self._trainer, self._module, self._session = trainer, trainer.lightning_module, session
-        self._task, self._weight, self.effects = session.task, weight, Effects(self._module)
+        self._task, self._weight, self.effects = session.task, weight, Effects(self._module, session)
         self._is_sharded = bool(fsdp.Shards.of(self._module))
         self.held: Dict[str, Gradients] = {}  # Sharded gradients outlive task.split() only if they are kept.
         self._gradients: Gradients = []  # from training_step() to backward()
@@ -50,12 +49,11 @@ class SharedSteps:
             is_overridden(hook, each) for hook in _TRANSFER_HOOKS for each in owners)
 
     def state_dict(self) -> Dict[str, Any]:
-        return {"way": self._way, "shares_validation": self._shares_validation,
-                "changes": self.effects.changes.state_dict() if world.size else None}
+        return {"way": self._way, "shares_validation": self._shares_validation}
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         self._way, self._shares_validation = state["way"], state["shares_validation"]
-        if state["changes"]:
+        if state.get("changes"):
             self.effects.changes.load_state_dict(state["changes"])
 
     def take(self, batch: Any) -> Any:
@@ -90,11 +88,10 @@ class SharedSteps:
     def train(self, batch: Any, run: Callable[[Any], Any]) -> Any:
         """run(piece) is the inherited training_step()."""
         session = self._session
-        self.effects.begin()
         if world.size:
-            loader = self._trainer.train_dataloader
-            session.tell_ranks("Lightning's Trainer", None if is_sharded(loader) else batch)
-        else:
+            session.begin_ranks("Lightning's Trainer", batch)
+        self.effects.changes.begin("training")
+        if not world.size:
             self._way = self._way or session.once(lambda: self._choose_way(batch, run))
             if self._way == "items" and self._unloaded is not None and batch is not self._unloaded:
                 batch, self._unloaded.is_whole = self._unloaded, False
@@ -226,7 +223,7 @@ class SharedSteps:
     def evaluate(self, run: Callable[..., Any], stage: str, batch: Any, *rest: Any) -> Any:
         """run(batch, *rest) is the inherited step of the stage "validation" or "test"."""
         trainer, effects, loop = self._trainer, self.effects, self._evaluation_loop()
-        effects.begin()
+        effects.changes.begin("evaluation")
         if world.size:
             return self._evaluate_ranks(run, stage, rank_loaders.as_one(batch), *rest)
         if trainer.sanity_checking or not self._shares_validation or not loop._is_sequential:

@@ -4,18 +4,19 @@ import functools
 import os
 import signal
 import sys
-from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional
+from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Tuple
 
 import torch
 
 from .._ranks import distributed
 from .._ranks.world import Rank, choose_size, world
 from .._steps.parts import Weight
-from ..trainers import finished, process, sharding
+from ..trainers import process, sharding
 from ..trainers.attributes import find_helpers, replaced
 from ..trainers.gathering import once_whole
 from ..trainers.lookahead import Lookahead
 from ..trainers.session import Session
+from ..trainers.variables import Variables
 from . import fsdp, hooks, private, rank_loaders, refusals, writing
 from .fetching import Fetcher, Unread
 from .private import fabric, is_of_lightning, is_overridden, pl, rank_zero_only
@@ -118,7 +119,8 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
             refusals.check_optimizers(trainer)
         self._installed.enter_context(self._session.in_trainer())
         self._steps = SharedSteps(trainer, self._session, self._weight)
-        hooks.Hooks(self._steps.effects, self._steps.transfer, self._session.warn, self._installed)
+        self._loaders: Dict[str, Tuple[int, List[Any]]] = {}  # by stage, with the epoch of their making
+        hooks.Hooks(trainer, self._steps.effects, self._steps.transfer, self._session, self._installed)
         self._writing = writing.Writing(trainer, self._session)
         self._installed.enter_context(self._writing.installed())
         if is_fit and self._session.is_arriving:  # The task is ahead of the user's own checkpoint.
@@ -176,11 +178,13 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def _begin_fit(self) -> None:
         session, loop, module = self._session, self._trainer.fit_loop, self.lightning_module
         progress, run = Progress(self._trainer, self._writing, self._steps), loop.run
+        session.task.step_loop.variables = Variables(progress.list_owners(), self._steps.effects.changes,
+                                                     self._list_kept, session.warn)
         epochs = session.begin_training(progress)
 
         def fit() -> None:
             if epochs is None:
-                progress.load_state_dict(finished.load(session.trainings, module, progress.state_dict()))
+                progress.load_state_dict(session.load_result(module, progress.state_dict()))
                 return
             if session.is_arriving:
                 progress.rewind_epoch()
@@ -205,24 +209,40 @@ class OnwardStrategy(pl.strategies.SingleDeviceStrategy):
     def process_dataloader(self, dataloader: Any) -> Any:
         if self._trainer.predicting:
             return dataloader
+        self._note_loader(dataloader)
         if self.ranks:
             dataloader = self._sharding.wrap(dataloader, lambda: self._session.own_ranks())
         if self._trainer.training:
             return Unread(dataloader)
         return dataloader if self.ranks else Lookahead(dataloader)
 
+    def _note_loader(self, loader: Any) -> None:
+        """Lightning takes the loaders of a stage one after the other, whenever it asks for new ones."""
+        trainer, variables = self._trainer, self._session.task.step_loop.variables
+        stage = "training" if trainer.training else "evaluation"
+        epoch, loaders = self._loaders.get(stage, (-1, []))
+        loaders = [*(loaders if epoch == trainer.current_epoch else ()), getattr(loader, "loader", loader)]
+        self._loaders[stage] = trainer.current_epoch, loaders
+        self._steps.effects.changes.data = [getattr(each, "dataset", each)
+                                            for _, some in self._loaders.values() for each in some]
+        if variables and trainer.state.fn == "fit":
+            variables.add_data(f"{stage} {len(loaders)}", loaders[-1])
+
     def batch_to_device(self, batch: Any, *arguments: Any, **options: Any) -> Any:
         return batch if hooks.is_unloaded(batch) else super().batch_to_device(batch, *arguments, **options)
 
+    def _list_kept(self) -> Dict[str, Any]:
+        module, scaler = self.lightning_module, getattr(self.precision_plugin, "scaler", None)
+        return {"model": self._shards.model if self._shards else module, "optimizers": list(self.optimizers),
+                **({"scaler": scaler} if scaler else {}),
+                **({"held": self._steps.held} if self._shards else {}),
+                "schedulers": [each.scheduler for each in self.lr_scheduler_configs],
+                "helpers": find_helpers([module, *self._trainer.callbacks], module)}
+
     def _run_epoch(self, run: Callable[[Any], None], epochs: Iterator[int], own_fetcher: Any) -> None:
-        trainer, module, task = self._trainer, self.lightning_module, self._session.task
-        scaler = getattr(self.precision_plugin, "scaler", None)
-        task.keep(model=self._shards.model if self._shards else module, optimizers=list(self.optimizers),
-                  **({"scaler": scaler} if scaler else {}),
-                  **({"held": self._steps.held} if self._shards else {}),
-                  schedulers=[each.scheduler for each in self.lr_scheduler_configs],
-                  helpers=find_helpers([module, *trainer.callbacks], module))
-        self._session.share_generators()
+        trainer, task = self._trainer, self._session.task
+        task.keep(**self._list_kept())
+        self._session.begin_pass()
         fetcher = Fetcher(own_fetcher, trainer.fit_loop.epoch_loop.batch_progress, task, self._begin_step)
         with contextlib.closing(fetcher):
             run(fetcher)

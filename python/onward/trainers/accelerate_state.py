@@ -38,6 +38,15 @@ def _override(state: Any, name: str, answer: Any) -> None:
     setattr(state, name, property(get, lambda self, value: vars(self).update({name: value})))
 
 
+def _answer_type(own: Any) -> Any:
+    """TRL asks outside of a part. Unless it hears of several GPUs, it loads the whole model onto this one."""
+    kinds = sys.modules["accelerate"].DistributedType
+    if world.gather:
+        return kinds.MULTI_CPU
+    is_of_trl = sys._getframe(2).f_globals.get("__name__", "").startswith("trl.")
+    return kinds.MULTI_GPU if is_of_trl and _has_ranks() and torch.cuda.is_available() else own
+
+
 def _reading_as_one(method: Any) -> Any:
     """DataLoaderDispatcher asks for the number of processes at each batch."""
     def read(self: Any) -> Iterator[Any]:
@@ -60,8 +69,7 @@ def install() -> None:
         _override(state, "num_processes", lambda own: world.size if _has_ranks() else own)
         for name in "process_index", "local_process_index":
             _override(state, name, lambda own: own if _alone and world.played is None else world.rank())
-    _override(partial, "distributed_type",
-              lambda own: accelerate.DistributedType.MULTI_CPU if world.gather else own)
+    _override(partial, "distributed_type", _answer_type)
     partial.__init__ = _first_time_alone(partial.__init__)
     dispatcher.__iter__ = _reading_as_one(dispatcher.__iter__)
     dispatcher.__len__ = _as_one_process()(dispatcher.__len__)

@@ -1,35 +1,12 @@
-"""Reads and replaces attributes of a trainer's objects, which keep much of their state in plain ones."""
-import collections
+"""Finds and replaces attributes of a trainer's objects."""
 import contextlib
 import types
-from typing import Any, Container, Dict, Iterable, Iterator, List
+from typing import Any, Dict, Iterable, Iterator, List
 
-import numpy
 import torch
 
-from .._ranks.deferred import Deferred
 from .._values import seeds
 from .._values.kept import has_state_dict
-
-DICTS = (dict, collections.defaultdict, collections.OrderedDict)
-_SCALARS = (type(None), bool, int, float, str, Deferred)
-
-
-def is_plain(value: Any) -> bool:
-    """Whether it consists of numbers, texts and tensors alone."""
-    if type(value) in (list, tuple):
-        return all(map(is_plain, value))
-    if type(value) in DICTS:
-        return all(map(is_plain, value)) and all(map(is_plain, value.values()))
-    if isinstance(value, (numpy.ndarray, numpy.generic)):
-        return value.dtype.kind in "biuf"
-    return type(value) in _SCALARS or type(value) is torch.Tensor
-
-
-def dump(owner: Any, left_out: Container[str] = ()) -> Dict[str, Any]:
-    """The plain attributes of an object."""
-    return {name: value for name, value in getattr(owner, "__dict__", {}).items()
-            if name not in left_out and is_plain(value)}
 
 
 def assign(holder: Dict[Any, Any], key: Any, value: Any) -> None:
@@ -49,7 +26,7 @@ def assign(holder: Dict[Any, Any], key: Any, value: Any) -> None:
 
 
 def load(owner: Any, state: Dict[str, Any]) -> None:
-    """The reverse of dump()."""
+    """Sets some attributes."""
     for name, value in state.items():
         assign(vars(owner), name, value)
 

@@ -1,68 +1,39 @@
-"""Records what a step does to the attributes of a trainer or a module, so that every worker can do it.
+"""Records what a step does to a program's variables, so that every worker can do it.
 
-The step itself is undone, and so leaves no trace. Only attributes of numbers, texts and tensors count. Any
-other object that a step makes is a cache of its worker.
+The step itself is undone, and so leaves no trace. Only data count. Any other object that a step makes,
+such as a handle or an activation, is a cache of its worker.
+
+Each step watches the trainer or the module, the user's layers, and all that earlier steps have changed. With
+ranks, steps 1, 2, 3, 5, 9 and so on are *thorough*: they also watch all else that the script's modules reach.
 """
+import collections
 import contextlib
 import copy
-from typing import Any, Callable, Container, Dict, Iterator, List, Mapping, Tuple
+import operator
+import sys
+from typing import Any, Callable, Container, Dict, Iterator, List, Mapping, Optional, Set, Tuple
 
-import numpy
 import torch
 
-from .._ranks.world import Rank, world
-from .._values.copies import are_equal
-from . import attributes
+from .._ranks.world import FRAMEWORKS, Rank, world
+from .._values import copies, seeds
+from .._variables import watch
+from .._variables.fields import ABSENT
+from .._variables.ownership import own_modules
+from .._variables.rules import SCALARS
+from .._variables.sight import StepSight, package_of
+from .._variables.watch import CONTENTS, Note, Path, Watch
+from .session import Session
 
 Record = Dict[str, Any]  # has "appended" and "changed", each a dict by Path
-Path = Tuple[Any, ...]  # an attribute, and keys within it
-_SMALL_TENSOR, _SMALL_DICT = 1 << 16, 256  # larger ones are taken for constants
-_TRACKED = (type(None), int, float, str, list, tuple, dict, torch.Tensor, numpy.ndarray, numpy.generic)
-_MISSING = object()
-
-
-def _is_small_dict(value: Any) -> bool:
-    return type(value) in attributes.DICTS and len(value) <= _SMALL_DICT
-
-
-def _copy(value: Any, clones: bool = True) -> Any:
-    if _is_small_dict(value):
-        same_kind = copy.copy(value)
-        same_kind.update({key: _copy(each, clones) for key, each in value.items()})
-        return same_kind
-    if clones and type(value) is torch.Tensor and value.numel() <= _SMALL_TENSOR and not value.requires_grad:
-        return value.clone()
-    return list(value) if type(value) is list else value
+_MODULE = "module "  # begins the path of a global variable
+_REMOVED = "\0removed"  # stands for ABSENT in what is sent or stored
+_MOST_SENT_BYTES = 16 << 20  # of a tensor that a layer or a global variable gets in a step
 
 
 def is_same(one: Any, other: Any) -> bool:
     """Whether two tensors, numbers or texts are equal."""
-    return one is other or isinstance(one, (torch.Tensor, int, float, str)) and are_equal(one, other)
-
-
-def _compare(old: Any, new: Any, path: Path, record: Record) -> None:
-    before = [] if old is _MISSING else old
-    if type(new) is list and type(before) is list and len(new) >= len(before) \
-            and (not before or new[len(before) - 1] is before[-1] and new[0] is before[0]):
-        if len(new) > len(before):
-            record["appended"][path] = new[len(before):]
-    elif _is_small_dict(old) and type(new) is type(old) and new.keys() >= old.keys():
-        for key, each in new.items():
-            _compare(old.get(key, _MISSING), each, (*path, key), record)
-    elif not is_same(old, new) and attributes.is_plain(new):
-        record["changed"][path] = new
-
-
-def _get(root: Any, path: Path) -> Any:
-    for key in path:
-        root = root.get(key, _MISSING) if isinstance(root, dict) else _MISSING
-    return root
-
-
-def _holder(root: Any, path: Path) -> Any:
-    for key in path[:-1]:
-        root = root.setdefault(key, {})
-    return root
+    return one is other or isinstance(one, (torch.Tensor, int, float, str)) and copies.are_equal(one, other)
 
 
 def merge(values: List[Any], shares: List[float]) -> Any:
@@ -91,141 +62,6 @@ def paths_of(records: List[Record], kind: str) -> List[Path]:
     return list(dict.fromkeys(path for each in records for path in each[kind]))
 
 
-class Changes:
-    """The attributes of one object. With ranks, the object has rank 0's values, and this has the others'."""
-
-    def __init__(self, owner: Any, left_out: Container[str],
-                 is_cache: Callable[[Any], bool] = lambda _value: False) -> None:
-        self._is_cache = is_cache
-        self._owner, self._own, self._left_out = owner, vars(owner), left_out
-        self._touched: Dict[Path, None] = {}
-        self._of_ranks: Dict[Path, List[Any]] = {}  # where the ranks differ
-
-    @property
-    def ranks_differ(self) -> bool:
-        """Whether any rank has a value of its own."""
-        return bool(self._of_ranks)
-
-    def begin(self) -> Dict[str, Any]:
-        """Returns the values for recording(). A change between steps, such as a reset, holds for all ranks.
-
-        A reset does not show in a count that is 0 already, so such a count follows the others.
-        """
-        found: Record = {"appended": {}, "changed": {}}
-        for path, values in self._of_ranks.items():
-            now = _get(self._own, path)
-            _compare(values[0], None if now is _MISSING else now, (path,), found)
-        reset = {each[0] for each in found["changed"]}
-        for (path, *inner), items in found["appended"].items():
-            for each in self._of_ranks[path]:
-                if type(target := _get(each, tuple(inner))) is list:
-                    target.extend(items)
-        self._of_ranks = {path: values for path, values in self._of_ranks.items() if path not in reset
-                          and not (reset and _is_nothing(values[0]))}
-        return {name: _copy(value) for name, value in self._own.items()
-                if name not in self._left_out and isinstance(value, _TRACKED)}
-
-    def _as_rank(self, start: Dict[str, Any], rank: int) -> Dict[str, Any]:
-        names = {path[0] for path in self._of_ranks}
-        start = {name: rank if isinstance(value, Rank) else _copy(value) if name in names else value
-                 for name, value in start.items()}
-        for path, values in self._of_ranks.items():
-            _holder(start, path)[path[-1]] = values[rank]
-        return start
-
-    @contextlib.contextmanager
-    def recording(self, start: Dict[str, Any]) -> Iterator[Record]:
-        """A part runs within this. The record is complete afterwards."""
-        record: Record = {"appended": {}, "changed": {}}
-        own, outer = self._own, dict(self._own)
-        start = self._as_rank(start, world.played) if world.played else start
-        contents = {name: _copy(outer[name], clones=False) for name in start if name in outer}
-        for name, value in start.items():  # in place, since a forward hook may hold the same list
-            attributes.assign(own, name, _copy(value))
-        try:
-            yield record
-        finally:
-            for name in [name for name in own if name not in self._left_out]:
-                if own[name] is start.get(name, own[name]) is outer.get(name, _MISSING):
-                    continue
-                if self._note(start.get(name, _MISSING), name, record):
-                    del own[name]
-                    if name in outer:
-                        own[name] = outer[name]
-                        attributes.assign(own, name, contents.get(name, outer[name]))
-
-    def _note(self, old: Any, name: str, record: Record) -> bool:
-        """Adds an attribute's change to the record. False: the attribute is a cache."""
-        found: Record = {"appended": {}, "changed": {}}
-        _compare(old, self._own[name], (name,), found)
-        if any(self._is_cache(value) for each in found.values() for value in each.values()):
-            return False
-        for kind, each in found.items():
-            record[kind].update({path: _copy(value, clones=False) for path, value in each.items()})
-        return isinstance(self._own[name], (list, dict)) or attributes.is_plain(self._own[name])
-
-    def apply(self, record: Record) -> None:
-        """Does what one record says."""
-        for path, items in record["appended"].items():
-            _holder(self._own, path).setdefault(path[-1], []).extend(items)
-        for path, value in record["changed"].items():
-            _holder(self._own, path)[path[-1]] = value
-        self._touched.update(dict.fromkeys([*record["appended"], *record["changed"]]))
-
-    def apply_after(self, start: Dict[str, Any], record: Record) -> None:
-        """As apply(), for a batch that began with `start`, as those before it did."""
-        changed = dict(record["changed"])
-        for path, value in changed.items():
-            old, now = _get(start, path), _get(self._own, path)
-            old = getattr(type(self._owner), path[0], None) if old is _MISSING else old
-            if type(old) is type(now) is type(value) is int:  # a count
-                changed[path] = now + value - old
-        self.apply({**record, "changed": changed})
-
-    def apply_ranks(self, records: List[Record]) -> None:
-        """Takes the record of each rank."""
-        for path in dict.fromkeys(paths_of(records, "appended") + paths_of(records, "changed")):
-            entries = [(each["appended"].get(path), each["changed"].get(path)) for each in records]
-            root = next((path[:n] for n in range(1, len(path) + 1) if path[:n] in self._of_ranks), None)
-            if root is None and all(are_equal(each, entries[0]) for each in entries):
-                continue
-            if root is None:
-                root, old = path, _get(self._own, path)
-                old = old if old is not _MISSING else [] if any(each[0] for each in entries) else None
-                self._of_ranks = {each: values for each, values in self._of_ranks.items()
-                                  if each[:len(path)] != path}
-                self._of_ranks[path] = [_copy(old) for _ in records]
-            values = dict(enumerate(self._of_ranks[root]))
-            for rank, record in enumerate(records):
-                inner = (rank, *path[len(root):])
-                if path in record["changed"]:
-                    _holder(values, inner)[inner[-1]] = _copy(record["changed"][path])
-                elif path in record["appended"]:
-                    _holder(values, inner).setdefault(inner[-1], []).extend(record["appended"][path])
-            self._of_ranks[root] = list(values.values())
-        self.apply(records[0])
-
-    def state_dict(self) -> Dict[str, Any]:
-        self.begin()
-        values = {path: _get(self._own, path) for path in self._touched}
-        return {"values": {path: each for path, each in values.items() if attributes.is_plain(each)},
-                "ranks": {path: each[1:] for path, each in self._of_ranks.items()
-                          if attributes.is_plain(each)}}
-
-    def load_state_dict(self, state: Dict[str, Any]) -> None:
-        for path, value in state["values"].items():
-            attributes.assign(_holder(self._own, path), path[-1], value)
-            self._touched[path] = None
-        self._of_ranks = {path: [_copy(state["values"].get(path)), *others]
-                          for path, others in state["ranks"].items()}
-
-
-def _is_nothing(value: Any) -> bool:
-    if isinstance(value, torch.Tensor):
-        return not value.any()
-    return type(value) in (int, float, list) and not value
-
-
 def merge_parts(records: List[Record], shares: List[float]) -> Record:
     """The record of a batch from those of its parts. Of a changed attribute, the last part's value stays."""
     appended = {}
@@ -236,3 +72,344 @@ def merge_parts(records: List[Record], shares: List[float]) -> Record:
         appended[path] = [merge([each[0] for each in lists], weights)] if is_one_each else sum(lists, [])
     return {"appended": appended,
             "changed": {path: value for each in records for path, value in each["changed"].items()}}
+
+
+def _name(path: Path) -> str:
+    keys = [str(key) for key in path if key not in (CONTENTS, "_modules")]
+    return ".".join(keys[1:] if keys[0].startswith(_MODULE) else ["self", *keys])
+
+
+def _appended(holder: Any, key: Any, old: Any, new: Any) -> Optional[List[Any]]:
+    """The items by which a list has grown, or None for another change."""
+    old = [] if old is ABSENT else old
+    if type(new) is list is type(old) and (key != CONTENTS or type(holder) is list) and len(new) > len(old) \
+            and all(map(operator.is_, old, new)):
+        return new[len(old):]
+    return None
+
+
+def _tensors_in(value: Any) -> List[torch.Tensor]:
+    leaves: List[Any] = []
+    copies.map_leaves(value, leaves.append)
+    return [each for each in leaves if isinstance(each, torch.Tensor)]
+
+
+def _put(holder: Any, key: Any, value: Any) -> None:
+    """A dictionary has lost its class on the way from another worker, and takes that of the one before it."""
+    old = watch.get(holder, (key,))
+    if type(value) is dict and key != CONTENTS and type(old) in (collections.defaultdict,
+                                                                 collections.OrderedDict):
+        value = _refilled(old, value)
+    if holder is not ABSENT and holder is not None:  # Only the main process may have made such a variable.
+        watch.put(holder, key, ABSENT if type(value) is str and value == _REMOVED else value)
+
+
+def _refilled(value: Any, contents: Any) -> Any:
+    if hasattr(value, "shape"):
+        return contents
+    result = copy.copy(value) if isinstance(value, (dict, list, set, collections.deque)) \
+        else copy.deepcopy(value)
+    watch.fill(result, contents)
+    return result
+
+
+def _edited(value: Any, path: Path, edit: Callable[[Any], Any]) -> Any:
+    """A copy with edit(old) at the path. It shares all else with `value`, which stays as it is."""
+    if not path:
+        edited = edit(value)
+        return _REMOVED if edited is ABSENT else edited
+    inner = _edited(watch.get(value, path[:1]), path[1:], edit)
+    if isinstance(value, tuple):
+        return tuple.__new__(type(value), (*value[:path[0]], inner, *value[path[0] + 1:]))
+    holder = copy.copy(value) if type(value) not in SCALARS else None
+    _put(holder, path[0], inner)
+    return value if holder is None else holder
+
+
+def _extended(items: List[Any]) -> Callable[[Any], Any]:
+    return lambda old: [*(old if isinstance(old, list) else ()), *items]
+
+
+def _constant(value: Any) -> Callable[[Any], Any]:
+    return lambda _old: value
+
+
+def _is_nothing(value: Any) -> bool:
+    if hasattr(value, "shape"):
+        return not value.any()
+    return type(value) in (int, float, list) and not value
+
+
+class Changes:
+    """The variables have the values of rank 0, and `state` has those in which the other ranks differ.
+
+    is_cache(value) tells which data in an attribute of the owner stay on their worker.
+    """
+
+    def __init__(self, owner: Any, left_out: Container[str], session: Callable[[], Session],
+                 is_cache: Callable[[Any], bool] = lambda _value: False) -> None:
+        self._owner, self._session, self._is_cache = owner, session, is_cache
+        self._sight = StepSight()
+        self._sight.owners[id(owner)] = left_out
+        self._sight.packages = {package_of(each) for each in type(owner).__mro__} - {*FRAMEWORKS, "builtins"}
+        # Whether a value has changed in place, and then the value of each rank from 1 on.
+        self._of_ranks: Dict[Path, List[Any]] = {}
+        self._changed: Dict[Path, bool] = {}  # the objects that steps change. True: they append to it.
+        self._counts: Dict[str, int] = {}
+        self.data: List[Any] = []  # The datasets, which a step does not change.
+        self._layers: Dict[Path, Any] = {}
+        self._stored_ranks: List[Path] = []  # as after `self.rank = dist.get_rank()'
+        self._activations: Set[Path] = set()
+        self._watch: Optional[Watch] = None
+        self._is_thorough = False
+
+    @property
+    def ranks_differ(self) -> bool:
+        """Whether any rank has a value of its own."""
+        return bool(self._of_ranks)
+
+    def sight_of(self, owners: Dict[int, Container[str]]) -> StepSight:
+        """For another watch, which begins at these objects."""
+        sight = copy.copy(self._sight)
+        sight.owners = owners
+        return sight
+
+    def _get(self, path: Path) -> Any:
+        if path and str(path[0]).startswith(_MODULE):
+            return watch.get(sys.modules.get(path[0][len(_MODULE):], ABSENT), path[1:])
+        return watch.get(self._owner, path)
+
+    def _look(self, is_thorough: bool) -> Watch:
+        roots: Dict[Path, Any] = {(): self._owner}
+        if is_thorough:
+            roots.update({(_MODULE + name,): each for name, each in own_modules().items()})
+        else:
+            roots.update({**self._layers, **{path: self._get(path) for path in self._changed}})
+        return Watch(roots, self._sight, is_thorough, self._watch,
+                     {path for path, is_appended in self._changed.items() if is_appended})
+
+    # ---- between steps ---------------------------------------------------------------------------
+    def _find_own(self, path: Path) -> Optional[Path]:
+        """The path of the value of each rank that holds this one."""
+        return next((path[:n] for n in range(1, len(path) + 1) if path[:n] in self._of_ranks), None)
+
+    def _take_below(self, path: Path) -> Dict[Path, List[Any]]:
+        return {each: self._of_ranks.pop(each) for each in list(self._of_ranks) if each[:len(path)] == path}
+
+    def settle(self) -> None:
+        """A change between steps, such as a reset, holds for all ranks.
+
+        A reset does not show in a count that is 0 already, so such a count follows the others.
+        """
+        if not self._of_ranks or not self._watch:
+            return
+        count = len(self._of_ranks)
+        for path, note in self._watch.changed():
+            for key, old, new in note.differences():
+                place = path if key == CONTENTS else (*path, key)
+                own, items = self._find_own(place), _appended(note.value, key, old, new)
+                if own and items:
+                    self._of_ranks[own][1:] = [_edited(each, place[len(own):], _extended(items))
+                                               for each in self._of_ranks[own][1:]]
+                elif own:
+                    del self._of_ranks[own]
+                elif not items and type(old) not in SCALARS:
+                    self._take_below(place)
+        for path in list(self._of_ranks) if len(self._of_ranks) < count else ():
+            if _is_nothing(self._get(path)):
+                del self._of_ranks[path]
+        self._watch = self._look(False)
+
+    @property
+    def state(self) -> List[Any]:
+        return [self._of_ranks, self._changed, self._counts]
+
+    def load(self, state: List[Any]) -> None:
+        """The variables have been loaded too, so what differs from the notes is no change."""
+        self._of_ranks, self._changed, self._counts = state
+        self._watch = None
+        self._watch = self._look(False) if self._of_ranks else None
+
+    def begin(self, stage: str = "") -> None:
+        """Is called before the parts of a step of some stage, or without one before other recordings."""
+        self.settle()
+        count = self._counts.get(stage, 0)
+        self._counts.update({stage: count + 1} if stage else {})
+        self._is_thorough = bool(world.size and stage and (count & (count - 1) == 0 or not self._layers))
+        kept = self._session().task.step_loop.kept.objects()
+        self._sight.ignored = set(map(id, (*self.data, *seeds.global_generators(),
+                                           *filter(seeds.is_generator, kept))))
+        if self._is_thorough:
+            self._sight.forget()
+        self._watch = self._look(self._is_thorough)
+        if self._is_thorough:
+            self._layers = {path: note.value for path, note in self._watch.notes.values() if not path
+                            or isinstance(note.value, torch.nn.Module)
+                            and package_of(type(note.value)) not in FRAMEWORKS}
+            self._stored_ranks = [(*path, key) for path, note in self._watch.notes.values()
+                                  if not path or not str(path[0]).startswith(_MODULE)
+                                  for key, each in (note.slots or {}).items() if type(each) is Rank]
+
+    # ---- a part ----------------------------------------------------------------------------------
+    def _become(self, rank: int, stack: contextlib.ExitStack) -> bool:
+        """Gives the variables the values of a rank, until the stack closes. False: they have them already."""
+        own = {path: [False, *[rank] * rank] for path in self._stored_ranks if type(self._get(path)) is Rank}
+        for path, values in {**own, **self._of_ranks}.items():
+            holder, key, value = self._get(path[:-1]), path[-1], values[rank]
+            old = watch.get(holder, (key,))
+            if values[0] and type(old) is type(value):  # A hook may hold the same list.
+                holder, key, old, value = old, CONTENTS, watch.contents_of(old), watch.contents_of(value)
+            stack.callback(_put, holder, key, old)
+            _put(holder, key, value)
+        return bool(own or self._of_ranks)
+
+    @contextlib.contextmanager
+    def recording(self) -> Iterator[Record]:
+        """A part runs within this, on the variables that begin() found. Afterwards the record is complete."""
+        assert self._watch
+        record: Record = {"appended": {}, "changed": {}}
+        start = seen = self._watch
+        later, caches = start.rewind(), []
+        try:
+            with contextlib.ExitStack() as stack:
+                if world.played and self._become(world.played, stack):
+                    seen = self._look(self._is_thorough)
+                try:
+                    yield record
+                finally:
+                    caches = self._record(seen, record)
+        finally:
+            for note in filter(None, map(start.find, caches)):
+                note.renew()
+            for note in later:
+                note.undo()
+
+    def _stays(self, path: Path, new: Any) -> bool:
+        """Whether the new value is a cache. Layers keep activations, which nobody reads in the next step."""
+        if not self._sight.is_data(new):
+            return True
+        first = self._get(path[:1])
+        if path[0] != "_modules" and not isinstance(first, (torch.nn.Module, type(sys))):
+            return self._is_cache(new)
+        tensors = _tensors_in(new) if path[-1] != CONTENTS or not hasattr(new, "shape") else []
+        if any(each.requires_grad for each in tensors):
+            self._activations.add(path)
+        elif path not in self._activations and sum(map(watch.size_of, tensors)) > _MOST_SENT_BYTES:
+            self._activations.add(path)
+            self._session().warn(f"the step leaves large tensors in {_name(path)}. They stay on their "
+                                 "worker, so the result is wrong if a later step reads them")
+        return bool(tensors) and path in self._activations
+
+    def _record(self, seen: Watch, record: Record) -> List[Any]:
+        """Fills in the record, and undoes the part. Returns the objects that hold new caches."""
+        def apart(leaf: Any) -> Any:
+            return copies.clone(leaf) if seen.find(leaf) else leaf
+
+        undone: List[Tuple[Note, Any, Any]] = []
+        changed, caches, replaced = seen.changed(), [], set()
+        for path, note in changed:
+            if not note.can_undo():
+                raise ValueError(f"the step changes {_name(path)} in place, which is too large to keep for "
+                                 f"each rank; expected a buffer, or at most {watch.COPIED_BYTES >> 20} MB")
+            is_replaced = any(path[:n] in replaced for n in range(len(path) + 1))
+            for key, old, new in note.differences():
+                place, items = path if key == CONTENTS else (*path, key), _appended(note.value, key, old, new)
+                if new is not ABSENT and self._stays((*path, key), items or new):
+                    caches.append(note.value)
+                    continue
+                undone.append((note, key, old))
+                if items and not is_replaced:
+                    record["appended"][place] = copies.map_leaves(items, apart)
+                elif not is_replaced:
+                    replaced.add(place)
+                    sent = _REMOVED if new is ABSENT else copies.map_leaves(new, apart)
+                    record["changed"][(*path, key)] = sent
+        for note, key, old in undone:
+            watch.put(note.value, key, old)
+        for _, note in changed:
+            note.renew()
+        return caches
+
+    # ---- after the parts -------------------------------------------------------------------------
+    def apply(self, record: Record) -> None:
+        """Does what one record says."""
+        for path, items in record["appended"].items():
+            if not isinstance(self._get(path), list):
+                _put(self._get(path[:-1]), path[-1], [])
+            if isinstance(target := self._get(path), list):
+                target.extend(items)
+        for path, value in record["changed"].items():
+            _put(self._get(path[:-1]), path[-1], value)
+        self._note_changed(record)
+
+    def _note_changed(self, record: Record) -> None:
+        for path in (*record["changed"], *record["appended"]):
+            self._changed.setdefault(path[:-1], False)
+        self._changed.update(dict.fromkeys(record["appended"], True))
+
+    def apply_after(self, record: Record) -> None:
+        """As apply(), for a batch that began as begin() found the variables, as those before it did."""
+        assert self._watch
+        changed = dict(record["changed"])
+        for path, value in changed.items():
+            holder, now = self._get(path[:-1]), self._get(path)
+            note = self._watch.find(holder)
+            old = (note and note.slots or {}).get(path[-1], getattr(type(holder), str(path[-1]), None))
+            if type(old) is type(now) is type(value) is int:  # a count
+                changed[path] = now + value - old
+        self.apply({**record, "changed": changed})
+
+    def _add_own(self, path: Path, is_in_place: bool) -> None:
+        """From now on each rank has a value of its own at this path."""
+        value = self._get(path)
+        values = [_REMOVED if value is ABSENT else value] * (world.size - 1)
+        for inner, others in self._take_below(path).items() if type(value) not in SCALARS else ():
+            values = [_edited(each, inner[len(path):], _constant(own))
+                      for each, own in zip(values, others[1:])]
+        self._of_ranks[path] = [is_in_place, *values]
+
+    def _apply_others(self, kind: str, path: Path, records: List[Record]) -> None:
+        entries = [each[kind].get(path, ABSENT) for each in records]
+        is_in_place = kind == "appended" or path[-1] == CONTENTS
+        place = path[:-1] if path[-1] == CONTENTS else path
+        own = self._find_own(place)
+        is_equal = all(each is not ABSENT and copies.are_equal(each, entries[0]) for each in entries)
+        if is_equal and (own is None or own == place and kind == "changed"):
+            if kind == "changed" and (own or type(self._get(place)) not in SCALARS):
+                self._take_below(place)
+            return
+        if own is None:
+            self._add_own(own := place, is_in_place)
+        values = self._of_ranks[own]
+        values[0] &= is_in_place or own != place
+        for rank, entry in list(enumerate(entries))[1:]:
+            def edit(old: Any) -> Any:
+                if kind == "appended":
+                    return _extended([] if entry is ABSENT else entry)(old)
+                if is_in_place:
+                    return _refilled(old, watch.contents_of(old) if entry is ABSENT else entry)
+                if type(entry) is dict and isinstance(old, dict):
+                    return _refilled(old, entry)
+                return old if entry is ABSENT else entry
+
+            values[rank] = _edited(values[rank], place[len(own):], edit)
+
+    def apply_ranks(self, records: List[Record]) -> None:
+        """Takes the record of each rank."""
+        found = [(kind, path) for kind in ("changed", "appended") for path in paths_of(records, kind)]
+        for kind, path in sorted(found, key=lambda each: len(each[1]) - (each[1][-1] == CONTENTS)):
+            self._apply_others(kind, path, records)
+        for each in records[1:]:
+            self._note_changed(each)
+        self.apply(records[0])
+        if self._of_ranks:
+            self._watch = self._look(False)
+
+    def load_state_dict(self, state: Dict[str, Any]) -> None:
+        """onward 0.4 has kept the changed values here."""
+        self.apply({"appended": {}, "changed": state["values"]})
+        self._of_ranks.clear()
+        self._of_ranks.update({path: [isinstance(self._get(path), (list, dict)), *others]
+                               for path, others in state["ranks"].items()})
+        self._note_changed({"appended": {}, "changed": state["ranks"]})
+        self.load(self.state)

@@ -24,12 +24,13 @@ def _path(number: int) -> str:
     return process.path(f"training{number}.pt")
 
 
-def collect(model: torch.nn.Module, rest: Any) -> Result:
+def collect(model: torch.nn.Module, rest: Any, variables: Any) -> Result:
     """The base of an adapter is left out, since the script loads it again."""
     frozen = {name for name, each in model.named_parameters(remove_duplicate=False)
               if not each.requires_grad} if hasattr(model, "peft_config") else set()
     weights = {name: each for name, each in model.state_dict().items() if name not in frozen}
-    return weights, torch.frombuffer(bytearray(parcels.wrap((rest, seeds.snapshot()))), dtype=torch.uint8)
+    packed = parcels.wrap((rest, seeds.snapshot(), variables))
+    return weights, torch.frombuffer(bytearray(packed), dtype=torch.uint8)
 
 
 def save(number: int, result: Result) -> None:
@@ -53,17 +54,17 @@ def remove(number: int) -> None:
         os.unlink(_path(number))
 
 
-def load(number: int, model: torch.nn.Module, like: Any) -> Any:
-    """The reverse of save(). Returns `rest`, which may have objects of the classes in `like`."""
+def load(number: int, model: torch.nn.Module, like: Any) -> Tuple[Any, Any]:
+    """Returns `rest`, which may have objects of the classes in `like`, and the variables."""
     if not process.directory() or not exists(number):
         raise RuntimeError(f"the task is past training {number} of this script, and its result is not kept; "
                            f"expected trainer/training{number}.pt in the run directory")
     weights, packed = torch.load(_path(number), map_location="cpu", weights_only=True)
     is_empty = any(each.is_meta for each in model.parameters())
     model.load_state_dict(weights, not hasattr(model, "peft_config"), **{"assign": True} if is_empty else {})
-    rest, generators = packing.unpack(packed.numpy().data, process.allowed_classes(like), True)
+    rest, generators, *more = packing.unpack(packed.numpy().data, process.allowed_classes(like), True)
     seeds.restore(generators)
-    return rest
+    return rest, more[0] if more else None  # onward 0.4 has kept no variables.
 
 
 def repeat_script() -> int:

@@ -15,6 +15,7 @@ from .._ranks.world import FRAMEWORKS
 from .._runtime import channel
 from .._runtime.library import PROGRAM_VARIABLE
 from .._values import seeds, tree
+from .._variables import choices
 
 REPETITION = channel.REPETITION
 FIRST_DIRECTORY = os.getcwd()
@@ -38,6 +39,7 @@ def prepare() -> None:
 
     from .._torch import gpu_choice
     gpu_choice.choose(directory())
+    choices.is_used = True
     if torch.initial_seed() >= 1 << 32:  # PyTorch has drawn its own seed, so each worker has another.
         seeds.plant(0)
         torch.manual_seed(0)  # also for a GPU that is not yet in use

@@ -10,14 +10,16 @@ from .._data.ranks import RankBatch
 from .._ranks.world import world
 from .._runtime.member import Setting, number
 from .._steps import parcels, shared_map
-from .._values import copies, seeds
+from .._torch import torch_private
+from .._values import digests, seeds
+from .._values.tensor_pieces import pieces
 from ..task import Task
-from . import finished, process
+from . import finished, process, proofs
 from .attributes import replaced
 from .gathering import once_whole
 from .writer import BARRIER, writer
 
-_LEAST_PARTS = 4
+_LEAST_PARTS, _PIECE_NUMBERS = 4, 1 << 22
 _MOST_METRICS, _MOST_NAME_BYTES = 7, 31  # The library has room for 8 names, and one is onward's own.
 _launched: List["Session"] = []
 
@@ -60,7 +62,7 @@ class Session:
         self.trainings = 0  # that have begun
         self._epochs: Any = None
         self._unsaved: Optional[finished.Result] = None  # Gathering shards pays only if a training follows.
-        self._has_told = False
+        self._has_told, self._steps_begun = False, 0
         self._shown: Set[str] = {"loss"}
 
     @classmethod
@@ -101,6 +103,7 @@ class Session:
         self._epochs = self._unsaved = None
         steps = self.task.step_loop
         steps.kept.clear()
+        steps.variables = steps.at_pass = None
         if steps.sharded and not keeps_shards and (steps.sharded.units or not self.task.shard_optimizer):
             steps.sharded.release()
             steps.sharded = None
@@ -116,25 +119,59 @@ class Session:
         A newcomer has the kept values afterwards.
         """
         self.trainings += 1
-        self._has_told = False
+        self._has_told, self._steps_begun = False, 0
         if process.REPETITION in os.environ:
             return None
         self.task.keep(trainer=progress)
         self._epochs = iter(self.task.epochs(sys.maxsize))
         return None if next(self._epochs, None) is None and self.is_arriving else self._epochs
 
-    def share_generators(self) -> None:
-        """Before a pass with ranks. Code for the main process may have drawn numbers, and a sampler will."""
+    def begin_pass(self) -> None:
+        """With ranks. Code for the main process may have drawn numbers, and a sampler will."""
         if self.task.ranks and not self.is_arriving:
             seeds.restore(self.once(seeds.snapshot))
+            if not self._steps_begun and not self.task.step_loop.sharded:
+                self._share_weights()
+
+    def _share_weights(self) -> None:
+        """DDP begins with the weights of rank 0, so a script may seed each process by its RANK."""
+        model = self.task.step_loop.model()
+        buffers = (each for module in model.modules for each in torch_private.own_buffers(module).values())
+        tensors = [each.detach() for each in (*model.parameters, *buffers)
+                   if torch_private.has_plain_memory(each)]
+        if not self.task.runtime.is_launched or not tensors:
+            return
+        self.announce_work()
+        own = [digests.digest(each) for each in tensors]
+        told = world.workers.ask_ranks(lambda _rank: own, range(self.task.parts))
+        for tensor, first, *others in zip(tensors, *told):
+            if any(digests.differ(first, each) for each in others):
+                for piece in pieces(tensor, _PIECE_NUMBERS):
+                    piece.copy_(self._on_main(piece))
+
+    def _on_main(self, value: Any) -> Any:
+        """The writer's value, of any size. If the writer is lost, it is that of rank 0's worker."""
+        return (self._on_chosen(lambda: value) or world.workers.ask_ranks(lambda _rank: value, [0]))[0]
 
     def end_training(self, model: Any, describe: Callable[[], Any]) -> None:
-        """Keeps the model and describe() for finished.load()."""
+        """Keeps the model, the variables and describe() for load_result()."""
+        def collect() -> finished.Result:
+            return finished.collect(model, describe(), self.task.step_loop.variables.save())
+
         writer.has_trained = True
         if process.directory() and self.has_shards:
-            self._unsaved = finished.collect(model, describe())
+            self._unsaved = collect()
         elif process.directory():
-            self.once(lambda: self._save_result(finished.collect(model, describe())))
+            self.once(lambda: self._save_result(collect()))
+
+    def load_result(self, model: Any, like: Any) -> Any:
+        """Takes the place of a training that is finished. Returns what describe() has given."""
+        steps = self.task.step_loop
+        rest, variables = finished.load(self.trainings, model, like)
+        if variables:
+            steps.variables.load(variables)
+        steps.variables = None
+        return rest
 
     def _save_result(self, result: finished.Result) -> None:
         try:
@@ -285,17 +322,20 @@ class Session:
                   file=sys.__stderr__, flush=True)
         self._has_told = True
 
-    def tell_ranks(self, what: str, batch: Optional[RankBatch] = None) -> None:
-        """Prints what onward has put in place, before the first step of a training."""
-        ranks = self.task.ranks
-        if self.is_writer and not self._has_told:
+    def begin_ranks(self, what: str, batch: RankBatch) -> None:
+        """Is called before each step with ranks. An optimizer has its state only in the second."""
+        self._steps_begun += 1
+        ranks, steps = self.task.ranks, self.task.step_loop
+        if self._steps_begun <= 2 and not steps.sharded:
+            self.announce_work()
+            proofs.prove_state(steps, loads=self._steps_begun == 1 and steps.index == 0)
+        if self._steps_begun > 1:
+            return
+        if steps.index == 0 and not proofs.prove_ranks_differ(batch):
+            self.warn("the ranks have the same first batch, as they have under torchrun with equal seeds")
+        if self.is_writer:
             print(f"onward: {what} trains as under `torchrun --nproc-per-node {ranks}'. The workers play "
                   f"those {ranks} ranks, each with its own whole batches", file=sys.__stderr__, flush=True)
-            if batch is not None and ranks > 1 and all(
-                    copies.are_equal(batch.peek(0), batch.peek(each)) for each in (1, ranks - 1)):
-                self.warn("the ranks have the same first batch. Data that a script shards by its rank "
-                          "outside of the trainer are those of rank 0 (doc/users/trainers.md)")
-        self._has_told = True
 
     def warn(self, text: str) -> None:
         """The writer says the text, once."""

@@ -100,6 +100,9 @@ def shard(task: Task, model: nn.Module, units: List[nn.Module], initialize: Opti
     from torch.distributed.fsdp import MixedPrecisionPolicy, fully_shard
 
     from ..sharded.first_values import reset_parameters
+    if is_on_meta(model) and any(getattr(each, "hf_device_map", None) for each in model.modules()):
+        raise ValueError("the model was loaded with a device_map, and some of its weights are offloaded, so "
+                         "FSDP would give them random values; expected device_map=None")
     needs_values, values = is_on_meta(model), _move_to_meta(model)
 
     def fill(_model: nn.Module) -> None:

@@ -1,12 +1,14 @@
 """Runs the callbacks that only report on the writer alone, and all others on every worker."""
+import functools
 import os
-from typing import Any, List
+from typing import Any, Callable, List
 
 import transformers
 from transformers.integrations import TensorBoardCallback
 
 from ..trainers import process, trackers
 from ..trainers.attributes import replaced
+from ..trainers.beginnings import Answer, Beginnings
 from ..trainers.session import Session
 
 _WRITING_EVENTS = ("on_train_begin", "on_log", "on_save", "on_train_end")
@@ -34,8 +36,9 @@ def share_log_directory(args: Any, callbacks: List[Any]) -> None:
 class Events:
     """Takes the place of call_event() in a Trainer's handler of callbacks."""
 
-    def __init__(self, handler: Any, session: Session) -> None:
-        self._handler, self._session = handler, session
+    def __init__(self, handler: Any, session: Session, before_training: Callable[[], None]) -> None:
+        self._handler, self._session, self._before_training = handler, session, before_training
+        self._beginnings = Beginnings(session, [])
         self._is_training = self._has_begun = False
 
     def _call(self, callbacks: List[Any], event: str, args: Any, state: Any, control: Any,
@@ -43,6 +46,12 @@ class Events:
         state.is_world_process_zero = state.is_local_process_zero = self._session.is_writer
         with replaced(self._handler, callbacks=callbacks):
             return type(self._handler).call_event(self._handler, event, args, state, control, **more)
+
+    def _begin(self, callback: Any, args: Any, state: Any, control: Any) -> Any:
+        is_main = Answer(self._session.is_writer)
+        with replaced(self._handler, callbacks=[callback]), \
+                replaced(state, is_world_process_zero=is_main, is_local_process_zero=is_main):
+            return type(self._handler).call_event(self._handler, "on_train_begin", args, state, control)
 
     def __call__(self, event: str, args: Any, state: Any, control: Any, **more: Any) -> Any:
         session, everyone = self._session, self._handler.callbacks
@@ -58,13 +67,22 @@ class Events:
             if event != "on_train_begin":
                 self._call(reporters, event, args, state, control, **more)
 
-        control = self._call(others, event, args, state, control, **more)
+        if event == "on_train_begin":
+            self._before_training()
+            self._beginnings = Beginnings(session, others)
+            for each in others:
+                hook = functools.partial(self._begin, each, args, state, control)
+                control = self._beginnings.call(each, hook)
+        else:
+            self._beginnings.follow_role()
+            control = self._call(others, event, args, state, control, **more)
         if reporters and event in _WRITING_EVENTS:
             session.write(report)
         elif session.is_writer:
             report()
         if event == "on_train_end":
             self._is_training = self._has_begun = False
+            self._beginnings = Beginnings(session, [])
         # A callback of the user's may look at the clock, or at a file.
         if event in _DECIDING_EVENTS and any(not type(each).__module__.startswith("transformers.")
                                              for each in others):

@@ -8,8 +8,9 @@ import torch
 from .._ranks.deferred import Gathered, Tape
 from .._ranks.world import world
 from .._values.copies import map_leaves
-from ..trainers.attributes import is_plain, replaced
+from ..trainers.attributes import replaced
 from ..trainers.changes import Changes, Record
+from ..trainers.session import Session
 from . import private
 
 _LARGE = 1 << 18  # elements
@@ -22,28 +23,28 @@ def _join(tensors: List[torch.Tensor]) -> torch.Tensor:
 
 
 def _is_cache(value: Any) -> bool:
-    """Activations that a hook has stored stay on their worker, and so do objects that are not plain."""
+    """Activations that a hook has stored stay on their worker."""
     leaves: List[Any] = []
     map_leaves(value, leaves.append)
     tensors = [each for each in leaves if isinstance(each, torch.Tensor)]
-    return not is_plain(value) or _LARGE < sum(each.numel() for each in tensors if each.is_floating_point()
-                                               and (each.requires_grad or not world.size))
+    return _LARGE < sum(each.numel() for each in tensors if each.is_floating_point()
+                        and (each.requires_grad or not world.size))
 
 
 class Effects:
     """Lives as long as its Trainer."""
 
-    def __init__(self, trainer: Any) -> None:
+    def __init__(self, trainer: Any, session: Callable[[], Session]) -> None:
         self._trainer = trainer
-        self.changes = Changes(trainer, private.own_attributes(), _is_cache)
-        self._start: Dict[str, Any] = {}
+        self.changes = Changes(trainer, private.own_attributes(), session, _is_cache)
         self._defers = False
         self.logs: List[Dict[str, float]] = []  # that the running rank has given to log()
 
-    def begin(self, defers: bool = True) -> Dict[str, Any]:
-        """Is called before the parts of a step. Returns the attributes that each of them begins with."""
-        self._start, self._defers = self.changes.begin(), defers
-        return self._start
+    def begin(self, stage: str, defers: bool = True) -> None:
+        """Is called before the parts of a step."""
+        trainer, self._defers = self._trainer, defers
+        self.changes.data = [trainer.train_dataset, trainer.eval_dataset]
+        self.changes.begin(stage)
 
     @contextlib.contextmanager
     def recording(self) -> Iterator[Record]:
@@ -62,7 +63,7 @@ class Effects:
         seen = state.num_input_tokens_seen  # GRPO counts its own.
         with replaced(accelerator, gather=deferring(accelerator.gather),
                       gather_for_metrics=deferring(accelerator.gather_for_metrics)), \
-                self.changes.recording(self._start) as record:
+                self.changes.recording() as record:
             yield record
         record.update(tape=tape.dump(), logs=self.logs, tokens_seen=state.num_input_tokens_seen - seen)
         state.num_input_tokens_seen = seen

@@ -135,7 +135,7 @@ class CutSteps:
         if records:
             task.collect(records)
 
-    def _replay(self, start: Any, records: List[changes.Record]) -> None:
+    def _replay(self, records: List[changes.Record]) -> None:
         for _, of_batch in itertools.groupby(records, lambda each: each["number"]):
             some = list(of_batch)
             is_gathered = bool(some[0]["tape"]["sent"])
@@ -146,13 +146,14 @@ class CutSteps:
             for path in merged["changed"] if len(records) > 1 and not is_gathered else ():
                 self._session.warn(f"the step changes self.{path[0]}. Each part begins with the old value, "
                                    "and the last part's change stays")
-            self._effects.changes.apply_after(start, merged)
+            self._effects.changes.apply_after(merged)
             self._trainer.state.num_input_tokens_seen += sum(each["tokens_seen"] for each in some)
 
     def run(self, inherited: Callable[..., Any], model: Any, count: Any) -> float:
         """Leaves the step's gradient, and returns its loss."""
         task, training_step = self._session.task, functools.partial(inherited, model)
-        start, total = self._effects.begin(), 0.0
+        self._effects.begin("training")
+        total = 0.0
         records: List[changes.Record] = []
         self.way = self.way or self._session.once(lambda: self._choose_way(training_step, model))
         step = self._step(self._micro_batches, self.way)
@@ -165,7 +166,7 @@ class CutSteps:
                 self._compute(training_step, step, some[items.start] if some else items, count)
             total += task.means["loss"]
             records += itertools.chain(*task.collected)
-        self._replay(start, records)
+        self._replay(records)
         task.metric("loss", total)
         return total
 
@@ -180,7 +181,8 @@ def evaluate(trainer: Any, session: Session, effects: Effects, loader: Any,
         return loop(loader)
     trimming = Trimming(loader, trainer.accelerator, trainer.gather_function)
     batches, predict = Lookahead(trimming), trainer.prediction_step
-    reduce, start = trainer.preprocess_logits_for_metrics, effects.begin(defers=False)
+    reduce = trainer.preprocess_logits_for_metrics
+    effects.begin("evaluation", defers=False)
 
     def shared(model: Any, _inputs: Any, *more: Any, **named: Any) -> Any:
         def work(_ahead: int, inputs: Any) -> Any:
@@ -191,7 +193,7 @@ def evaluate(trainer: Any, session: Session, effects: Effects, loader: Any,
             return record, (loss, reduce(logits, labels) if reduce and logits is not None else logits, labels)
         trimming.advance()
         record, result = batches.take(session, work)
-        effects.changes.apply_after(start, record)
+        effects.changes.apply_after(record)
         return result
 
     with replaced(trainer, prediction_step=shared, preprocess_logits_for_metrics=None,

@@ -34,5 +34,6 @@ def check() -> None:
 
 
 def own_attributes() -> FrozenSet[str]:
-    """The large attributes of any Trainer, and those that Progress keeps."""
-    return frozenset((*COUNTERS, "train_dataset", "eval_dataset", "_tr_loss", "_signature_columns"))
+    """The attributes that Progress keeps, or that each Trainer sets up for itself."""
+    return frozenset((*COUNTERS, "train_dataset", "eval_dataset", "_tr_loss", "_signature_columns", "_unseen",
+                      "_way_in", "_eval_dataloaders", "_memory_tracker", "is_in_train"))

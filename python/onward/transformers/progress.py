@@ -7,9 +7,11 @@ import transformers
 from transformers.trainer import TRAINER_STATE_NAME
 
 from ..trainers import attributes
+from ..trainers.changes import Changes
 from ..trainers.session import Session
+from ..trainers.variables import Variables
+from . import private
 from .callbacks import is_reporter
-from .private import COUNTERS
 
 _OF_PROCESS = ("is_world_process_zero", "is_local_process_zero")
 
@@ -28,10 +30,11 @@ class Place:
 class Progress:
     """Feeds the Trainer's loop from task.steps(), and is kept for newcomers and checkpoints."""
 
-    def __init__(self, trainer: Any, session: Session, data: Any, others: Dict[str, Any]) -> None:
+    def __init__(self, trainer: Any, session: Session, data: Any, changes: Changes,
+                 others: Dict[str, Any]) -> None:
         """data(epoch, skipped) gives the steps of an epoch. `others` have a state_dict(), too."""
         self._trainer, self._session, self._data, self._others = trainer, session, data, others
-        self.place = Place()
+        self.place, self._changes = Place(), changes
         self.carried_loss = 0.0  # the running loss, which a newcomer has yet to give to its loop
         self._steps: Any = None
         self._epoch_iterator: Any = None
@@ -41,14 +44,33 @@ class Progress:
     def _callbacks(self) -> List[Any]:
         return [each for each in self._trainer.callback_handler.callbacks if not is_reporter(each)]
 
+    def _list_kept(self) -> Dict[str, Any]:
+        trainer, scaler = self._trainer, self._trainer.accelerator.scaler
+        return {"model": trainer.model, "scheduler": trainer.lr_scheduler,
+                "optimizer": getattr(trainer.optimizer, "optimizer", trainer.optimizer),
+                **({"scaler": scaler} if scaler else {}),
+                "helpers": attributes.find_helpers(self._callbacks(), trainer.model),
+                **({"modules": attributes.find_modules(trainer, trainer.model)} if self._session.task.ranks
+                   else {})}
+
+    def watch_variables(self) -> None:
+        """Is called when the Trainer has made all its objects, and before its callbacks begin."""
+        trainer, session = self._trainer, self._session
+        owners = {f"callback {number}": (each, ()) for number, each in enumerate(self._callbacks())}
+        variables = session.task.step_loop.variables = Variables(
+            {"trainer": (trainer, private.own_attributes()), **owners}, self._changes, self._list_kept,
+            session.warn)
+        variables.add_data("training", trainer.train_dataset, trainer.data_collator)
+        variables.add_data("evaluation", trainer.eval_dataset)
+
     def state_dict(self) -> Dict[str, Any]:
         trainer = self._trainer
-        return {"place": dict(vars(self.place)), "control": attributes.dump(trainer.control),
+        return {"place": dict(vars(self.place)), "control": dict(vars(trainer.control)),
                 "state": {name: value for name, value in vars(trainer.state).items()
                           if name not in _OF_PROCESS},
-                "counters": {name: getattr(trainer, name) for name in COUNTERS if hasattr(trainer, name)},
-                **{name: each.state_dict() for name, each in self._others.items()},
-                "callbacks": [attributes.dump(each) for each in self._callbacks()]}
+                "counters": {name: getattr(trainer, name) for name in private.COUNTERS
+                             if hasattr(trainer, name)},
+                **{name: each.state_dict() for name, each in self._others.items()}}
 
     def load_state_dict(self, state: Dict[str, Any]) -> None:
         trainer = self._trainer
@@ -57,8 +79,10 @@ class Progress:
         vars(trainer.control).update(state["control"])
         vars(trainer.state).update(state["state"])
         vars(trainer).update(state["counters"])
-        for callback, each in zip(self._callbacks(), state["callbacks"]):
+        for callback, each in zip(self._callbacks(), state.get("callbacks", ())):  # as of onward 0.4
             attributes.load(callback, each)
+        if "attributes" in state:
+            self._changes.load_state_dict(state["attributes"])
         for name in self._others.keys() & state.keys():
             self._others[name].load_state_dict(state[name])
 
@@ -73,20 +97,14 @@ class Progress:
     def _begin_epoch(self) -> None:
         trainer, place, task = self._trainer, self.place, self._session.task
         self.close()
-        if self._steps is None:
-            task.keep(model=trainer.model, scheduler=trainer.lr_scheduler,
-                      optimizer=getattr(trainer.optimizer, "optimizer", trainer.optimizer),
-                      **({"scaler": trainer.accelerator.scaler} if trainer.accelerator.scaler else {}))
-            if not self._session.is_arriving:
-                place.epoch, done = divmod(trainer.state.global_step, place.steps_per_epoch)
-                place.step = place.skipped = 0 if trainer.args.ignore_data_skip else done
-        else:
+        if self._steps is not None:
             place.epoch, place.step, place.skipped = place.epoch + 1, 0, 0
             next(self._epochs, None)
-        task.keep(helpers=attributes.find_helpers(self._callbacks(), trainer.model))
-        if task.ranks:
-            task.keep(modules=attributes.find_modules(trainer, trainer.model))
-        self._session.share_generators()
+        elif not self._session.is_arriving:
+            place.epoch, done = divmod(trainer.state.global_step, place.steps_per_epoch)
+            place.step = place.skipped = 0 if trainer.args.ignore_data_skip else done
+        task.keep(**self._list_kept())
+        self._session.begin_pass()
         self._steps = task.steps(self._data(place.epoch, place.skipped))
 
     def next_step(self, epoch_iterator: Any) -> Any:

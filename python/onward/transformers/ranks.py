@@ -10,7 +10,6 @@ from transformers.trainer_utils import has_length
 from .._data.ranks import RankBatch, RankLoader
 from .._ranks import exchange
 from .._ranks.world import world
-from .._steps import parcels, shared_map
 from .._values import copies, seeds
 from ..trainers.attributes import replaced
 from ..trainers.lookahead import Wrapper
@@ -51,8 +50,9 @@ class RankSteps:
             trainer, get_train_dataloader=functools.partial(self._make_loaders, trainer.get_train_dataloader),
             log=functools.partial(self._log, trainer.log), floating_point_ops=lambda _inputs: 0))
 
-    def _make_loaders(self, make: Callable[[], Any]) -> Any:
-        if self._prepared:  # A callback asks.
+    def _make_loaders(self, inherited: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+        make = functools.partial(inherited, *arguments, **options)
+        if self._prepared:  # A callback asks, or a subclass wants a loader that skips batches.
             return make()
         self._prepared = rank_loaders.make_each(self._trainer.accelerator, make)
         return self._prepared[0]
@@ -62,10 +62,11 @@ class RankSteps:
         changes = self._effects.changes
         if world.played is not None or not changes.ranks_differ:
             return log(logs, *arguments, **options)
-        start, first = changes.begin(), dict(logs)
+        first = dict(logs)
+        changes.begin()
 
         def rehearse(_rank: int) -> None:
-            with changes.recording(start):
+            with changes.recording():
                 log(dict(first), *arguments, **options)
 
         exchange.lead(lambda: log(logs, *arguments, **options), rehearse)
@@ -82,16 +83,16 @@ class RankSteps:
 
     def begin(self, batch: RankBatch, sample: Callable[[List[Any]], Any]) -> Tuple[List[Any], Any]:
         """The result of get_batch_samples(). sample(batches) is the inherited method."""
-        trainer, task, own = self._trainer, self._session.task, self._session.own_ranks()
-        self._session.tell_ranks(type(trainer).__name__)
+        trainer, own = self._trainer, self._session.own_ranks()
+        self._session.begin_ranks(type(trainer).__name__, batch)
         self._batch, self._counts = batch, [None] * world.size
         name = getattr(trainer.model, "main_input_name", "input_ids")
         self._stand_ins = [dict.fromkeys((name, "attention_mask"), torch.zeros(0, dtype=torch.int64))
                            for _ in batch.peek(own[0] if own else 0)]
         if trainer.model_accepts_loss_kwargs or trainer.compute_loss_func is not None:
             with replaced(trainer.args, average_tokens_across_devices=False):
-                self._counts = shared_map.exchange(task, task.step_loop,
-                                                   lambda rank: parcels.wrap(sample(batch.peek(rank))[1]))
+                self._counts = world.workers.ask_ranks(lambda rank: sample(batch.peek(rank))[1],
+                                                       range(world.size))
         if trainer.args.average_tokens_across_devices and self._counts[0] is not None:
             self._counts = [sum(self._counts)] * world.size
         return self._stand_ins, self._counts[0]
@@ -129,7 +130,7 @@ class RankSteps:
                 loader.begin()  # gather_for_metrics() leaves out the rows that fill up an epoch's last step.
                 stack.callback(loader.end)
                 loader.end_of_dataloader = is_trimmed = loader.remainder > 0
-            self._effects.begin(defers=not is_trimmed)
+            self._effects.begin("training", defers=not is_trimmed)
             if hasattr(model, "generate") and not trainer.args.fsdp:  # Shards need every worker in each call.
                 stack.enter_context(replaced(model, generate=_Remembered(model.generate)))
             for batches in task.step_parts.split(self._batch, "items", accepts=self._effects.accepts):
@@ -199,7 +200,7 @@ class Evaluation(Wrapper):
             logits = self._reduce(logits, labels) if self._reduce and logits is not None else logits
             return {**record, "loss": loss, "results": (logits, labels, wanted), "items": items}
 
-        effects.begin(defers=not (self.end_of_dataloader and self.remainder > 0))
+        effects.begin("evaluation", defers=not (self.end_of_dataloader and self.remainder > 0))
         records = self._session.map_ranks(work, effects.accepts)
         effects.changes.apply_ranks(records)
         self._items += records[0]["items"]

@@ -2,6 +2,7 @@
 import contextlib
 import copy
 import functools
+import inspect
 import sys
 import tempfile
 from typing import Any, Callable, Dict, List, Optional, Tuple
@@ -13,8 +14,9 @@ from .._ranks import distributed
 from .._ranks.world import choose_size, world
 from .._runtime.member import Setting
 from .._torch.gpu_choice import IS_CONTROLLER
-from ..trainers import finished, process, sharding
+from ..trainers import process, sharding
 from ..trainers.attributes import replaced
+from ..trainers.beginnings import sparing_files
 from ..trainers.gathering import once_whole
 from ..trainers.session import Session
 from . import fsdp, parts, private
@@ -82,6 +84,8 @@ class _Shared(private.Trainer):
                 stack.enter_context(replaced(args, fsdp=None, fsdp_plugin_args=None))
             if IS_CONTROLLER or is_sharded:
                 stack.enter_context(replaced(self, _move_model_to_device=lambda *_: None))
+            if world.size and world.is_main() and not process.is_first():  # for the callbacks' on_init_end()
+                stack.enter_context(sparing_files())
             super().__init__(*arguments, **options)
         if self.args.fsdp and self.optimizer is not None:
             raise ValueError("fsdp makes new parameters, so it does not support `optimizers'; expected "
@@ -90,13 +94,14 @@ class _Shared(private.Trainer):
             Session.open, parts, world.size,
             self.args.train_batch_size * self.args.gradient_accumulation_steps, onward_settings or {})
         self._use(self._open_session())
-        self._effects = Effects(self)
+        self._effects = Effects(self, lambda: self._session)
         self._unseen = 0  # micro-batches of the step, by training_step()
 
     def _use(self, session: Session) -> None:
         self._session = session
         session.task.step_loop.prepare_join([self.model])
-        self.callback_handler.call_event = Events(self.callback_handler, session)
+        self.callback_handler.call_event = Events(self.callback_handler, session,
+                                                  lambda: self._progress.watch_variables())
 
     # ---- training --------------------------------------------------------------------------------
     def train(self, resume_from_checkpoint: Any = None, trial: Any = None, *arguments: Any,
@@ -115,12 +120,12 @@ class _Shared(private.Trainer):
             sharding.find_mesh(self._session.task, self.args.device)
         with self._session.in_trainer(), contextlib.ExitStack() as stack:
             session = self._session
-            kept: Dict[str, Any] = {"attributes": self._effects.changes}
+            kept: Dict[str, Any] = {}
             if session.task.ranks:
                 self._sharing: Any = RankSteps(self, session, self._effects, stack)
             else:
                 self._sharing = kept["cutting"] = parts.CutSteps(self, session, self._effects)
-            self._progress = Progress(self, session, self._sharing.data, kept)
+            self._progress = Progress(self, session, self._sharing.data, self._effects.changes, kept)
             session.replace_lost_writer()
             if self._progress.is_finished:
                 return self._load_finished()
@@ -148,7 +153,8 @@ class _Shared(private.Trainer):
         return checkpoint
 
     def _load_finished(self) -> Any:
-        state, output = finished.load(self._session.trainings, self.model, self._progress.state_dict())
+        self._progress.watch_variables()
+        state, output = self._session.load_result(self.model, self._progress.state_dict())
         self._progress.load_state_dict(state)
         return transformers.trainer_utils.TrainOutput(*output) if output else None
 
@@ -273,6 +279,16 @@ class _Shared(private.Trainer):
         saved = self._write(save, [self.model] if self.args.save_only_model else [self.model, self.optimizer])
         if saved:
             self.state.best_model_checkpoint, self.state.stateful_callbacks = saved
+
+
+def _show_signatures() -> None:
+    """A front end may ask for the parameters of a method, to support several releases of transformers."""
+    for name, method in vars(_Shared).items():
+        if inspect.isfunction(method) and inspect.isfunction(getattr(private.Trainer, name, None)):
+            vars(method)["__signature__"] = inspect.signature(getattr(private.Trainer, name))
+
+
+_show_signatures()
 
 
 class Trainer(_Shared):

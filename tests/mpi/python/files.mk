@@ -22,6 +22,8 @@ mpi_tests += \
 	tests/mpi/python/python_steps.mpi \
 	tests/mpi/python/python_successors.mpi \
 	tests/mpi/python/python_transformers.mpi \
+	tests/mpi/python/python_streams.mpi \
+	tests/mpi/python/python_top.mpi \
 	tests/mpi/python/python_units.mpi \
 	tests/mpi/python/python_units_older.mpi \
 	tests/mpi/python/python_trackers.mpi
@@ -42,6 +44,7 @@ EXTRA_DIST += \
 	tests/mpi/python/python_ranks.py \
 	tests/mpi/python/python_ranks_lightning.py \
 	tests/mpi/python/python_ranks_transformers.py \
+	tests/mpi/python/python_streams.py \
 	tests/mpi/python/python_resident.py \
 	tests/mpi/python/python_compile.py \
 	tests/mpi/python/python_stalls.py \

@@ -1,9 +1,13 @@
 """The cases of python_ranks.py for Lightning. FSDP=yes shards the model."""
+import collections
 import copy
 import csv
 import os
+import random
+import types
 
 import lightning.pytorch as pl
+import numpy
 import torch
 import torch.distributed as dist
 import torchmetrics
@@ -147,6 +151,69 @@ class Manual(Plain):
         self.optimizers().step()
 
 
+SEEN = {"labels": 0}
+
+
+class Remembering(nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.last, self.recent = torch.zeros(()), collections.deque(maxlen=2)
+
+    def forward(self, x):
+        self.recent.append(x.sum().item())
+        scale, self.last = 1 + self.last + sum(self.recent) / 50, x.mean().detach()
+        return x * scale
+
+
+class Counting(Plain):
+    """Each rank keeps counts of its own in all sorts of places, and the loss reads them."""
+
+    def __init__(self):
+        super().__init__()
+        self.layer = Remembering()
+        self.many, self.large = dict.fromkeys(range(1000), 0), torch.zeros(70000)
+        self.stats = types.SimpleNamespace(array=numpy.zeros(70000), known=set(), by_label=[0] * 4,
+                                           noise=random.Random(1))
+
+    def training_step(self, batch, index):
+        for label in batch[1].tolist():
+            for counts in self.many, self.large, self.stats.array, self.stats.by_label:
+                counts[label] += 1
+            self.stats.known.add(label)
+            SEEN["labels"] += label
+        counted = (self.many[label] + self.large[label] + self.stats.array[label] + self.stats.by_label[label]
+                   + len(self.stats.known) + SEEN["labels"]
+                   + sum(self.stats.noise.random() for _ in range(label)))
+        self.log("counted", counted, sync_dist=True)
+        return super().training_step((self.layer(batch[0]), batch[1]), index) * counted / 30
+
+    def on_train_epoch_end(self):
+        self.large.zero_()
+        self.stats.known.clear()
+
+
+class Shares(Plain):
+    """The rank chooses the data in setup(), and by the variable RANK in a stream with processes."""
+
+    def setup(self, stage):
+        self.own = items(24)[self.global_rank::self.trainer.world_size]
+
+    def train_dataloader(self):
+        return {"own": DataLoader(self.own, batch_size=4),
+                "stream": DataLoader(Rotating(), batch_size=4, num_workers=1, persistent_workers=True)}
+
+    def training_step(self, batch, index):
+        return super().training_step([torch.cat(each) for each in zip(*batch.values())], index)
+
+
+class Rotating(IterableDataset):
+    passes = 0
+
+    def __iter__(self):
+        self.passes += 1
+        return iter(items(24)[(int(os.environ["RANK"]) + self.passes) % 3::3])
+
+
 def old_name(folder):
     import pytorch_lightning
     methods = {name: each for name, each in vars(Plain).items() if not name.startswith("_")}
@@ -156,4 +223,5 @@ def old_name(folder):
 
 
 CASES = {**{kind.__name__.lower(): lambda folder, kind=kind: fit(folder, kind())
-            for kind in (Validated, Moco, Sharding, Manual)}, "old_name": old_name}
+            for kind in (Validated, Moco, Sharding, Manual, Counting)}, "old_name": old_name,
+         "shares": lambda folder: fit(folder, Shares(), use_distributed_sampler=False)}
