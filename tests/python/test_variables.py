@@ -105,6 +105,21 @@ def test_each_rank_keeps_its_counts(alike):
     assert alike(program) == ((0 + 2 + 6) + (1 + 4 + 9), [noise.random() for _ in range(4)][-1])
 
 
+def test_a_reset_between_steps_holds_for_all_ranks_and_only_for_its_count(alike):
+    class Counting(Module):
+        reset = kept = 0
+
+        def training_step(self, _batch, _index):
+            self.reset, self.kept = self.reset + self.global_rank, self.kept + self.global_rank
+            return -self.weight * (self.reset + 10 * self.kept)
+
+        def on_train_epoch_end(self):
+            self.reset = 0
+
+    weight = alike(lambda _task: fit(Counting(), data.DataLoader(torch.ones(4)), max_epochs=2))
+    assert weight == (1 + 2 + 1 + 2 + 10 * (1 + 2 + 3 + 4)) / 2
+
+
 def test_memory_that_is_too_large_to_undo_is_refused(monkeypatch):
     class Bank(Module):
         def training_step(self, batch, index):

@@ -209,7 +209,9 @@ class Baseline:
 
     def is_ignored(self, entry: Optional[Entry]) -> bool:
         """The sight may have left out an object since the baseline was taken."""
-        return bool(entry and (entry.identity in self.sight.ignored or self.is_ignored(entry.parent)))
+        while entry and not (entry.identity in self.sight.ignored and entry.get() is not ABSENT):
+            entry = entry.parent
+        return entry is not None
 
     def occupied(self) -> List[Entry]:
         """Leaves out the containers that were and are empty. Each torch.nn.Module has a dozen of them."""

@@ -134,10 +134,22 @@ def _constant(value: Any) -> Callable[[Any], Any]:
     return lambda _old: value
 
 
-def _is_nothing(value: Any) -> bool:
+class _Zero(int):
+    """Rank 0's count where other ranks have more. Unlike a plain 0, it shows when the script resets it."""
+
+    def __reduce__(self) -> Tuple[Any, ...]:
+        return int, (0,)
+
+
+class _FloatZero(float):
+    def __reduce__(self) -> Tuple[Any, ...]:
+        return float, (0.0,)
+
+
+def _is_empty(value: Any) -> bool:
     if hasattr(value, "shape"):
         return not value.any()
-    return type(value) in (int, float, list) and not value
+    return type(value) in (list, set, collections.deque) and not value
 
 
 class Changes:
@@ -199,11 +211,11 @@ class Changes:
     def settle(self) -> None:
         """A change between steps, such as a reset, holds for all ranks.
 
-        A reset does not show in a count that is 0 already, so such a count follows the others.
+        A reset does not show in a list or tensor that is empty already, so that follows those beside it.
         """
         if not self._of_ranks or not self._watch:
             return
-        count = len(self._of_ranks)
+        holders = set()
         for path, note in self._watch.changed():
             for key, old, new in note.differences():
                 place = path if key == CONTENTS else (*path, key)
@@ -213,10 +225,11 @@ class Changes:
                                                for each in self._of_ranks[own][1:]]
                 elif own:
                     del self._of_ranks[own]
+                    holders.add(own[:-1])
                 elif not items and type(old) not in SCALARS:
                     self._take_below(place)
-        for path in list(self._of_ranks) if len(self._of_ranks) < count else ():
-            if _is_nothing(self._get(path)):
+        for path in list(self._of_ranks) if holders else ():
+            if path[:-1] in holders and _is_empty(self._get(path)):
                 del self._of_ranks[path]
         self._watch = self._look(False)
 
@@ -402,6 +415,9 @@ class Changes:
         for each in records[1:]:
             self._note_changed(each)
         self.apply(records[0])
+        for path in (path for _, path in found if path in self._of_ranks):
+            if type(value := self._get(path)) in (int, float) and value == 0:
+                _put(self._get(path[:-1]), path[-1], _Zero() if type(value) is int else _FloatZero())
         if self._of_ranks:
             self._watch = self._look(False)
 
