@@ -72,6 +72,7 @@ class _Shared(private.Trainer):
                  onward_settings: Optional[Dict[str, Setting]] = None, **options: Any) -> None:
         args = options.get("args", arguments[1] if len(arguments) > 1 else None)
         private.check()
+        _pass_on_rewritten()
         world.size = choose_size(ranks)
         if world.size:
             distributed.install()
@@ -109,6 +110,7 @@ class _Shared(private.Trainer):
         if trial is not None:
             raise ValueError("onward's Trainer does not support hyperparameter_search(); expected one "
                              "training in a task, and `onward farm' for many")
+        _pass_on_rewritten()
         of_shards = None if self.model_init else vars(self.model).get(_SESSION_OF_SHARDS)
         if of_shards and not self.args.fsdp:
             raise ValueError("an earlier training has sharded the model; expected fsdp in this one, too")
@@ -281,14 +283,23 @@ class _Shared(private.Trainer):
             self.state.best_model_checkpoint, self.state.stateful_callbacks = saved
 
 
-def _show_signatures() -> None:
-    """A front end may ask for the parameters of a method, to support several releases of transformers."""
+def _show_inherited() -> None:
+    """A front end may ask for the parameters or the source of a method, and means those of transformers."""
     for name, method in vars(_Shared).items():
         if inspect.isfunction(method) and inspect.isfunction(getattr(private.Trainer, name, None)):
-            vars(method)["__signature__"] = inspect.signature(getattr(private.Trainer, name))
+            vars(method)["__wrapped__"] = getattr(private.Trainer, name)
 
 
-_show_signatures()
+def _pass_on_rewritten() -> None:
+    """A method that was compiled from that source replaces the one of transformers, and not onward's."""
+    shown = sys.modules[private.Trainer.__module__].Trainer
+    for name, method in list(vars(shown).items()) if shown is not private.Trainer else ():
+        if name in vars(_Shared) and inspect.isfunction(method) and method.__code__.co_filename == "<string>":
+            setattr(private.Trainer, name, method)
+            delattr(shown, name)
+
+
+_show_inherited()
 
 
 class Trainer(_Shared):

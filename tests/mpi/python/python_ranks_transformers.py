@@ -1,7 +1,9 @@
 """The cases of python_ranks.py for transformers, TRL and sentence-transformers. FSDP=yes shards the model."""
 import copy
+import inspect
 import os
 import random
+import textwrap
 
 import datasets
 import tokenizers
@@ -80,6 +82,16 @@ def stream(folder):
                                        for i in range(14)]).to_iterable_dataset(2)
     return train(transformers.Trainer(model(), settings(folder), eval_dataset=rows,
                                       train_dataset=rows.shuffle(seed=1, buffer_size=5)))
+
+
+def rewrite(name):
+    """As axolotl patches the Trainer: by the source of a method."""
+    names = dict(vars(transformers.trainer))
+    exec(textwrap.dedent(inspect.getsource(getattr(transformers.Trainer, name))), names)
+    setattr(transformers.Trainer, name, names[name])
+
+
+rewrite("_maybe_log_save_evaluate")
 
 
 def distilled(folder):
