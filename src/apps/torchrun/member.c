@@ -23,6 +23,7 @@
 #include "apps/torchrun/snapshot.h"
 #include "base/say.h"
 #include "runtime/controller/control.h"
+#include "runtime/member/options.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
 
@@ -33,9 +34,6 @@ enum { SOON_STEPS = 256 };
 
 /* A rank often fails only because another one has died. That death is to be reported first. */
 static const double others_first_s = 1;
-
-/* --hang is chosen for steps. A setup may be silent for so much longer, as in its imports. */
-static const double silent_setup_s = 600;
 
 struct member {
     struct onward *ow;
@@ -278,7 +276,8 @@ static bool await_message(struct member *member, enum script_message kind)
         has_ended = process->has_ended;
         if (!member->has_stepped)
             rest(member, false);
-        if (!member->has_stepped && clock_now_s() < member->alive_s + silent_setup_s)
+        /* --hang is chosen for steps. A setup may be silent for longer, as in its imports. */
+        if (!member->has_stepped && clock_now_s() < member->alive_s + options_start_limit_s())
             mark_place(member->ow, BEAT_FINAL);
         if (member->is_stopped) {
             rank_process_close(process, true);
@@ -426,7 +425,7 @@ void member_work(struct onward *ow, struct rank_process *process, struct retries
                              .alive_s = clock_now_s(),
                              .is_verified = ow->complete_step == 0,
                              .restored_step = ow->complete_step};
-    mark_place(ow, BEAT_FINAL); /* Only --hang limits the setup, after silent_setup_s. */
+    mark_place(ow, BEAT_FINAL); /* Only --hang limits the setup, after --start-limit. */
     if (!placement_find(ow, process->settings, &order))
         await_replacement(&member);
     else if (start(&member, &order))

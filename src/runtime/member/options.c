@@ -198,7 +198,7 @@ void options_release(struct onward_options *options)
 }
 
 /* This wait does not see whether a program works, so a short --start-limit does not shorten it. */
-static uint32_t start_limit_s(void)
+uint32_t options_start_limit_s(void)
 {
     const char *text = getenv("ONWARD_START_LIMIT_S");
     double limit_s = text ? strtod(text, NULL) : 0;
@@ -218,7 +218,7 @@ struct controller_policy options_policy(const struct onward_options *options)
                                       .min_workers = (uint32_t)options->min_workers,
                                       .max_workers = max,
                                       .spare_count = (uint32_t)options->spare_count,
-                                      .program_wait_s = start_limit_s(),
+                                      .program_wait_s = options_start_limit_s(),
                                       .replace = (uint8_t)options->replace,
                                       .can_spawn = getenv("ONWARD_NO_SPAWN") == NULL,
                                       .only_saves = getenv("ONWARD_ONLY_SAVES") != NULL,

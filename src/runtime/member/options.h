@@ -36,4 +36,7 @@ struct error *open_error(void);
 /* Returns how many hosts get a copy of each shard, if the task has that many others. */
 int64_t options_partner_hosts(const struct onward_options *options);
 
+/* How long a starting program may be silent: --start-limit, and at least 600 s. */
+uint32_t options_start_limit_s(void);
+
 #endif
