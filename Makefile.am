@@ -67,11 +67,17 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/users/recovery.md \
 	doc/users/report.png \
 	doc/users/scr-fenix.md \
+	doc/users/security.md \
 	doc/users/sharded.md \
 	doc/users/slurm.md \
 	doc/users/start.md \
+	doc/users/support.md \
 	doc/users/torchrun.md \
 	doc/users/trainers.md \
+	doc/users/troubleshooting.md \
+	doc/users/tutorial-elastic.md \
+	doc/users/tutorial-mpi.md \
+	doc/users/tutorial-torchrun.md \
 	doc/users/world.md
 
 dist_pkgdata_DATA = share/grafana-dashboard.json

@@ -74,13 +74,21 @@ def link_man_pages(text: str, name: str) -> str:
     return text
 
 
+def sections() -> Dict[str, List[str]]:
+    """The users' pages below each heading of the README's list, in their order."""
+    listing = (TOP / "README.md").read_text().partition("## The manual")[2]
+    return {part.partition("\n")[0]: [link for link in LINK.findall(part)
+                                      if link.startswith(("doc/users/", "CHANGELOG"))]
+            for part in listing.split("\n### ")[1:]}
+
+
 def collect(pages: pathlib.Path) -> List[Any]:
-    """Writes all pages, and returns the menu. Users' pages have the order of the README's table."""
-    table = (TOP / "README.md").read_text().partition("## The manual")[2]
-    users = [link for link in LINK.findall(table) if link.startswith("doc/users/")]
+    """Writes all pages, and returns the menu."""
+    menu: Dict[str, List[Any]] = {**sections()}
+    users = [name for section in menu.values() for name in section]
     missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - set(users)
     if missing:
-        raise SystemExit(f"site: expected a link in the README's table to {', '.join(sorted(missing))}")
+        raise SystemExit(f"site: expected a link in the README's list of pages to {', '.join(sorted(missing))}")
     developers = [str(path.relative_to(TOP)) for path in sorted(TOP.glob("doc/developers/*.md"))]
     seen: List[str] = []
     for name in "README.md", *developers:
@@ -91,9 +99,9 @@ def collect(pages: pathlib.Path) -> List[Any]:
     for section in generated.values():
         for name, text in section.items():
             (pages / name).write_text(text)
-    return [{"Overview": "README.md"}, {"For users": [*users, "CHANGELOG.md"]},
-            *({title: list(section)} for title, section in generated.items()),
-            {"For developers": ["CONTRIBUTING.md", *developers]}]
+    menu["Reference"] += [{title: list(section)} for title, section in generated.items()]
+    return [{"Overview": "README.md"}, *({title: section} for title, section in menu.items()),
+            {"For developers": ["CONTRIBUTING.md", "tests/README.md", *developers]}]
 
 
 class Page(html.parser.HTMLParser):
