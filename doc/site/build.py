@@ -88,7 +88,7 @@ def collect(pages: pathlib.Path) -> List[Any]:
     users = [name for section in menu.values() for name in section]
     missing = {str(path.relative_to(TOP)) for path in TOP.glob("doc/users/*.md")} - set(users)
     if missing:
-        raise SystemExit(f"site: expected a link in the README's list of pages to {', '.join(sorted(missing))}")
+        raise SystemExit(f"site: expected a link in the README's manual to {', '.join(sorted(missing))}")
     developers = [str(path.relative_to(TOP)) for path in sorted(TOP.glob("doc/developers/*.md"))]
     seen: List[str] = []
     for name in "README.md", *developers:

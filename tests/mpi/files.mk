@@ -21,6 +21,7 @@ mpi_tests += tests/mpi/operate/idle.mpi
 
 include tests/mpi/programs/files.mk
 EXTRA_DIST += \
+	tests/README.md \
 	tests/mpi/README.md \
 	tests/mpi/lib/as_mpirun.sh \
 	tests/mpi/lib/copies.sh \
@@ -29,6 +30,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/leaks.supp \
 	tests/mpi/lib/lib.sh \
 	tests/mpi/lib/pages.sh \
+	tests/mpi/library/same_form.py \
 	tests/mpi/lib/python.sh \
 	tests/mpi/lib/kept_shards.sh \
 	tests/mpi/lib/python_resident.sh \

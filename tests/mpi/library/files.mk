@@ -1,6 +1,7 @@
 mpi_tests += \
 	tests/mpi/library/docs.mpi \
 	tests/mpi/library/docs_training.mpi \
+	tests/mpi/library/tutorials.mpi \
 	tests/mpi/library/example.mpi \
 	tests/mpi/library/habits.mpi \
 	tests/mpi/library/languages.mpi \
