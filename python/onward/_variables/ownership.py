@@ -11,6 +11,7 @@ _FOLDERS = (*(sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "pur
 _LIBRARIES = tuple(os.path.join(each, "") for each in _FOLDERS)
 
 
+@functools.lru_cache(maxsize=None)
 def is_own_file(path: str) -> bool:
     return not path.startswith((*_LIBRARIES, "<")) and "-packages/" not in path and \
         "/torchinductor_" not in path
@@ -33,4 +34,4 @@ def is_own_module(module: Any) -> bool:
     names = vars(module) if type(module) is ModuleType else {}
     path = names.get("__file__")
     return names.get("__name__") == "__main__" or \
-        isinstance(path, str) and path.endswith(".py") and os.path.isabs(path) and is_own_file(path)
+        isinstance(path, str) and is_own_file(path) and path.endswith(".py") and os.path.isabs(path)
