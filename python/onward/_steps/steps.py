@@ -69,7 +69,7 @@ class Steps:
         self._meetings: Any = None
         self.variables: Any = None  # a trainers.variables.Variables
         self.at_pass: Any = None  # those that the running pass over the data has begun with
-        self._persistent: Callable[[], Any] = lambda: None  # the newest pass's loader, if its processes stay
+        self._persistent: Any = None  # refers weakly to the newest pass's loader, if its processes stay
         self._streams: List[Dict[str, Any]] = []  # the facts of each pass over a stream within this loop
         self._passes, self._is_fetching = 0, False  # So many of those have begun in this process.
         self.sharded: Any = None  # a sharded.state.ShardedState
@@ -431,8 +431,8 @@ class Steps:
     def _begin_pass(self, source: sources.Source) -> None:
         """A newcomer opens the data with the variables that the others had when they did."""
         self._streams, self._passes = self._arrival and self._unpack("streams") or [], 0
-        before, persistent = self._persistent(), source.find_persistent()
-        self._persistent = weakref.ref(persistent) if persistent is not None else lambda: None
+        before, persistent = self._persistent and self._persistent(), source.find_persistent()
+        self._persistent = None if persistent is None else weakref.ref(persistent)
         if self._arrival:
             self.at_pass = self._unpack("at_pass")
             self._load_variables()
