@@ -218,11 +218,13 @@ class Streams:
     def _open(self, rank: int) -> _Reader:
         known = self.facts["first"][rank] if "first" in self.facts and self.facts["is_checked"] else None
         outside, loader = sources.order_of(self), self._persistent.pop(rank, None)
-        loader = None if rank in self._asked else loader  # Its processes have begun this pass.
+        # Persistent processes that have begun this pass cannot begin it again.
+        loader = None if rank in self._asked else loader
         for is_whole in (False, True) if known and self._earlier else (True,):
             loader = self._replay(rank, is_whole) if loader is None else loader
             sources.set_order(self, self.facts["order"])
-            sources.set_order(loader, sources.order_of(self.loader(rank)))  # Its sampler gets the epoch.
+            # A persistent loader is an old copy, whose sampler has not been told this epoch.
+            sources.set_order(loader, sources.order_of(self.loader(rank)))
             reader = _Reader(loader, rank)
             if not known or reader.first and not digests.differ(known, reader.first):
                 break

@@ -92,7 +92,8 @@ class TrainerSight(Sight):
             named = torch_private.changeable_fields(value, is_foreign)
         if left_out:
             named = {name: each for name, each in named.items() if name not in left_out}
-        if "<locals>" in kind.__qualname__ and fields.is_own_class(kind):  # Its methods have closures.
+        # The methods of a class that a function has defined may keep state in that function's variables.
+        if "<locals>" in kind.__qualname__ and fields.is_own_class(kind):
             named = {**named, "__class__": kind}
         return named
 

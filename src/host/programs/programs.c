@@ -58,7 +58,7 @@ struct slot {
     struct stream streams[2];
 };
 
-/* A connection. Its first message tells whether a program or a relay is at the other end. */
+/* The first message on a connection tells whether a program or a relay is at the other end. */
 struct peer {
     struct peer *next;
     int fd;

@@ -16,7 +16,7 @@ enum { LEAVE_MS = 3000, EXIT_S = 30, SOCKET_BYTES = 1 << 20 };
 
 struct runner {
     struct runner_settings settings;
-    struct child child; /* Its input is the socket. */
+    struct child child; /* child.input is the socket. */
 };
 
 static void enlarge(int fd)

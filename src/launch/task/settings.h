@@ -21,7 +21,7 @@ struct succession {
 
 struct supervise_settings {
     struct succession succession;
-    struct allotment *allotment; /* Its command has the program, even a resident one. */
+    struct allotment *allotment; /* allotment->command names even a resident program. */
     struct rundir *rundir;       /* already claimed by the caller */
     int64_t incarnation;         /* the incarnation of that claim */
     int64_t max_restarts;
