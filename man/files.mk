@@ -7,8 +7,10 @@ man_parts = \
 	man/part-hosts.man \
 	man/part-job.man \
 	man/part-losses.man \
+	man/part-mpirun.man \
 	man/part-name.man \
 	man/part-output.man \
+	man/part-plain.man \
 	man/part-steps.man \
 	man/part-task.man \
 	man/part-torchrun.man \
@@ -27,6 +29,7 @@ verb_pages = \
 	man/onward-gc.1 \
 	man/onward-import.1 \
 	man/onward-join.1 \
+	man/onward-mpirun.1 \
 	man/onward-predict.1 \
 	man/onward-report.1 \
 	man/onward-resume.1 \

@@ -17,7 +17,7 @@ refused() { # WHY ARGUMENT...
     grep -q "$why" "$work/refused.log" || fail "submit $*: $(cat "$work/refused.log")"
 }
 refused 'expected -- and what to run' -N 2
-refused 'expected torchrun, train, run, farm, gang or resume behind --' -N 2 -- fly
+refused 'expected torchrun, mpirun, train, run, farm, gang or resume behind --' -N 2 -- fly
 refused 'sbatch: ' -N 99 -- run true
 [ -z "$(at_login squeue -h)" ] || fail "something was submitted"
 

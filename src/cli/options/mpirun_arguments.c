@@ -2,6 +2,8 @@
  * one dash before a long name, or two values. */
 #include "cli/options/mpirun_arguments.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,14 +30,26 @@ static const struct argp_option table[] = {
      "who reads standard input (default 0; with libonward all)", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
+static const char *verb;
+
+void mpirun_refuse(const char *format, ...)
+{
+    char text[512];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    options_refuse("%s: %s", verb, text);
+}
+
 /* Only an abbreviation gets here. */
 static error_t refuse_short(int key, char *text, struct argp_state *state)
 {
     (void)text;
     (void)state;
     if (key >= KEY_SHOWN && key < KEY_SHOWN + (int)(sizeof table / sizeof *table) - 1)
-        options_refuse("run: --%s: expected the whole name of an option of mpirun",
-                       table[key - KEY_SHOWN].name);
+        mpirun_refuse("--%s: expected the whole name of an option of mpirun",
+                      table[key - KEY_SHOWN].name);
     return ARGP_ERR_UNKNOWN;
 }
 
@@ -67,7 +81,7 @@ static void refuse_long_word(const struct option_list *list, const char *word)
     char text[256];
     if (word[1] != '-' && strlen(word) > 3 && word[1] != '?' &&
         option_list_explain(list, word, text, sizeof text) && ends_with(text, "no such option"))
-        options_refuse("run: %s: no such option of onward or of Open MPI's mpirun", word);
+        mpirun_refuse("%s: no such option of onward or of Open MPI's mpirun", word);
 }
 
 static void split(const struct argp *argp, int argc, char **argv, struct mpirun_line *line,
@@ -122,6 +136,7 @@ void mpirun_arguments_parse(const struct argp *argp, int argc, char **argv, void
 {
     struct word_list own = {.count = 0}, others = {.count = 0};
     struct error error;
+    verb = argv[0];
     /* The first two words will be onward's own -n. */
     line_add(line, &others, "-n");
     line_add(line, &others, "");
@@ -131,14 +146,13 @@ void mpirun_arguments_parse(const struct argp *argp, int argc, char **argv, void
     line_add(line, &line->owned, (char *)others.words);
     if (line_check_memory(line, &error) != ONWARD_OK)
         options_refuse("%s", error.text);
-    options_parse(argp, "onward run", (int)own.count - 1, own.words, input);
+    options_parse(argp, line_format(line, "onward %s", verb), (int)own.count - 1, own.words, input);
     others.words[1] = line_format(line, "%u", options->workers);
     uint32_t skipped = options->workers ? 0 : 2;
     if (line_read(line, others.words + skipped, others.count - skipped, &error) != ONWARD_OK)
-        options_refuse("run: %s", error.text);
+        mpirun_refuse("%s", error.text);
     if (line->program_count > 1 && line->first_ranks == 0)
-        options_refuse("run: %s: expected -n before each of several programs",
-                       line->programs.words[0]);
+        mpirun_refuse("%s: expected -n before each of several programs", line->programs.words[0]);
     options->workers = line->first_ranks + line->later_ranks;
     take_hosts(line, options);
 }

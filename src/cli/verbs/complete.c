@@ -219,7 +219,7 @@ int complete(const struct verb *const *verbs, int argc, char **argv)
         char *words[] = {(char *)verb->name, help, NULL};
         if (is_verb)
             offer("", argv[argc - 1], verb->name, verb->summary);
-        else if (!strcmp(argv[1], verb->name)) {
+        else if (verb_is(verb, argv[1])) {
             line = argv + 2;
             line_count = argc - 2;
             options_show_by(complete_verb);

@@ -3,12 +3,16 @@
 #ifndef LAUNCH_VERB_H
 #define LAUNCH_VERB_H
 
+#include <stdbool.h>
+
 struct verb {
     const char *name;
     const char *summary;
     int (*run)(int argc, char **argv); /* argv[0] is the verb; returns the exit status */
 };
 
+/* Returns whether `name` means this verb. mpiexec means mpirun. */
+bool verb_is(const struct verb *verb, const char *name);
 /* Looks up a verb in a list that ends with NULL. Prints an error and returns NULL if there is no
  * such verb. */
 const struct verb *verb_find(const struct verb *const *verbs, const char *name);

@@ -12,7 +12,7 @@
 static int list_verbs(const struct verb *const *verbs)
 {
     puts("Usage: onward VERB [OPTION...] [ARGUMENT...]\n"
-         "Keeps MPI training going when processes fail.\n");
+         "Keeps a training or an MPI program going when a process or a host dies.\n");
     for (; *verbs; verbs++)
         printf("  %-11s %s\n", (*verbs)->name, (*verbs)->summary);
     puts("\n  --help      this text; `onward VERB --help' shows the options of a verb, and\n"
@@ -23,12 +23,17 @@ static int list_verbs(const struct verb *const *verbs)
     return finish_output(0);
 }
 
+bool verb_is(const struct verb *verb, const char *name)
+{
+    return !strcmp(verb->name, strcmp(name, "mpiexec") ? name : "mpirun");
+}
+
 const struct verb *verb_find(const struct verb *const *verbs, const char *name)
 {
     struct nearest nearest = nearest_start(name);
     for (; *verbs; verbs++) {
         const struct verb *verb = *verbs;
-        if (!strcmp(verb->name, name))
+        if (verb_is(verb, name))
             return verb;
         nearest_look(&nearest, verb->name);
     }

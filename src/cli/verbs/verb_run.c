@@ -1,6 +1,6 @@
-/* verb_run.c - onward run: takes the place of mpirun, and supervises a program until its task is
- * complete. Without --plain or
- * --elastic, the program's file shows whether it uses libonward (library_use.h). */
+/* verb_run.c - onward run and onward mpirun, which differ only in their names. They take mpirun's
+ * command line, and supervise a program until its task is complete. Without --plain or --elastic,
+ * the program's file shows whether it uses libonward (library_use.h). */
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -42,16 +42,16 @@ struct run_input {
 static char *check_not_empty(const char *option, char *text)
 {
     if (!*text)
-        options_refuse("run: %s: expected a text that is not empty", option);
+        mpirun_refuse("%s: expected a text that is not empty", option);
     return text;
 }
 
 static char *check_statuses(char *text)
 {
     if (!exit_status_is_list(text))
-        options_refuse("run: --no-restart-on %s: expected any, or exit statuses from 1 to 255 "
-                       "with commas between them",
-                       text);
+        mpirun_refuse("--no-restart-on %s: expected any, or exit statuses from 1 to 255 "
+                      "with commas between them",
+                      text);
     return text;
 }
 
@@ -59,8 +59,8 @@ static const char *check_ranks(const char *text)
 {
     bool is_number = *text >= '1' && text[strspn(text, "0123456789")] == '\0';
     if (strcmp(text, "auto") != 0 && !(is_number && strtoll(text, NULL, 10) <= LAUNCH_MAX_WORKERS))
-        options_refuse("run: --ranks %s: expected auto, or a number from 1 to %d", text,
-                       LAUNCH_MAX_WORKERS);
+        mpirun_refuse("--ranks %s: expected auto, or a number from 1 to %d", text,
+                      LAUNCH_MAX_WORKERS);
     return text;
 }
 
@@ -127,7 +127,7 @@ static const struct argp run_argp = {
 static void refuse_one(bool is_given, const char *option, const char *why)
 {
     if (is_given)
-        options_refuse("run: %s: %s", option, why);
+        mpirun_refuse("%s: %s", option, why);
 }
 
 static void check_plain(const struct run_input *input)
@@ -135,7 +135,7 @@ static void check_plain(const struct run_input *input)
     const char *name = launch_options_for_library(&input->launch);
     refuse_one(input->ranks != NULL, "--ranks", "expected no --plain with it");
     if (name)
-        options_refuse("run: --%s: expected a program that uses libonward (--elastic)", name);
+        mpirun_refuse("--%s: expected a program that uses libonward (--elastic)", name);
 }
 
 static void check_elastic(const struct run_input *input)
@@ -183,7 +183,7 @@ static int find_programs(struct run_input *input, bool *is_linked, struct error 
     uint32_t at = 0;
     do {
         if (directory && access(line_format(line, "%s/.", directory), X_OK) != 0)
-            options_refuse("run: --wdir %s: %m", directory);
+            mpirun_refuse("--wdir %s: %m", directory);
         int code = find_as_mpirun(line, &line->programs.words[at], directory, path, error);
         if (code != ONWARD_OK)
             return code;
@@ -202,7 +202,7 @@ static int find_programs(struct run_input *input, bool *is_linked, struct error 
 static void change_directory(const char *directory)
 {
     if (directory && chdir(directory) != 0)
-        options_refuse("run: %s: %m", directory);
+        mpirun_refuse("%s: %m", directory);
 }
 
 /* The task stores its variables, so `onward resume' finds them again. */
@@ -293,3 +293,5 @@ static int run_main(int argc, char **argv)
 
 const struct verb verb_run = {"run", "run a program under supervision until its task is complete",
                               run_main};
+const struct verb verb_mpirun = {
+    "mpirun", "run a command line of mpirun or mpiexec through failures", run_main};

@@ -28,8 +28,10 @@
 enum { MAX_SUBMIT_WORDS = 8 };
 
 static const double submit_limit_s = 60;
-static const char *const launching[] = {"train",    "run",        "farm",      "gang", "resume",
-                                        "torchrun", "accelerate", "deepspeed", NULL};
+static const char *const launching[] = {"train",  "run",      "farm",       "gang",
+                                        "resume", "torchrun", "accelerate", "deepspeed",
+                                        "mpirun", "mpiexec",  NULL};
+static const char *const as_mpirun[] = {"run", "mpirun", "mpiexec", NULL};
 
 struct submit_input {
     const struct batch_system *system;
@@ -55,7 +57,7 @@ static const struct argp_option option_table[] = {
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp submit_argp = {
     .options = option_table,
-    .args_doc = "[SBATCH OPTION...] -- torchrun|train|run|farm|gang|resume ARGUMENT...\n"
+    .args_doc = "[SBATCH OPTION...] -- torchrun|mpirun|train|run|farm|gang|resume ARGUMENT...\n"
                 "--join TASK [SBATCH OPTION...]",
     .doc =
         "Writes a batch job script that trains through lost nodes, time limits and "
@@ -139,8 +141,9 @@ static void read_input(int argc, char **argv, struct submit_input *input)
         options_refuse("submit: expected -- and what to run, as in `onward submit -N 4 -- train "
                        "mnist.yaml'");
     if (!input->join.task && !is_one_of(input->words[0], launching))
-        options_refuse("submit: %s: expected torchrun, train, run, farm, gang or resume behind --",
-                       input->words[0]);
+        options_refuse(
+            "submit: %s: expected torchrun, mpirun, train, run, farm, gang or resume behind --",
+            input->words[0]);
 }
 
 /* A batch system reads the script line by line, and knows nothing of the shell's quotes. So a
@@ -200,9 +203,9 @@ static const char *find_subject(const struct submit_input *input)
         const char *word = input->words[i];
         if (!strcmp(word, "--") && i + 1 < input->word_count)
             return input->words[i + 1];
-        if (strcmp(verb, "run") != 0 && ends_with(word, ".py"))
+        if (!is_one_of(verb, as_mpirun) && ends_with(word, ".py"))
             return word;
-        if (word[0] != '-' && strcmp(verb, "run") != 0)
+        if (word[0] != '-' && !is_one_of(verb, as_mpirun))
             last = word;
     }
     return last;

@@ -275,9 +275,8 @@ static int take_program(struct reading *reading, uint32_t typed_count)
         return code;
     if (!program || !strcmp(program, ":"))
         return error_set(reading->error, ONWARD_ERR_INPUT, "expected a program%s",
-                         line->program_count > 0
-                             ? " behind the colon"
-                             : ", as in `onward run -n 4 -- PROGRAM ARGUMENTS'");
+                         line->program_count > 0 ? " behind the colon"
+                                                 : ", as in `-n 4 PROGRAM ARGUMENTS'");
     if (line->program_count > 0 && reading->ranks == 0)
         return error_set(reading->error, ONWARD_ERR_INPUT,
                          "%s: expected -n before each program behind a colon", program);

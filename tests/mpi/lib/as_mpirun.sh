@@ -10,11 +10,11 @@ cd "$work/here"
 cp "$programs/placed" a.out
 cp "$programs/placed" sub/b.out
 
-# run TASK STATUS ARGUMENT...: with the caller's standard input; the output is in $work/TASK.out
+# run TASK STATUS ARGUMENT...: by $verb, with the caller's standard input; the output is in $work/TASK.out
 run() {
     task=$1 expected=$2; shift 2
     status=0
-    timeout -s KILL "$limit_s" "$onward" run --task "$task" "$@" >"$work/$task.out" 2>"$work/$task.log" || status=$?
+    timeout -s KILL "$limit_s" "$onward" "${verb:-run}" --task "$task" "$@" >"$work/$task.out" 2>"$work/$task.log" || status=$?
     [ "$status" = "$expected" ] || fail "$task ended with $status, expected $expected"
 }
 says() { grep -q -- "$2" "$work/$1.log" "$work/$1.out" || fail "$1: expected to hear: $2; $(cat "$work/$1.out")"; }

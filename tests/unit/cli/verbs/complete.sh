@@ -39,6 +39,7 @@ same() { [ "$2" = "$3" ] || fail "$1: expected '$2', got '$3'"; }
 . "$scripts/onward.bash"
 same 'bash, a verb' status "$(by_bash stat)"
 same 'bash, an option' --requeue "$(by_bash run --requ)"
+same 'bash, an option of mpirun' --bind-to "$(by_bash mpiexec -np 2 --bin)"
 same 'bash, no option of another verb' '' "$(by_bash farm --keep-b)"
 same 'bash, a value' 'none' "$(by_bash run --replace = n)"
 same 'bash, a task' 'first second' "$(by_bash stop '')"

@@ -28,6 +28,7 @@ done
 answers 2 'the nearest is `onward status'"'" statsu t
 answers 2 'onward --help' helicopter
 answers 2 'run: --chekpoint: no such option; the nearest is --checkpoint' run --chekpoint 5 true
+answers 2 'mpiexec: --timeout: ' mpiexec --timeout 5 true
 answers 2 'run: --hos: expected one of --hosts --host --hostfile' run --hos n1 true
 answers 2 'run: --task: expected ID behind it' run --task
 answers 2 'run: -n: expected N behind it' run -qn
@@ -35,6 +36,8 @@ answers 2 'status: -x: no such option' status -jx t
 answers 2 'status: --json: expected no value' status --json=yes
 answers 2 'checkpoint: u: expected' checkpoint t u
 answers 2 'the nearest is `onward farm'"'" help fram
+"$onward" submit --print -N 2 -- mpirun -np 4 ./heat 100 >"$work/out" 2>&1
+grep -q '^exec .*onward mpirun --requeue.* -np 4 ./heat 100$' "$work/out" || fail "submit: expected the line of mpirun"
 
 mkdir "$work/bin"
 PATH=$work/bin "$onward" help drain >"$work/out" 2>&1 || fail "help without man: exit status $?"
