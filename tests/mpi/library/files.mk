@@ -10,6 +10,6 @@ mpi_tests += \
 	tests/mpi/library/orbits.mpi \
 	tests/mpi/library/plain.mpi \
 	tests/mpi/library/released.mpi \
-	tests/mpi/library/released_3.mpi \
+	tests/mpi/library/released_trainings.mpi \
 	tests/mpi/library/scalapack.mpi \
 	tests/mpi/library/workers.mpi
