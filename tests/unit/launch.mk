@@ -1,4 +1,5 @@
 unit_tests += \
+	tests/unit/cli/doctor/test_hiding \
 	tests/unit/cli/view/test_answer \
 	tests/unit/launch/detect/test_beats \
 	tests/unit/cli/drill/test_drill \
@@ -31,6 +32,8 @@ tests_unit_apps_farm_commands_test_commands_CPPFLAGS = $(liblaunch_la_CPPFLAGS) 
 tests_unit_apps_farm_commands_test_commands_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_apps_farm_commands_test_quoting_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_apps_farm_commands_test_quoting_LDADD = libcli.la $(store_test_ldadd)
+tests_unit_cli_doctor_test_hiding_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
+tests_unit_cli_doctor_test_hiding_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_view_test_answer_CPPFLAGS = $(liblaunch_la_CPPFLAGS) $(unit_cflags)
 tests_unit_cli_view_test_answer_LDADD = libcli.la $(store_test_ldadd)
 tests_unit_cli_drill_test_drill_SOURCES = tests/unit/cli/drill/test_drill.c tests/unit/store/rundir_fixture.h

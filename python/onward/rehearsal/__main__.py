@@ -1,16 +1,17 @@
 """Prints the verdict of a rehearsal. src/cli/doctor/rehearsal.c starts this.
 
     -m onward.rehearsal ONWARD drill BACKEND
-    -m onward.rehearsal ONWARD doctor DIR JOB HOSTS AGENT     JOB and HOSTS may be empty
+    -m onward.rehearsal ONWARD doctor DIR JOB HOSTS AGENT     HOSTS has no ranges, and may be empty
+
+JOB is empty unless HOSTS are those of a batch job.
 """
 import os
 import platform
-import re
 import shutil
 import subprocess
 import sys
 import tempfile
-from typing import List, NoReturn
+from typing import List, NoReturn, Tuple
 
 _COMMAND, _VERB = sys.argv[1:3]
 
@@ -40,7 +41,7 @@ def _drill(backend: str) -> None:
         _count_gpus(2, "--rehearse gloo")
     print(f"PyTorch {torch.__version__}, {backend}: one worker will be killed in a sum, and one will fall "
           "silent", flush=True)
-    trials = Trials(_COMMAND, backend, tempfile.gettempdir(), ["-n", "2"])
+    trials = Trials(_COMMAND, backend, tempfile.gettempdir(), ["-n", "2"], [2])
     try:
         trials.faults()
         print(f"passed: 2 faults, no step lost, and {trials.resume()}")
@@ -49,13 +50,18 @@ def _drill(backend: str) -> None:
     shutil.rmtree(trials.folder)
 
 
-def _placement(job: str, hosts: str, agent: str) -> List[str]:
-    """One worker for each GPU. A host without slots is taken to have as many GPUs as this one."""
-    if hosts:
-        entries = re.findall(r"(?:\[.*?\]|[^,])+", hosts)
-        return ["--agent", agent, "--hosts", ",".join(
-            each if ":" in each else f"{each}:{_count_gpus(1, '--hosts NAME:GPUS')}" for each in entries)]
-    return [] if job else ["-n", str(_count_gpus(2, "--hosts, or a batch job"))]
+def _placement(job: str, hosts: str, agent: str) -> Tuple[List[str], List[int]]:
+    """onward's options for one worker on each GPU, and the workers of each host.
+
+    A host without slots is taken to have as many GPUs as this one.
+    """
+    if not hosts:
+        count = _count_gpus(2, "--hosts, or a batch job")
+        return ["-n", str(count)], [count]
+    entries = [each if ":" in each else f"{each}:{_count_gpus(1, '--hosts NAME:GPUS')}"
+               for each in hosts.split(",")]
+    slots = [int(each.partition(":")[2]) for each in entries]
+    return [] if job else ["--agent", agent, "--hosts", ",".join(entries)], slots
 
 
 def _print_software() -> None:
@@ -70,23 +76,23 @@ def _print_software() -> None:
 
 
 def _doctor(directory: str, job: str, hosts: str, agent: str) -> None:
-    placement = _placement(job, hosts, agent)
+    placement, slots = _placement(job, hosts, agent)
     try:
         os.makedirs(directory, exist_ok=True)
-        trials = Trials(_COMMAND, "nccl", directory, placement)
+        trials = Trials(_COMMAND, "nccl", directory, placement, slots)
     except OSError as error:
         _refuse(f"{directory}: {error.strerror}; expected a --dir that all hosts can write")
     _print_software()
     failures = 0
-    for name, trial in (("faults", trials.faults), ("workers", trials.workers), ("resume", trials.resume),
-                        ("memory", trials.memory), ("exact=True", trials.exact),
-                        ("exact=False", trials.inexact)):
+    for name, trial in (("torchrun", trials.torchrun), ("faults", trials.faults),
+                        ("workers", trials.workers), ("resume", trials.resume), ("memory", trials.memory),
+                        ("exact=True", trials.exact), ("exact=False", trials.inexact)):
         try:
             print(f"ok      {name:12} {trial()}", flush=True)
         except Failure as failure:
             print(f"FAILED  {name:12} {failure}", flush=True)
             failures += 1
-            if name == "faults":  # All other trials compare with its results.
+            if name == "faults":  # All later trials compare with its results.
                 break
     if failures:
         print(f"the logs are in {trials.folder}")

@@ -2,7 +2,7 @@
 
     training.py BACKEND faults    calm steps, then a killed and a stopped worker, each with a successor
     training.py BACKEND inexact   the calm steps with Task(exact=False)
-    training.py BACKEND ddp       the calm steps with DistributedDataParallel, as a rank of `onward gang'
+    training.py BACKEND ddp NAME  the calm steps with DistributedDataParallel, as a script of torchrun
 
 A resumed task finds the result of `faults', and repeats its steps without faults.
 """
@@ -83,14 +83,14 @@ def results(folder: pathlib.Path, name: str) -> List[Dict[str, Any]]:
     return [json.loads(path.read_text()) for path in folder.glob(f"{name}.*.json")]
 
 
-def _train_by_ddp(backend: str) -> None:
+def _train_by_ddp(backend: str, name: str) -> None:
     training = Training(backend, int(os.environ["LOCAL_RANK"]))
     torch.distributed.init_process_group(backend, device_id=training.device)
     model = torch.nn.parallel.DistributedDataParallel(training.model)
     for step in range(CALM_STEPS):
         training.backward(model, step, torch.distributed.get_rank())
         training.update()
-    training.report("ddp", CALM_STEPS)
+    training.report(name, CALM_STEPS)
     torch.distributed.destroy_process_group()
 
 
@@ -136,6 +136,6 @@ def _train(backend: str, name: str) -> None:
 
 if __name__ == "__main__":
     if sys.argv[2] == "ddp":
-        _train_by_ddp(sys.argv[1])
+        _train_by_ddp(sys.argv[1], sys.argv[3])
     else:
         _train(*sys.argv[1:])

@@ -12,6 +12,7 @@ from typing import Any, Dict, List
 from . import training
 
 _LIMIT_S, _STOP_S = 300, 30
+_KILLED_STEP = 14  # between two copies, and before the last of the calm steps
 _MOST_DIFFERENCE, _MOST_MEMORY = 1e-3, 1.05
 Results = List[Dict[str, Any]]
 
@@ -27,19 +28,25 @@ def _most(results: Results, key: str) -> float:
 class Trials:
     """Each trial returns its finding, or raises a Failure. All hosts have to see `parent`."""
 
-    def __init__(self, command: str, backend: str, parent: str, placement: List[str]) -> None:
+    def __init__(self, command: str, backend: str, parent: str, placement: List[str],
+                 slots: List[int]) -> None:
         self._command, self._placement = command, placement
+        self._nodes, self._node_ranks = len(slots), min(slots)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="onward-rehearsal.", dir=parent)).resolve()
         # A copy is run, since the modules beside the original would hide others of their names.
-        self._program = ["--", sys.executable, str(shutil.copy(training.__file__, self.folder)), backend]
+        self._script = [str(shutil.copy(training.__file__, self.folder)), backend]
+        self._program = ["--", sys.executable, *self._script]
         self._calm: Results = []
         self._hurt: Results = []
 
     def _run(self, name: str, verb: str, *arguments: str) -> Results:
         log = self.folder / f"{name}.log"
         # cuBLAS needs a fixed workspace for equal bits. The training waits for all workers, even slow ones.
-        variables = {"CUBLAS_WORKSPACE_CONFIG": ":4096:8", **os.environ, "ONWARD_SLOW": "name"}
-        line = [self._command, verb, "--dir", str(self.folder), *self._placement, *arguments]
+        variables = {"CUBLAS_WORKSPACE_CONFIG": ":4096:8", **os.environ, "ONWARD_SLOW": "name",
+                     "PYTHON_EXEC": sys.executable}
+        is_by_node = "--nnodes" in arguments and "-n" in self._placement  # torchrun's options replace -n.
+        line = [self._command, verb, "--dir", str(self.folder), *([] if is_by_node else self._placement),
+                *arguments]
         with open(log, "w") as output, subprocess.Popen(line, stdin=subprocess.DEVNULL, stdout=output,
                                                         stderr=output, env=variables) as task:
             try:
@@ -55,14 +62,32 @@ class Trials:
             raise Failure("the workers ended with different weights")
         return results
 
+    def _events(self, task: str) -> Results:
+        lines = (self.folder / task / "events.jsonl").read_text().splitlines()
+        return [json.loads(line) for line in lines if line]
+
+    def torchrun(self) -> str:
+        """Kills a rank of an unchanged script. `onward gang` gives the weights of an undisturbed run."""
+        shape = ["--nnodes", str(self._nodes), "--nproc-per-node", str(self._node_ranks),
+                 *self._script, "ddp"]
+        plain = self._run("plain", "gang", "--task", "plain", "--max-restarts", "0", *shape, "plain")[0]
+        hurt = self._run("script", "torchrun", "--task", "script", "--inject",
+                         f"kill:worker=1@step={_KILLED_STEP}", *shape, "script")[0]
+        step = max(event.get("resume_step", 0) for event in self._events("script"))
+        if not step:
+            raise Failure("the script did not go on from a copy")
+        if hurt["bits"] != plain["bits"]:
+            raise Failure(f"the bits are {hurt['bits']} with a killed rank, and {plain['bits']} without")
+        return (f"one of {self._nodes * self._node_ranks} ranks was killed in step {_KILLED_STEP}; "
+                f"from the copy of step {step} the bits of an undisturbed run ({hurt['bits']})")
+
     def faults(self) -> str:
-        """Comes first."""
+        """Comes before the trials below."""
         every = str(training.CALM_STEPS)
         self._hurt = self._run("faults", "run", "--task", "faults", "--detect", "5", "--checkpoint", every,
                                "--keep", "100", *self._program, "faults")
         self._calm = training.results(self.folder, "calm")
-        events = (self.folder / "faults" / "events.jsonl").read_text().splitlines()
-        lost = sum(json.loads(line).get("steps_lost", 0) for line in events if line)
+        lost = sum(event.get("steps_lost", 0) for event in self._events("faults"))
         if lost or len(self._calm) != len(self._hurt):
             raise Failure(f"{lost} steps lost, and {len(self._hurt)} of {len(self._calm)} workers are left")
         return "one worker was killed in a sum, and one stopped; both successors joined; no step lost"
@@ -94,7 +119,8 @@ class Trials:
 
     def _beside_ddp(self, own: Results) -> str:
         ddp = training.results(self.folder, "ddp") or self._run(
-            "ddp", "gang", "--task", "ddp", "--max-restarts", "0", "-n", str(len(own)), *self._program, "ddp")
+            "ddp", "gang", "--task", "ddp", "--max-restarts", "0", "-n", str(len(own)), *self._program, "ddp",
+            "ddp")
         difference = math.dist(own[0]["update"], ddp[0]["update"]) / math.hypot(*ddp[0]["update"])
         own_s, ddp_s = _most(own, "step_s"), _most(ddp, "step_s")
         text = (f"{ddp_s / own_s:.2f} x DDP's speed ({1e3 * own_s:.1f} and {1e3 * ddp_s:.1f} ms a step); "

@@ -3,9 +3,12 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/say.h"
 #include "cli/base/json_output.h"
+#include "cli/base/options.h"
 
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...)
@@ -20,6 +23,22 @@ void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok,
     va_end(arguments);
 }
 
+/* The caller frees the result. */
+static char *make_shown(const struct doctor *doctor, const char *text)
+{
+    char *shown = doctor->hides ? hiding_apply(&doctor->hiding, text) : strdup(text);
+    if (!shown)
+        options_refuse("doctor: out of memory");
+    return shown;
+}
+
+void doctor_print(const struct doctor *doctor, const char *text)
+{
+    char *shown = make_shown(doctor, text);
+    fputs(shown, stdout);
+    free(shown);
+}
+
 int doctor_report(const struct doctor *doctor)
 {
     bool all = true;
@@ -27,14 +46,16 @@ int doctor_report(const struct doctor *doctor)
     for (uint32_t i = 0; i < doctor->count; i++) {
         const struct check *check = &doctor->checks[i];
         const char *advice = check->ok ? "" : check->advice;
+        char *found = make_shown(doctor, check->found);
         all = all && (check->ok || !check->needed);
         if (doctor->json)
             json_array_append_new(list, json_pack("{s:s, s:b, s:b, s:s, s:s}", "name", check->name,
                                                   "ok", check->ok, "needed", check->needed, "found",
-                                                  check->found, "advice", advice));
+                                                  found, "advice", advice));
         else
-            printf("%-3s %-10s %s%s%s\n", check->ok ? "ok" : "no", check->name, check->found,
+            printf("%-3s %-10s %s%s%s\n", check->ok ? "ok" : "no", check->name, found,
                    *advice ? ": " : "", advice);
+        free(found);
     }
     if (doctor->json) {
         int printed = print_json(json_pack("{s:b, s:o}", "ok", all, "checks", list));

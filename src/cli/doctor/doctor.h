@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "cli/doctor/hiding.h"
 #include "launch/hosts/dialect.h"
 
 enum { DOCTOR_MAX_CHECKS = 40, DOCTOR_MAX_HOSTS_TOLD = 8 };
@@ -20,8 +21,11 @@ struct check {
 };
 
 struct doctor {
-    const char *directory, *host_list, *agent; /* as given, or NULL */
-    bool json, tries_gpus;
+    const char *directory, *agent;
+    char *host_list; /* of --hosts or of the batch job, as NAME[:SLOTS],...; or NULL */
+    char *job_agent; /* NULL unless the hosts are those of the batch job */
+    bool json, tries_gpus, tries_files, hides;
+    struct hiding hiding;
     uint32_t count;
     struct check checks[DOCTOR_MAX_CHECKS];
     char mpirun[PATH_MAX], probe[PATH_MAX]; /* paths; "" if not found */
@@ -33,6 +37,8 @@ struct doctor {
 /* Records the result of a check. The advice is printed if the check failed. */
 void doctor_check(struct doctor *doctor, const char *name, bool needed, bool ok, const char *advice,
                   const char *format, ...) __attribute__((format(printf, 6, 7)));
+/* Prints a text of the trials. Under --report, its names and secrets are hidden. */
+void doctor_print(const struct doctor *doctor, const char *text);
 /* Prints all results, and returns the exit status. */
 int doctor_report(const struct doctor *doctor);
 
@@ -41,7 +47,7 @@ bool doctor_check_mpirun(struct doctor *doctor);
 bool doctor_check_recovery(struct doctor *doctor);
 bool doctor_check_spawn(struct doctor *doctor);
 
-/* doctor_hosts.c: the hosts of --hosts, if any. */
+/* doctor_hosts.c: the hosts of --hosts, or of the batch job. */
 void doctor_check_hosts(struct doctor *doctor);
 
 #endif

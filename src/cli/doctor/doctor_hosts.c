@@ -1,8 +1,9 @@
-/* doctor_hosts.c - checks the hosts of --hosts: access through the agent, the shared directory and
- * its locks, a start of mpirun, and heartbeats.
+/* doctor_hosts.c - checks other hosts: access through the agent, the shared directory with its
+ * file system and locks, a start of mpirun, and heartbeats.
  *
  * The checks use the launcher's own code, with a temporary directory as the run directory. The
  * directory's name serves as the task ID, by which leftover processes are found and killed. */
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #include "base/words.h"
 #include "cli/doctor/doctor.h"
 #include "host/keeper/facts.h"
+#include "launch/batch/batch.h"
 #include "launch/detect/beats.h"
 #include "launch/detect/listen.h"
 #include "launch/hosts/allot.h"
@@ -29,7 +31,6 @@ struct trip {
     struct listener listener;
     char keeper[PATH_MAX], directory[PATH_MAX + 32], lock[PATH_MAX + 40];
     int lock_fd;
-    const char *program[2];
 };
 
 static int open_directory(struct trip *trip, struct error *error)
@@ -79,7 +80,7 @@ static int open_trip(struct trip *trip, struct error *error)
                                          .command = {.mpirun = doctor->mpirun,
                                                      .dialect = doctor->dialect,
                                                      .is_root = geteuid() == 0,
-                                                     .program = trip->program},
+                                                     .in_allocation = batch_now() != NULL},
                                          .member_count = hosts.count,
                                          .most_members = hosts.count,
                                          .min_workers = 1,
@@ -117,6 +118,8 @@ static uint32_t ask_hosts(struct trip *trip)
     bool has_asked =
         keepers_visit(&trip->allotment.places, false, answer_limit_s, NULL) == ONWARD_OK;
     uint32_t usable = has_asked ? places_count_usable(places) : 0, told = 0;
+    for (uint32_t i = 0; i < places->count; i++)
+        hiding_add(&trip->doctor->hiding, HIDDEN_HOST, places->list[i].own_name);
     doctor_check(trip->doctor, "hosts", usable == 0, usable == places->count,
                  "see the lines below; the others are used",
                  "%u of %u answer and see the run directory in %.80s, asked in %.2g s", usable,
@@ -141,13 +144,13 @@ static void check_locks(const struct trip *trip, uint32_t usable)
                  "on files there are seen by %u of %u hosts", seen, usable);
 }
 
-/* Runs onward-probe on the usable hosts, and returns the seconds it took. */
-static double start_probe(struct trip *trip, struct captured_result *result, struct error *error)
+/* Runs a program once on each usable host, and returns the seconds it took. */
+static double run_on_hosts(struct trip *trip, const char *const *program, uint32_t word_count,
+                           struct captured_result *result, struct error *error)
 {
     double begin_s = clock_now_s();
-    trip->program[0] = trip->doctor->probe;
-    trip->program[1] = "start";
-    trip->allotment.command.program_count = 2;
+    trip->allotment.command.program = program;
+    trip->allotment.command.program_count = word_count;
     /* No keeper starts these daemons, so mpirun must bring the address for the heartbeats. */
     static const char *const beat[] = {"-x", "ONWARD_BEAT"};
     trip->allotment.command.mpirun_arguments = beat;
@@ -164,7 +167,8 @@ static bool check_start(struct trip *trip, uint32_t usable)
     static struct captured_result result;
     struct error error = {.text = ""};
     char detail[160];
-    double seconds = start_probe(trip, &result, &error);
+    const char *const probe[] = {trip->doctor->probe, "start"};
+    double seconds = run_on_hosts(trip, probe, 2, &result, &error);
     bool starts = mpi_probe_says(result.output, "start", detail, sizeof detail);
     if (starts)
         snprintf(detail, sizeof detail,
@@ -175,6 +179,30 @@ static bool check_start(struct trip *trip, uint32_t usable)
     doctor_check(trip->doctor, "start", true, starts,
                  "see that each host reaches the others and this one by its name", "%s", detail);
     return starts;
+}
+
+/* Each host may mount the directory in its own way. mpirun may end all hosts' checks at the first
+ * that fails. */
+static void check_files(struct trip *trip, uint32_t usable)
+{
+    static struct captured_result result;
+    struct error error = {.text = "a host gave no answer"};
+    char self[PATH_MAX], detail[256];
+    const char *const check[] = {self, "doctor", "--files", "--dir", trip->doctor->base};
+    if (realpath("/proc/self/exe", self))
+        run_on_hosts(trip, check, sizeof check / sizeof *check, &result, &error);
+    else
+        error_set_errno(&error, ONWARD_ERR_IO, errno, "/proc/self/exe");
+    bool has_lack = strstr(result.output, "files no ") != NULL;
+    bool works = mpi_probe_says(has_lack ? strstr(result.output, "files no ") : result.output,
+                                "files", detail, sizeof detail) &&
+                 result.exit_status == 0;
+    if (works)
+        doctor_check(trip->doctor, "files", true, true, "",
+                     "work as a task needs them on %u host%s", usable, usable == 1 ? "" : "s");
+    else
+        doctor_check(trip->doctor, "files", true, false, "", "%.250s",
+                     has_lack ? detail : error.text);
 }
 
 /* Reads the heartbeats that queued up in the socket while the probe ran. */
@@ -230,8 +258,11 @@ void doctor_check_hosts(struct doctor *doctor)
             check_locks(trip, usable);
         bool listens =
             listen_open(&trip->listener, places_peer(&trip->allotment.places), &error) == ONWARD_OK;
-        if (usable > 0 && doctor->probe[0] && check_start(trip, usable) && listens)
+        bool starts = usable > 0 && doctor->probe[0] && check_start(trip, usable);
+        if (starts && listens)
             check_heartbeats(trip, usable);
+        if (starts)
+            check_files(trip, usable);
     }
     close_trip(trip);
     free(trip);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/doctor/doctor.h"
+#include "launch/batch/batch.h"
 #include "launch/hosts/command.h"
 #include "launch/hosts/mpi_probe.h"
 #include "launch/programs/find.h"
@@ -56,8 +57,10 @@ bool doctor_check_mpirun(struct doctor *doctor)
 static void run_here(const struct doctor *doctor, const char *mode, uint32_t ranks,
                      struct captured_result *result, struct error *error)
 {
-    struct command_settings settings = {
-        .mpirun = doctor->mpirun, .dialect = doctor->dialect, .is_root = geteuid() == 0};
+    struct command_settings settings = {.mpirun = doctor->mpirun,
+                                        .dialect = doctor->dialect,
+                                        .is_root = geteuid() == 0,
+                                        .in_allocation = batch_now() != NULL};
     mpi_probe_here(&settings, mode, ranks, result, error);
 }
 

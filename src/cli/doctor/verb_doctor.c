@@ -1,10 +1,18 @@
 /* verb_doctor.c - onward doctor: checks whether training with recovery works here. Each check
  * prints one line with its finding, and advice if it failed. */
+#include "config.h"
+
+#include <errno.h>
+#include <mntent.h>
 #include <net/if.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/say.h"
 #include "cli/base/options.h"
 #include "cli/doctor/doctor.h"
 #include "cli/doctor/rehearsal.h"
@@ -16,18 +24,23 @@
 #include "launch/hosts/hosts.h"
 #include "launch/hosts/network.h"
 #include "launch/programs/find.h"
+#include "store/io/file_system.h"
 #include "store/rundir/rundir.h"
 
-enum { KEY_HOSTS = 256, KEY_AGENT, KEY_GPUS };
+enum { KEY_HOSTS = 256, KEY_AGENT, KEY_GPUS, KEY_FILES, KEY_REPORT };
 
-static void check_hosts_given(const struct doctor *doctor)
+/* The list is kept without ranges. */
+static void take_hosts(struct doctor *doctor, const char *text)
 {
     struct hosts hosts = {.list = NULL};
     struct error error;
-    if (doctor->host_list &&
-        hosts_parse_list(doctor->host_list, "--hosts", &hosts, &error) != ONWARD_OK)
+    if (hosts_parse_list(text, "--hosts", &hosts, &error) != ONWARD_OK)
         options_refuse("doctor: %s", error.text);
+    free(doctor->host_list);
+    doctor->host_list = hosts_text(&hosts);
     hosts_clear(&hosts);
+    if (!doctor->host_list)
+        options_refuse("doctor: --hosts: out of memory");
 }
 
 static error_t parse_doctor(int key, char *text, struct argp_state *state)
@@ -41,14 +54,19 @@ static error_t parse_doctor(int key, char *text, struct argp_state *state)
         doctor->json = true;
         return 0;
     case KEY_HOSTS:
-        doctor->host_list = text;
-        check_hosts_given(doctor);
+        take_hosts(doctor, text);
         return 0;
     case KEY_AGENT:
         doctor->agent = launch_check_agent(text);
         return 0;
     case KEY_GPUS:
         doctor->tries_gpus = true;
+        return 0;
+    case KEY_FILES:
+        doctor->tries_files = true;
+        return 0;
+    case KEY_REPORT:
+        doctor->hides = true;
         return 0;
     case ARGP_KEY_ARG:
         options_refuse("doctor: %s: expected no argument", text);
@@ -61,9 +79,13 @@ static const struct argp_option table[] = {
     {"dir", 'd', "DIR", 0, "where run directories will be (default $ONWARD_DIR or ./onward-runs)",
      0},
     {"json", 'j', NULL, 0, "print JSON", 0},
-    {"hosts", KEY_HOSTS, "LIST", 0, "try these hosts too: NAME,... as onward run has them", 0},
+    {"hosts", KEY_HOSTS, "LIST", 0,
+     "try these hosts too: NAME,... (default: those of the batch job)", 0},
     {"agent", KEY_AGENT, "CMD", 0, "what reaches another host (default ssh)", 0},
     {"gpus", KEY_GPUS, NULL, 0, "instead train on the GPUs with PyTorch, through faults", 0},
+    {"files", KEY_FILES, NULL, 0, "instead try only the file system of DIR, from this host", 0},
+    {"report", KEY_REPORT, NULL, 0,
+     "hide names and secrets, for a report that you send; with --gpus make all checks", 0},
     {NULL, 0, NULL, 0, NULL, 0}};
 
 static const struct argp doctor_argp = {
@@ -73,33 +95,75 @@ static const struct argp doctor_argp = {
            "does, else 1.",
 };
 
-static void check_directory(struct doctor *doctor, const char *name, const char *path,
+/* The last mount at the longest beginning of the path is the one that holds it. */
+static void find_file_system(const char *path, char *type, size_t type_bytes)
+{
+    char real[PATH_MAX];
+    size_t longest = 0;
+    FILE *mounts = realpath(path, real) ? setmntent("/proc/self/mounts", "re") : NULL;
+    snprintf(type, type_bytes, "an unknown file system");
+    for (const struct mntent *mount; mounts && (mount = getmntent(mounts));) {
+        size_t length = strcmp(mount->mnt_dir, "/") ? strlen(mount->mnt_dir) : 0;
+        if (length < longest || strncmp(real, mount->mnt_dir, length) != 0 ||
+            (real[length] && real[length] != '/'))
+            continue;
+        longest = length;
+        snprintf(type, type_bytes, "%s", mount->mnt_type);
+    }
+    if (mounts)
+        endmntent(mounts);
+}
+
+static bool check_directory(struct doctor *doctor, const char *name, const char *path,
                             const char *advice)
 {
     struct statvfs space;
+    char type[32];
     if (statvfs(path, &space) != 0 || access(path, W_OK | X_OK) != 0) {
         doctor_check(doctor, name, true, false, advice, "%.200s cannot be written to", path);
-        return;
+        return false;
     }
+    find_file_system(path, type, sizeof type);
     double free_gib = (double)space.f_bavail * (double)space.f_frsize / (1024.0 * 1024 * 1024);
     doctor_check(doctor, name, true, free_gib >= 0.1, "free some space there",
-                 "%.200s, %.1f GiB free", path, free_gib);
+                 "%.200s, on %s, %.1f GiB free", path, type, free_gib);
+    return true;
 }
 
 /* DIR may not exist yet, so its nearest existing ancestor is checked. */
-static void check_run_directory(struct doctor *doctor)
+static int find_base(struct doctor *doctor, struct error *error)
 {
     char *base = doctor->base, *slash;
-    struct error error;
-    if (rundir_base(doctor->directory, base, sizeof doctor->base, &error) != ONWARD_OK) {
+    int code = rundir_base(doctor->directory, base, sizeof doctor->base, error);
+    if (code != ONWARD_OK)
         base[0] = '\0';
-        doctor_check(doctor, "runs", true, false, "name another directory by --dir", "%.200s",
-                     error.text);
-        return;
-    }
     while (access(base, F_OK) != 0 && (slash = strrchr(base, '/')) != NULL && slash != base)
         *slash = '\0';
-    check_directory(doctor, "runs", base, "name another directory by --dir or $ONWARD_DIR");
+    return code;
+}
+
+static void check_run_directory(struct doctor *doctor)
+{
+    static const char advice[] = "name another directory by --dir or $ONWARD_DIR";
+    struct error error;
+    if (find_base(doctor, &error) != ONWARD_OK) {
+        doctor_check(doctor, "runs", true, false, advice, "%.200s", error.text);
+    } else if (check_directory(doctor, "runs", doctor->base, advice)) {
+        bool works = file_system_check(doctor->base, &error) == ONWARD_OK;
+        doctor_check(doctor, "files", true, works, "", "%.250s",
+                     works ? "there can be created, changed and renamed as a task needs"
+                           : error.text);
+    }
+}
+
+static void check_system(struct doctor *doctor)
+{
+    struct utsname system = {.release = ""};
+    const struct batch_system *batch = batch_now();
+    uname(&system);
+    doctor_check(doctor, "system", false, true, "", "onward %s, Linux %s, %s%s%s", PACKAGE_VERSION,
+                 system.release, system.machine, batch ? ", in a job of " : "",
+                 batch ? batch->name : "");
 }
 
 static void check_network(struct doctor *doctor)
@@ -143,33 +207,109 @@ static void check_rungs(struct doctor *doctor, bool has_mpirun, bool spawns)
                  "resume later from the newest checkpoint");
 }
 
-static int try_gpus(struct doctor *doctor)
+/* Checks this host's view of the directory, and answers as onward-probe does. */
+static int try_files(struct doctor *doctor)
 {
+    char host[HOSTS_NAME_BYTES] = "";
     struct error error;
-    if (doctor->json)
-        options_refuse("doctor: --gpus prints a text; expected no --json");
-    if (rundir_base(doctor->directory, doctor->base, sizeof doctor->base, &error) != ONWARD_OK)
+    int code = find_base(doctor, &error);
+    if (code == ONWARD_OK && access(doctor->base, W_OK | X_OK) != 0)
+        code = error_set_errno(&error, ONWARD_ERR_IO, errno, "%.200s", doctor->base);
+    if (code == ONWARD_OK)
+        code = file_system_check(doctor->base, &error);
+    gethostname(host, sizeof host - 1);
+    if (code == ONWARD_OK)
+        puts("files yes");
+    else
+        printf("files no on host %s: %s\n", host, error.text);
+    return finish_output(code != ONWARD_OK);
+}
+
+static int try_gpus(const struct doctor *doctor)
+{
+    static struct captured_result result;
+    struct error error;
+    char base[PATH_MAX];
+    const char *const arguments[] = {base, doctor->job_agent ? "job" : "",
+                                     doctor->host_list ? doctor->host_list : "", doctor->agent};
+    if (rundir_base(doctor->directory, base, sizeof base, &error) != ONWARD_OK)
         options_refuse("doctor: %s", error.text);
-    const char *job = batch_job();
-    return rehearsal_run("doctor", (const char *[]){doctor->base, job ? job : "",
-                                                    doctor->host_list ? doctor->host_list : "",
-                                                    doctor->agent});
+    if (!doctor->hides)
+        return rehearsal_run("doctor", arguments);
+    int code = rehearsal_capture("doctor", arguments, &result, &error);
+    doctor_print(doctor, result.output);
+    if (code == ONWARD_OK && result.exit_status == 0)
+        return finish_output(0);
+    doctor_print(doctor, code == ONWARD_OK ? result.error_line : error.text);
+    puts("\ntraining with recovery does not work on these GPUs");
+    return finish_output(1);
+}
+
+/* Without --hosts, a batch job gives the hosts and the way to them, as it does for a task. */
+static void find_hosts(struct doctor *doctor)
+{
+    char helper[PATH_MAX];
+    struct error error;
+    if (!doctor->host_list && batch_now() &&
+        (find_own("onward-host", "ONWARD_HOST", helper, sizeof helper, &error) != ONWARD_OK ||
+         batch_place(helper, false, &doctor->host_list, &doctor->job_agent, &error) != ONWARD_OK))
+        doctor_check(doctor, "job", true, false, "name the hosts by --hosts", "%.240s", error.text);
+    if (!doctor->agent)
+        doctor->agent = doctor->job_agent ? doctor->job_agent : "ssh";
+}
+
+/* The arguments of an agent may name a login, a jump host or a password. */
+static void hide_given(struct doctor *doctor)
+{
+    char agent[PATH_MAX], *rest;
+    struct hosts hosts = {.list = NULL};
+    hiding_add_own(&doctor->hiding);
+    if (doctor->host_list && hosts_parse_list(doctor->host_list, "", &hosts, NULL) != ONWARD_OK)
+        doctor->hiding.lacks_memory = true; /* The list was parsed before. */
+    for (uint32_t i = 0; i < hosts.count; i++)
+        hiding_add(&doctor->hiding, HIDDEN_HOST, hosts.list[i].name);
+    hosts_clear(&hosts);
+    snprintf(agent, sizeof agent, "%s", doctor->job_agent == doctor->agent ? "" : doctor->agent);
+    for (char *word = strtok_r(agent, " ", &rest); word && (word = strtok_r(NULL, " ", &rest));)
+        hiding_add(&doctor->hiding, HIDDEN_NAME, *word == '-' ? NULL : word);
+}
+
+static int check_all(struct doctor *doctor)
+{
+    check_system(doctor);
+    bool has_mpirun = doctor_check_mpirun(doctor);
+    doctor->recovers = has_mpirun && doctor_check_recovery(doctor);
+    bool spawns = doctor->recovers && doctor_check_spawn(doctor);
+    check_machine(doctor);
+    if (doctor->host_list && has_mpirun)
+        doctor_check_hosts(doctor);
+    check_rungs(doctor, has_mpirun, spawns);
+    hiding_add(&doctor->hiding, HIDDEN_PATH, doctor->base);
+    return doctor_report(doctor);
 }
 
 static int doctor_main(int argc, char **argv)
 {
-    static struct doctor doctor = {.agent = "ssh"};
+    static struct doctor doctor;
     options_parse(&doctor_argp, "onward doctor", argc, argv, &doctor);
-    if (doctor.tries_gpus)
-        return try_gpus(&doctor);
-    bool has_mpirun = doctor_check_mpirun(&doctor);
-    doctor.recovers = has_mpirun && doctor_check_recovery(&doctor);
-    bool spawns = doctor.recovers && doctor_check_spawn(&doctor);
-    check_machine(&doctor);
-    if (doctor.host_list && has_mpirun)
-        doctor_check_hosts(&doctor);
-    check_rungs(&doctor, has_mpirun, spawns);
-    return doctor_report(&doctor);
+    if (doctor.tries_gpus && doctor.json)
+        options_refuse("doctor: --gpus prints a text; expected no --json");
+    if (doctor.tries_files &&
+        (doctor.tries_gpus || doctor.json || doctor.hides || doctor.host_list))
+        options_refuse("doctor: --files: expected no other option but --dir");
+    if (doctor.tries_files)
+        return try_files(&doctor);
+    find_hosts(&doctor);
+    if (doctor.hides)
+        hide_given(&doctor);
+    int exit_code =
+        doctor.tries_gpus && !doctor.hides && doctor.count == 0 ? 0 : check_all(&doctor);
+    if (doctor.tries_gpus && try_gpus(&doctor) != 0)
+        exit_code = 1;
+    hiding_clear(&doctor.hiding);
+    free(doctor.host_list);
+    free(doctor.job_agent);
+    return exit_code;
 }
 
 const struct verb verb_doctor = {"doctor", "check whether training with recovery works here",
