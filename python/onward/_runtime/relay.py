@@ -231,6 +231,8 @@ class Relay(library.Calls):
             if self._place.step > step or step_round == 0:  # A dead relay may have begun the next step.
                 self._place.step_round = 0
             answer = self._ask_some_relay(wire.NEXT, 0, _pack(self._metrics))
+            if self._is_outdated():
+                return library.ERR_LOST
             if answer:
                 self._take_role(answer, role._obj)
                 return self._shard_calls.settle(answer.code)
@@ -322,6 +324,10 @@ class Relay(library.Calls):
         self._place.rejoins = allows
         return self._place.round == 0 and not self._end
 
+    def _is_outdated(self) -> bool:
+        """A relay may die after it has found that, and before its answer."""
+        return self._place.round == 0 and bool(self._place.rejoins)
+
     def rejoin(self, role: library.Role) -> Tuple[int, library.Arrival]:
         self._place.step_round = self._place.result_lineup = self._shared.queued = 0
         while not self._end:
@@ -397,7 +403,7 @@ class Relay(library.Calls):
                 self._take_role(answer, role)
             if answer:
                 return self._code_of(answer)
-            if self._place.round == 0 and self._place.rejoins:
+            if self._is_outdated():
                 return library.ERR_LOST
             if self._place.round > begun:
                 self._place.has_turn = 0

@@ -305,7 +305,7 @@ class Runtime:
 
     @property
     def is_behind(self) -> bool:
-        """Whether this worker ends its step alone, and has to rejoin() then."""
+        """Whether this worker has to rejoin(). A step that it has begun, it first ends alone."""
         return isinstance(cast(object, self._calls), Detour)
 
     def rejoin(self) -> Arrival:
@@ -339,18 +339,26 @@ class Runtime:
         """While the state is saved: this worker's number among the writers, and their count."""
         return self._calls.saver(self._handle)
 
-    def go_forward(self) -> int:
-        """next() after join(). It returns no error."""
-        return self._settle(self.next())
+    def _has_fallen_behind(self) -> bool:
+        """Ends what allow_rejoin() has allowed, and begins the detour of an outdated worker."""
+        if self.is_behind or not self._calls.allow_rejoin(False):
+            return False
+        detour = Detour(self._calls, int(self._settings["subtask_count"]), self.retire)
+        self._calls = cast(library.Calls, detour)
+        return True
+
+    def go_forward(self, may_rejoin: bool = False) -> int:
+        """next() after join(). It returns no error. With `may_rejoin`, see `is_behind` afterwards."""
+        self._calls.allow_rejoin(may_rejoin)
+        verdict = self.next()
+        return library.DONE if self._has_fallen_behind() else self._settle(verdict)
 
     def total(self, kind: int, length: int, is_piecewise: bool = False) -> Optional[Vector]:
         """The total of a round. None: this worker has to add() its `own_parts`, and to ask again."""
         self._calls.allow_rejoin(self.may_detour())
         gather = self._calls.gather_pieces if is_piecewise else self._calls.gather
         code, address = gather(self._handle, kind, length, self.role)
-        if not self.is_behind and self._calls.allow_rejoin(False):
-            detour = Detour(self._calls, int(self._settings["subtask_count"]), self.retire)
-            self._calls = cast(library.Calls, detour)
+        if self._has_fallen_behind():
             return self.total(kind, length)
         self._kind, self._length = kind, length
         return _view(address, kind, length) if self._settle(code) == library.OK else None

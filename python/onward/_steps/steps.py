@@ -118,11 +118,13 @@ class Steps:
                                "left by `break' or an exception; to drop a batch, expected task.skip()")
         self.open_call = call
 
-    def _next(self) -> int:
+    def _next(self, may_rejoin: bool = False) -> int:
         self.begin_round("steps")
         self.open_call, self.splits, self._has_begun = "", 0, True
         self._member.step_metrics.report()
-        verdict = self._runtime.go_forward()
+        verdict = self._runtime.go_forward(may_rejoin)
+        if self._runtime.is_behind:
+            return verdict
         meetings = self.meetings() if verdict == runtime.STEP and self.source else None
         if meetings and self.sharded:
             self.sharded.begin_step()
@@ -406,7 +408,9 @@ class Steps:
                 if self.source is not source and (model := self.model()):
                     self._tensor_saver().begin_loop(model)
                 self.source, self.index = source, source.index
-                self._next()
+                self._next(may_rejoin=self._can_begin_again(data))
+                if self._runtime.is_behind:
+                    break
                 pack = self._pack if self._can_begin_again(data) else None
                 self.rollback.begin_step(self.index, self._is_over(), pack)
                 self._note_start(source, has_batch=True)

@@ -35,8 +35,7 @@ struct kept_place {
     int64_t least_workers;           /* of a resident program's onward_need_workers; 0: no call */
     int64_t shares_saving;           /* of onward_share_saving */
     int64_t saver_rank, saver_count; /* for onward_saver; a count of 0: the whole state is wanted */
-    int64_t
-        rejoins; /* A resident program that is outdated in this call comes back as a newcomer. */
+    int64_t rejoins; /* A resident program that is outdated in this call joins as a newcomer. */
 };
 
 /* Where a state belongs. Checkpoints store these three numbers. */

@@ -154,8 +154,8 @@ static void agree(struct onward *ow, const struct roll *roll, bool has_all)
     kept->place->lineup = ow->run.incarnation << 32 | ow->role.epoch;
 }
 
-/* The program stands in the middle of a step that the others have left behind, and cannot skip
- * ahead from there. It ends that step alone and joins as a newcomer, or else its successor does. */
+/* The program stands in or before a step that the others have left behind, and cannot skip ahead
+ * from there. It joins as a newcomer, or else its successor does. */
 static void retire(struct onward *ow, const struct roll *roll)
 {
     char text[WARNING_BYTES];
