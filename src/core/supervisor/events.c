@@ -41,6 +41,7 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
     case SUPERVISOR_HOST_WANTED:
         host->standing = STANDING_LISTED;
         host->is_wanted = !supervisor_host_answers(host);
+        host->has_older_attempt = host->state == HOST_REACHING;
         host->retry_at_s = host->retry_s = 0;
         break;
     case SUPERVISOR_HOST_INHERITED:

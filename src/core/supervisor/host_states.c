@@ -101,9 +101,11 @@ uint32_t host_states_count(const struct supervisor *s, enum host_state state)
 
 static void reach(struct supervisor *s, struct supervised_host *host)
 {
-    if (fire(s, host, REACH))
-        order(s, DO_REACH, host, 0,
-              s->policy.by_batch && s->state != TASK_REACHING && !host->is_awaited);
+    if (!fire(s, host, REACH))
+        return;
+    host->has_older_attempt = false;
+    order(s, DO_REACH, host, 0,
+          s->policy.by_batch && s->state != TASK_REACHING && !host->is_awaited);
 }
 
 /* Taking a host back later costs other programs one more start, so hosts that an earlier
@@ -263,7 +265,11 @@ static void lose(struct supervisor *s, struct supervised_host *host)
     bool was_parting = host->state == HOST_PARTING;
     if (host->state == HOST_LOST || host->state == HOST_RELEASED)
         return;
-    plan_retry(s, host, had_keeper);
+    /* The operator may have mended the host during this attempt, and so gets another at once. */
+    bool stays_wanted = host->is_wanted && host->has_older_attempt;
+    bool is_refused = host->is_wanted && !stays_wanted;
+    if (!stays_wanted)
+        plan_retry(s, host, had_keeper);
     if (had_keeper)
         host->may_be_orphan = !host->has_failed;
     host->is_awaited = false;
@@ -272,11 +278,11 @@ static void lose(struct supervisor *s, struct supervised_host *host)
         release(s, host, false);
         return;
     }
-    order(s, DO_DROP, host, 0, host->is_wanted);
+    order(s, DO_DROP, host, 0, is_refused);
     /* The operator still waits if other hosts have room. */
-    if (host->is_wanted && supervisor_missing_members(s) == 0)
+    if (is_refused && supervisor_missing_members(s) == 0)
         s->refill.is_asked = false;
-    host->is_wanted = false;
+    host->is_wanted = stays_wanted;
     host->programs = host->ready = host->relays = 0;
     if (!was_working || is_local_mishap(s, host) || s->state == TASK_SETTLING)
         return;

@@ -246,6 +246,7 @@ struct supervised_host {
     bool is_local;               /* The launcher's own host needs no agent. */
     bool has_copies;             /* The host was used, so it may hold copies of the state. */
     bool is_wanted;              /* The operator waits for this host. */
+    bool has_older_attempt;      /* The attempt to reach the host began before that request. */
     bool is_unknown;             /* The agent could not resolve the host's name. */
     bool may_be_orphan;          /* The keeper fell silent, or served the launcher before. */
     bool is_awaited;             /* A launcher that takes over waits for this host's answer. */

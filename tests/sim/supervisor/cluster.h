@@ -71,6 +71,7 @@ struct mpirun {
     bool has_opened, has_lineup, is_barred, wants_change, is_finishing;
     bool has_handed_over; /* The task ended without a checkpoint, for the next mpirun. */
     bool was_hit;         /* A fault has touched one of its hosts. */
+    bool owes_stop;       /* A stop had been asked for when the supervisor gave this mpirun up. */
     uint32_t spawn_count;
     int64_t step, order_step, commit_step;
     struct controller_action opening, end;

@@ -164,11 +164,11 @@ static void judge_kill(struct cluster *c)
     struct history *history = &c->history;
     const struct mpirun *run = &c->run;
     bool is_stuck = run->stuck_until_s > c->now_s - 2;
-    bool has_reason = run->was_hit || is_stuck || history->stop_s > 0 || c->disk.is_usurped;
+    bool has_reason = run->was_hit || is_stuck || run->owes_stop || c->disk.is_usurped;
     require(c, !mpirun_is_alive(run) || has_reason, "a healthy incarnation is killed");
     bool knows_stop = c->disk.has_stop || history->has_stop_failed || c->disk.is_usurped ||
                       !run->has_lineup || controller_is_stopping(run->core);
-    require(c, history->stop_s == 0 || knows_stop || !mpirun_is_alive(run),
+    require(c, !run->owes_stop || knows_stop || !mpirun_is_alive(run),
             "an incarnation is killed that was never asked to stop");
     bool has_stopped = run->outcome == OUTCOME_ENDED && run->end.exit_code == EXIT_RESUMABLE;
     bool is_overdue = is_stuck && c->now_s - run->begun_s > 3600;

@@ -162,6 +162,8 @@ static bool tick(struct cluster *c)
     bool has_moved = c->supervisor->state != before;
     if (has_moved)
         tell(c, "= %s", supervisor_state_name(c->supervisor->state));
+    if (has_moved && c->supervisor->state == TASK_SETTLING)
+        c->run.owes_stop = c->history.stop_s > 0;
     for (uint32_t i = 0; i < actions.count && !c->failure[0]; i++) {
         if (c->verbose)
             tell_action(c, &actions.list[i]);

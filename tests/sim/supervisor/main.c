@@ -4,7 +4,7 @@
  *     sim --seed S         replays one schedule event by event
  *
  * Every action is judged. Once the faults of a schedule are over, its task must end in time. A
- * failing seed is printed, and the exit status is then 1. */
+ * failing seed is printed, and the exit status is then 1. The rare schedules run first. */
 #define _GNU_SOURCE
 #include <argp.h>
 #include <inttypes.h>
@@ -18,6 +18,10 @@ enum { MOST_FAILURES = 10 };
 
 /* The longest pause before a refill is 640 s, and it is longer still if few members are missing. */
 static const double calm_limit_s = 6000;
+
+/* In the first three, a signal comes just after a silent host has ended the incarnation. In the
+ * last, the operator asks for a host during an attempt to reach it that is bound to fail. */
+static const uint64_t rare_seeds[] = {164186, 176953, 279455, 242502};
 
 struct arguments {
     uint64_t schedules, first_seed;
@@ -129,8 +133,10 @@ int main(int argc, char **argv)
         run_one(arguments.first_seed, true, &tally);
         return tally.failed > 0;
     }
+    for (size_t i = 0; i < sizeof rare_seeds / sizeof *rare_seeds; i++)
+        run_one(rare_seeds[i], false, &tally);
     while (done < arguments.schedules && tally.failed < MOST_FAILURES)
         run_one(arguments.first_seed + done++, false, &tally);
-    uint32_t missed = report(&tally, done);
+    uint32_t missed = report(&tally, done + sizeof rare_seeds / sizeof *rare_seeds);
     return tally.failed > 0 || (arguments.must_cover && missed > 0);
 }
