@@ -54,8 +54,8 @@ static void await_request(struct control_calls *calls)
     calls->is_taking = false;
 }
 
-/* A call without an event tells the launcher that it can give requests this way. Its answer shows
- * that the log has the last events of the controller before. */
+/* A call without an event tells the launcher that this controller fetches requests by calls. The
+ * launcher's answer shows that the log has the former controller's last events. */
 void control_begin_calls(struct onward *ow)
 {
     ow->control->calls = (struct control_calls){.event = -1, .request = -1};
