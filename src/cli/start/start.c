@@ -34,6 +34,7 @@
 #include "launch/supervise/supervise.h"
 #include "launch/task/notify.h"
 #include "store/copies/local_strays.h"
+#include "store/io/file_system.h"
 #include "store/rundir/lease.h"
 #include "store/rundir/rundir_request.h"
 
@@ -293,6 +294,8 @@ static int open_task(const struct launch_options *options, struct task_record *r
         return successor_open_task(&paths->succession, base, record->task, rundir, error);
     successor_await_save(base, record->task);
     int code = same_inputs_collect(&paths->same, options, base, record, &again, error);
+    if (code == ONWARD_OK && again) /* The task may have been moved to another file system. */
+        code = file_system_check(base, error);
     if (code != ONWARD_OK)
         return code;
     struct task_record kept = *record;
