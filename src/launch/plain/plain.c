@@ -18,6 +18,8 @@
 #include "store/rundir/rundir_request.h"
 
 static const double look_every_s = 0.2, report_limit_s = 3, default_end_limit_s = 5;
+/* Each host has a file, and the file server's load must not grow with their number. */
+static const double read_s_per_host = 0.025;
 /* A run of this length is not taken for stuck if no restart files exist. */
 static const double long_run_s = 60;
 
@@ -118,7 +120,7 @@ int plain_prepare(struct plain *plain, int64_t incarnation, struct error *error)
         return ONWARD_OK;
     ranks_clear(&plain->ranks);
     plain->opened = plain->stops = plain->no_room = false;
-    plain->look_s = plain->ended_s = 0;
+    plain->look_s = plain->read_s = plain->ended_s = 0;
     plain->files.rank_count = plain->task->settings->allotment->rank_count;
     plain->newest_ns = restart_file_newest_ns(&plain->files);
     restart_file_newest_sum(&plain->files, plain->newest_sum, sizeof plain->newest_sum);
@@ -345,8 +347,10 @@ bool plain_turn(struct plain *plain, const struct exits *exits, bool is_gone)
     if (!plain->settings || (now_s < plain->look_s && !is_gone))
         return false;
     plain->look_s = now_s + look_every_s;
-    /* A read error is ignored, because the next turn reads again. */
-    ranks_read(&plain->ranks, plain->directory, NULL);
+    if (is_gone || now_s >= plain->read_s) { /* The files only make up for lost notices. */
+        ranks_read(&plain->ranks, plain->directory, NULL); /* After an error a later turn reads. */
+        plain->read_s = now_s + read_s_per_host * plain->task->places->count;
+    }
     add_notices(plain, exits);
     if (!plain->opened && plain->ranks.begun == plain->ranks.count)
         open_epoch(plain);

@@ -38,7 +38,7 @@ struct plain {
     bool members_unwritten; /* members.json still describes an older incarnation */
     bool is_final;          /* the program has failed on purpose, and is not started again */
     bool no_room;           /* the completion record could not be written yet */
-    double look_s, opened_s, stop_deadline_s;
+    double look_s, read_s, opened_s, stop_deadline_s;
     double ended_s;      /* when all ranks had ended, or mpirun had; 0: not yet */
     int64_t newest_ns;   /* time of the newest restart file when this incarnation began */
     char newest_sum[64]; /* of that file, or "" */
