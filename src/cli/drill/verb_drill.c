@@ -27,6 +27,8 @@
 #include "cli/view/progress.h"
 #include "launch/follow/watch.h"
 #include "launch/hosts/host_names.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
 static const double look_s = 0.05;
 /* A hang shows only after --hang, and wrong numbers at the next audit. */
@@ -46,7 +48,8 @@ struct drill_run {
     struct drill_costs costs;
     struct drill_cost cost; /* the last cost that was printed */
     struct drill_story story;
-    bool waits; /* the wait for the last costs has been announced */
+    char note[PATH_MAX]; /* the newest file for the launcher */
+    bool waits;          /* the wait for the last costs has been announced */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -69,16 +72,25 @@ __attribute__((format(printf, 2, 3))) static void tell(const struct drill_run *r
     fflush(stream);
 }
 
-/* Writes the fault to the event log, to explain the losses that follow. */
+/* Lets the launcher write the fault to the event log, ahead of the losses that it explains. A
+ * launcher that is late, or its successor, finds the note after the fault. The drill does not wait
+ * for it again until then. */
 static void log_fault(struct drill_run *run, const char *text)
 {
-    char line[512];
-    snprintf(line, sizeof line, "drill: %s", text);
-    json_t *extra = json_pack("{s:s}", "text", line);
-    const struct run_status *status = &run->standing.status;
-    if (rundir_join(run->rundir, status->incarnation, 0, NULL) == ONWARD_OK)
-        rundir_event(run->rundir, "warning", status->epoch, status->step, extra, NULL);
-    json_decref(extra);
+    static const double launcher_s = 1;
+    char folder[PATH_MAX], name[64];
+    bool is_heard = access(run->note, F_OK) != 0;
+    snprintf(name, sizeof name, "%.6f-%d" RUNDIR_NOTE_SUFFIX, clock_since_1970_s(), getpid());
+    bool is_left =
+        run->standing.owned &&
+        file_join(folder, sizeof folder, rundir_path(run->rundir), "evidence", NULL) == ONWARD_OK &&
+        file_join(run->note, sizeof run->note, folder, name, NULL) == ONWARD_OK &&
+        file_make_directories(folder, NULL) == ONWARD_OK &&
+        run_file_save(folder, name, json_pack("{s:s+}", "text", "drill: ", text), NULL) ==
+            ONWARD_OK;
+    for (double until_s = clock_now_s() + launcher_s;
+         is_left && is_heard && access(run->note, F_OK) == 0 && clock_now_s() < until_s;)
+        sleep_s(look_s);
 }
 
 static void take_event(void *context, const json_t *event)

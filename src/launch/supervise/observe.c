@@ -3,12 +3,14 @@
  * mpirun's exit status says nothing: it is 0 after a node was lost and 137 after a loss that was
  * survived. The launcher relies on the run directory: complete.json, or a status with an exit
  * code. */
+#include <dirent.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "base/say.h"
 #include "launch/follow/event.h"
 #include "launch/follow/prometheus.h"
@@ -16,6 +18,8 @@
 #include "launch/supervise/rollback.h"
 #include "launch/supervise/supervision.h"
 #include "launch/task/notify.h"
+#include "store/io/file.h"
+#include "store/rundir/run_file.h"
 
 /* Resident programs stand still from the end of one mpirun until the launcher has seen that end. */
 enum { TURN_MS = 50, HANDOVER_TURN_MS = 2 };
@@ -179,6 +183,46 @@ struct keepers_listener observe_keepers(struct supervision *s)
 
 /* ---- the run directory ---- */
 
+static void take_evidence_file(struct supervision *s, const char *folder, const char *name)
+{
+    char path[PATH_MAX];
+    bool is_note = ends_with(name, RUNDIR_NOTE_SUFFIX), is_rollback = !strcmp(name, "rollback");
+    json_t *facts =
+        is_note || is_rollback || ends_with(name, ".json") ? run_file_load(folder, name) : NULL;
+    if (facts && is_rollback) {
+        s->rollback.step = event_number(facts, "step");
+        s->rollback.is_due = true;
+    } else if (facts && file_join(path, sizeof path, folder, name, NULL) == ONWARD_OK &&
+               unlink(path) == 0) {
+        if (is_note)
+            task_warn(&s->task, event_text(facts, "text"));
+        else
+            health_take_evidence(&s->health, facts);
+    }
+    json_decref(facts);
+}
+
+/* `onward drill' and the Python module of release 0.4 make no calls, and leave files in evidence/.
+ * That module's records of exceptions, *.raised, must not count in a later run. */
+static void read_evidence(struct supervision *s)
+{
+    static const double every_s = 0.25;
+    char path[PATH_MAX];
+    bool is_new_run = s->chores.evidence_s == 0 && s->task.settings->succession.won.term == 0;
+    s->chores.evidence_s = clock_now_s() + every_s;
+    int code =
+        file_join(path, sizeof path, rundir_path(s->task.settings->rundir), "evidence", NULL);
+    DIR *folder = code == ONWARD_OK ? opendir(path) : NULL;
+    if (!folder)
+        return;
+    for (const struct dirent *entry; (entry = file_next_entry(folder));)
+        if (is_new_run && ends_with(entry->d_name, ".raised"))
+            unlinkat(dirfd(folder), entry->d_name, 0);
+        else
+            take_evidence_file(s, path, entry->d_name);
+    closedir(folder);
+}
+
 /* Only the launcher knows how a lost process ended. It adds that to the event, so that every report
  * of the loss can show it, and logs it for later readers. A relay that dies with its host would
  * make the wait for that news delay the restart. */
@@ -226,8 +270,10 @@ static void take_event(void *context, const json_t *logged)
         return;
     }
     json_t *event = json_copy((json_t *)logged);
-    if (!strcmp(what, "lost") && json_object_get(event, "host"))
+    if (!strcmp(what, "lost") && json_object_get(event, "host")) {
+        read_evidence(s); /* The worker may have explained its end. */
         add_end(s, event);
+    }
     /* A replacement starts without a new mpirun. After the end, nobody would show the warning. */
     if (!strcmp(what, "lost") && supervisor_is_running(&s->task.supervisor))
         actions_check_inputs(s);
@@ -388,6 +434,8 @@ static void do_chores(struct supervision *s)
     char text[PATH_MAX];
     rundir_live(s->task.settings->rundir);
     rundir_write_kept(s->task.settings->rundir, NULL);
+    if (clock_now_s() >= s->chores.evidence_s)
+        read_evidence(s);
     if (notify_has_failed(s->task.settings->notify, text, sizeof text))
         task_warn(&s->task, text);
     if (clock_now_s() < s->chores.metrics_s)

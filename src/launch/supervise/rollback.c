@@ -23,14 +23,14 @@ void rollback_take(struct rollback *rollback, struct task *task, struct keepers_
     if (code == ONWARD_OK)
         code = run_file_save(run, file_name, json_pack("{s:I}", "step", (json_int_t)step), &error);
     if (code == ONWARD_OK)
-        *rollback = (struct rollback){call, step};
+        *rollback = (struct rollback){call, step, true};
     else
         keepers_refuse(&task->keepers, call, run_file_mend_text(error.text));
 }
 
 void rollback_look(struct rollback *rollback, struct task *task)
 {
-    if (!rollback->call.number)
+    if (!rollback->is_due)
         return;
     snprintf(task->cut_off, sizeof task->cut_off,
              "the steps from %lld on are done again, since a worker was outvoted",
@@ -43,7 +43,7 @@ int rollback_carry_out(struct rollback *rollback, struct task *task, struct erro
     char path[PATH_MAX + sizeof file_name];
     const char *run = rundir_path(task->settings->rundir);
     json_t *wish = run_file_load(run, file_name);
-    if (!wish && !rollback->call.number)
+    if (!wish && !rollback->is_due)
         return ONWARD_OK;
     int64_t step = wish ? event_number(wish, "step") : rollback->step;
     json_decref(wish);
@@ -58,6 +58,6 @@ int rollback_carry_out(struct rollback *rollback, struct task *task, struct erro
         code = error_set_errno(error, ONWARD_ERR_IO, errno, "%s", path);
     if (code == ONWARD_OK)
         keepers_reply(&task->keepers, rollback->call, json_true());
-    rollback->call.number = 0;
+    *rollback = (struct rollback){.is_due = false};
     return code;
 }

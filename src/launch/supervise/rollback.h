@@ -3,7 +3,8 @@
  * Workers that have outvoted one of them call the launcher with that step. The later checkpoints
  * may be wrong, and a controller must not find them. So they are set aside between two starts of
  * mpirun, and then the call is answered. RUN/evidence/rollback holds the step meanwhile, for a
- * successor. */
+ * successor. The Python module of release 0.4 writes that file itself, and waits until it is gone.
+ */
 #ifndef LAUNCH_ROLLBACK_H
 #define LAUNCH_ROLLBACK_H
 
@@ -12,6 +13,7 @@
 struct rollback {
     struct keepers_call call; /* that waits for the answer */
     int64_t step;
+    bool is_due;
 };
 
 void rollback_take(struct rollback *rollback, struct task *task, struct keepers_call call,

@@ -16,7 +16,7 @@
 
 /* When the launcher next does each of its periodic jobs. */
 struct chores {
-    double look_s, metrics_s;
+    double look_s, metrics_s, evidence_s;
     double slow_quiet_s; /* until then --notify is not told of slow workers */
 };
 

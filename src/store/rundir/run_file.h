@@ -8,6 +8,9 @@
 
 #include "base/error.h"
 
+/* The launcher logs the "text" of such a file in evidence/ as a warning, and removes the file. */
+#define RUNDIR_NOTE_SUFFIX ".note"
+
 /* Returns a new reference, or NULL if the file is missing or damaged. */
 json_t *run_file_load(const char *run, const char *name);
 /* Replaces the file atomically, and releases root. A NULL root counts as out of memory. */

@@ -8,8 +8,21 @@ import time
 import numpy as np
 
 import onward
+from onward._runtime import channel, evidence
 
 ILLNESS, SICK_HOST = sys.argv[1], os.environ.get("SICK_HOST")
+
+
+def leave_file(kind, _limit_s, facts=None, step=None, **_):
+    """The module of release 0.4 makes no calls."""
+    evidence.write(task.directory, kind if step else f"{os.urandom(8).hex()}.json", facts or {"step": step})
+    while step and os.path.exists(f"{task.directory}/evidence/rollback"):
+        time.sleep(0.02)
+    return True
+
+
+if sys.argv[2:] == ["0.4"]:
+    channel.ask, channel.has_keeper = leave_file, bool
 task = onward.Task(parts=6, seed=0)
 weights, is_sick = np.zeros(100), False
 task.keep(weights=weights)
