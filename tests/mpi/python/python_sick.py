@@ -36,6 +36,12 @@ def is_first():
     return True
 
 
+def count_calls():
+    with open(f"{task.directory}/calls", "ab", buffering=0) as file:
+        file.write(b".")
+        return file.tell()
+
+
 class Batches(list):
     def __iter__(self):
         for step, batch in enumerate(super().__iter__()):
@@ -55,7 +61,7 @@ for batch in task.steps(Batches(np.arange(6 * int(os.environ.get("STEPS", 35))).
         if ILLNESS == "error" and is_sick or ILLNESS == "bad-item" and items[0] == 74:
             raise LookupError("no such item")
         if ILLNESS == "random":
-            gradient += time.time() % 1
+            gradient = np.full(weights.size, 1.1 ** (count_calls() % 50))  # far from any recent one
         task.add(gradient * ({"nan": np.nan, "wrong": 1.01}.get(ILLNESS, 1) if is_sick else 1))
     if ILLNESS == "update" and is_sick or ILLNESS == "typo":
         raise LookupError("no such item")
