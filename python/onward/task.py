@@ -36,7 +36,7 @@ def _launched_calls() -> library.Calls:
 
 
 def _make_known() -> None:
-    """Tells a launcher that has not seen the import (src/cli/verbs/discovery.h), and waits for its end."""
+    """Tells a launcher that has not seen the import (src/cli/verbs/verb_run.c), and waits for its end."""
     note = os.environ.get("ONWARD_DISCOVERY")
     if note and os.environ.get("ONWARD_START") == "1" and "mpi4py.MPI" not in sys.modules:
         open(note, "a").close()

@@ -14,7 +14,6 @@
 #include "files/alias.h"
 #include "files/kept.h"
 #include "files/table.h"
-#include "files/undo.h"
 
 enum {
     BLOCK_BYTES = 16 << 10,  /* overwritten bytes are saved in whole blocks */

@@ -10,7 +10,6 @@
  * A new communicator is used only if all workers created it, because Open MPI crashes otherwise. */
 #include "mpi/grid_guard.h"
 
-#include <limits.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
 #include "mpi/meeting.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "mpi/transport_internal.h"

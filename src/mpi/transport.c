@@ -6,7 +6,6 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "mpi/program_calls.h"
 #include "mpi/transport_internal.h"

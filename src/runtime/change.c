@@ -7,7 +7,6 @@
  * A member that sees a failure skips to the agreement. The error handler has revoked the candidate,
  * so no other member waits for it. The next pass then has a smaller candidate. Members leave a pass
  * only through the agreement, so all are always in the same pass. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

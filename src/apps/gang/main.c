@@ -1,7 +1,6 @@
 /* main.c - onward-gang: runs a command once a rank, as one member of a task. Started by onward
  * gang. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "apps/farm/member.h"
 #include "apps/gang/gang.h"

@@ -104,8 +104,6 @@ libonnx_la_CPPFLAGS = $(libtrain_la_CPPFLAGS) -Isrc/apps/train $(PROTOBUF_C_CFLA
 libonnx_la_CFLAGS = $(libtrain_la_CFLAGS)
 libonnx_la_LIBADD = $(PROTOBUF_C_LIBS) $(JANSSON_LIBS)
 libonnx_la_SOURCES = \
-	src/apps/train/predict/onnx_graph.c \
-	src/apps/train/predict/onnx_graph.h \
 	src/apps/train/predict/onnx_model.c \
 	src/apps/train/predict/onnx_model.h
 nodist_libonnx_la_SOURCES = src/apps/train/onnx.pb-c.c

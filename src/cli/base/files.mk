@@ -9,6 +9,4 @@ libcli_la_SOURCES += \
 	src/cli/base/option_list.c \
 	src/cli/base/option_list.h \
 	src/cli/base/options.c \
-	src/cli/base/options.h \
-	src/cli/base/pager.c \
-	src/cli/base/pager.h
+	src/cli/base/options.h

@@ -14,8 +14,6 @@ libcli_la_SOURCES += \
 	src/cli/drill/masked_text.h \
 	src/cli/drill/output_files.c \
 	src/cli/drill/output_files.h \
-	src/cli/drill/restore_compare.c \
-	src/cli/drill/restore_compare.h \
 	src/cli/drill/restore_drill.c \
 	src/cli/drill/restore_drill.h \
 	src/cli/drill/sandbox.c \

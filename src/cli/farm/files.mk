@@ -1,17 +1,11 @@
 # src/cli/farm: the launcher's part of a farm and of a gang.
 libcli_la_SOURCES += \
-	src/cli/farm/farm_again.c \
-	src/cli/farm/farm_again.h \
 	src/cli/farm/farm_conclude.c \
 	src/cli/farm/farm_conclude.h \
 	src/cli/farm/farm_foreign.c \
 	src/cli/farm/farm_foreign.h \
 	src/cli/farm/farm_options.c \
 	src/cli/farm/farm_options.h \
-	src/cli/farm/farm_script.c \
-	src/cli/farm/farm_script.h \
-	src/cli/farm/farm_stream.c \
-	src/cli/farm/farm_stream.h \
 	src/cli/farm/gang_conclude.c \
 	src/cli/farm/gang_conclude.h \
 	src/cli/farm/torchrun_nodes.c \

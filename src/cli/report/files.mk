@@ -5,8 +5,6 @@ libcli_la_SOURCES += \
 	src/cli/report/report_curve.h \
 	src/cli/report/report_events.c \
 	src/cli/report/report_events.h \
-	src/cli/report/report_farm.c \
-	src/cli/report/report_farm.h \
 	src/cli/report/report_list.c \
 	src/cli/report/report_list.h \
 	src/cli/report/report_metrics.c \

@@ -2,9 +2,7 @@
  * losses in that time count as one outage with one cost. */
 #include "cli/report/report_events.h"
 
-#include <limits.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

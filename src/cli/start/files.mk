@@ -4,8 +4,6 @@ libcli_la_SOURCES += \
 	src/cli/start/detach.h \
 	src/cli/start/ending.c \
 	src/cli/start/ending.h \
-	src/cli/start/farm_environment.c \
-	src/cli/start/farm_environment.h \
 	src/cli/start/follower.c \
 	src/cli/start/follower.h \
 	src/cli/start/growing_job.c \

@@ -7,13 +7,60 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/shield.h"
-#include "cli/start/farm_environment.h"
 #include "cli/start/start.h"
 #include "launch/batch/batch.h"
 #include "launch/programs/find.h"
 #include "launch/programs/library_use.h"
+
+/* ---- farms and gangs ----
+ * Prepares the environment for the commands of a farm or a gang. */
+
+static const char variable[] = "ONWARD_MPI_VARIABLES";
+
+static bool is_for_mpi(const char *each)
+{
+    static const char *const prefixes[] = {"OMPI_", "PMIX_",           "PRTE_",
+                                           "PMI_",  "UCX_MEM_EVENTS=", "HWLOC_PLUGINS_PATH="};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+        if (!strncmp(each, prefixes[i], strlen(prefixes[i])))
+            return true;
+    return false;
+}
+
+/* Saves the user's MPI variables (OMPI_MCA_... and the like) in ONWARD_MPI_VARIABLES, one per line.
+ * mpirun overrides some for the members, but the commands must get the user's values
+ * (host/runner/runner_environment.c).
+ *
+ * The members of a task with commands send little over MPI, so three features that take a third of
+ * their start time are disabled. These are UCX's memory hooks, hwloc's plugins for finding devices,
+ * and the memory that PMIx shares between the ranks of a host. */
+static void farm_environment_export(bool has_commands)
+{
+    char *text = NULL;
+    size_t size;
+    unsetenv(variable); /* An enclosing task may have set the variable. */
+    /* Under another mpirun, the MPI variables identify the process and are not the user's
+     * settings. */
+    FILE *stream = getenv("PMIX_NAMESPACE") ? NULL : open_memstream(&text, &size);
+    if (!stream)
+        return;
+    for (char **each = environ; *each; each++)
+        if (is_for_mpi(*each) && !strchr(*each, '\n'))
+            fprintf(stream, "%s\n", *each);
+    if (fclose(stream) == 0 && *text)
+        setenv(variable, text, 1);
+    free(text);
+    if (!has_commands)
+        return;
+    setenv("UCX_MEM_EVENTS", "n", 0);
+    setenv("HWLOC_PLUGINS_PATH", "/nonexistent", 0);
+    setenv("PMIX_MCA_gds", "hash", 0);
+}
+
+/* ---- any task ---- */
 
 static void export_number(const char *name, int64_t number, bool is_set)
 {

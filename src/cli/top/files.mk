@@ -6,8 +6,6 @@ libcli_la_SOURCES += \
 	src/cli/top/plot.h \
 	src/cli/top/screen.c \
 	src/cli/top/screen.h \
-	src/cli/top/task_list.c \
-	src/cli/top/task_list.h \
 	src/cli/top/task_view.c \
 	src/cli/top/task_view.h \
 	src/cli/top/task_view_draw.c \

@@ -3,14 +3,10 @@ libcli_la_SOURCES += \
 	src/cli/verbs/checkpoint_change.c \
 	src/cli/verbs/checkpoint_verb.h \
 	src/cli/verbs/complete.c \
-	src/cli/verbs/discovery.c \
-	src/cli/verbs/discovery.h \
 	src/cli/verbs/join_check.c \
 	src/cli/verbs/join_check.h \
 	src/cli/verbs/new_task.c \
 	src/cli/verbs/new_task.h \
-	src/cli/verbs/rewind.c \
-	src/cli/verbs/rewind.h \
 	src/cli/verbs/standing.c \
 	src/cli/verbs/standing.h \
 	src/cli/verbs/task_options.c \

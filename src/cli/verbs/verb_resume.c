@@ -1,11 +1,14 @@
 /* verb_resume.c - onward resume: starts a task again from its newest checkpoint, with the options
  * that the task keeps. New options override them. */
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/error.h"
 #include "base/say.h"
 #include "cli/base/option_list.h"
 #include "cli/base/options.h"
@@ -13,12 +16,13 @@
 #include "cli/farm/gang_conclude.h"
 #include "cli/options/launch_options.h"
 #include "cli/start/start.h"
-#include "cli/verbs/rewind.h"
 #include "cli/verbs/standing.h"
 #include "cli/verbs/task_options.h"
 #include "cli/verbs/verb.h"
 #include "cli/verbs/verb_train.h"
 #include "host/keeper/succession.h"
+#include "store/checkpoint/checkpoint.h"
+#include "store/rundir/rundir_completion.h"
 
 enum { KEY_FAILED = 1024, KEY_FROM };
 
@@ -26,6 +30,54 @@ struct resume_input {
     struct launch_options launch;
     int64_t from_step; /* -1: not given */
 };
+
+/* ---- an older checkpoint ----
+ * --from makes an older checkpoint the newest state of a task. */
+
+static int check_step(const char *run, const char *task, int64_t step,
+                      const struct checkpoint_entry *entries, size_t count, struct error *error)
+{
+    for (size_t i = 0; i < count; i++)
+        if (entries[i].id.step == step)
+            return checkpoint_verify(run, step, task, error);
+    return error_set(error, ONWARD_ERR_INPUT,
+                     "--from %" PRId64 ": task %s has no checkpoint of that step; `onward ckpt ls "
+                     "%s' lists them",
+                     step, task, task);
+}
+
+/* Changes nothing unless the checkpoint of `step` is whole and the task is not running. Later
+ * checkpoints are moved to a folder beside the others, and a line says where. */
+static int rewind_task(const char *base, const char *task, int64_t step, struct error *error)
+{
+    struct rundir *rundir = NULL;
+    struct checkpoint_entry *entries = NULL;
+    size_t count = 0;
+    int64_t incarnation = 0, newest;
+    int code = rundir_open_owned(base, task, NULL, &rundir, error);
+    if (code != ONWARD_OK)
+        return code;
+    const char *run = rundir_path(rundir);
+    code = checkpoint_list(run, task, &entries, &count, error);
+    if (code == ONWARD_OK)
+        code = check_step(run, task, step, entries, count, error);
+    if (code == ONWARD_OK)
+        code = rundir_newest_incarnation(rundir, &incarnation, error);
+    if (code == ONWARD_OK)
+        code = rundir_write_rewind(rundir, incarnation + 1, error);
+    if (code == ONWARD_OK)
+        code = checkpoint_undo_after(run, step, incarnation, &newest, error);
+    if (code == ONWARD_OK && entries[0].id.step > step)
+        say("the checkpoints after step %" PRId64 " are now in %s/ckpt.undone.%" PRId64, step, run,
+            incarnation);
+    if (code == ONWARD_OK)
+        code = checkpoint_clear_mark(run, step, error);
+    free(entries);
+    rundir_close(rundir);
+    return code;
+}
+
+/* ---- the verb ---- */
 
 static error_t parse_resume(int key, char *text, struct argp_state *state)
 {

@@ -1,5 +1,4 @@
 /* verb_stacks.c - onward stacks. The launcher answers, since the controller may hang too. */
-#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"

@@ -1,6 +1,5 @@
 /* pace.c - gathers the samples into windows, models the time of a step, and hands out actions. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/pace/internal.h"
 

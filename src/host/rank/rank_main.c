@@ -20,7 +20,6 @@
  * the program leaves behind are not killed. */
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>

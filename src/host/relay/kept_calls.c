@@ -2,7 +2,6 @@
  *
  * The program's place (runtime/state/kept.h) and its newest total are in the program's memory. So a
  * new relay goes on where a dead one has stopped, and the program simply repeats its call. */
-#include <errno.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/mman.h>

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "base/say.h"
 #include "store/io/file.h"
 #include "store/rundir/rundir_completion.h"
 

@@ -6,8 +6,6 @@ liblaunch_la_SOURCES += \
 	src/launch/hosts/board.h \
 	src/launch/hosts/command.c \
 	src/launch/hosts/command.h \
-	src/launch/hosts/daemon_calls.c \
-	src/launch/hosts/daemon_calls.h \
 	src/launch/hosts/dialect.c \
 	src/launch/hosts/dialect.h \
 	src/launch/hosts/host_names.c \

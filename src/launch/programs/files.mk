@@ -6,7 +6,5 @@ liblaunch_la_SOURCES += \
 	src/launch/programs/first_versions.h \
 	src/launch/programs/library_use.c \
 	src/launch/programs/library_use.h \
-	src/launch/programs/python_imports.c \
-	src/launch/programs/python_imports.h \
 	src/launch/programs/python_use.c \
 	src/launch/programs/python_use.h

@@ -1,8 +1,6 @@
 /* supervise.c - the launcher's loop: wait, observe, let the supervisor decide, and act. */
 #include "launch/supervise/supervise.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,8 +5,6 @@
 #include "runtime/controller/waits.h"
 #include "runtime/member/fault.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {

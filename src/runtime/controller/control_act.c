@@ -3,7 +3,6 @@
  * bounds how deep that nests (one action leads to at most one result). */
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "runtime/controller/control.h"
 #include "runtime/member/options.h"

@@ -17,8 +17,6 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control_end.h \
 	src/runtime/controller/control_hosts.c \
 	src/runtime/controller/control_hosts.h \
-	src/runtime/controller/control_inputs.c \
-	src/runtime/controller/control_inputs.h \
 	src/runtime/controller/control_members.c \
 	src/runtime/controller/control_members.h \
 	src/runtime/controller/control_open.c \
@@ -33,12 +31,8 @@ libruntime_la_SOURCES += \
 	src/runtime/controller/control_verify.h \
 	src/runtime/controller/epoch.c \
 	src/runtime/controller/epoch.h \
-	src/runtime/controller/newcomer.c \
-	src/runtime/controller/newcomer.h \
 	src/runtime/controller/service.c \
 	src/runtime/controller/service.h \
-	src/runtime/controller/slow_events.c \
-	src/runtime/controller/slow_events.h \
 	src/runtime/controller/spawn.c \
 	src/runtime/controller/spawn.h \
 	src/runtime/controller/traces.c \

@@ -8,7 +8,6 @@
  * in reports to the core. The last step is announced repeatedly until each worker's report confirms
  * it. The task then ends as usual. A step that was counted is a checkpoint that was committed, so
  * that a stop has nothing to wait for. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -12,22 +12,80 @@
  * controller therefore fills only its own host's slots, one at a time. For other hosts, the
  * launcher makes an orderly restart (core/supervisor/plan.c). */
 #include <errno.h>
+#include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/background.h"
+#include "base/clock.h"
 #include "base/process.h"
 #include "base/spawned.h"
 #include "core/place.h"
 #include "runtime/controller/awaited.h"
 #include "runtime/controller/control.h"
-#include "runtime/controller/newcomer.h"
 #include "runtime/member/fault.h"
 #include "runtime/member/marks.h"
 #include "runtime/member/options.h"
 #include "runtime/member/watchdog.h"
 #include "store/io/file.h"
+
+/* ---- the newcomer ----
+ * Watches the new process while the controller is inside MPI_Comm_spawn.
+ *
+ * If the new process dies before starting MPI, the call never returns and the task has no leader.
+ * The controller then kills itself after a second, and another member takes over. */
+
+struct newcomer_watch {
+    struct background_task task;
+    atomic_bool is_over;
+    char path[PATH_MAX]; /* as in spawned.h */
+};
+
+/* The controller kills itself once the newcomer is missing in 50 polls in a row, or one second. If
+ * MPI notices the newcomer's death at all, it does so by then. */
+enum { WATCH_NS = 20000000, LOOKS_WITHOUT_IT = 50 };
+
+/* The controller waits for this thread after the spawn, so the thread sleeps in short naps. */
+static void await_next_look(struct newcomer_watch *watch)
+{
+    enum { NAP_NS = 1000000 };
+    for (int i = 0; i < WATCH_NS / NAP_NS && !atomic_load(&watch->is_over); i++)
+        sleep_ns(NAP_NS);
+}
+
+static void watch_newcomer(void *argument)
+{
+    struct newcomer_watch *watch = argument;
+    struct process process;
+    for (int missed = 0; !atomic_load(&watch->is_over) && missed < LOOKS_WITHOUT_IT;) {
+        await_next_look(watch);
+        pid_t pid = spawned_process(watch->path);
+        missed = pid > 0 && !process_read(pid, &process) ? missed + 1 : 0;
+    }
+    if (!atomic_load(&watch->is_over))
+        kill(getpid(), SIGKILL);
+}
+
+/* Starts the watching thread. If it cannot start, the slower watchdog still bounds the spawn. */
+static void newcomer_watch_begin(struct newcomer_watch *watch, const char *path)
+{
+    *watch = (struct newcomer_watch){.is_over = false};
+    snprintf(watch->path, sizeof watch->path, "%s", path);
+    if (background_begin(&watch->task, BACKGROUND_NORMAL, watch_newcomer, watch, NULL) != ONWARD_OK)
+        atomic_store(&watch->is_over, true);
+}
+
+static void newcomer_watch_end(struct newcomer_watch *watch)
+{
+    bool has_begun = !atomic_exchange(&watch->is_over, true);
+    if (has_begun)
+        background_end(&watch->task);
+}
+
+/* ---- spawns ---- */
 
 enum {
     NEWCOMER_LIMIT_S = 120,

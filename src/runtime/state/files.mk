@@ -5,8 +5,6 @@ libruntime_la_SOURCES += \
 	src/runtime/state/copies_bring.c \
 	src/runtime/state/copies_flight.c \
 	src/runtime/state/copies_flight.h \
-	src/runtime/state/copies_keep.c \
-	src/runtime/state/copies_keep.h \
 	src/runtime/state/held.c \
 	src/runtime/state/held.h \
 	src/runtime/state/kept.c \

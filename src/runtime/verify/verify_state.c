@@ -7,7 +7,6 @@
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
 #include "runtime/verify/verify_parts.h"
-#include "store/io/file.h"
 #include "store/io/hash.h"
 
 static uint64_t state_bytes(const struct onward *ow)

@@ -11,10 +11,7 @@
 #include "runtime/worker/worker_checkpoint.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "runtime/controller/control.h"
 #include "runtime/member/fault.h"
 #include "runtime/state/kept.h"
 #include "runtime/state/own_state.h"

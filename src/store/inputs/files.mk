@@ -8,6 +8,4 @@ libstore_la_SOURCES += \
 	src/store/inputs/inputs.h \
 	src/store/inputs/inputs_compare.c \
 	src/store/inputs/inputs_internal.h \
-	src/store/inputs/inputs_stored.c \
-	src/store/inputs/standard_input.c \
-	src/store/inputs/standard_input.h
+	src/store/inputs/inputs_stored.c

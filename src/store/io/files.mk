@@ -19,7 +19,5 @@ libstore_la_SOURCES += \
 	src/store/io/record.h \
 	src/store/io/record_read.c \
 	src/store/io/record_write.c \
-	src/store/io/sum_helper.c \
-	src/store/io/sum_helper.h \
 	src/store/io/summed_file.c \
 	src/store/io/summed_file.h

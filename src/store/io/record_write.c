@@ -1,7 +1,6 @@
 /* record_write.c - see record.h. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 #include <yaml.h>
 
 #include "store/io/file.h"

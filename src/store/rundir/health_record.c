@@ -1,7 +1,6 @@
 /* health_record.c - see health_record.h. */
 #include "store/rundir/health_record.h"
 
-#include <limits.h>
 #include <stdlib.h>
 
 #include "base/keeper_call.h"

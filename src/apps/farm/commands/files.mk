@@ -4,12 +4,8 @@ libfarmfiles_la_SOURCES += \
 	src/apps/farm/commands/commands.h \
 	src/apps/farm/commands/farm_input.c \
 	src/apps/farm/commands/farm_input.h \
-	src/apps/farm/commands/farm_place.c \
-	src/apps/farm/commands/farm_place.h \
 	src/apps/farm/commands/farm_reader.c \
 	src/apps/farm/commands/farm_reader.h \
-	src/apps/farm/commands/farm_rows.c \
-	src/apps/farm/commands/farm_rows.h \
 	src/apps/farm/commands/farm_template.c \
 	src/apps/farm/commands/farm_template.h \
 	src/apps/farm/commands/shell_cursor.h \

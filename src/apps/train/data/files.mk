@@ -5,8 +5,6 @@ libimport_la_SOURCES += \
 	src/apps/train/data/reader_ahead.c \
 	src/apps/train/data/reader_ahead.h \
 	src/apps/train/data/reader_check.c \
-	src/apps/train/data/reader_chunks.c \
-	src/apps/train/data/reader_chunks.h \
 	src/apps/train/data/reader_direct.c \
 	src/apps/train/data/reader_direct.h \
 	src/apps/train/data/reader_internal.h \

@@ -4,7 +4,6 @@
  * match its rows and columns of Z'Z. With these it updates its blocks of the lower triangle on its
  * own. This moves as much data as pdsyrk, but needs no synchronisation between the products. */
 #include <cblas.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
