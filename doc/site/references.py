@@ -144,6 +144,7 @@ def man_page(title: str, source: pathlib.Path) -> str:
                           stdout=subprocess.PIPE, encoding="utf-8").stdout
     html = re.sub(r'<table class="(head|foot)">.*?</table>|</?section[^>]*>|<div class="manual-text">'
                   r'|</div>\s*(?=<table class="foot">)', "", html, flags=re.S)
+    html = re.sub(r"<b>(onward[\w.-]*)</b>\((\d)\)", r'<a href="\1.\2.html">\1(\2)</a>', html)
     page = [f"# {title}\n"]
     for piece in re.split(r'(<h[12] class="S[hs]".*?</h[12]>)', html, flags=re.S):
         if piece.startswith("<h"):
