@@ -69,4 +69,10 @@ EXTRA_DIST += \
 	tests/python/test_package.py \
 	tests/python/test_cutting.py \
 	tests/python/test_ranks.py \
+	tests/python/test_local_rank.py \
+	tests/python/test_sharded.py \
+	tests/python/test_state.py \
+	tests/python/test_sum_plan.py \
+	tests/python/test_variables.py \
+	tests/python/test_vote.py \
 	tests/python/test_transformers.py
