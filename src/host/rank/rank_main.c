@@ -115,9 +115,8 @@ static void end_stopped(const struct program *program, const struct child *child
     int looks = process_look_for_stop(stop, child->pid);
     if (program->stopped_limit_s <= 0 || looks * LOOK_MS / 1e3 <= program->stopped_limit_s)
         return;
-    say("rank %d (process %d on host %s) was stopped for %g s, and was killed",
-        program->report.notice->rank, child->pid, program->report.notice->host,
-        program->stopped_limit_s);
+    say("process %d on host %s was stopped for %g s, and was killed", child->pid,
+        program->report.notice->host, program->stopped_limit_s);
     kill(child->pid, SIGKILL);
 }
 

@@ -195,8 +195,7 @@ bool exits_name_running(const struct exits *exits, char *text, size_t text_bytes
         return false;
     if (others > 0)
         snprintf(more, sizeof more, " and %u other%s", others, others == 1 ? "" : "s");
-    snprintf(text, text_bytes, "rank %d (process %d on host %s)%s", first->rank, first->pid,
-             first->host, more);
+    snprintf(text, text_bytes, "process %d on host %s%s", first->pid, first->host, more);
     return true;
 }
 
@@ -209,7 +208,7 @@ void exits_describe(const struct process_exit *process, int32_t worker, int64_t 
                     size_t text_bytes)
 {
     const struct notice *notice = &process->notice;
-    char who[32], how[96];
+    char how[96];
     const char *phase = epoch < 0    ? " before it had opened the task"
                         : epoch == 0 ? " before the first step"
                                      : "";
@@ -225,11 +224,12 @@ void exits_describe(const struct process_exit *process, int32_t worker, int64_t 
     if (process->has_stuck_others)
         phase = ", and another worker could not leave the discarded step";
     if (worker >= 0)
-        snprintf(who, sizeof who, "worker %d", worker);
+        snprintf(text, text_bytes, "worker %d (process %d on host %s) %s%s", worker, notice->pid,
+                 notice->host, how, phase);
     else if (notice->rank >= 0)
-        snprintf(who, sizeof who, "rank %d", notice->rank);
+        snprintf(text, text_bytes, "process %d on host %s %s%s", notice->pid, notice->host, how,
+                 phase);
     else
-        snprintf(who, sizeof who, "a spawned member");
-    snprintf(text, text_bytes, "%s (process %d on host %s) %s%s", who, notice->pid, notice->host,
-             how, phase);
+        snprintf(text, text_bytes, "a spawned member (process %d on host %s) %s%s", notice->pid,
+                 notice->host, how, phase);
 }

@@ -57,7 +57,7 @@ const struct process_exit *exits_cause(const struct exits *exits, int exit_statu
 struct process_exit *exits_unnoticed(struct exits *exits, const struct beats *beats,
                                      double detect_s, double now_s);
 
-/* Names the processes with no reported exit, as in "rank 2 (process 77 on host n1) and 3 others".
+/* Names the processes with no reported exit, as in "process 77 on host n1 and 3 others".
  * Returns false if there are none. */
 bool exits_name_running(const struct exits *exits, char *text, size_t text_bytes);
 
@@ -65,8 +65,9 @@ bool exits_name_running(const struct exits *exits, char *text, size_t text_bytes
 void exits_name(const struct process_exit *process, char *text, size_t text_bytes);
 
 /* Writes a text like "worker 1 (process 77 on host n1) was ended by signal 9 (Killed)". Adds the
- * phase if no step has begun. worker is the rank in the lineup, or -1 if there is none yet. With -1
- * the text uses the MPI rank, where the first worker is rank 1. */
+ * phase if no step has begun. worker is the number in the lineup, or -1 if there is none. The text
+ * never has the MPI rank: that counts the controller, so it is neither a worker's number nor a rank
+ * of the program. */
 void exits_describe(const struct process_exit *process, int32_t worker, int64_t epoch, char *text,
                     size_t text_bytes);
 

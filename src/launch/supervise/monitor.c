@@ -165,8 +165,7 @@ void monitor_describe_late(const struct monitor *monitor, char *text, size_t tex
     }
     if (late == 0)
         return;
-    int used = snprintf(text, text_bytes, ": rank %d (process %d on host %s)", first->rank,
-                        first->pid, first->host);
+    int used = snprintf(text, text_bytes, ": process %d on host %s", first->pid, first->host);
     if (late > 1 && used >= 0 && (size_t)used < text_bytes)
         used += snprintf(text + used, text_bytes - (size_t)used, " and %u others", late - 1);
     if (used >= 0 && (size_t)used < text_bytes)

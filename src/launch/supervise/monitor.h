@@ -83,8 +83,8 @@ double monitor_silent_limit_s(const struct task *task);
 /* How long an incarnation may take until the program has opened its task. */
 double monitor_start_limit_s(const struct monitor *monitor);
 
-/* Writes a text like ": rank 2 (process 77 on host n1) has not opened the task". The text is empty
- * if no rank is known to be late. */
+/* Writes a text like ": process 77 on host n1 has not opened the task". The text is empty if no
+ * process is known to be late. */
 void monitor_describe_late(const struct monitor *monitor, char *text, size_t text_bytes);
 
 /* Returns the newest step that is known to be complete. The status is written only twice a second,

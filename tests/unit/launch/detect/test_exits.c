@@ -138,9 +138,9 @@ static const struct {
     const char *text, *name;
 } ends[] = {
     {0, 9, -1, -1,
-     "rank 2 (process 102 on host a) was ended by signal 9 (Killed) before it had opened the task",
+     "process 102 on host a was ended by signal 9 (Killed) before it had opened the task",
      "SIGKILL"},
-    {1, 0, -1, 0, "rank 2 (process 102 on host a) ended with exit status 1 before the first step",
+    {1, 0, -1, 0, "process 102 on host a ended with exit status 1 before the first step",
      "exit status 1"},
     {0, 0, 1, 3, "worker 1 (process 102 on host a) ended with exit status 0", "exit status 0"},
 };
