@@ -9,6 +9,7 @@ gpu_tests = \
 gpu_more_tests = \
 	tests/gpu/sharded.mpi \
 	tests/gpu/script.mpi \
+	tests/gpu/kernels.mpi \
 	tests/gpu/narrow.mpi \
 	tests/gpu/sick.mpi \
 	tests/gpu/trainers.mpi \
@@ -48,6 +49,8 @@ EXTRA_DIST += $(gpu_more_tests) \
 	tests/gpu/programs/narrow.py \
 	tests/gpu/programs/peers.py \
 	tests/gpu/programs/script.py \
+	tests/gpu/programs/trl_fsdp.py \
+	tests/gpu/programs/varying.py \
 	tests/gpu/requirements-older.txt \
 	tests/gpu/requirements.txt \
 	tests/gpu/with-double

@@ -158,6 +158,15 @@ def test_a_model_that_model_init_makes_on_the_meta_device(tmp_path):
     assert 3.3 < result[0, "loss"] < 3.6 and result[4, "loss"] < result[0, "loss"] - 0.05
 
 
+def test_a_model_whose_weights_are_offloaded_is_refused(tmp_path):
+    hf.gpt().save_pretrained(tmp_path)
+    places = {"transformer.h": "disk", "lm_head": "cpu",
+              **{f"transformer.{name}": "cpu" for name in ("wte", "wpe", "ln_f")}}
+    model = tf.GPT2LMHeadModel.from_pretrained(tmp_path, device_map=places, offload_folder=tmp_path / "off")
+    with pytest.raises(ValueError, match="FSDP would give them random values"):
+        hf.train(hf.shared.Trainer, tmp_path, lambda: model, fsdp=True)
+
+
 @pytest.mark.parametrize("options, message", [
     ({"fsdp": "full_shard offload"}, "not support fsdp with cpu_offload"),
     ({"fsdp": "hybrid_shard", "fsdp_config": {"version": 1}}, "not support fsdp with hybrid_shard"),
