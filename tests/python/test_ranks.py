@@ -153,6 +153,43 @@ def test_transformers_with_ranks_in_code(alike, tmp_path):
     assert result == pytest.approx(expected, abs=2e-5)
 
 
+def test_a_count_in_the_state_of_the_trainer(alike, tmp_path):
+    """As axolotl counts tokens. Each rank has its own, also on a newcomer."""
+    from test_transformers import gpt, shared, tf
+
+    class Counting(shared.Trainer):
+        def compute_loss(self, *arguments, **options):
+            self.state.counts = getattr(self.state, "counts", {"own": 0})
+            self.state.counts["own"] += 1 + dist.get_rank()
+            dist.all_reduce(total := torch.tensor(self.state.counts["own"]))
+            self.state.total = int(total)
+            return super().compute_loss(*arguments, **options)
+
+    def program(_task):
+        settings = tf.TrainingArguments(tmp_path, max_steps=5, per_device_train_batch_size=1, report_to=[],
+                                        save_strategy="no", use_cpu=True)
+        rows = [{"input_ids": [1, i], "labels": [1, i]} for i in range(12)]
+        trainer = Counting(gpt(), settings, train_dataset=rows, ranks=2)
+        trainer.train()
+        return trainer.state.counts["own"], trainer.state.total
+
+    assert alike(program, steps=[3]) == (5, 15)
+
+
+def test_every_worker_has_the_numbers_that_only_the_writer_logs(monkeypatch, tmp_path):
+    from test_transformers import sentences, shared, train
+    session = importlib.import_module("onward.trainers.session").Session
+    write = session.write
+
+    def as_another_writer(*arguments):
+        result = write(*arguments)
+        return {**result, "memory": 7} if isinstance(result, dict) else result
+
+    monkeypatch.setattr(session, "write", as_another_writer)
+    result = train(shared.Trainer, tmp_path, data=list(sentences(20)), more=lambda: {"ranks": 2})
+    assert result[0, "memory"] == 7
+
+
 def test_lightning_with_ranks_in_code(alike):
     """Each rank has its own list, also on a newcomer."""
     pl = pytest.importorskip("lightning.pytorch")

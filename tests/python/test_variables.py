@@ -4,10 +4,12 @@ import inspect
 import os
 import random
 
+import numpy
 import pytest
 
 import onward
 from onward._ranks.world import world
+from onward._runtime.alone import Alone
 
 torch, pl = pytest.importorskip("torch", minversion="2.0"), pytest.importorskip("lightning.pytorch")
 OnwardStrategy = importlib.import_module("onward.lightning").OnwardStrategy
@@ -120,6 +122,51 @@ def test_a_reset_between_steps_holds_for_all_ranks_and_only_for_its_count(alike)
     assert weight == (1 + 2 + 1 + 2 + 10 * (1 + 2 + 3 + 4)) / 2
 
 
+RARE = None
+
+
+def fit_rarely(monkeypatch, make, steps=(3,), hook=lambda _index: None):
+    """In these steps each rank adds 1 to RARE[0]. Of 12 steps, 0, 1, 2, 4 and 8 are thorough."""
+    class Rare(Module):
+        def training_step(self, _batch, index):
+            if index in steps:
+                RARE[0] += 1
+            return -self.weight * float(RARE[0])
+
+        def on_train_batch_end(self, _output, _batch, index):
+            hook(index)
+
+    monkeypatch.setitem(globals(), "RARE", make())
+    return fit(Rare(), data.DataLoader(torch.ones(24)))
+
+
+@pytest.mark.parametrize("make", [lambda: [0], lambda: {0: 0}, lambda: torch.zeros(1), lambda: numpy.zeros(1),
+                                  lambda: onward.keep(numpy.zeros(40000))])
+def test_a_rare_change_of_a_global(alike, monkeypatch, make):
+    monkeypatch.setattr(importlib.import_module("onward._variables.choices"), "is_used", True)
+    monkeypatch.setattr(importlib.import_module("onward._variables.choices"), "kept", kept := [])
+    assert alike(lambda _task: kept.clear() or fit_rarely(monkeypatch, make), steps=[3, 6]) == 9
+
+
+def test_a_rare_change_of_a_global_that_a_hook_has_made(monkeypatch):
+    def replace(index):
+        if index == 4:
+            globals()["RARE"] = [0]
+
+    assert fit_rarely(monkeypatch, lambda: [0], (6,), replace) == 6
+
+
+@pytest.mark.parametrize("make", [lambda: numpy.zeros(40000), lambda: [0] * 300])
+def test_a_rare_change_of_bulk_is_told_and_another_refused(start, monkeypatch, make):
+    task = start()
+    task.script.next = lambda *arguments: Alone.next(task.script, *arguments)  # No checkpoint looks.
+    fit_rarely(monkeypatch, make, (10,))
+    assert any(each.startswith("RARE has changed") for each in task.script.warnings)
+    start()
+    with pytest.raises(ValueError, match="the step changes RARE, and an earlier change"):
+        fit_rarely(monkeypatch, make, (3, 8))
+
+
 def test_memory_that_is_too_large_to_undo_is_refused(monkeypatch):
     class Bank(Module):
         def training_step(self, batch, index):
@@ -230,6 +277,20 @@ def test_the_trainer_has_the_parameters_of_transformers():
     for name in "__init__", "train", "log", "evaluation_loop":
         ours = getattr(importlib.import_module("onward.transformers").Trainer, name)
         assert inspect.signature(ours) == inspect.signature(getattr(tf.Trainer, name))
+
+
+def test_a_patch_of_the_trainer_never_bypasses_onward(monkeypatch):
+    pytest.importorskip("transformers")
+    module = importlib.import_module("onward.transformers.trainer")
+    plain, shown = module.private.Trainer, type("Trainer", (module._Shared,), {})
+    monkeypatch.setattr("transformers.trainer.Trainer", shown)
+    monkeypatch.setattr(plain, "_save_checkpoint", plain._save_checkpoint)
+    names = {"kept": shown.log}
+    exec("def log(self, logs): kept(self, logs)", names)
+    shown.log, shown._save_checkpoint = names["log"], fit
+    module._pass_on_rewritten()
+    assert shown.log is names["log"], "a wrapper stays in front"
+    assert shown._save_checkpoint is module._Shared._save_checkpoint and plain._save_checkpoint is fit
 
 
 def test_an_ignored_object_stays_out_of_the_state(start):

@@ -89,7 +89,7 @@ def _read_function(function: FunctionType) -> Dict[str, Any]:
     return found
 
 
-def _own_dictionary(value: Any) -> Any:
+def own_dictionary(value: Any) -> Any:
     return object.__getattribute__(value, "__dict__") if type(value).__dictoffset__ else {}
 
 
@@ -106,7 +106,7 @@ def read(value: Any) -> Dict[str, Any]:
         return {"func": value.func, "args": value.args, "keywords": value.keywords}
     if issubclass(kind, (type, ModuleType)):
         return _public(vars(value))
-    found = _own_dictionary(value)
+    found = own_dictionary(value)
     for name, slot in slot_descriptors(kind).items():
         try:
             found = {**found, name: slot.__get__(value)}
@@ -134,6 +134,6 @@ def write(value: Any, name: str, new: Any) -> None:
         slot = slot_descriptors(kind)[name]
         slot.__delete__(value) if new is ABSENT else slot.__set__(value, new)
     elif new is ABSENT:
-        _own_dictionary(value).pop(name, None)
+        own_dictionary(value).pop(name, None)
     else:
-        _own_dictionary(value)[name] = new
+        own_dictionary(value)[name] = new

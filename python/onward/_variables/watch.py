@@ -5,8 +5,10 @@ A *path* leads from a root to a value, by the names of fields and the keys of it
 """
 import collections
 import copy
+import gc
+import itertools
 import operator
-from types import MethodType
+from types import FunctionType, MethodType
 from typing import Any, Callable, Container, Deque, Dict, Iterator, List, Mapping, Optional, Tuple
 
 import torch
@@ -214,6 +216,7 @@ class Watch:
     def __init__(self, roots: Roots, sight: Sight, thorough: bool,
                  earlier: Optional["Watch"] = None, closed: Container[Path] = ()) -> None:
         self.notes: Dict[int, Tuple[Path, Note]] = {}  # by the id of the object
+        self.rest: Optional[Rest] = None  # Its changes count as this watch's.
         self._sight, self._room_bytes = sight, COPIED_BYTES
         known, root_ids = earlier.notes if earlier else {}, set(map(id, roots.values()))
         queue: Deque[Tuple[Path, Any]] = collections.deque(roots.items())
@@ -249,10 +252,13 @@ class Watch:
 
     def changed(self) -> List[Tuple[Path, Note]]:
         """A holder comes before what it holds."""
-        return [each for each in self.notes.values() if each[1].has_changed()]
+        own = [each for each in self.notes.values() if each[1].has_changed()]
+        others = self.rest.changed(self) if self.rest else []
+        return sorted(own + others, key=lambda each: len(each[0])) if others else own
 
     def find(self, value: Any) -> Optional[Note]:
-        return self.notes[id(value)][1] if id(value) in self.notes else None
+        found = self.notes.get(id(value)) or self.rest and self.rest.find(value)
+        return found[1] if found else None
 
     def rewind(self) -> List[Note]:
         """Undoes all that can be undone. undo() of the results does it again."""
@@ -263,6 +269,93 @@ class Watch:
         for note in changed:
             note.undo()
         return later
+
+
+class _Glance:
+    """Tells quickly whether any of many objects may have changed: one call lists all that they refer to."""
+
+    def __init__(self, values: List[Any]) -> None:
+        self._tensors = [each for each in values if isinstance(each, torch.Tensor)]
+        self._maps = [each for each in values if isinstance(each, dict)]
+        self._holders = [each for each in values if not isinstance(each, torch.Tensor)]
+        for each in list(self._holders):
+            if isinstance(each, type):
+                self._holders += [one for one in gc.get_referents(each) if type(one) is dict]
+            elif not isinstance(each, CONTAINERS):
+                self._holders.append(fields.own_dictionary(each))
+            self._holders += type(each) is FunctionType and each.__closure__ or ()
+        self._held, self._counts = self._look()
+
+    def _look(self) -> Tuple[List[Any], List[int]]:
+        held = gc.get_referents(*self._holders)
+        held += itertools.chain.from_iterable(map(dict.keys, self._maps))
+        return held, list(map(memory.count_changes, self._tensors))
+
+    def differs(self) -> bool:
+        held, counts = self._look()
+        return counts != self._counts or not _are_identical(held, self._held)
+
+
+class Rest:
+    """The notes of a thorough watch that a cheap one lacks.
+
+    Most of their objects never change, and get only a glance. *Bulk* is too large even for that: long
+    containers with all within them, and large arrays. Only changed_bulk() compares it.
+    """
+
+    def __init__(self, thorough: Watch, cheap: Watch) -> None:
+        self._bulk: List[Tuple[Path, Path, Note]] = []  # The first path is that of the outermost bulk.
+        self._notes: Dict[int, Tuple[Path, Note]] = {}
+        tops: Dict[Path, Path] = {}
+        for key, (path, note) in thorough.notes.items():  # A holder comes before what it holds.
+            if path[:-1] in tops or _is_bulk(note.value):
+                tops[path] = tops.get(path[:-1], path)
+            if key not in cheap.notes and path in tops:
+                self._bulk.append((tops[path], path, note))
+            elif key not in cheap.notes:
+                self._notes[key] = path, note
+        self._quiet = {key: _Glance([note.value]) for key, (_, note) in self._notes.items()
+                       if type(note) is Note or isinstance(note.value, torch.Tensor)}
+        self._sort()
+
+    def _sort(self) -> None:
+        """An object that has once looked different is busy: from then on its note is asked."""
+        self._quiet = {key: each for key, each in self._quiet.items() if not each.differs()}
+        self._busy = {key: each for key, each in self._notes.items() if key not in self._quiet}
+        self._glance = _Glance([self._notes[key][1].value for key in self._quiet])
+
+    def find(self, value: Any) -> Optional[Tuple[Path, Note]]:
+        return self._notes.get(id(value))
+
+    def changed(self, watch: Watch) -> List[Tuple[Path, Note]]:
+        """Leaves out the bulk, and what `watch` has."""
+        if self._glance.differs():
+            self._sort()
+        return [each for key, each in self._busy.items() if key not in watch.notes and each[1].has_changed()]
+
+    def renew(self, watch: Watch) -> Iterator[Path]:
+        """Accepts all changes. Yields the paths that may lead to objects without a note."""
+        for path, note in self.changed(watch):
+            if _is_bulk(note.value):  # It has grown between the parts, as a cache or a log does.
+                del self._busy[id(note.value)], self._notes[id(note.value)]
+                continue
+            for key, _, new in note.differences() if type(note) is Note else ():
+                if type(new) not in SCALARS and not _is_bulk(new):
+                    yield path if key == CONTENTS else (*path, key)
+            note.renew()
+
+    def changed_bulk(self, watch: Watch) -> Dict[Path, Path]:
+        """Gives the outermost bulk for the path of each changed object. Tells each object once."""
+        found = {path: top for top, path, note in self._bulk
+                 if id(note.value) not in watch.notes and note.has_changed()}
+        self._bulk = [each for each in self._bulk if each[1] not in found]
+        return found
+
+
+def _is_bulk(value: Any) -> bool:
+    if isinstance(value, CONTAINERS):
+        return len(value) > LONG
+    return kind_of(type(value)) is Kind.ARRAY and value.nbytes > _CHEAP_BYTES
 
 
 def private_copy(value: Any, sight: Sight, replace: Callable[[Any], Any]) -> Any:

@@ -14,7 +14,7 @@ import torchmetrics
 from .._ranks.world import world
 from .._torch import torch_private
 from ..trainers.attributes import replaced
-from ..trainers.changes import Changes, is_same, merge, merge_parts
+from ..trainers.changes import Changes, have_equal_values, merge, merge_parts
 from ..trainers.session import Session
 from . import metrics
 from .private import pl
@@ -36,7 +36,7 @@ def reduce_logged(values: List[Any], reduction: Any, shares: List[float]) -> Any
         return function(values)
     if world.size:  # A comparison would wait for the GPU.
         return sum(each * (share / sum(shares)) for each, share in zip(values, shares))
-    is_constant = all(is_same(each, values[0]) for each in values)
+    is_constant = all(have_equal_values(each, values[0]) for each in values)
     return values[0] if is_constant else merge([each * 1.0 for each in values], shares)
 
 
@@ -76,7 +76,7 @@ class Effects:
                 raise ValueError(f"self.log({name!r}): expected a metric that is an attribute of the module")
             entry.update(value=None, source=(path, "object"))
         elif isinstance(value, torch.Tensor):
-            matches: Any = operator.is_ if world.size and value.is_cuda else is_same
+            matches: Any = operator.is_ if world.size and value.is_cuda else have_equal_values
             entry["value"] = value.detach().squeeze()
             entry["source"] = next(((path, cache) for path, each in self.metrics.items()
                                     for cache in ("_forward_cache", "_computed")

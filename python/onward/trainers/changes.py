@@ -4,7 +4,8 @@ The step itself is undone, and so leaves no trace. Only data count. Any other ob
 such as a handle or an activation, is a cache of its worker.
 
 Each step watches the trainer or the module, the user's layers, and all that earlier steps have changed. With
-ranks, steps 1, 2, 3, 5, 9 and so on are *thorough*: they also watch all else that the script's modules reach.
+ranks, steps 1, 2, 3, 5, 9 and so on are *thorough*: they search all else that the script's modules reach. The
+other steps watch that as a Rest, but for its bulk. A change of the bulk is found late, and cannot be undone.
 """
 import collections
 import contextlib
@@ -17,21 +18,22 @@ import torch
 
 from .._ranks.world import FRAMEWORKS, Rank, world
 from .._values import copies, seeds
-from .._variables import watch
+from .._variables import choices, watch
 from .._variables.fields import ABSENT
 from .._variables.ownership import own_modules
 from .._variables.rules import SCALARS
 from .._variables.sight import StepSight, package_of
-from .._variables.watch import CONTENTS, Note, Path, Watch
+from .._variables.watch import CONTENTS, Note, Path, Rest, Watch
 from .session import Session
 
 Record = Dict[str, Any]  # has "appended" and "changed", each a dict by Path
 _MODULE = "module "  # begins the path of a global variable
 _REMOVED = "\0removed"  # stands for ABSENT in what is sent or stored
+_REMEDY = "expected onward.keep() on it before the training, or onward.ignore() if no result depends on it"
 _MOST_SENT_BYTES = 16 << 20  # of a tensor that a layer or a global variable gets in a step
 
 
-def is_same(one: Any, other: Any) -> bool:
+def have_equal_values(one: Any, other: Any) -> bool:
     """Whether two tensors, numbers or texts are equal."""
     return one is other or isinstance(one, (torch.Tensor, int, float, str)) and copies.are_equal(one, other)
 
@@ -52,7 +54,7 @@ def merge(values: List[Any], shares: List[float]) -> Any:
         return torch.cat(values) if all(each.shape[1:] == first.shape[1:] for each in values) else values
     if isinstance(first, int) or isinstance(first, torch.Tensor) and not first.is_floating_point():
         return sum(values)  # a count
-    if isinstance(first, (float, torch.Tensor)) and not all(is_same(each, first) for each in values):
+    if isinstance(first, (float, torch.Tensor)) and not all(have_equal_values(one, first) for one in values):
         return sum(each * (share / sum(shares)) for each, share in zip(values, shares))
     return first
 
@@ -174,11 +176,18 @@ class Changes:
         self._activations: Set[Path] = set()
         self._watch: Optional[Watch] = None
         self._is_thorough = False
+        self._rest: Optional[Rest] = None
+        self._young: Set[Path] = set()  # to objects that the newest thorough step has not seen
+        self._late: Set[Path] = set()  # to the bulk that has changed while nobody looked
 
     @property
     def ranks_differ(self) -> bool:
         """Whether any rank has a value of its own."""
         return bool(self._of_ranks)
+
+    def include(self, part: Any, left_out: Container[str]) -> None:
+        """Also watches the fields that a script adds to this one part of the trainer."""
+        self._sight.owners = {id(self._owner): self._sight.owners[id(self._owner)], id(part): left_out}
 
     def sight_of(self, owners: Dict[int, Container[str]]) -> StepSight:
         """For another watch, which begins at these objects."""
@@ -196,9 +205,12 @@ class Changes:
         if is_thorough:
             roots.update({(_MODULE + name,): each for name, each in own_modules().items()})
         else:
-            roots.update({**self._layers, **{path: self._get(path) for path in self._changed}})
-        return Watch(roots, self._sight, is_thorough, self._watch,
-                     {path for path, is_appended in self._changed.items() if is_appended})
+            paths = (*self._changed, *self._young, *(path[:-1] for path in self._stored_ranks))
+            roots.update({**self._layers, **{path: self._get(path) for path in paths}})
+        found = Watch(roots, self._sight, is_thorough, self._watch,
+                      {path for path, is_appended in self._changed.items() if is_appended})
+        found.rest = self._rest
+        return found
 
     # ---- between steps ---------------------------------------------------------------------------
     def _find_own(self, path: Path) -> Optional[Path]:
@@ -240,7 +252,7 @@ class Changes:
     def load(self, state: List[Any]) -> None:
         """The variables have been loaded too, so what differs from the notes is no change."""
         self._of_ranks, self._changed, self._counts = state
-        self._watch = None
+        self._watch, self._rest, self._layers = None, None, {}
         self._watch = self._look(False) if self._of_ranks else None
 
     def begin(self, stage: str = "") -> None:
@@ -253,15 +265,35 @@ class Changes:
         self._sight.ignored = set(map(id, (*self.data, *seeds.global_generators(),
                                            *filter(seeds.is_generator, kept))))
         if self._is_thorough:
-            self._sight.forget()
-        self._watch = self._look(self._is_thorough)
-        if self._is_thorough:
-            self._layers = {path: note.value for path, note in self._watch.notes.values() if not path
-                            or isinstance(note.value, torch.nn.Module)
-                            and package_of(type(note.value)) not in FRAMEWORKS}
-            self._stored_ranks = [(*path, key) for path, note in self._watch.notes.values()
-                                  if not path or not str(path[0]).startswith(_MODULE)
-                                  for key, each in (note.slots or {}).items() if type(each) is Rank]
+            self._search()
+            return
+        self._watch = self._look(False)
+        if self._rest and (young := set(self._rest.renew(self._watch)) - self._young):
+            self._young |= young
+            self._watch = self._look(False)
+
+    def _search(self) -> None:
+        self.check_bulk()
+        self._sight.forget()
+        self._rest, self._young = None, set()
+        self._watch = found = self._look(True)
+        kept = set(map(id, choices.kept))
+        self._layers = {path: note.value for path, note in found.notes.values()
+                        if not path or id(note.value) in kept or isinstance(note.value, torch.nn.Module)
+                        and package_of(type(note.value)) not in FRAMEWORKS}
+        self._stored_ranks = [(*path, key) for path, note in found.notes.values()
+                              if not path or not str(path[0]).startswith(_MODULE)
+                              for key, each in (note.slots or {}).items() if type(each) is Rank]
+        self._rest = Rest(found, self._look(False))
+
+    def check_bulk(self) -> None:
+        """A hook may have made such a change, and is right to. Nothing shows that, so this is no error."""
+        found = self._rest.changed_bulk(self._look(False)) if self._rest else {}
+        self._late.update(found)
+        for name in dict.fromkeys(map(_name, found.values())):
+            self._session().task.step_parts.doubts.warn_once(
+                f"{name} has changed, and is too large to be watched in each step. If a step's own code has "
+                f"changed it, and not a hook, the result is wrong; {_REMEDY}")
 
     # ---- a part ----------------------------------------------------------------------------------
     def _become(self, rank: int, stack: contextlib.ExitStack) -> bool:
@@ -324,6 +356,9 @@ class Changes:
             if not note.can_undo():
                 raise ValueError(f"the step changes {_name(path)} in place, which is too large to keep for "
                                  f"each rank; expected a buffer, or at most {watch.COPIED_BYTES >> 20} MB")
+            if path in self._late:
+                raise ValueError(f"the step changes {_name(path)}, and an earlier change of it was neither "
+                                 f"undone nor kept for each rank; {_REMEDY}")
             is_replaced = any(path[:n] in replaced for n in range(len(path) + 1))
             for key, old, new in note.differences():
                 place, items = path if key == CONTENTS else (*path, key), _appended(note.value, key, old, new)

@@ -159,6 +159,8 @@ class Session:
             return finished.collect(model, describe(), self.task.step_loop.variables.save())
 
         writer.has_trained = True
+        if self.task.step_loop.variables:
+            self.task.step_loop.variables.check()
         if process.directory() and self.has_shards:
             self._unsaved = collect()
         elif process.directory():

@@ -72,9 +72,15 @@ class Variables:
         self._changes.load(self._changes.state)
         return self.save()
 
+    def check(self) -> None:
+        """Looks for changes that the steps could not afford to look for."""
+        self._changes.check_bulk()
+
     def save(self, is_light: bool = False) -> Saved:
         """A light copy has what decides the batches of a pass, and shares no memory with the program."""
         self._changes.settle()
+        if not is_light:
+            self.check()
         self._leave_out_kept(self._baseline)
         extra = None if is_light else [self._changes.state, *(get() for get, _ in choices.kept_by_calls)]
         capture = Capture(self._baseline, lambda _iterator: None, is_light)

@@ -1,7 +1,7 @@
 """Runs the callbacks that only report on the writer alone, and all others on every worker."""
 import functools
 import os
-from typing import Any, Callable, List
+from typing import Any, Callable, Dict, List
 
 import transformers
 from transformers.integrations import TensorBoardCallback
@@ -10,6 +10,7 @@ from ..trainers import process, trackers
 from ..trainers.attributes import replaced
 from ..trainers.beginnings import Answer, Beginnings
 from ..trainers.session import Session
+from ..trainers.writer import writer
 
 _WRITING_EVENTS = ("on_train_begin", "on_log", "on_save", "on_train_end")
 _DECIDING_EVENTS = ("on_step_end", "on_epoch_end")
@@ -31,6 +32,10 @@ def share_log_directory(args: Any, callbacks: List[Any]) -> None:
             callback.logging_dir = callback.logging_dir or (name if process.directory() else None)
         elif isinstance(callback, TensorBoardCallback):  # before transformers 5
             args.logging_dir = process.agree("logging_dir", args.logging_dir)
+
+
+def _numbers_in(entry: Dict[str, Any]) -> Dict[str, Any]:
+    return {name: each for name, each in entry.items() if type(each) in (int, float)}
 
 
 class Events:
@@ -59,7 +64,7 @@ class Events:
         others = [each for each in everyone if not is_reporter(each)]
         self._is_training |= event == "on_train_begin"
 
-        def report() -> None:
+        def report() -> Any:
             if self._is_training and not self._has_begun:
                 with trackers.continuing(session.trainings):
                     self._call(reporters, "on_train_begin", args, state, control)
@@ -76,7 +81,11 @@ class Events:
         else:
             self._beginnings.follow_role()
             control = self._call(others, event, args, state, control, **more)
-        if reporters and event in _WRITING_EVENTS:
+        if reporters and event == "on_log" and writer.is_in_trainer and state.log_history:
+            # A script may log more on its main process, and any worker's history may become a checkpoint's.
+            entry = state.log_history[-1]
+            entry.update(session.write(lambda: report() or _numbers_in(entry)) or {})
+        elif reporters and event in _WRITING_EVENTS:
             session.write(report)
         elif session.is_writer:
             report()

@@ -14,6 +14,7 @@ from . import private
 from .callbacks import is_reporter
 
 _OF_PROCESS = ("is_world_process_zero", "is_local_process_zero")
+_OF_STATE = frozenset(each.name for each in dataclasses.fields(transformers.TrainerState))
 
 
 @dataclasses.dataclass
@@ -56,6 +57,7 @@ class Progress:
     def watch_variables(self) -> None:
         """Is called when the Trainer has made all its objects, and before its callbacks begin."""
         trainer, session = self._trainer, self._session
+        self._changes.include(trainer.state, _OF_STATE)
         owners = {f"callback {number}": (each, ()) for number, each in enumerate(self._callbacks())}
         variables = session.task.step_loop.variables = Variables(
             {"trainer": (trainer, private.own_attributes()), **owners}, self._changes, self._list_kept,
@@ -85,12 +87,13 @@ class Progress:
             self._changes.load_state_dict(state["attributes"])
         for name in self._others.keys() & state.keys():
             self._others[name].load_state_dict(state[name])
+        self._changes.load(self._changes.state)
 
     def write_entry(self, folder: str) -> None:
         """Writes a checkpoint without weights, from which the Trainer resumes at the others' step."""
-        place, known = self.place, {each.name for each in dataclasses.fields(transformers.TrainerState)}
+        place = self.place
         state = transformers.TrainerState(**{name: value for name, value in vars(self._trainer.state).items()
-                                             if name in known})
+                                             if name in _OF_STATE})
         state.global_step = place.epoch * place.steps_per_epoch + place.step
         state.save_to_json(os.path.join(folder, TRAINER_STATE_NAME))
 

@@ -290,16 +290,25 @@ def _show_inherited() -> None:
             vars(method)["__wrapped__"] = getattr(private.Trainer, name)
 
 
+def _count_references() -> Dict[str, int]:
+    return {name: sys.getrefcount(each) for name, each in vars(_Shared).items() if inspect.isfunction(each)}
+
+
 def _pass_on_rewritten() -> None:
-    """A method that was compiled from that source replaces the one of transformers, and not onward's."""
+    """A script may put its own method into transformers.Trainer, such as one compiled from that source.
+
+    A wrapper has kept onward's method in order to call it. If nothing has kept that method, the new one
+    would bypass onward. It then takes the place of transformers' own method, which onward calls.
+    """
     shown = sys.modules[private.Trainer.__module__].Trainer
-    for name, method in list(vars(shown).items()) if shown is not private.Trainer else ():
-        if name in vars(_Shared) and inspect.isfunction(method) and method.__code__.co_filename == "<string>":
-            setattr(private.Trainer, name, method)
+    for name, count in _count_references().items() if shown is not private.Trainer else ():
+        if name in vars(shown) and count <= _OWN_REFERENCES[name]:
+            setattr(private.Trainer, name, vars(shown)[name])
             delattr(shown, name)
 
 
 _show_inherited()
+_OWN_REFERENCES = _count_references()
 
 
 class Trainer(_Shared):
