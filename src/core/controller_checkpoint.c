@@ -94,10 +94,15 @@ static int64_t patience_us(const struct checkpoint_planner *planner)
            limited(16 * planner->interval.cost_us, POLICY_MAX_US);
 }
 
-int64_t checkpoint_lead_us(const struct checkpoint_planner *planner)
+/* While step_us includes the program's setup, the age of the running step is the better guess. */
+int64_t checkpoint_lead_us(const struct controller_plain *plain)
 {
+    const struct checkpoint_planner *planner = &plain->checkpoint;
     int64_t duration_us = planner->duration_us > 0 ? planner->duration_us : assumed_duration_us;
-    return limited(2 * duration_us, POLICY_MAX_US) + limited(4 * planner->step_us, POLICY_MAX_US);
+    int64_t step_us = planner->includes_setup
+                          ? limited(planner->step_us, plain->now_us - planner->front_us)
+                          : planner->step_us;
+    return limited(2 * duration_us, POLICY_MAX_US) + limited(4 * step_us, POLICY_MAX_US);
 }
 
 int64_t checkpoint_interval_us(const struct controller_plain *plain)
@@ -127,7 +132,10 @@ void checkpoint_step_complete(struct controller *state, int64_t step)
     if (step <= planner->front_step)
         return;
     int64_t took_us = (plain->now_us - planner->front_us) / (step - planner->front_step);
-    planner->step_us = planner->step_us == 0 ? took_us : (3 * planner->step_us + took_us) / 4;
+    bool is_first = planner->step_us == 0;
+    planner->step_us =
+        is_first || planner->includes_setup ? took_us : (3 * planner->step_us + took_us) / 4;
+    planner->includes_setup = is_first;
     if (planner->flight.active && planner->front_step < planner->flight.step)
         planner->flight.deadline_us = plain->now_us + patience_us(planner);
     planner->front_step = step;
@@ -158,6 +166,7 @@ void checkpoint_order(struct controller *state, int64_t step, bool ahead,
     plain->checkpoint.flight = (struct checkpoint_flight){
         .active = 1,
         .ahead = ahead,
+        .stops = plain->end.stop_requested,
         .halts = plain->halt.has_shards && (plain->halt.defers || plain->end.stop_requested) &&
                  step < plain->policy.step_count,
         .step = step,
@@ -201,6 +210,10 @@ static void settle_flight(struct controller *state)
         planner->duration_us == 0 ? took_us : (3 * planner->duration_us + took_us) / 4;
     planner->last_us = planner->flight.ordered_us;
     state->plain.halt.is_reached = planner->flight.halts;
+    /* The workers have gone on behind a checkpoint that was ordered before the stop. */
+    struct end_progress *end = &state->plain.end;
+    if (end->stop_requested && !planner->flight.stops && front_now(&state->plain) > end->stop_step)
+        end->stop_step = front_now(&state->plain);
     planner->failures = planner->misses = planner->final_failures = 0;
     interval_observe_cost(&planner->interval, planner->flight.cost_us);
     if (planner->flight.step >= planner->requested_step)

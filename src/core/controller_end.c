@@ -5,7 +5,7 @@
  * cost the result. An epoch change restarts this sequence.
  *
  * A task stops on request, or shortly before the job's time limit. It first makes a few attempts at
- * a checkpoint that is no older than the request. */
+ * a checkpoint of the last step that the workers complete. */
 #include "core/controller_state.h"
 
 static const int64_t end_reserve_us = 10000000; /* time to shut down after the checkpoint */
@@ -102,8 +102,7 @@ void end_epoch_opened(struct controller_plain *plain)
 
 int64_t end_stop_us(const struct controller_plain *plain)
 {
-    int64_t stop_us =
-        plain->end.deadline_us - end_reserve_us - checkpoint_lead_us(&plain->checkpoint);
+    int64_t stop_us = plain->end.deadline_us - end_reserve_us - checkpoint_lead_us(plain);
     return plain->end.deadline_us == 0 ? 0 : stop_us < 1 ? 1 : stop_us;
 }
 

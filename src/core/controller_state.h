@@ -29,6 +29,7 @@ struct checkpoint_flight {
     uint8_t active;
     uint8_t committing;   /* ACTION_COMMIT_CHECKPOINT was given */
     uint8_t ahead;        /* ordered in advance for a multiple of checkpoint_steps */
+    uint8_t stops;        /* ordered while the task was stopping */
     uint8_t halts;        /* the workers begin no step behind it; see struct halt_progress */
     uint32_t shard_count; /* shards written so far */
     int64_t step, ordered_us, deadline_us;
@@ -41,6 +42,7 @@ struct checkpoint_planner {
     struct restore_checkpoints committed;
     struct interval interval;
     uint8_t requested;
+    uint8_t includes_setup;    /* step_us has only the time until the first report of a step */
     int64_t requested_step;    /* a checkpoint of this step or a later one answers the request */
     int64_t last_us;           /* when the last committed checkpoint was ordered */
     int64_t not_before_us;     /* back-off after failures */
@@ -203,7 +205,7 @@ void checkpoint_order(struct controller *state, int64_t step, bool ahead,
 void checkpoint_advance(struct controller *state, struct controller_actions *actions);
 int64_t checkpoint_interval_us(const struct controller_plain *plain);
 /* Returns a generous estimate of the time from ordering a checkpoint to its commit. */
-int64_t checkpoint_lead_us(const struct checkpoint_planner *planner);
+int64_t checkpoint_lead_us(const struct controller_plain *plain);
 
 /* controller_check.c */
 const char *controller_check_plain(const struct controller *state);

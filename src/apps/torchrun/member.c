@@ -61,6 +61,7 @@ enum {
     MEET_PLACE,
     MEET_NEGATED_PLACE,
     MEET_FILLING_NS,
+    MEET_GOES_ON,
     MEET_COUNT
 };
 
@@ -347,9 +348,10 @@ static bool follow_step(struct member *member)
 {
     struct onward *ow = member->ow;
     bool runs = await_message(member, SCRIPT_STEP);
-    int64_t values[MEET_COUNT] = {runs, member->is_stopped, true, INT64_MIN, INT64_MIN, 0};
+    int64_t values[MEET_COUNT] = {runs, member->is_stopped, true, INT64_MIN, INT64_MIN, 0, 0};
     bool holds = runs && serve_step(member, values);
     uint64_t size = 0;
+    values[MEET_GOES_ON] = !holds;
     if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
         return check(member, ONWARD_ERR_LOST);
     if (values[MEET_IS_STOPPED]) { /* Only now, since mpirun kills all when one member exits. */
@@ -361,6 +363,8 @@ static bool follow_step(struct member *member)
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
         return false;
     compare_places(member, values);
+    if (!values[MEET_GOES_ON])
+        worker_checkpoint_note_together(ow);
     if (values[MEET_LACKS_SNAPSHOT] || member->is_apart)
         own_state_pass(ow);
     else if (check(member, snapshot_reduce(&member->snapshot, &member->team, ow->role.rank,

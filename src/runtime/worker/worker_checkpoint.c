@@ -24,7 +24,7 @@
 /* The longest time for which a worker holds back its next step. Another worker may have begun that
  * step before the order came, and would wait there for this worker. */
 enum { HOLD_NS = 1000000000 };
-/* Workers with kept shards hold together, until the controller releases them. This limit only
+/* Workers that know that all of them hold do so until the controller releases them. This limit only
  * covers a lost message. */
 static const int64_t halt_ns = 600 * (int64_t)1000000000;
 /* This epoch marks an abandoned save, whose outcome is not reported. */
@@ -135,6 +135,7 @@ void worker_checkpoint_order(struct onward *ow, const struct message *order)
     checkpoint->step = order->step;
     checkpoint->attempt = order->attempt;
     checkpoint->hold_until_ns = order->step < 0 ? 0 : checkpoint->hold_until_ns;
+    checkpoint->is_together = false;
     checkpoint->waits = order->code != BEHIND_STEPS;
     checkpoint->leaves = order->code == BEHIND_START;
 }
@@ -231,13 +232,18 @@ static void take_checkpoint(struct onward *ow, struct message *message,
     free_kept(ow);
     if (ow->worker->checkpoint.waits)
         ow->worker->checkpoint.hold_until_ns =
-            clock_ns() + (kept_has_shards(ow) ? halt_ns : HOLD_NS);
+            clock_ns() + (ow->worker->checkpoint.is_together ? halt_ns : HOLD_NS);
     tell_end(ow, message, code, &error);
 }
 
 void worker_checkpoint_hold(struct onward *ow)
 {
     ow->worker->checkpoint.hold_until_ns = clock_ns() + HOLD_NS;
+}
+
+void worker_checkpoint_note_together(struct onward *ow)
+{
+    ow->worker->checkpoint.is_together = true;
 }
 
 static bool is_due(const struct onward *ow)
@@ -332,6 +338,7 @@ void worker_checkpoint_together(struct onward *ow)
     struct error error = {0};
     struct message message = take_order(ow);
     int code = kept_shards_plan(ow, &plan, &error);
+    ow->worker->checkpoint.is_together = kept_has_shards(ow);
     if (code == ONWARD_OK && ow->worker->checkpoint.saving)
         refuse(ow, &message);
     else if (code == ONWARD_OK)

@@ -14,6 +14,7 @@ struct worker_checkpoint {
     int64_t attempt;
     bool waits;            /* the task stops at this checkpoint, so no further step begins */
     bool leaves;           /* the task then restarts, so the state must stay on the hosts */
+    bool is_together;      /* all workers have this order in time, so none waits in a later step */
     int64_t hold_until_ns; /* limit of the wait for the task's end after writing; 0: no wait */
 
     struct saving *saving;  /* the shard being saved in the background; NULL: none */
@@ -39,6 +40,9 @@ void worker_checkpoint_give_up(struct onward *ow);
 /* Holds back steps for a limited time, because the new epoch's checkpoint is about to be
  * ordered. */
 void worker_checkpoint_hold(struct onward *ow);
+/* Call this if all workers are known to take the due checkpoint. If the task stops behind it, they
+ * then begin no step, however long the commit takes. */
+void worker_checkpoint_note_together(struct onward *ow);
 
 /* Reports a finished save, and takes the ordered checkpoint if it is due. Call this between
  * steps. Workers with kept shards take it only together, in worker_checkpoint_together. */
