@@ -111,17 +111,18 @@ const struct process_exit *exits_cause(const struct exits *exits, int exit_statu
 {
     enum { SOCKET_CLOSED = 14 };
     static const double together_s = 0.5;
-    const struct process_exit *first = NULL, *killed = NULL;
+    const struct process_exit *first = NULL, *dead = NULL;
     for (uint32_t i = 0; i < exits->count && exit_status != 0; i++) {
         const struct process_exit *each = &exits->list[i];
         int number = each->notice.signal, own = number ? 128 + number : each->notice.exit_status;
         if (each->ended_s > 0 && own == exit_status && (!first || each->ended_s < first->ended_s))
             first = each;
-        if (number && number != SIGTERM && (!killed || each->ended_s < killed->ended_s))
-            killed = each;
+        if (own != 0 && own != SOCKET_CLOSED && own != 128 + SIGTERM &&
+            (!dead || each->ended_s < dead->ended_s))
+            dead = each;
     }
-    bool follows_death = first && killed && killed->ended_s < first->ended_s + together_s;
-    return exit_status == SOCKET_CLOSED && follows_death ? killed : first;
+    bool follows_death = first && dead && dead->ended_s < first->ended_s + together_s;
+    return exit_status == SOCKET_CLOSED && follows_death ? dead : first;
 }
 
 const struct process_exit *exits_first(const struct exits *exits)

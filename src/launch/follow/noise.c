@@ -2,8 +2,8 @@
  *
  * Open MPI prints help messages between two lines of 74 dashes. Such a block is dropped if it
  * contains one of block_words. A single line is dropped if it starts with one of line_beginnings,
- * or if one of line_words follows "[host:pid]". In doubt a line is shown, because hiding the
- * program's output would be worse. */
+ * or if one of line_words follows "[host:pid]". The report of an abort for a dead peer's socket is
+ * dropped too. In doubt a line is shown, because hiding the program's output would be worse. */
 #include "launch/follow/noise.h"
 
 #include <stdio.h>
@@ -77,6 +77,19 @@ static bool is_noise(const char *line)
     return colon && colon < close && contains_any(close, line_words);
 }
 
+/* The other lines of this report are the same as for a wrong call of MPI, which the user must see.
+ */
+static bool is_of_closed_socket(struct noise *noise, const char *line)
+{
+    const char *words = line[0] == '[' ? strstr(line, "] *** ") : NULL;
+    if (words && strstr(words, "An error occurred"))
+        noise->has_closed_socket = strstr(words, "in Socket closed") != NULL;
+    bool is_part = words && noise->has_closed_socket;
+    if (is_part && strstr(words, "your MPI job as well"))
+        noise->has_closed_socket = false;
+    return is_part;
+}
+
 bool noise_lost_host(const char *line, char *host, size_t host_bytes)
 {
     static const char daemon[] = "Remote daemon:", place[] = " on node ";
@@ -137,8 +150,8 @@ void noise_line(struct noise *noise, const char *line, size_t bytes,
     noise->empty_follows = false;
     if (is_dashed(line, bytes))
         hold(noise, line, bytes);
-    else if (is_noise(line)) /* libnbc ends its messages with an empty line */
-        noise->empty_follows = !strncmp(line, "NBC_", 4);
-    else if (!belongs && (*line || bytes == 0)) /* mpirun ends a message with a NUL */
+    else if (is_of_closed_socket(noise, line) || is_noise(line))
+        noise->empty_follows = !strncmp(line, "NBC_", 4); /* libnbc adds an empty line */
+    else if (!belongs && (*line || bytes == 0))           /* mpirun ends a message with a NUL */
         show(context, line, bytes);
 }

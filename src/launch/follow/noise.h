@@ -12,8 +12,9 @@ enum { NOISE_DASHES = 74 }; /* the line before and after a help message */
 
 struct noise {
     char block[NOISE_BLOCK_BYTES];
-    size_t block_bytes; /* 0: outside of a block */
-    bool empty_follows; /* the dropped message ends with an empty line */
+    size_t block_bytes;     /* 0: outside of a block */
+    bool empty_follows;     /* the dropped message ends with an empty line */
+    bool has_closed_socket; /* inside the report of an abort for a dead peer's socket */
 };
 
 /* Filters one line, given without its newline. Calls `show` for each line or held block that is not

@@ -1,6 +1,8 @@
 /* health.c - see health.h. */
 #include "launch/supervise/health.h"
 
+#include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -324,6 +326,18 @@ void health_note_answer(struct health *health, uint32_t host)
                "mpirun lost its daemon there twice, though the host answers");
 }
 
+/* SIGKILL and SIGTERM come from outside, also where a wrapper makes an exit status of them. A
+ * resident program reports its exceptions by itself. */
+static bool has_failed(const json_t *lost)
+{
+    const char *ended = event_text(lost, "ended");
+    int status;
+    if (sscanf(ended, "exit status %3d", &status) == 1)
+        return !json_object_get(lost, "relay_pid") && status != 0 && status != 128 + SIGKILL &&
+               status != 128 + SIGTERM;
+    return begins_with(ended, "SIG") && strcmp(ended, "SIGKILL") && strcmp(ended, "SIGTERM");
+}
+
 static enum evidence_kind weigh_loss(struct health *health, const json_t *lost, char *text,
                                      size_t text_bytes)
 {
@@ -335,7 +349,7 @@ static enum evidence_kind weigh_loss(struct health *health, const json_t *lost, 
         return EVIDENCE_FAILURE;
     }
     snprintf(text, text_bytes, "a worker died%s%s", *ended ? " of " : "", ended);
-    if (begins_with(ended, "SIG") && strcmp(ended, "SIGKILL") && strcmp(ended, "SIGTERM"))
+    if (has_failed(lost))
         return EVIDENCE_FAILURE;
     const json_t *joined = json_object_get(health->explained, name_process(lost, "member", key));
     bool is_early =

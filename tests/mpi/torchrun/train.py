@@ -2,7 +2,8 @@
 
 kill.N, raise.N, hang.N, stop.N and change.N strike rank 1 once in step N. Steps are slow from the number in
 the file slow on, and the setup takes the seconds in the file setup.
-The file other, which change.N leaves, gives later starts another loss.
+A host raises from the step in the file sick.HOST on. The file other, which change.N leaves, gives
+later starts another loss.
 """
 import hashlib
 import os
@@ -28,6 +29,9 @@ def obey(step, rank):
             if cue != "raise":
                 os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
+    sick = f"{CUES}/sick.{os.uname().nodename}"
+    if os.path.exists(sick) and step >= int(open(sick).read()):
+        raise RuntimeError("this host cannot read")
     if os.path.exists(f"{CUES}/slow") and step >= int(open(f"{CUES}/slow").read() or 0):
         time.sleep(1)
 

@@ -217,6 +217,11 @@ static const struct {
     {"[n1:123] PMIX ERROR: UNREACHABLE in file x.c\nb\n", "b\n"},
     {"[n1:123] 1 more process has sent help message help-prte.txt\n", ""},
     {"[n1:123] *** Process received signal ***\n", "[n1:123] *** Process received signal ***\n"},
+    {"[n1:0] *** An error occurred in Socket closed\n[n1:0] *** Unknown error\nb\n"
+     "[n1:0] ***    and MPI will try to terminate your MPI job as well)\n[n1:0] *** Signal\n",
+     "b\n[n1:0] *** Signal\n"},
+    {"[n1:0] *** An error occurred in MPI_Send\n[n1:0] *** MPI_ERR_RANK\n",
+     "[n1:0] *** An error occurred in MPI_Send\n[n1:0] *** MPI_ERR_RANK\n"},
     {"[info] PMIx is nice: said the program\n", "[info] PMIx is nice: said the program\n"},
     {"[warn] Epoll MOD(4) on fd 24 failed.\n", ""},
     {"LAUNCHER JOB OBJECT NOT FOUND\nb\n[vm:1] plm:ssh: Warning: setpgid(1,1) failed in parent\n",

@@ -61,6 +61,15 @@ START_TEST(blames_no_peer_for_a_closed_socket)
 }
 END_TEST
 
+START_TEST(blames_a_process_that_exited_for_a_closed_socket)
+{
+    end(1, 14, 0);
+    now_s += 0.1;
+    end(2, 1, 0);
+    ck_assert_int_eq(exits_cause(&exits, 14)->notice.pid, 102);
+}
+END_TEST
+
 /* A member that calls exit says so, and ends by SIGKILL. */
 START_TEST(keeps_what_a_process_told_itself)
 {
@@ -182,6 +191,7 @@ int main(void)
     tcase_add_checked_fixture(test, set_up_exits, tear_down_exits);
     tcase_add_test(test, finds_who_ended_before_any_had_opened);
     tcase_add_loop_test(test, blames_no_peer_for_a_closed_socket, 0, 2);
+    tcase_add_test(test, blames_a_process_that_exited_for_a_closed_socket);
     tcase_add_test(test, keeps_what_a_process_told_itself);
     tcase_add_test(test, waits_until_the_others_come_to_the_library);
     tcase_add_test(test, leaves_alone_whom_mpi_told_of);
