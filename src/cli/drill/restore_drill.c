@@ -168,7 +168,7 @@ static struct restore_comparison restore_compare(const char *undisturbed, const 
 /* Prints a line for each item that holds a pointer. */
 static void restore_show_pointers(const char *run)
 {
-    char path[PATH_MAX + NAME_BYTES + 64], name[128];
+    char path[2 * PATH_MAX], name[128];
     unsigned long long offset;
     json_t *named = json_object();
     for (int rank = 0;; rank++) {
