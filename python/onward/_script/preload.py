@@ -9,6 +9,7 @@ ranks or starts. A rank whose environment would have led to other imports starts
 """
 import contextlib
 import ctypes
+import gc
 import glob
 import hashlib
 import importlib
@@ -354,4 +355,6 @@ def serve(run: str, library: str) -> List[str]:
     files.watch_writers()
     rewriting.learned.update(rewriting.read_learned(run))
     preloader.load(imports)
+    gc.collect()
+    gc.freeze()  # A rank's collections would otherwise walk, and so copy, all pages of the libraries.
     return preloader.serve()

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/pages.h"
 #include "runtime/controller/control.h"
 #include "runtime/state/shards.h"
 #include "runtime/state/state.h"
@@ -87,12 +88,17 @@ const void *own_state_restored(struct onward *ow, uint64_t *size)
     return epoch_action(ow)->source == SOURCE_FRESH ? NULL : held(ow)->data;
 }
 
+static int lack_memory(uint64_t size, struct error *error)
+{
+    return error_set(error, ONWARD_ERR_MEMORY, "no memory for %llu bytes of a rank's state",
+                     (unsigned long long)size);
+}
+
 static int resize(struct array_part *part, uint64_t size, struct error *error)
 {
     void *data = realloc(part->data, size);
     if (!data)
-        return error_set(error, ONWARD_ERR_MEMORY, "no memory for %llu bytes of a rank's state",
-                         (unsigned long long)size);
+        return lack_memory(size, error);
     part->data = data;
     return ONWARD_OK;
 }
@@ -156,8 +162,13 @@ int64_t own_state_filling_ns(const struct onward *ow)
 void *own_state_expect(struct onward *ow, uint64_t size, struct error *error)
 {
     struct array_part *part = ow->state->protected[0].incoming;
-    if (resize(part, size, error) != ONWARD_OK)
+    void *data = pages_allocate(size);
+    if (!data) {
+        lack_memory(size, error);
         return NULL;
+    }
+    free(part->data);
+    part->data = data;
     part->elements = size;
     return part->data;
 }
