@@ -235,6 +235,7 @@ class Calls:
 
     incarnation: str  # names the file of an exception
     is_launched = True  # False: the program runs alone
+    has_ended = False  # True: an error code is that of the whole task, and not of this program's call
     _settings: Dict[str, str] = {}  # of open()
 
     def __getattr__(self, name: str) -> Any:  # for type checkers; each function is an attribute

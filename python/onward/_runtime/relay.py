@@ -73,6 +73,10 @@ class Relay(library.Calls):
         self._is_for_newcomer = False
         self._shard_calls = library.ShardCalls()
 
+    @property
+    def has_ended(self) -> bool:  # type: ignore[override]
+        return self._end is not None
+
     def _refuse(self, code: int, text: str) -> int:
         self._text = text.encode()
         return code

@@ -288,7 +288,7 @@ class Runtime:
         error, self._save_error = self._save_error, None
         if error:
             raise error
-        if code in (library.ERR_ARGUMENT, library.ERR_ORDER):
+        if code in (library.ERR_ARGUMENT, library.ERR_ORDER) and not self._calls.has_ended:
             self._check(code)
         if code < 0:
             self.leave()
