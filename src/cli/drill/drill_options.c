@@ -84,13 +84,14 @@ static void check_input(const struct drill_input *input)
 }
 
 /* A task may be called torchrun too, and then comes with --mtbf. */
-static bool begins_script(const struct drill_input *input, char *const *words)
+static bool begins_command(const struct drill_input *input, char *const *words)
 {
-    static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed", NULL};
-    bool is_script = is_one_of(words[0], verbs) && words[1] && !(input->mtbf_s > 0);
-    for (; is_script && *words; words++)
-        is_script = !begins_with(*words, "--mtbf");
-    return is_script;
+    static const char *const verbs[] = {"torchrun", "accelerate", "deepspeed",
+                                        "mpirun",   "mpiexec",    NULL};
+    bool is_command = is_one_of(words[0], verbs) && words[1] && !(input->mtbf_s > 0);
+    for (; is_command && *words; words++)
+        is_command = !begins_with(*words, "--mtbf");
+    return is_command;
 }
 
 static error_t parse_drill(int key, char *text, struct argp_state *state)
@@ -134,8 +135,11 @@ static error_t parse_drill(int key, char *text, struct argp_state *state)
         input->yes = true;
         return 0;
     default:
-        if (key == ARGP_KEY_ARG && begins_script(input, state->argv + state->next - 1)) {
-            input->script = state->argv + state->next - 1;
+        if (key == ARGP_KEY_ARG && begins_command(input, state->argv + state->next - 1)) {
+            if (begins_with(text, "mpi"))
+                input->restored = state->argv + state->next;
+            else
+                input->script = state->argv + state->next - 1;
             state->next = state->argc;
             return 0;
         }
@@ -171,9 +175,9 @@ static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL
 static const struct argp drill_argp = {
     .options = table,
     .parser = parse_drill,
-    .args_doc = "TASK\ntorchrun ARGUMENT...",
+    .args_doc = "TASK\ntorchrun ARGUMENT...\nmpirun ARGUMENT...",
     .doc = "Lets random faults happen to a running TASK, and says what each of them cost. With "
-           "torchrun, shows whether that script comes back right.",
+           "torchrun or mpirun, shows whether that program comes back right.",
     .children = children,
 };
 
