@@ -270,7 +270,8 @@ static void hide_given(struct doctor *doctor)
         hiding_add(&doctor->hiding, HIDDEN_HOST, hosts.list[i].name);
     hosts_clear(&hosts);
     snprintf(agent, sizeof agent, "%s", doctor->job_agent == doctor->agent ? "" : doctor->agent);
-    for (char *word = strtok_r(agent, " ", &rest); word && (word = strtok_r(NULL, " ", &rest));)
+    const char *program = strtok_r(agent, " ", &rest); /* Only its arguments may be names. */
+    for (const char *word; program && (word = strtok_r(NULL, " ", &rest)) != NULL;)
         hiding_add(&doctor->hiding, HIDDEN_NAME, *word == '-' ? NULL : word);
 }
 
