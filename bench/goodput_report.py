@@ -74,6 +74,11 @@ class Run:
     def batches(self) -> int:
         return self.steps[-1].batches - self.steps[0].batches
 
+    def batches_before_wrong_bits(self) -> int:
+        """Only onward undoes that fault, and pays for it."""
+        until = next((fault["time"] for fault in self.faults if fault["kind"] == "wrong"), self.end)
+        return [step for step in self.steps if step.time <= until][-1].batches - self.steps[0].batches
+
     def goodput_percent(self) -> float:
         """All systems have one yardstick, the step's sleep, so a slow step counts as a loss."""
         return float(100 * self.batches() / HOSTS * self.step_s / (self.end - self.begin))
@@ -87,6 +92,7 @@ class Run:
 
 TOTALS: Dict[str, Callable[[Run], float]] = {
     "goodput, %": Run.goodput_percent,
+    "batches before the wrong bits": Run.batches_before_wrong_bits,
     "usual step, ms": lambda run: 1000 * run.usual_s,
     "steps done again": Run.repeated,
     "batches left out": Run.left_out,
@@ -161,7 +167,7 @@ def draw(runs: List[Run], path: Path) -> None:
         line = " ".join(f"{at},{height}" for at, height in enumerate(heights, left))
         label_y, color = max(y(run.batches()) + 4, label_y), COLORS[run.system]
         shapes += [f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="2"/>',
-                   text(right + 10, label_y, run.system, f'font-weight="bold" fill="{color}"'),
+                   text(right + 10, label_y, run.system.replace("-", " "), f'font-weight="bold" fill="{color}"'),
                    text(right + 10, label_y + 14, f"{run.left_out():,} batches left out", 'font-size="11"'),
                    text(right + 10, label_y + 27, f"{len(run.wrong):,} wrong steps kept", 'font-size="11"')]
         label_y += 46
