@@ -188,7 +188,7 @@ static json_t *standing_json(const struct rundir *rundir, const char *task,
 static int print_members(const struct run_members *members)
 {
     bool leads = false;
-    printf("%8s %6s %-12s %8s %6s %s\n", "MEMBER", "RANK", "ROLE", "PROCESS", "LINEUP", "HOST");
+    printf("%8s %6s %-12s %8s %6s %s\n", "MEMBER", "WORKER", "ROLE", "PROCESS", "LINEUP", "HOST");
     for (uint32_t i = 0; i < members->count; i++) {
         const struct run_member *one = &members->list[i];
         char rank[16] = "-", role[32];
