@@ -167,7 +167,8 @@ def draw(runs: List[Run], path: Path) -> None:
         line = " ".join(f"{at},{height}" for at, height in enumerate(heights, left))
         label_y, color = max(y(run.batches()) + 4, label_y), COLORS[run.system]
         shapes += [f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="2"/>',
-                   text(right + 10, label_y, run.system.replace("-", " "), f'font-weight="bold" fill="{color}"'),
+                   text(right + 10, label_y, run.system.replace("-", " "),
+                        f'font-weight="bold" fill="{color}"'),
                    text(right + 10, label_y + 14, f"{run.left_out():,} batches left out", 'font-size="11"'),
                    text(right + 10, label_y + 27, f"{len(run.wrong):,} wrong steps kept", 'font-size="11"')]
         label_y += 46

@@ -4,6 +4,7 @@ mpi_tests += \
 	tests/mpi/torchrun/script_ends.mpi \
 	tests/mpi/torchrun/script_hangs.mpi \
 	tests/mpi/torchrun/script_shards.mpi \
+	tests/mpi/torchrun/script_stop.mpi \
 	tests/mpi/torchrun/script_units.mpi
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/train.py \
 	tests/script/conftest.py tests/script/shapes.py tests/script/test_entry.py \
