@@ -30,6 +30,7 @@ diff - table <<END
 | host crash, s | 6 |
 | power cut, s | 7 |
 | goodput, % | 61 |
+| batches before the wrong bits | 130 |
 | usual step, ms | 1,000 |
 | steps done again | 2 |
 | batches left out | 10 |
@@ -40,4 +41,9 @@ grep -q '>2 wrong steps kept<' goodput.svg
 # Steps of twice their sleep halve the goodput, and a line says so.
 sed -i 's/"step_s": 1/"step_s": 0.5/' ./*/torchft/run.json
 PYTHONUTF8=1 python3 -B "$report" . >table
-grep -q '^| goodput, % | 31 |$' table && grep -q 'usual step of torchft took over 1.5 times' table
+grep -q '^| goodput, % | 31 |$' table
+grep -q 'usual step of torchft took over 1.5 times' table
+
+# Step 20 is the last one before these wrong bits.
+sed -i 's/"crash", "time": 34.5/"wrong", "time": 24.5/' ./*/torchft/run.json
+PYTHONUTF8=1 python3 -B "$report" . | grep -q '^| batches before the wrong bits | 50 |$'
