@@ -216,7 +216,7 @@ class Watch:
     def __init__(self, roots: Roots, sight: Sight, thorough: bool,
                  earlier: Optional["Watch"] = None, closed: Container[Path] = ()) -> None:
         self.notes: Dict[int, Tuple[Path, Note]] = {}  # by the id of the object
-        self.rest: Optional[Rest] = None  # Its changes count as this watch's.
+        self.rest: Optional[Rest] = None  # changed() also reports the changes of this Rest.
         self._sight, self._room_bytes = sight, COPIED_BYTES
         known, root_ids = earlier.notes if earlier else {}, set(map(id, roots.values()))
         queue: Deque[Tuple[Path, Any]] = collections.deque(roots.items())
