@@ -53,7 +53,8 @@ struct start_paths {
     struct command_settings command; /* which mpirun runs the task, and how */
     struct mpirun_line line;
     struct succession succession;
-    bool again; /* The task is resumed. */
+    bool again;         /* The task is resumed. */
+    bool has_found_end; /* The task had reached its last step before this start. */
 };
 
 bool start_is_world(const struct task_record *record)
@@ -244,7 +245,9 @@ static int run_opened(const struct launch_options *options, struct rundir *rundi
     session_remove_strays(); /* Even this task may have left strays, if it outlived its launcher. */
     local_remove_strays(record->copies.directory);
     bool is_successor = paths->succession.won.term > 0;
-    if (!paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code)) {
+    paths->has_found_end =
+        !paths->same.runs_again && ending_is_there(options, rundir, record, &exit_code);
+    if (paths->has_found_end) {
         if (!is_successor)
             return exit_code;
         paths->succession.won.state = LEASE_OVER;
@@ -360,6 +363,8 @@ static int start_program(const struct launch_options *options, struct task_recor
     if (exit_code == EXIT_USAGE)
         rundir_discard(rundir);
     rundir_close(rundir);
+    if (paths->has_found_end) /* The task's own copies are strays only while nobody owns it. */
+        local_remove_strays(record->copies.directory);
     allot_clear(&allotment);
     return exit_code;
 }

@@ -21,9 +21,12 @@
 #include "base/say.h"
 #include "host/keeper/daemon_agent.h"
 #include "host/keeper/keeper.h"
+#include "store/copies/local_strays.h"
 
 /* While so many bytes wait for the launcher, the keeper reads no output, and the writers block. */
 enum { FULL_BYTES = 1 << 20, PROGRAMS_TURN_MS = 50, OUTPUT_BYTES = 4096 };
+
+enum { STRAYS_LIMIT_S = 10 };
 
 static const double last_words_s = 5;
 
@@ -143,6 +146,14 @@ static void send_last_words(struct keeper *keeper)
         poll(&(struct pollfd){STDOUT_FILENO, POLLOUT, 0}, 1, PROGRAMS_TURN_MS);
 }
 
+/* A launcher that dies as its task completes leaves the copies behind. The search reads run
+ * directories, so an alarm ends the keeper if a file server hangs. */
+static void remove_strays(const struct keeper *keeper)
+{
+    alarm(STRAYS_LIMIT_S);
+    local_remove_strays(keeper->local_directory);
+}
+
 /* A batch system signals every process of the job, and the launcher decides what follows. So the
  * keeper ignores signals. */
 static int open_signals(void)
@@ -231,6 +242,8 @@ int main(int argc, char **argv)
         orders_abandon(&keeper);
     channel_close(&keeper.channel);
     orphan_close(&keeper);
+    if (!keeper.has_parted)
+        remove_strays(&keeper);
     activity_clear(&keeper.activity);
     return 0;
 }
