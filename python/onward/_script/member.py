@@ -37,6 +37,7 @@ class Member:
         self.snapshot_descriptor = descriptors[0]
         os.set_inheritable(descriptors[0], False)
         self._unanswered: Optional[int] = None
+        self._is_writing = False  # The member is busy with a copy that takes longer than a step.
 
     def close(self) -> None:
         self._socket.close()
@@ -54,23 +55,35 @@ class Member:
         end_s = time.monotonic() + limit_s
         while self._socket.fileno() >= 0 and self._poll.poll(max(0.0, end_s - time.monotonic()) * 1000):
             try:
-                kind, _, answered, flag, _ = HEAD.unpack_from(self._socket.recv(HEAD.size))
+                kind, code, answered, flag, _ = HEAD.unpack_from(self._socket.recv(HEAD.size))
             except (OSError, struct.error):
                 self.close()
                 break
             if answered == step:
+                self._is_writing = bool(code)
                 return kind, bool(flag)
         return None
 
     def end_step(self, step: int, place: int, can_save: bool, loss: Optional[float]) -> Tuple[int, bool]:
-        """Returns GO or SAVE, and that message's flag. A member that lags behind is not waited for."""
-        lags = self._unanswered is not None and not self._await_answer(self._unanswered, 0)
+        """Returns GO or SAVE, and that message's flag.
+
+        A member that lags behind is waited for once it answers again. Otherwise quick steps would stay ahead
+        of it for ever, and none of them could be saved.
+        """
+        if self._poll.poll(0):
+            self.await_backlog()
+        lags, self._is_writing = self._is_writing or self._unanswered is not None, False
         self.send(STEP, step, place, can_save and not lags, b"" if loss is None else struct.pack("d", loss))
         answer = None if lags else self._await_answer(step, _ANSWER_S)
         self._unanswered = None if answer else step
         if not answer and not lags:
             self.send(SAVED, step)
         return answer or (GO, False)
+
+    def await_backlog(self) -> None:
+        """Call this before the end, too: a socket that closes with unread answers loses the last steps."""
+        if self._unanswered is not None and self._await_answer(self._unanswered, _ANSWER_S):
+            self._unanswered = None
 
     def hold(self, step: int) -> None:
         """The task stops behind this step, unless its checkpoint fails."""

@@ -187,6 +187,8 @@ class Training:
         self._finish_saving()
         if is_well and self._iterators.step > 0 and self._place.has_uncounted_update():
             self._member.end_step(self._iterators.step + 1, 0, False, None)
+        if is_well:
+            self._member.await_backlog()
 
     # ---- saving
 

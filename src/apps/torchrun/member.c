@@ -145,11 +145,10 @@ static void look_at_end(struct member *member)
     die(member, result->signal, result->exit_status);
 }
 
-static void answer(struct member *member, enum script_message kind, int64_t step, bool flag)
+/* A script that is gone shows in its runner's result. */
+static void answer(struct member *member, struct wire_head head)
 {
-    /* A script that is gone shows in its runner's result. */
-    wire_send(member->process->socket,
-              (struct wire_head){.kind = (int32_t)kind, .a = step, .b = flag}, NULL, 0, NULL, 0);
+    wire_send(member->process->socket, head, NULL, 0, NULL, 0);
 }
 
 static void welcome(struct member *member)
@@ -316,9 +315,15 @@ static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
     bool saves = step.code == 1 && !member->is_apart && is_due;
     bool holds = saves && worker_checkpoint_is_due(ow) && worker_checkpoint_stops(ow);
     int64_t ordered = worker_checkpoint_step(ow);
-    bool saves_soon =
-        copies_are_due(ow) || (ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS);
-    answer(member, saves ? SCRIPT_SAVE : SCRIPT_GO, step.a, saves ? holds : saves_soon);
+    bool is_ordered_soon = ordered >= 0 && ordered <= ow->complete_step + SOON_STEPS;
+    /* Copies that are this far apart take longer than a step. The script can run ahead meanwhile,
+     * since none of the next steps has to be saved. */
+    bool runs_ahead =
+        !is_ordered_soon && ow->complete_step - ow->state->copies.begin_step >= SOON_STEPS;
+    answer(member, (struct wire_head){.kind = saves ? SCRIPT_SAVE : SCRIPT_GO,
+                                      .code = saves && runs_ahead,
+                                      .a = step.a,
+                                      .b = saves ? holds : copies_are_due(ow) || is_ordered_soon});
     values[MEET_PLACE] = step.b;
     values[MEET_NEGATED_PLACE] = -step.b;
     if (saves && await_message(member, SCRIPT_SAVED) && member->message.head.code == 1) {
@@ -371,7 +376,7 @@ static bool follow_step(struct member *member)
                                            ow->role.size, &size, &ow->error)))
         own_state_lend(ow, member->snapshot.bytes, size, values[MEET_FILLING_NS]);
     if (advance(member, ONWARD_STEP) && holds)
-        answer(member, SCRIPT_GO, ow->complete_step, false);
+        answer(member, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
     return !member->is_over;
 }
 

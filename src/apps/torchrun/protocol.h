@@ -18,7 +18,8 @@ enum script_message {
     /* From the member. */
     SCRIPT_WELCOME = 1, /* code: SCRIPT_VERSION; a: the restored step; JSON; the snapshot's file */
     SCRIPT_GO,          /* answers SCRIPT_STEP; a: its step; b: a save is due soon */
-    SCRIPT_SAVE, /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO */
+    SCRIPT_SAVE, /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO;
+                    code: 1 if it waits for no answer until the member has written the copy */
     /* From the script. */
     SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state. */
     SCRIPT_STEP,         /* a: the step that is complete; b: a checksum of the place; code: 1 if the
