@@ -9,6 +9,7 @@ import sys
 import pytest
 
 import onward
+from onward._runtime import library
 
 PACKAGE = pathlib.Path(onward.__file__).parent
 
@@ -75,3 +76,15 @@ def test_alone_adds_in_the_order_of_the_tree():
 def test_rank_before_the_loop_is_refused():
     with pytest.raises(RuntimeError, match="only in the loop"):
         onward.Task(steps=1).rank
+
+
+def test_a_joining_worker_leaves_quietly_if_another_has_ended_the_task(start, monkeypatch):
+    """The task's code would otherwise be raised as this worker's own error, with a second traceback."""
+    task = start(steps=1)
+    task.script.has_ended = True
+    task.script.join = lambda *_: (library.ERR_ARGUMENT, None)
+    task.script.close = task.script.exit_code = lambda _: 2
+    monkeypatch.setattr("os._exit", sys.exit)
+    task.keep(count=[0])
+    with pytest.raises(SystemExit):
+        list(task.steps(range(4)))
