@@ -105,8 +105,8 @@ static void note_first(struct item_difference *first, const struct item_differen
         *first = *item;
 }
 
-/* What one pair of files is compared for. The items whose names are in `unsteady` do not count,
- * unless the pass `learns` them. */
+/* A pass compares one pair of files. The items whose names are in `unsteady` do not count, unless
+ * the pass `learns` them. */
 struct pass {
     json_t *unsteady;
     bool learns;
