@@ -42,6 +42,16 @@ fail() {
     exit 1
 }
 
+# A task survives a crash of onward's own code as any other loss, so only the backtraces show it. The frame behind
+# the C library's first one has made the bad access. A signal that a scenario has sent names no address.
+own_code_has_not_crashed() {
+    grep -rhsiI --include='*.log' -A 9 'address not mapped' "$work" | awk -v build="$builddir/" '
+        tolower($0) ~ /address not mapped/ { frames = 0 }
+        frames == 1 && index($0, build) && !/\/(pypi|openmpi|prrte)\// { print "FAIL: a crash in" $0; found = 1 }
+        frames || /libc\.so/ { frames++ }
+        END { exit found }'
+}
+
 teardown() { # ends what was launched, then the hosts with all that is on them
     status=$?
     trap '' INT TERM HUP
@@ -57,7 +67,7 @@ teardown() { # ends what was launched, then the hosts with all that is on them
         echo "FAIL: the lab does not go down: $(ls -A "/run/$LAB_NAME" 2>&1); $(ip -o link show "$LAB_NAME" 2>&1)"
         status=1
     fi
-    queries_were_valid || status=1
+    queries_were_valid && own_code_has_not_crashed || status=1
     if [ $status = 0 ]; then rm -rf "$work"; fi
     exit $status
 }

@@ -123,8 +123,11 @@ static void confirm(const struct onward *ow)
     if (!keeper_call_is_possible())
         return;
     int fd = call(name_call(ow, "confirm"));
-    if (!json_is_true(await_value(&fd, ow->options.reform_limit_s)))
+    /* json_is_true is a macro, and evaluates its argument twice. */
+    json_t *value = await_value(&fd, ow->options.reform_limit_s);
+    if (!json_is_true(value))
         raise(SIGKILL);
+    json_decref(value);
 }
 
 void control_confirm_takeover(const struct onward *ow)
