@@ -368,16 +368,16 @@ static void kill_mpirun(struct supervision *s)
     s->cause.had_lost_daemon = mpirun_lost_host(&s->mpirun) != NULL;
     if (!mpirun_kill(&s->mpirun, s->standby.child.pid))
         task_say(&s->task, "onward: some processes of the task could not be killed");
-    await_file_server(s);
-    keepers_wait(&s->task.keepers, NULL, 0, 0); /* for the last events */
-    observe_files(s);
-    watch_end(&s->task.watch);
-    joins_look(&s->joins, true);
     const char *lost = mpirun_lost_host(&s->mpirun);
     const struct place *place = lost ? places_find(s->task.places, lost) : NULL;
     /* After any other outcome, the report may be about a daemon that was killed just now. */
     if (place && s->task.supervisor.run.outcome == OUTCOME_GONE)
         health_note_lost_daemon(&s->health, task_host_index(&s->task, place));
+    await_file_server(s);
+    keepers_wait(&s->task.keepers, NULL, 0, 0); /* for the last events; the hosts may answer, too */
+    observe_files(s);
+    watch_end(&s->task.watch);
+    joins_look(&s->joins, true);
     if (place)
         task_tell(&s->task, (struct supervisor_event){.type = SUPERVISOR_DAEMON_LOST,
                                                       .host = task_host_index(&s->task, place)});
