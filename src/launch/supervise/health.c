@@ -374,6 +374,11 @@ static void take_loss(struct health *health, const json_t *lost)
     json_t *facts = json_copy((json_t *)lost);
     if (is_of_gpu)
         json_object_update_missing(facts, told);
+    /* A fixed rank is its own subtask. If it fails in the same step on a second host, the program
+     * is at fault. */
+    bool has_fixed_ranks = health->task->supervisor.policy.may_oversubscribe;
+    if (has_fixed_ranks && kind == EVIDENCE_FAILURE)
+        json_object_set(facts, "subtask", json_object_get(lost, "rank"));
     accuse(health, event_text(lost, "host"), kind, facts, text);
     json_decref(facts);
     if (*health->monitor->losses.poison) {
