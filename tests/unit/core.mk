@@ -13,4 +13,4 @@ unit_tests += \
 	tests/unit/core/test_blame \
 	tests/unit/core/test_verdict
 unit_tests += tests/unit/core/supervisor/test_budget tests/unit/core/supervisor/test_refill tests/unit/core/supervisor/test_demand
-unit_tests += tests/unit/core/supervisor/test_figure tests/unit/core/supervisor/test_supervisor
+unit_tests += tests/unit/core/supervisor/test_election tests/unit/core/supervisor/test_figure tests/unit/core/supervisor/test_supervisor

@@ -53,8 +53,9 @@ enum election_verdict election_step(struct election *election, const struct leas
 {
     struct election_watch *watch = &election->watch;
     /* A long gap means that the file server hung, or that the job was suspended. Either kept the
-     * launcher from renewing, too. */
+     * launcher from renewing, too, so the launcher gets its whole time again. */
     double most_s = 3 * election_look_s(election);
+    bool has_hung = passed_s > larger(least_unrenewed_s, election->detect_s);
     passed_s = passed_s < most_s ? passed_s : most_s;
     watch->outage_s += passed_s;
     if (lease &&
@@ -69,6 +70,7 @@ enum election_verdict election_step(struct election *election, const struct leas
     if (!lease)
         return ELECTION_WAIT;
     take_look(watch, lease, passed_s);
+    watch->unrenewed_s = has_hung ? 0 : watch->unrenewed_s;
     watch->left_out_s = lease->state == LEASE_LEADING ? watch->left_out_s + passed_s : 0;
     enum election_verdict errand = find_errand(election);
     if (!election->has_led || errand < ELECTION_LEAD)
