@@ -9,6 +9,8 @@ AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIR([m4])
 AC_CONFIG_HEADERS([config.h])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects tar-pax -Wall no-dist-gzip dist-xz])
+# The cache of autoconf does not know pyproject.toml, and would keep an old version.
+AUTOCONF="$AUTOCONF --force"
 AM_SILENT_RULES([yes])
 AM_PROG_AR
 AC_PROG_CC
