@@ -274,6 +274,8 @@ static bool await_message(struct member *member, enum script_message kind)
     struct rank_process *process = member->process;
     for (bool has_ended = false; !has_ended && poll_task(member);) {
         has_ended = process->has_ended;
+        /* A long evaluation may follow a saved step, and must not delay the commit. */
+        worker_checkpoint_report(member->ow);
         if (!member->has_stepped)
             rest(member, false);
         /* --hang is chosen for steps. A setup may be silent for longer, as in its imports. */

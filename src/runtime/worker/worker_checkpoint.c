@@ -146,7 +146,7 @@ void worker_checkpoint_forget(struct onward *ow)
     ow->worker->checkpoint.hold_until_ns = 0;
 }
 
-static void look_at_saving(struct onward *ow)
+void worker_checkpoint_report(struct onward *ow)
 {
     struct error error = {0};
     if (!ow->worker->checkpoint.saving || !saving_is_done(ow->worker->checkpoint.saving))
@@ -306,7 +306,7 @@ static struct message take_order(struct onward *ow)
 
 void worker_checkpoint(struct onward *ow)
 {
-    look_at_saving(ow);
+    worker_checkpoint_report(ow);
     if (ow->worker->checkpoint.step < 0 || ow->worker->checkpoint.step > ow->complete_step ||
         is_put_off(ow) || (is_due(ow) && kept_has_shards(ow)))
         return;

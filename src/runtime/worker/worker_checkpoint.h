@@ -44,6 +44,8 @@ void worker_checkpoint_hold(struct onward *ow);
  * then begin no step, however long the commit takes. */
 void worker_checkpoint_note_together(struct onward *ow);
 
+/* Reports a finished save, so that the controller can commit it. */
+void worker_checkpoint_report(struct onward *ow);
 /* Reports a finished save, and takes the ordered checkpoint if it is due. Call this between
  * steps. Workers with kept shards take it only together, in worker_checkpoint_together. */
 void worker_checkpoint(struct onward *ow);

@@ -1,7 +1,7 @@
 """An ordinary script of torchrun. The scenarios steer it by files in $CUES, which onward leaves alone.
 
 kill.N, raise.N, hang.N, stop.N and change.N strike rank 1 once in step N. Steps are slow from the number in
-the file slow on, and the setup takes the seconds in the file setup.
+the file slow on, and the setup takes the seconds in the file setup. Step N waits until wait.N is gone.
 A host raises from the step in the file sick.HOST on. The file other, which change.N leaves, gives
 later starts another loss.
 """
@@ -29,6 +29,8 @@ def obey(step, rank):
             if cue != "raise":
                 os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
+    while os.path.exists(f"{CUES}/wait.{step}"):
+        time.sleep(0.05)
     sick = f"{CUES}/sick.{os.uname().nodename}"
     if os.path.exists(sick) and step >= int(open(sick).read()):
         raise RuntimeError("this host cannot read")
