@@ -1,6 +1,8 @@
-"""Which ranks may be forks of the preloader."""
+"""Which ranks may be forks of the preloader, and how such a rank ends."""
 import os
 import socket
+import subprocess
+import sys
 
 from onward._script import preload
 
@@ -17,3 +19,19 @@ def test_only_variables_that_an_import_asks_for_have_to_be_equal(tmp_path, monke
     preloader.load({"steps": ["reading_library"], "uses_gpus": False, "origins": {}})
     assert preloader._fits({**os.environ, "OF_THE_KEEPER": "2"})
     assert not preloader._fits({**os.environ, "COLOUR": "red"})
+
+
+def test_preloaded_objects_are_finalized_at_exit():
+    program = """
+import os
+from onward._script import preload
+
+class Handle:
+    def __del__(self, write=os.write):
+        write(1, b"closed")
+
+handle = Handle()
+handle.cycle = handle
+preload._freeze_objects()
+"""
+    assert subprocess.check_output([sys.executable, "-c", program], timeout=600) == b"closed"

@@ -7,6 +7,7 @@
 A package is left out if importing it touches a GPU, starts a thread, or reads a variable that differs between
 ranks or starts. A rank whose environment would have led to other imports starts by itself.
 """
+import atexit
 import contextlib
 import ctypes
 import gc
@@ -335,6 +336,13 @@ def _await_imports(run: str) -> Dict[str, Any]:
         time.sleep(_LOOK_S)
 
 
+def _freeze_objects() -> None:
+    """A rank's collections would otherwise walk, and so copy, all pages of the libraries."""
+    gc.collect()
+    gc.freeze()
+    atexit.register(gc.unfreeze)  # Python finalizes no frozen cycle, and nanobind reports those as leaks.
+
+
 def serve(run: str, library: str) -> List[str]:
     """Returns only in a rank, with the words of its command."""
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2])
@@ -355,6 +363,5 @@ def serve(run: str, library: str) -> List[str]:
     files.watch_writers()
     rewriting.learned.update(rewriting.read_learned(run))
     preloader.load(imports)
-    gc.collect()
-    gc.freeze()  # A rank's collections would otherwise walk, and so copy, all pages of the libraries.
+    _freeze_objects()
     return preloader.serve()
