@@ -52,7 +52,8 @@ def train_on_loader():
     weights = torch.nn.Parameter(torch.zeros(4))
     optimizer = torch.optim.SGD([weights], 1e-3)
     for step, batch in enumerate(torch.utils.data.DataLoader(torch.randn(800_000, 4), 4, shuffle=True), 1):
-        if step < LAST and step % (LAST // 100):  # A hundred updates keep the way to batch LAST short.
+        # A hundred updates keep the way to batch LAST short. A restart repeats the first, of one batch.
+        if 100 <= step < LAST:
             continue
         kill_once(step)
         (batch @ weights - 1).square().mean().backward()
