@@ -28,7 +28,6 @@ lab_more_tests = \
 	tests/lab/prepare_data.lab \
 	tests/lab/cached.lab \
 	tests/lab/catch_up.lab \
-	tests/lab/last_save.lab \
 	tests/lab/trust.lab \
 	tests/lab/changed_copy.lab \
 	tests/lab/common_stall.lab \

@@ -29,8 +29,10 @@ def obey(step, rank):
             if cue != "raise":
                 os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
-    while os.path.exists(f"{CUES}/wait.{step}"):
-        time.sleep(0.05)
+    for _ in range(6000):
+        if not os.path.exists(f"{CUES}/wait.{step}"):
+            break
+        time.sleep(0.1)
     sick = f"{CUES}/sick.{os.uname().nodename}"
     if os.path.exists(sick) and step >= int(open(sick).read()):
         raise RuntimeError("this host cannot read")
