@@ -1,11 +1,22 @@
 """A scripted library: it plays the other workers, their losses and the checkpoints in one process."""
 import ctypes
+import gc
 
 import pytest
 
 import onward
 from onward._runtime import library
 from onward._runtime.alone import Alone
+
+
+def pytest_runtest_setup():
+    """Hides the objects of the imports. Each Trainer and each `task.steps` would walk over all of them."""
+    gc.collect()
+    gc.freeze()
+
+
+def pytest_unconfigure():
+    gc.unfreeze()
 
 
 class Scripted(Alone):

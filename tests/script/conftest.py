@@ -3,6 +3,8 @@
 tests/mpi/torchrun/script_units.mpi starts pytest here, with libonward-files preloaded.
 """
 import builtins
+import functools
+import gc
 import itertools
 import json
 import os
@@ -24,8 +26,18 @@ _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.coun
 builtins.__onward_on__ = bool
 rewriting.install()
 
+# Rewriting all shapes takes longer than running one, so the forks share that, too.
+rewriting.compile_followed = functools.lru_cache(None)(rewriting.compile_followed)
+with open(SHAPES, "rb") as _file:
+    rewriting.compile_followed(_file.read(), SHAPES)
+
+
+def pytest_unconfigure():
+    gc.unfreeze()
+
 
 def _fork(folder, variables, work):
+    gc.freeze()  # As in the preloader: a collection in the fork would copy each page of the imports.
     child = os.fork()
     if child:
         return child
