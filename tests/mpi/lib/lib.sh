@@ -79,7 +79,7 @@ launch() {
     task=$1 workers=$2 faults=$3; shift 3
     root=; [ "$(id -u)" = 0 ] && root=--allow-run-as-root
     # shellcheck disable=SC2086
-    ONWARD_TASK=$task ONWARD_INJECT=$faults ONWARD_IF_CHANGED=${if_changed:-go-on} exec timeout -s KILL "$limit_s" \
+    HWLOC_PLUGINS_PATH=/nonexistent ONWARD_TASK=$task ONWARD_INJECT=$faults ONWARD_IF_CHANGED=${if_changed:-go-on} exec timeout -s KILL "$limit_s" \
         mpirun $root --prtemca prte_local_tmpdir_base "$work" --with-ft ulfm -n $((workers + 1)) --map-by :OVERSUBSCRIBE --bind-to none \
         --mca pml ob1 --mca coll ^han --mca btl_tcp_if_include lo --mca async_mpi_finalize 1 \
         --prtemca state_base_recoverable 1 --mca mpi_yield_when_idle 1 "$trial" "$@" </dev/null >"$work/$task.log" 2>&1
@@ -89,8 +89,8 @@ launch() {
 # it sometimes waits for ever. A launcher would end it; here nobody does.
 without_ranks() {
     idle=0
-    while [ $idle -lt 40 ]; do
-        sleep 0.25
+    while [ $idle -lt 10 ]; do
+        sleep 1
         if pgrep -P "$(pgrep -P "$1" || echo 0)" >/dev/null; then idle=0; else idle=$((idle + 1)); fi
     done
     : >"$work/hung"

@@ -1,4 +1,5 @@
 trial_CPPFLAGS = -I$(srcdir)/include $(MPI_CFLAGS)
+trial_CFLAGS = $(AM_CFLAGS) -ftree-vectorize
 trial_LDADD = libonward.a $(store_libs) $(MPI_LIBS)
 trial_SOURCES = tests/mpi/programs/trial.c tests/mpi/programs/held_sync.c
 paced_CPPFLAGS = $(trial_CPPFLAGS)

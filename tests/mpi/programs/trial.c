@@ -94,9 +94,17 @@ static void contribute(const struct trial *trial, uint32_t subtask, int64_t step
 {
     if (step >= POISON_STEP && subtask == trial->poison)
         raise(SIGSEGV);
-    for (size_t i = 0; i < trial->length; i++) {
-        float x = trial->state[i] + (float)(subtask + 1) * 0.001f;
-        trial->part[i] = x * (1.0f - x) * 0.37f + (float)((step * 7 + (int64_t)i) % 11) * 1e-3f;
+    /* A division for each value would be most of what a scenario with a large state costs. */
+    enum { PERIOD = 11, BLOCK = 16 * PERIOD };
+    float ramp[BLOCK];
+    for (int i = 0; i < BLOCK; i++)
+        ramp[i] = (float)((step * 7 + i) % PERIOD) * 1e-3f;
+    for (size_t first = 0; first < trial->length; first += BLOCK) {
+        size_t count = trial->length - first < BLOCK ? trial->length - first : BLOCK;
+        for (size_t i = 0; i < count; i++) {
+            float x = trial->state[first + i] + (float)(subtask + 1) * 0.001f;
+            trial->part[first + i] = x * (1.0f - x) * 0.37f + ramp[i];
+        }
     }
 }
 
