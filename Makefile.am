@@ -286,7 +286,7 @@ check-sanitize-mpi: sanitized = $(sanitize_mpi_tests)
 check-sanitize check-sanitize-mpi:
 	$(MKDIR_P) sanitize
 	test -f sanitize/Makefile || (cd sanitize && $(abs_srcdir)/configure --quiet \
-		--enable-sanitizers --enable-werror CC='$(SANITIZE_CC)' MPICC='$(MPICC)' MPIRUN='$(MPIRUN)')
+		--enable-sanitizers --enable-werror CFLAGS='-g1 -O1' CC='$(SANITIZE_CC)' MPICC='$(MPICC)' MPIRUN='$(MPIRUN)')
 	cd sanitize && $(MAKE) check TESTS='$(sanitized)'
 
 # A line for each scenario, the reason if the lab cannot run here, and the totals.

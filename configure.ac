@@ -17,6 +17,8 @@ AC_PROG_CC
 AC_PROG_SED
 # The static library is made by a rule of its own (one object with only onward_* global).
 LT_INIT([disable-static])
+# libtool runs once for each object. It takes half the time where sh is dash, and configure would choose bash.
+LIBTOOL='/bin/sh $(top_builddir)/libtool'
 PKG_PROG_PKG_CONFIG
 PKG_INSTALLDIR
 AC_CHECK_TOOL([OBJCOPY], [objcopy], [objcopy])
