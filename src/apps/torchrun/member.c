@@ -370,7 +370,9 @@ static bool follow_step(struct member *member)
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
         return false;
     compare_places(member, values);
-    if (!values[MEET_GOES_ON])
+    if (values[MEET_GOES_ON])
+        worker_checkpoint_note_gone_on(ow);
+    else
         worker_checkpoint_note_together(ow);
     if (values[MEET_LACKS_SNAPSHOT] || member->is_apart)
         own_state_pass(ow);

@@ -176,21 +176,24 @@ double control_steps_per_s(const struct onward *ow)
     return ow->control->status.now.pace.steps_per_s;
 }
 
+/* A measurement runs from the end of one step to the end of another. The time until an epoch's
+ * first step does not count, since it may include the program's setup. */
 static void measure_rate(struct onward *ow, int64_t now_ns)
 {
     struct control_status *status = &ow->control->status;
     int64_t step = controller_current_step(ow->control->core), done = step - status->rate_step;
     double passed_s = (double)(now_ns - status->rate_ns) / 1e9;
     int64_t epoch = controller_epoch(ow->control->core);
-    bool is_new = status->rate_epoch != epoch || done < 0 || passed_s > 60;
-    if (!is_new && (passed_s <= 1 || done == 0))
+    bool is_new = status->rate_epoch != epoch || done < 0;
+    bool is_measuring = !is_new && status->rate_ns > 0;
+    if ((!is_new && done == 0) || (is_measuring && passed_s <= 1))
         return;
-    if (!is_new) {
+    if (is_measuring) {
         double rate = (double)done / passed_s, before = status->now.pace.steps_per_s;
         status->now.pace.steps_per_s = before > 0 ? 0.7 * before + 0.3 * rate : rate;
     }
     status->rate_epoch = epoch;
-    status->rate_ns = now_ns;
+    status->rate_ns = is_new ? 0 : now_ns;
     status->rate_step = step;
 }
 

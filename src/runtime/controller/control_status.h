@@ -12,7 +12,7 @@ struct onward;
 struct control_status {
     struct run_status now;
     int64_t begin_ns;                       /* when this member became the controller */
-    int64_t rate_epoch, rate_ns, rate_step; /* start of the current rate measurement */
+    int64_t rate_epoch, rate_ns, rate_step; /* start of the rate measurement; 0 ns: not yet */
 };
 
 /* Initializes the status when this member becomes the controller. */

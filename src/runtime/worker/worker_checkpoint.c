@@ -246,6 +246,11 @@ void worker_checkpoint_note_together(struct onward *ow)
     ow->worker->checkpoint.is_together = true;
 }
 
+void worker_checkpoint_note_gone_on(struct onward *ow)
+{
+    ow->worker->checkpoint.begun_step = ow->complete_step + 1;
+}
+
 static bool is_due(const struct onward *ow)
 {
     return ow->worker->checkpoint.step >= 0 && ow->worker->checkpoint.step == ow->complete_step;
@@ -310,7 +315,9 @@ void worker_checkpoint(struct onward *ow)
     if (ow->worker->checkpoint.step < 0 || ow->worker->checkpoint.step > ow->complete_step ||
         is_put_off(ow) || (is_due(ow) && kept_has_shards(ow)))
         return;
-    bool is_now = is_due(ow) && !own_state_is_absent(ow) &&
+    bool is_late =
+        ow->worker->checkpoint.waits && ow->worker->checkpoint.begun_step > ow->complete_step;
+    bool is_now = is_due(ow) && !is_late && !own_state_is_absent(ow) &&
                   !(ow->kept && kept_is_saver(ow) && kept_may_lack_data(ow));
     struct message message = take_order(ow);
     if (!is_now)

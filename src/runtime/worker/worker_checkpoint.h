@@ -15,6 +15,7 @@ struct worker_checkpoint {
     bool waits;            /* the task stops at this checkpoint, so no further step begins */
     bool leaves;           /* the task then restarts, so the state must stay on the hosts */
     bool is_together;      /* all workers have this order in time, so none waits in a later step */
+    int64_t begun_step;    /* the newest step that a program has begun ahead of its worker */
     int64_t hold_until_ns; /* limit of the wait for the task's end after writing; 0: no wait */
 
     struct saving *saving;  /* the shard being saved in the background; NULL: none */
@@ -43,6 +44,9 @@ void worker_checkpoint_hold(struct onward *ow);
 /* Call this if all workers are known to take the due checkpoint. If the task stops behind it, they
  * then begin no step, however long the commit takes. */
 void worker_checkpoint_note_together(struct onward *ow);
+/* Call this if a program has already begun the next step. The order of a stop at the complete step
+ * then comes too late, and the controller orders a later one. */
+void worker_checkpoint_note_gone_on(struct onward *ow);
 
 /* Reports a finished save, so that the controller can commit it. */
 void worker_checkpoint_report(struct onward *ow);

@@ -2,6 +2,7 @@
 
 kill.N, raise.N, hang.N, stop.N and change.N strike rank 1 once in step N. Steps are slow from the number in
 the file slow on, and the setup takes the seconds in the file setup. Step N waits until wait.N is gone.
+Rank 1 alone waits at its end for lag.N. Who waits makes reached.wait.N or reached.lag.N.
 A host raises from the step in the file sick.HOST on. The file other, which change.N leaves, gives
 later starts another loss.
 """
@@ -18,6 +19,14 @@ STEPS, CUES = int(os.environ.get("STEPS", 60)), os.environ.get("CUES", "/nonexis
 IS_OTHER = os.path.exists(f"{CUES}/other")
 
 
+def await_removal(cue):
+    for _ in range(6000):
+        if not os.path.exists(f"{CUES}/{cue}"):
+            break
+        open(f"{CUES}/reached.{cue}", "w").close()
+        time.sleep(0.1)
+
+
 def obey(step, rank):
     for cue in ("kill", "change", "raise", "hang", "stop") if rank == 1 else ():
         if os.path.exists(f"{CUES}/{cue}.{step}"):
@@ -29,10 +38,7 @@ def obey(step, rank):
             if cue != "raise":
                 os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
-    for _ in range(6000):
-        if not os.path.exists(f"{CUES}/wait.{step}"):
-            break
-        time.sleep(0.1)
+    await_removal(f"wait.{step}")
     sick = f"{CUES}/sick.{os.uname().nodename}"
     if os.path.exists(sick) and step >= int(open(sick).read()):
         raise RuntimeError("this host cannot read")
@@ -69,6 +75,8 @@ def main():
                 print(step, loss.item(), file=log)
                 if rank == 0:
                     print("step", step, hashlib.sha256(model[2].weight.data.numpy()).hexdigest()[:12])
+                else:
+                    await_removal(f"lag.{step}")
 
 
 main()
