@@ -10,6 +10,7 @@ slurm_tests = \
 	tests/slurm/script_grow.slurm \
 	tests/slurm/preempted_torch.slurm \
 	tests/slurm/grow_limit.slurm \
+	tests/slurm/grow_takeover.slurm \
 	tests/slurm/node_loss.slurm \
 	tests/slurm/batch_host.slurm \
 	tests/slurm/preempted.slurm \

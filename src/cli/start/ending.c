@@ -237,6 +237,17 @@ static bool has_more_to_do(const struct supervise_result *result, int exit_code)
     return exit_code == EXIT_TOO_FEW || (exit_code == EXIT_RESUMABLE && !result->was_asked_to_stop);
 }
 
+/* Without progress, each further job would end like this one. A launcher that took over has seen
+ * only the job's end, and cannot judge that. */
+static bool is_worth_a_job(const struct succession *succession,
+                           const struct supervise_result *result)
+{
+    bool is_worth = result->has_progressed || result->signal || succession->won.term > 0;
+    if (!is_worth)
+        say("--grow: the task has made no progress in this job, so no further job is submitted");
+    return is_worth;
+}
+
 static void requeue(const struct batch_system *batch, const struct supervise_result *result)
 {
     batch->requeue();
@@ -251,10 +262,8 @@ int ending_leave_job(const struct launch_options *options, const struct successi
     const struct batch_system *batch = batch_now();
     bool requeues = result && options->requeue && has_more_to_do(result, exit_code);
     bool is_fenced = rundir_check_fence(rundir, NULL) == ONWARD_ERR_FENCED;
-    /* Without progress, each further job would end like this one. */
     if (options->supervise.job.nodes.most > 0 && !is_fenced)
-        growing_job_finish(rundir, succession,
-                           requeues && (result->has_progressed || result->signal),
+        growing_job_finish(rundir, succession, requeues && is_worth_a_job(succession, result),
                            result && result->signal);
     else if (requeues && batch && batch->deletes_by_signal && result->signal &&
              result->signal != batch->limit_signal)
