@@ -114,14 +114,22 @@ def name_gpu(device: torch.device) -> str:
 
 
 def guard_before_forward(ddp: Any, guard: Callable[[], ContextManager[None]]) -> None:
-    """Puts what a DistributedDataParallel does before forward() into guard(). Needs PyTorch 2.1."""
+    """Puts what a DistributedDataParallel does before forward() into guard()."""
     reference = weakref.ref(ddp)  # A circle would keep the reducer's hooks on the parameters.
+    name = "_pre_forward" if hasattr(ddp, "_pre_forward") else "_sync_buffers"
+    method = getattr(type(ddp), name)
 
     def guarded(*inputs: Any, **named: Any) -> Any:
         with guard():
-            return torch.nn.parallel.DistributedDataParallel._pre_forward(reference(), *inputs, **named)
+            return method(reference(), *inputs, **named)
 
-    ddp._pre_forward = guarded
+    def rebuild_buckets(model: Any, _inputs: Any) -> None:
+        with guard():
+            model.reducer._rebuild_buckets()
+
+    setattr(ddp, name, guarded)
+    if name != "_pre_forward":  # Before PyTorch 2.1, forward() rebuilds the buckets unless that is done.
+        ddp.register_forward_pre_hook(rebuild_buckets)
 
 
 def own_tensors(module: torch.nn.Module) -> Iterator[Tuple[str, Any, bool]]:

@@ -3,6 +3,7 @@
     silent   a worker dies in step 5, and another one in step 10, while children hold their sockets open.
              gloo then reports no error, which NCCL does not either.
     small    as silent, with a model whose gradients onward sums. They are also summed inside task.sum().
+    buckets  the first worker dies as silently before step 1, in which it would broadcast the buckets' order.
     hang     a worker never ends step 5.
     unused   a parameter gets no gradient, which DistributedDataParallel refuses.
 """
@@ -72,6 +73,8 @@ before_group = descriptors()
 for x in task.batches(lambda step: torch.rand(12, 4), model=model, optimizer=optimizer):
     if case == "small" and task.step == 2:
         assert task.sum(count_with_backward) == task.parts
+    if case == "buckets" and (task.step, task.workers, task.rank) == (1, 2, 0):
+        die_silently()
     optimizer.zero_grad()
     loss = (model(x.to(dtype)) - 1).pow(2).mean()
     if case in ("silent", "small") and is_due(5, 3):
