@@ -2,7 +2,7 @@
 
 kill.N, raise.N, hang.N, stop.N and change.N strike rank 1 once in step N. Steps are slow from the number in
 the file slow on, and the setup takes the seconds in the file setup. Step N waits until wait.N is gone.
-Rank 1 alone waits at its end for lag.N. Who waits makes reached.wait.N or reached.lag.N.
+Rank 1 alone waits at the end of step N until lag.N is gone. A rank that waits for CUE creates reached.CUE.
 A host raises from the step in the file sick.HOST on. The file other, which change.N leaves, gives
 later starts another loss.
 """
