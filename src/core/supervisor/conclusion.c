@@ -38,16 +38,19 @@ bool conclusion_must_kill(const struct supervisor *s)
            (stop->is_asked && (stop->has_failed || is_overdue));
 }
 
-/* Members that end in order have saved or tried to, and their programs exit. Stuck workers cannot
- * answer. Hosts that outnumber this launcher's may be going on with the task. */
+/* An ending drops the state of resident programs, and the copies on leaving hosts. Members that end
+ * in order have saved or tried to, and their programs exit. Stuck workers cannot answer. Hosts that
+ * outnumber this launcher's may be going on with the task. */
 bool conclusion_allows_saving(const struct supervisor *s, enum task_ending ending)
 {
     bool has_left = ending == ENDING_COMPLETE || ending == ENDING_UNRECORDED ||
                     (ending == ENDING_AS_REPORTED && !s->run.progress.is_too_few);
+    bool drops_state = s->policy.is_resident;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        drops_state |= host->is_held_back;
     bool are_stuck = ending == ENDING_STOPPED_UNSAVED && s->run.aftermath.were_stuck;
-    return s->policy.is_resident && !s->stop.only_saves && !has_left && !are_stuck &&
-           !s->has_error && !has_no_time(s) &&
-           !(ending == ENDING_KILLED && s->next.census.is_outnumbered);
+    return drops_state && !s->stop.only_saves && !has_left && !are_stuck && !s->has_error &&
+           !has_no_time(s) && !(ending == ENDING_KILLED && s->next.census.is_outnumbered);
 }
 
 enum task_ending conclusion_of_kill(const struct supervisor *s)

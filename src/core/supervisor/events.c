@@ -37,6 +37,7 @@ static void record_of_host(struct supervisor *s, const struct supervisor_event *
         break;
     case SUPERVISOR_HOST_STANDING:
         host->standing = event->standing;
+        host->is_drained = event->flag;
         break;
     case SUPERVISOR_HOST_WANTED:
         host->standing = STANDING_LISTED;
@@ -116,7 +117,7 @@ static void record_of_run(struct supervisor *s, const struct supervisor_event *e
         s->run.aftermath = event->aftermath;
         s->run.has_aftermath = true;
         if (s->run.progress.has_lineup && event->aftermath.step >= 0)
-            s->has_unsaved_steps = event->aftermath.step > 0 &&
+            s->has_unsaved_steps = !event->aftermath.is_stateless && event->aftermath.step > 0 &&
                                    event->aftermath.step > event->aftermath.checkpoint_step;
         break;
     case SUPERVISOR_STANDBY_FAILED:

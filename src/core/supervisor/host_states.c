@@ -86,9 +86,14 @@ bool supervisor_host_answers(const struct supervised_host *host)
     return host->state == HOST_IDLE || host->state == HOST_WORKING || host->state == HOST_SWEEPING;
 }
 
-bool host_states_is_eligible(const struct supervised_host *host)
+static bool may_stay(const struct supervised_host *host)
 {
     return host->standing == STANDING_LISTED || host->standing == STANDING_UNLISTED;
+}
+
+bool host_states_is_eligible(const struct supervised_host *host)
+{
+    return may_stay(host) || host->is_held_back;
 }
 
 uint32_t host_states_count(const struct supervisor *s, enum host_state state)
@@ -361,6 +366,25 @@ static void excuse_pause(struct supervisor *s)
     }
 }
 
+static bool may_have_state(const struct supervisor *s, const struct supervised_host *host)
+{
+    bool has_programs = !s->policy.is_resident || host->programs > 0;
+    return host->share > 0 && (host->is_awaited || (supervisor_host_answers(host) && has_programs));
+}
+
+/* A failure may come before leaving hosts have saved their steps. If no other host has these steps,
+ * the next mpirun uses the leaving hosts again, and then stops or yields with a checkpoint. The
+ * end of the hosts' batch jobs bounds these attempts. */
+static void hold_back_leaving_hosts(struct supervisor *s)
+{
+    bool are_needed = s->has_unsaved_steps && !supervisor_is_running(s);
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        are_needed &= !(may_stay(host) && may_have_state(s, host));
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        host->is_held_back = are_needed && host->standing == STANDING_LEAVING &&
+                             !host->is_drained && may_have_state(s, host);
+}
+
 void host_states_review(struct supervisor *s)
 {
     bool seeks = seeks_hosts(s);
@@ -373,8 +397,11 @@ void host_states_review(struct supervisor *s)
         if (host->has_failed || is_overdue(s, host))
             lose(s, host);
         host->has_answer = host->has_failed = false;
-        if (s->state >= TASK_ENDING)
-            continue;
+    }
+    if (s->state >= TASK_ENDING)
+        return;
+    hold_back_leaving_hosts(s);
+    for (struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         if (!host_states_is_eligible(host)) {
             let_go(s, host);
             continue;

@@ -19,7 +19,8 @@ static enum host_standing standing_of(const struct supervisor *s,
                                       const struct supervised_host *host)
 {
     bool is_kept = s->changeover.is_handover && host->share > 0;
-    return is_kept && host->standing == STANDING_UNLISTED ? STANDING_LISTED : host->standing;
+    bool is_needed = host->is_held_back || (is_kept && host->standing == STANDING_UNLISTED);
+    return is_needed ? STANDING_LISTED : host->standing;
 }
 
 /* Totals the slots of the hosts of one standing. Hosts without a keeper count only if `all`. */
@@ -37,11 +38,19 @@ static bool needs_unlisted(const struct supervisor *s)
     return count_slots(s, STANDING_LISTED, false) < s->policy.min_workers;
 }
 
+uint32_t supervisor_wanted_members(const struct supervisor *s)
+{
+    uint32_t members = s->wanted;
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        members += host->is_held_back ? host->share : 0;
+    return members;
+}
+
 uint32_t supervisor_fitting_members(const struct supervisor *s)
 {
     uint32_t slots = count_slots(s, STANDING_LISTED, false);
     slots += needs_unlisted(s) ? count_slots(s, STANDING_UNLISTED, false) : 0;
-    return smaller(slots, s->wanted);
+    return smaller(slots, supervisor_wanted_members(s));
 }
 
 /* A new task must fit, and a user who gave --wait prefers other hosts to crowded ones. Members that
@@ -52,11 +61,21 @@ bool supervisor_oversubscribes(const struct supervisor *s)
            (s->starts > 0 || !s->policy.is_new);
 }
 
+static bool has_staying_host(const struct supervisor *s)
+{
+    for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
+        if (supervisor_host_answers(host) && host_states_is_eligible(host) && !host->is_held_back)
+            return true;
+    return false;
+}
+
+/* Hosts that all leave have no time for further steps, and suffice only for a last save. */
 bool plan_has_enough(const struct supervisor *s)
 {
     uint32_t members = supervisor_fitting_members(s);
-    return members > 0 &&
-           (members >= s->policy.min_workers || s->stop.only_saves || supervisor_oversubscribes(s));
+    bool can_work =
+        has_staying_host(s) && (members >= s->policy.min_workers || supervisor_oversubscribes(s));
+    return members > 0 && (can_work || s->stop.only_saves);
 }
 
 /* Returns a host's share after all shares have grown alike to min_workers. `before` is the sum of

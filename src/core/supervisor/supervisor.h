@@ -131,6 +131,7 @@ struct task_progress {
     bool keeps_shards;      /* A worker that leaves may take the only copy of a shard along. */
     bool have_all_left;     /* Every rank has reported its exit. */
     uint32_t members;       /* workers and spares, including relays that wait for a program */
+    uint32_t workers;       /* the members that hold the state */
     uint32_t least_workers; /* raises policy.min_workers for good */
     double leaves_until_s;  /* Until then the members may be writing their state to their hosts. */
 };
@@ -148,6 +149,7 @@ struct aftermath {
     bool is_bad_input;    /* The program refused its input, and would do so again. */
     bool were_stuck;      /* No worker came back from its step. */
     bool has_crashes;     /* The program itself caused losses at the newest step. */
+    bool is_stateless;    /* The program has nothing that a checkpoint could save. */
     bool may_be_accident; /* A signal or a host may have caused the end. */
     int64_t step;         /* the newest complete step; negative if the task never opened */
     int64_t checkpoint_step;
@@ -163,7 +165,7 @@ enum supervisor_event_type {
     SUPERVISOR_ORPHANS, /* count: the keepers that are alive, and miss their launcher */
     SUPERVISOR_HURRY,   /* An operator waits for the missing members. */
     SUPERVISOR_HOST_LISTED,    /* host, count: its slots, flag: local. A new index adds it. */
-    SUPERVISOR_HOST_STANDING,  /* host, standing */
+    SUPERVISOR_HOST_STANDING,  /* host, standing, flag: its workers were drained */
     SUPERVISOR_HOST_WANTED,    /* host: the operator asks for it, and is told if it fails */
     SUPERVISOR_HOST_INHERITED, /* host, count: its share, flag: it is probably dead */
     SUPERVISOR_HOST_HEARD,     /* host: its keeper is alive */
@@ -245,6 +247,8 @@ struct supervised_host {
     uint32_t ready, relays;
     bool is_local;               /* The launcher's own host needs no agent. */
     bool has_copies;             /* The host was used, so it may hold copies of the state. */
+    bool is_drained;             /* The workers of a leaving host have passed their state on. */
+    bool is_held_back;           /* The host leaves, but the next start needs its state. */
     bool is_wanted;              /* The operator waits for this host. */
     bool has_older_attempt;      /* The attempt to reach the host began before that request. */
     bool is_unknown;             /* The agent could not resolve the host's name. */
@@ -357,7 +361,9 @@ bool supervisor_is_running(const struct supervisor *s);
 bool supervisor_has_nothing_to_save(const struct supervisor *s);
 /* Whether the host's keeper answers. */
 bool supervisor_host_answers(const struct supervised_host *host);
-/* The workers and spares that the listed hosts that answer have room for, at most s->wanted. */
+/* The workers and spares of the next start: s->wanted, and those of hosts that are held back. */
+uint32_t supervisor_wanted_members(const struct supervisor *s);
+/* How many of the wanted members the listed hosts that answer have room for. */
 uint32_t supervisor_fitting_members(const struct supervisor *s);
 /* Returns whether hosts would get more workers than slots, to keep min_workers. */
 bool supervisor_oversubscribes(const struct supervisor *s);

@@ -119,23 +119,25 @@ static enum trigger go_on(struct supervisor *s)
     return s->starts == 0 ? START : ENOUGH;
 }
 
-static bool has_programs_with_steps(const struct supervisor *s)
+static bool has_steps_to_save(const struct supervisor *s)
 {
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++)
-        if (host->programs > 0 && supervisor_host_answers(host) && host_states_is_eligible(host))
+        if ((host->programs > 0 || host->is_held_back) && supervisor_host_answers(host) &&
+            host_states_is_eligible(host))
             return s->has_unsaved_steps;
     return false;
 }
 
 /* Resident programs end with the task, and may hold steps that no checkpoint has. So they get one
- * more mpirun, which saves and stops before any step. Other programs leave copies on their hosts. A
- * task that another launcher or job is to continue counts as stopped afterwards. */
+ * more mpirun, which saves and stops before any step. Other programs leave copies on their hosts,
+ * and need that mpirun only if these hosts leave. A task that another launcher or job is to
+ * continue counts as stopped afterwards. */
 static bool begin_saving(struct supervisor *s, enum task_ending ending)
 {
     bool lacks_hosts = ending == ENDING_TOO_FEW || ending == ENDING_STOPPED_WAITING;
     bool is_continued = lacks_hosts && (s->next.is_takeover || (s->policy.grows && s->starts > 0));
     if (!conclusion_allows_saving(s, ending) || supervisor_fitting_members(s) == 0 ||
-        !(is_continued || has_programs_with_steps(s)))
+        !(is_continued || has_steps_to_save(s)))
         return false;
     s->stop.ending = is_continued || s->stop.is_asked ? ENDING_NONE : ending;
     s->stop.is_asked = s->stop.only_saves = s->next.is_free = true;
@@ -325,16 +327,20 @@ static enum trigger review_standby(struct supervisor *s)
 }
 
 /* Only a drained host is known to hold no worker. If another host may be left out, it may be the
- * only one with the newest state. A host that goes back to the batch system may hold shards. */
+ * only one with the newest state. Hosts that go back to the batch system may hold shards, or all
+ * workers: the programs of a host that has just joined may still be starting. */
 static void enter_yielding(struct supervisor *s)
 {
     bool has_stayer = false, has_leaver = false;
+    uint32_t leaving = 0;
     for (const struct supervised_host *host = s->hosts; host < s->hosts + s->host_count; host++) {
         bool stays = host->next_share > 0 && host->standing == STANDING_LISTED;
         has_stayer |= host->share > 0 && stays;
         bool has_shards = s->run.progress.keeps_shards && host->standing == STANDING_LEAVING;
         has_leaver |= host->share > 0 && !stays && (host_states_is_eligible(host) || has_shards);
+        leaving += host->standing == STANDING_LEAVING && !host->is_drained ? host->share : 0;
     }
+    has_leaver |= leaving > 0 && leaving >= s->run.progress.workers;
     s->changeover.is_asked = true;
     s->changeover.is_handover = s->changeover.has_standby && has_stayer && !has_leaver;
     act(s, DO_ASK_YIELD, s->changeover.is_handover);

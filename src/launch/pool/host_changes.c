@@ -47,7 +47,8 @@ void host_changes_set_standing(struct task *task, const struct place *place,
 {
     task_tell(task, (struct supervisor_event){.type = SUPERVISOR_HOST_STANDING,
                                               .host = task_host_index(task, place),
-                                              .standing = standing});
+                                              .standing = standing,
+                                              .flag = place->is_shunned});
 }
 
 void host_changes_set_slots(struct task *task, struct place *place, uint32_t slots)
@@ -308,6 +309,7 @@ static void undrain(struct task *task, struct place *place)
     bool may_stay = host->standing == STANDING_LEAVING && !place->job[0] && is_used(task, place);
     if (host->standing != STANDING_DRAINED && !may_stay)
         return;
+    place->is_shunned = false;
     host_changes_want(task, &place->host);
     if (!is_used(task, place))
         task_tell_type(task, SUPERVISOR_HURRY);

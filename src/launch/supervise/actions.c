@@ -146,6 +146,7 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
 {
     struct allotment *allotment = s->task.settings->allotment;
     struct command_settings command = allotment->command;
+    uint32_t member_count = allotment->member_count;
     take_plan(s);
     if (s->task.supervisor.stop.only_saves) {
         export_number("ONWARD_MIN_WORKERS", 1);
@@ -157,8 +158,10 @@ static int launch(struct supervision *s, struct mpirun *mpirun, int64_t incarnat
     residents_prepare(&s->task, &allotment->command);
     export_number("ONWARD_INCARNATION", incarnation);
     export_number("ONWARD_START", ++s->task.starts.count);
+    allotment->member_count = supervisor_wanted_members(&s->task.supervisor);
     int code = allot_command(allotment, incarnation, error);
     allotment->command = command;
+    allotment->member_count = member_count;
     if (code == ONWARD_OK)
         code = plain_prepare(&s->plain, incarnation, error);
     if (code == ONWARD_OK)

@@ -158,6 +158,7 @@ struct aftermath cause_weigh(struct cause *cause)
         .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final || has_aborted,
         .were_stuck = cause->monitor->detector.is_stuck,
         .has_crashes = cause->monitor->losses.crashes > 0,
+        .is_stateless = !task->supervisor.policy.is_resident && !status->interval.reason[0],
         .may_be_accident = may_be_accident(cause, outcome, culprit),
         .step = task->watch.seen ? step : -1,
         .checkpoint_step = status->checkpoint_step,

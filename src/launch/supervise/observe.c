@@ -327,6 +327,7 @@ static void tell_progress(struct supervision *s)
         .is_resumable = status->exit_code == EXIT_RESUMABLE,
         .have_all_left = s->task.supervisor.state == TASK_SETTLING && have_all_left(s),
         .members = status->workers + status->spares + status->vacant + status->slow.removed,
+        .workers = status->workers,
         .keeps_shards = status->keeps_shards,
         .least_workers = status->least_workers,
         .leaves_until_s = s->monitor.timing.leaves_until_s};

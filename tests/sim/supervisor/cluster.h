@@ -27,6 +27,7 @@ struct machine {
     uint32_t slots;
     bool is_local;
     enum host_standing standing;
+    bool is_withdrawn; /* The host leaves with its job, and its workers were not drained. */
     enum health health;
     double heals_s;
     double good_since_s; /* the end of the newest fault, or the newest change of the standing */
@@ -153,6 +154,7 @@ void schedule_surprise(struct cluster *c);
 
 void machine_add(struct cluster *c, bool is_local);
 void machine_set_standing(struct cluster *c, uint32_t host, enum host_standing standing);
+void machine_withdraw(struct cluster *c, uint32_t host);
 void machine_fall_ill(struct cluster *c, uint32_t host, enum health health, double heals_s);
 void machine_kill_keeper(struct cluster *c, uint32_t host);
 void machine_order(struct cluster *c, uint32_t host, enum order order);

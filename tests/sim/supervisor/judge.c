@@ -110,6 +110,12 @@ static void judge_moves(struct cluster *c, const uint32_t *shares)
     require(c, !gains || !loses, "a resident program moves from a healthy host to another");
 }
 
+/* Only steps that no checkpoint has may keep a host whose job ends. */
+static bool is_needed_to_save(const struct cluster *c, const struct machine *machine)
+{
+    return machine->is_withdrawn && c->history.step > c->disk.checkpoint_step;
+}
+
 static void judge_plan(struct cluster *c, const struct mpirun *standby)
 {
     uint32_t shares[MOST_HOSTS], total = 0;
@@ -122,7 +128,8 @@ static void judge_plan(struct cluster *c, const struct mpirun *standby)
             continue;
         require(c, machine->has_link && (machine->has_keeper || machine->closes_s > 0),
                 "mpirun starts on a host without a keeper");
-        require(c, machine_is_eligible(machine), "mpirun starts on a drained host");
+        require(c, machine_is_eligible(machine) || is_needed_to_save(c, machine),
+                "mpirun starts on a drained host, or needlessly on one that leaves");
         require(c, shares[i] <= machine->slots, "a host gets more members than it has slots");
     }
     require(c, total >= c->policy.min_workers || c->history.saves,
@@ -253,7 +260,8 @@ static bool is_justified(const struct cluster *c, enum task_ending ending)
         return is_asked && history->step == 0;
     case ENDING_STOPPED_WAITING:
         return is_asked && (history->starts == 0 ||
-                            supervisor_fitting_members(c->supervisor) < c->policy.min_workers);
+                            supervisor_fitting_members(c->supervisor) < c->policy.min_workers ||
+                            count_good_slots(c, c->now_s - 6) == 0);
     case ENDING_STOPPED_UNSAVED:
         return is_asked && !history->was_planned;
     case ENDING_KILLED:
@@ -285,8 +293,9 @@ static bool is_justified(const struct cluster *c, enum task_ending ending)
 static bool holds_unsaved_step(const struct cluster *c)
 {
     for (const struct machine *m = c->machines; m < c->machines + c->machine_count; m++)
-        if (m->holds_state && m->programs > 0 && is_sound(m) && machine_is_eligible(m) &&
-            m->linked_s < c->run.begun_s && m->copy_step == c->history.step && m->copy_step > 0 &&
+        if (m->holds_state && m->programs > 0 && is_sound(m) &&
+            (machine_is_eligible(m) || m->is_withdrawn) && m->linked_s < c->run.begun_s &&
+            m->copy_step == c->history.step && m->copy_step > 0 &&
             m->copy_step > c->disk.checkpoint_step && c->supervisor->policy.is_resident)
             return true;
     return false;

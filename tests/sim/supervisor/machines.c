@@ -26,7 +26,20 @@ void machine_set_standing(struct cluster *c, uint32_t host, enum host_standing s
         standing == STANDING_LISTED ? SUPERVISOR_HOST_WANTED : SUPERVISOR_HOST_STANDING;
     c->machines[host].standing = standing;
     c->machines[host].good_since_s = c->machines[host].named_s = c->now_s;
-    launcher_pass(c, (struct supervisor_event){.type = type, .host = host, .standing = standing});
+    c->machines[host].is_withdrawn = false;
+    launcher_pass(c, (struct supervisor_event){
+                         .type = type, .host = host, .standing = standing, .flag = true});
+}
+
+void machine_withdraw(struct cluster *c, uint32_t host)
+{
+    tell(c, "! the job of host %u ends", host);
+    c->machines[host].standing = STANDING_LEAVING;
+    c->machines[host].is_withdrawn = true;
+    c->machines[host].named_s = c->now_s;
+    launcher_pass(c, (struct supervisor_event){.type = SUPERVISOR_HOST_STANDING,
+                                               .host = host,
+                                               .standing = STANDING_LEAVING});
 }
 
 static void note_fault(struct cluster *c, uint32_t host)

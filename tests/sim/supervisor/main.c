@@ -20,8 +20,9 @@ enum { MOST_FAILURES = 10 };
 static const double calm_limit_s = 6000;
 
 /* In the first three, a signal comes just after a silent host has ended the incarnation. In the
- * last, the operator asks for a host during an attempt to reach it that is bound to fail. */
-static const uint64_t rare_seeds[] = {164186, 176953, 279455, 242502};
+ * fourth, the operator asks for a host during an attempt to reach it that is bound to fail. In the
+ * last two, the only workers leave while the programs of another host still start. */
+static const uint64_t rare_seeds[] = {164186, 176953, 279455, 242502, 26892, 71788};
 
 struct arguments {
     uint64_t schedules, first_seed;

@@ -445,7 +445,8 @@ static void report(struct cluster *c)
                                      .is_resumable =
                                          has_ended && run->end.exit_code == EXIT_RESUMABLE,
                                      .have_all_left = run->phase >= PHASE_EXITING,
-                                     .members = mpirun_count_members(run, true)};
+                                     .members = mpirun_count_members(run, true),
+                                     .workers = run->core ? controller_worker_count(run->core) : 0};
     launcher_pass(c, (struct supervisor_event){.type = SUPERVISOR_PROGRESS, .progress = progress});
     if (run->phase == PHASE_GONE)
         launcher_tell(c, SUPERVISOR_MPIRUN_EXITED);

@@ -157,6 +157,26 @@ static void hit_mpirun(struct cluster *c)
     }
 }
 
+/* One job or all jobs of a growing task reach their time limit. A failure often follows before the
+ * hosts have left. */
+static void end_jobs(struct cluster *c)
+{
+    uint32_t chosen = draw_below(c, c->machine_count);
+    bool all_end = draw_chance(c, 60);
+    if (c->history.stop_s > 0 || c->history.starts == 0)
+        return;
+    for (uint32_t host = 0; host < c->machine_count; host++) {
+        const struct machine *machine = &c->machines[host];
+        if ((host != chosen && !all_end) || !machine_is_eligible(machine))
+            continue;
+        uint32_t least = c->policy.min_workers;
+        c->wanted = c->wanted >= machine->slots + least ? c->wanted - machine->slots : least;
+        machine_withdraw(c, host);
+    }
+    launcher_pass(c, (struct supervisor_event){.type = SUPERVISOR_WANT, .count = c->wanted});
+    c->fault_s = draw_time(c, 0, 3);
+}
+
 static void cause_fault(struct cluster *c)
 {
     uint32_t kind = draw_below(c, 200);
@@ -166,7 +186,10 @@ static void cause_fault(struct cluster *c)
     c->busy_s = c->now_s;
     c->fault_s = draw_time(c, 0, draw_chance(c, 30) ? 1 : c->pace_s);
     draw_end(c, 1);
-    if (kind < 60) {
+    /* The seed chooses the growing tasks, because a draw would change the rare seeds of main.c. */
+    if (c->seed % 4 == 0 && c->policy.by_batch && draw_chance(c, 20)) {
+        end_jobs(c);
+    } else if (kind < 60) {
         hit_host(c);
     } else if (kind < 100) {
         hit_mpirun(c);

@@ -325,7 +325,7 @@ START_TEST(a_host_with_shards_leaves_only_behind_a_checkpoint)
 {
     policy.is_resident = true;
     run_with(4);
-    report((struct task_progress){.members = 4, .keeps_shards = _i});
+    report((struct task_progress){.members = 4, .workers = 4, .keeps_shards = _i});
     pass((struct supervisor_event){
         .type = SUPERVISOR_HOST_STANDING, .host = 1, .standing = STANDING_LEAVING});
     assert_after(DO_START_STANDBY, 1 + turn_s);
