@@ -62,6 +62,8 @@ static void take_over(struct controller *state, struct controller_actions *actio
     plain->checkpoint.flight = (struct checkpoint_flight){0};
     plain->checkpoint.committed.count = 0; /* the adapter reports the checkpoints anew */
     plain->checkpoint.last_us = plain->checkpoint.front_us = plain->now_us;
+    plain->checkpoint.sample_step = plain->checkpoint.front_step;
+    plain->checkpoint.sample_us = plain->now_us;
     plain->checkpoint.not_before_us = plain->now_us;
     plain->budget.not_before_us = plain->now_us;
     plain->spawn.pending = plain->spawn.came = plain->change.opening = 0;

@@ -77,6 +77,7 @@ static const char *check_planner(const struct checkpoint_planner *planner)
     if (!in_range(planner->requested_step, 0) || !in_range(planner->last_us, 0) ||
         !in_range(planner->not_before_us, 0) || !in_range(planner->front_step, 0) ||
         !in_range(planner->front_us, 0) || !in_range(planner->step_us, 0) ||
+        !in_range(planner->sample_step, 0) || !in_range(planner->sample_us, 0) ||
         !in_range(planner->duration_us, 0) || !in_range(flight->begun_us, 0) ||
         planner->miss_factor < 1 || planner->miss_factor > MAX_MISS_FACTOR)
         return "the checkpoint plan is out of range";

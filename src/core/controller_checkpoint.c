@@ -12,6 +12,7 @@
 
 static const int64_t margin_us = 50000;
 static const int64_t max_since_report_us = 1000000;
+static const int64_t min_sample_us = 100000;
 static const int64_t max_margin_steps = 1000000;
 static const int64_t grace_us = 120000000;
 static const int64_t first_pause_us = 1000000;
@@ -121,8 +122,25 @@ void checkpoint_epoch_opened(struct controller *state)
     struct checkpoint_planner *planner = &plain->checkpoint;
     if (planner->last_us == 0)
         planner->last_us = plain->now_us;
-    planner->front_step = plain->resume_step;
-    planner->front_us = plain->now_us;
+    planner->front_step = planner->sample_step = plain->resume_step;
+    planner->front_us = planner->sample_us = plain->now_us;
+}
+
+/* A busy controller takes waiting reports within microseconds of each other. Steps would then seem
+ * to take no time, and orders would name a step that is minutes away. So a sample spans at least
+ * min_sample_us. The first sample needs no such span, because it begins before any step. */
+static void measure_step(struct checkpoint_planner *planner, int64_t step, int64_t now_us)
+{
+    bool is_first = planner->step_us == 0;
+    int64_t span_us = now_us - planner->sample_us;
+    if (step <= planner->sample_step || (!is_first && span_us < min_sample_us))
+        return;
+    int64_t took_us = span_us / (step - planner->sample_step);
+    planner->step_us =
+        is_first || planner->includes_setup ? took_us : (3 * planner->step_us + took_us) / 4;
+    planner->includes_setup = is_first;
+    planner->sample_step = step;
+    planner->sample_us = now_us;
 }
 
 void checkpoint_step_complete(struct controller *state, int64_t step)
@@ -131,11 +149,7 @@ void checkpoint_step_complete(struct controller *state, int64_t step)
     struct checkpoint_planner *planner = &plain->checkpoint;
     if (step <= planner->front_step)
         return;
-    int64_t took_us = (plain->now_us - planner->front_us) / (step - planner->front_step);
-    bool is_first = planner->step_us == 0;
-    planner->step_us =
-        is_first || planner->includes_setup ? took_us : (3 * planner->step_us + took_us) / 4;
-    planner->includes_setup = is_first;
+    measure_step(planner, step, plain->now_us);
     if (planner->flight.active && planner->front_step < planner->flight.step)
         planner->flight.deadline_us = plain->now_us + patience_us(planner);
     planner->front_step = step;

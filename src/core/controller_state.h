@@ -51,6 +51,8 @@ struct checkpoint_planner {
     uint32_t miss_factor;      /* scales how far ahead checkpoints are ordered */
     int64_t front_step;        /* newest complete step of this epoch */
     int64_t front_us;          /* when front_step was reported */
+    int64_t sample_step;       /* the step from which the next sample of step_us counts */
+    int64_t sample_us;         /* when sample_step was reported */
     int64_t step_us;           /* moving average of a step's time; 0: unknown */
     int64_t duration_us;       /* moving average from first write to commit; 0: unknown */
 };

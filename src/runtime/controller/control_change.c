@@ -18,7 +18,7 @@
 
 /* FIRST_MARGIN is the first try's lead, in the units of controller_order_step(). The lead is
  * generous: a late worker delays all others, and a planned change is not urgent. */
-enum { COPY_TRIES = 4, FIRST_MARGIN = 4 };
+enum { COPY_TRIES = 4, FIRST_MARGIN = 4, LATE_FACTOR = 3 };
 
 static void begin(struct onward *ow)
 {
@@ -43,10 +43,11 @@ static void order_copy(struct onward *ow)
     struct control *control = ow->control;
     control->change.copy_step =
         controller_order_step(control->core, FIRST_MARGIN << control->change.copy_tries);
-    /* Without a measured step time the lead is a few steps. A late try shows that steps are short.
-     */
-    if (control->change.copy_tries > 0 && control_steps_per_s(ow) <= 0)
-        control->change.copy_step += (int64_t)2 << (3 * control->change.copy_tries);
+    /* A late try shows how many steps an order takes to arrive, whatever the step time seems. */
+    int64_t current = controller_current_step(control->core);
+    if (control->change.copy_tries > 0)
+        control->change.copy_step += LATE_FACTOR * (current - control->change.ordered_at_step);
+    control->change.ordered_at_step = current;
     control->change.copy_count = 0;
     control->change.copy_tries++;
     if (control->change.copy_step >= ow->options.step_count)

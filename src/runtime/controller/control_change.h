@@ -10,10 +10,11 @@ struct onward;
 
 /* control_change.c alone knows the fields. */
 struct planned_change {
-    int64_t epoch;       /* the epoch that the change ends */
-    int64_t limit_ns;    /* when to interrupt the step; 0: no deadline is pending */
-    int64_t copy_step;   /* the step that workers must copy before the change; -1: none */
-    uint32_t copy_count; /* workers that have answered the order to copy */
+    int64_t epoch;           /* the epoch that the change ends */
+    int64_t limit_ns;        /* when to interrupt the step; 0: no deadline is pending */
+    int64_t copy_step;       /* the step that workers must copy before the change; -1: none */
+    int64_t ordered_at_step; /* the newest reported step when that order was sent */
+    uint32_t copy_count;     /* workers that have answered the order to copy */
     uint32_t copy_tries;
 };
 

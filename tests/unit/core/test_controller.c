@@ -153,6 +153,26 @@ START_TEST(a_periodic_checkpoint_waits_for_the_setup_alone)
 }
 END_TEST
 
+/* The workers take 5 ms for a step. The controller finds their first reports waiting together. */
+START_TEST(reports_that_arrive_together_do_not_shorten_the_step)
+{
+    struct controller_policy policy = good;
+    policy.step_count = 1000000;
+    struct controller *core = opened_with(&policy, 0);
+    struct controller_event report = {.type = EVENT_REPORT, .member = 2, .epoch = 1, .clean = true};
+    for (report.step = 10; report.step <= 20; report.step++) {
+        report.now_us = 100000 + 2 * report.step;
+        ck_assert_int_eq(feed(core, report), 0);
+    }
+    ck_assert_int_le(controller_order_step(core, 1), 40);
+    report.step = 220;
+    report.now_us = 1100000;
+    feed(core, report);
+    ck_assert_int_eq(controller_order_step(core, 1), 220 + 10 + 2);
+    controller_destroy(core);
+}
+END_TEST
+
 /* What is shown goes back with the workers; what is known to have been complete does not. */
 START_TEST(steps_that_are_done_again_are_the_current_ones)
 {
@@ -388,6 +408,7 @@ int main(void)
     tcase_add_test(cases, who_was_not_tried_is_ordered_again);
     tcase_add_test(cases, a_checkpoint_costs_what_it_held_up);
     tcase_add_test(cases, a_periodic_checkpoint_waits_for_the_setup_alone);
+    tcase_add_test(cases, reports_that_arrive_together_do_not_shorten_the_step);
     tcase_add_test(cases, steps_that_are_done_again_are_the_current_ones);
     tcase_add_test(cases, nothing_happens_before_the_start_or_after_the_end);
     tcase_add_test(cases, a_loaded_state_is_the_saved_one);
