@@ -282,8 +282,12 @@ static void release(struct supervision *s, struct place *place, bool is_confirme
                      place->host.name);
         return;
     }
-    if (!is_confirmed)
-        task_warn_of_host(&s->task, place->host.name, "copies of the state may be left there");
+    if (!is_confirmed) {
+        char text[VIEWER_LINE_BYTES];
+        snprintf(text, sizeof text, "copies of the state may be left on host %.100s",
+                 place->host.name);
+        task_warn_of_host(&s->task, place->host.name, text);
+    }
     if (task_host(&s->task, place)->standing != STANDING_LEAVING)
         return;
     /* The end of its job would kill the launcher before it has left. So its successor frees it. */
