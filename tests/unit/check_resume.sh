@@ -39,7 +39,7 @@ expect() {
     seen="$status: $(xargs <build/targets)"
     [ "$seen" = "$expected" ] || fail "$*: saw '$seen', expected '$expected'"
 }
-first='check-slurm check-lab' rest='check-gpu check-gpu check'
+first='check check-slurm check-lab' rest='check-gpu check-gpu'
 
 expect 2 '' scripts/check --all --resume
 expect 0 "$first $rest" scripts/check --all
