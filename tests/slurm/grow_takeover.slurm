@@ -24,10 +24,11 @@ status_is job ".checkpoint_step >= $reached and $reached > 0" || fail "job reach
 
 at_login scancel "$next" 1
 at_login "PYTHONPATH='$PYTHONPATH' PYTHONDONTWRITEBYTECODE=1 onward submit --grow -N 2-2 -t 2 --ntasks-per-node=1 -c 2 \
-    -o '$work/job-%j.log' -- run --task grown --min 2 --checkpoint 100000 $python '$steady' '$work/grown'" >"$work/submit.log" 2>&1 ||
-    fail "submit"
+    -o '$work/job-%j.log' -- run --task grown --min 2 --wait 600 --checkpoint 100000 $python '$steady' '$work/grown'" \
+    >"$work/submit.log" 2>&1 || fail "submit"
 second=$((next + 1))
 trains_with grown 2
 "$lab" kill n2
+await 60 grep -q 'waiting 600 s' "$work/job-$second.log"
 next_job_of $second
 saved_all grown
