@@ -7,8 +7,8 @@
 # shellcheck source=tests/lab/takeover.sh
 . "$srcdir/tests/lab/takeover.sh"
 start_slurm 3
-next_job_of() { # JOB
-    await 120 grep -q 'will go on with the task' "$work/job-$1.log"
+next_job_of() { # JOB SECONDS
+    await "$2" grep -q 'will go on with the task' "$work/job-$1.log"
     next=$(sed -n 's/.*job \([0-9]*\) will go on with the task/\1/p' "$work/job-$1.log")
     await_state 60 "$next" PENDING
 }
@@ -19,7 +19,7 @@ at_login "onward submit --grow -N 3-3 -t 2 --ntasks-per-node=1 -c 2 -o '$work/jo
 await 200 is_logged job request '.by | test("n0.* leave")'
 "$lab" kill n0
 reached=$(status_of job step)
-next_job_of 1
+next_job_of 1 60
 status_is job ".checkpoint_step >= $reached and $reached > 0" || fail "job reached step $reached: $(cat "$work/job/status.json")"
 
 at_login scancel "$next" 1
@@ -30,5 +30,5 @@ second=$((next + 1))
 trains_with grown 2
 "$lab" kill n2
 await 60 grep -q 'waiting 600 s' "$work/job-$second.log"
-next_job_of $second
+next_job_of $second 120
 saved_all grown
