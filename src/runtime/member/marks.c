@@ -105,6 +105,7 @@ void mark_counted_limit(struct onward *ow, int64_t step)
 {
     ow->marks.has_counted_limit = step >= 0;
     ow->marks.counted_limit = step;
+    trace_counted_limit(ow->marks.trace, step);
     mark_complete_step(ow);
 }
 

@@ -17,7 +17,7 @@
 
 struct trace_file {
     char magic[8];
-    _Atomic int64_t step, subtask;
+    _Atomic int64_t step, subtask, counted_limit;
 };
 
 struct trace {
@@ -74,6 +74,7 @@ int trace_open(const struct local_id *id, struct trace **result, struct error *e
         return code;
     }
     trace_subtask(trace, TRACE_NO_SUBTASK);
+    trace_counted_limit(trace, -1);
     memcpy(trace->file->magic, TRACE_MAGIC, sizeof trace->file->magic);
     saved_prune(&id->place, SAVED_TRACE, is_older, (void *)id, NULL);
     *result = trace;
@@ -104,18 +105,29 @@ void trace_subtask(struct trace *trace, int64_t subtask)
         atomic_store_explicit(&trace->file->subtask, subtask, memory_order_release);
 }
 
-int trace_read(const struct local_id *id, int32_t pid, struct trace_point *point)
+void trace_counted_limit(struct trace *trace, int64_t step)
+{
+    if (trace)
+        atomic_store_explicit(&trace->file->counted_limit, step, memory_order_release);
+}
+
+static bool read_file(const struct local_id *id, int32_t pid, struct trace_file *file)
 {
     char path[PATH_MAX];
-    struct trace_file file;
     int fd, code = trace_path(id, false, pid, path, NULL);
     if (code == ONWARD_OK)
         code = file_open(path, &fd, NULL);
     if (code != ONWARD_OK)
-        return ONWARD_ERR_NOT_FOUND;
-    code = file_read_at(fd, &file, sizeof file, 0, path, NULL);
+        return false;
+    code = file_read_at(fd, file, sizeof *file, 0, path, NULL);
     close(fd);
-    if (code != ONWARD_OK || memcmp(file.magic, TRACE_MAGIC, sizeof file.magic) != 0)
+    return code == ONWARD_OK && memcmp(file->magic, TRACE_MAGIC, sizeof file->magic) == 0;
+}
+
+int trace_read(const struct local_id *id, int32_t pid, struct trace_point *point)
+{
+    struct trace_file file;
+    if (!read_file(id, pid, &file))
         return ONWARD_ERR_NOT_FOUND;
     *point = (struct trace_point){atomic_load(&file.step), atomic_load(&file.subtask)};
     return ONWARD_OK;
@@ -125,15 +137,18 @@ int64_t trace_read_previous_step(const struct local_id *id)
 {
     struct local_id previous = {.place = id->place, .incarnation = id->incarnation - 1};
     struct saved_list list = {0};
-    struct trace_point point;
+    struct trace_file file;
     int64_t step = -1;
     saved_list(&id->place, SAVED_TRACE, &list, NULL); /* Without a list, the step is unknown. */
     for (uint32_t i = 0; i < list.count; i++) {
         const char *pid = strchr(list.files[i].name, '.');
-        if (pid && list.files[i].id.incarnation == previous.incarnation &&
-            trace_read(&previous, (int32_t)strtol(pid + 1, NULL, 10), &point) == ONWARD_OK &&
-            point.step > 0 && (step < 0 || point.step < step)) /* A spare stays at 0. */
-            step = point.step;
+        if (!pid || list.files[i].id.incarnation != previous.incarnation ||
+            !read_file(&previous, (int32_t)strtol(pid + 1, NULL, 10), &file))
+            continue;
+        int64_t done = atomic_load(&file.step), limit = atomic_load(&file.counted_limit);
+        int64_t counted = limit >= 0 && limit < done ? limit : done;
+        if (done > 0 && (step < 0 || counted < step)) /* A spare stays at 0. */
+            step = counted;
     }
     free(list.files);
     return step;

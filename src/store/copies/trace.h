@@ -28,12 +28,14 @@ void trace_close(struct trace *trace);
  * NULL. */
 void trace_step(struct trace *trace, int64_t step);
 void trace_subtask(struct trace *trace, int64_t subtask);
+/* Steps beyond `step` do not count yet, because their copies are not safe; -1: all steps count. */
+void trace_counted_limit(struct trace *trace, int64_t step);
 
 /* Reads the last recorded position of a process of this host, or returns ONWARD_ERR_NOT_FOUND. */
 int trace_read(const struct local_id *id, int32_t pid, struct trace_point *point);
 
-/* Returns the steps that all workers of this host completed in the incarnation before that of `id`,
- * or -1. Call it before trace_open. */
+/* Returns the steps that counted for all workers of this host in the incarnation before that of
+ * `id`, or -1. Call it before trace_open. */
 int64_t trace_read_previous_step(const struct local_id *id);
 
 #endif

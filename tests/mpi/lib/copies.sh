@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2154,SC2034 # what lib.sh sets, and what it uses
 # copies.sh - what the scenarios with local copies share, behind lib.sh: the program stencil on hosts
 # that are made of names and of node-local directories of their own, two workers a host, behind the
-# controller. preload: what is to be loaded before the C library.
+# controller. preload: what is to be loaded before the C library. copied_program: another one in place of stencil.
 unshare -u true 2>/dev/null || { echo "a host name of its own needs rights that are not here"; exit 77; }
 local_dirs=$ONWARD_LOCAL_DIR
 await_step() { # TASK STEP: for as long as the task makes progress
@@ -13,11 +13,11 @@ cat >"$work/on_host" <<END
 host=h\$(((OMPI_COMM_WORLD_RANK + 1) / 2))
 mkdir -p "$local_dirs/\$host"
 export ONWARD_LOCAL_DIR="$local_dirs/\$host"
-exec unshare -u sh -c 'hostname "\$0"; exec "\$@"' "\$host" env LD_PRELOAD="\$preload" "$builddir/stencil" "\$@"
+exec unshare -u sh -c 'hostname "\$0"; exec "\$@"' "\$host" env LD_PRELOAD="\$preload" "$builddir/\$copied_program" "\$@"
 END
 chmod +x "$work/on_host"
 trial=$work/on_host
-export ONWARD_REPLACE=none ONWARD_LOCAL_STEPS=10 preload=
+export ONWARD_REPLACE=none ONWARD_LOCAL_STEPS=10 preload= copied_program=stencil
 
 # cut_short TASK WORKERS [ARGUMENT...]: killed at once as a whole, behind step 200
 cut_short() {

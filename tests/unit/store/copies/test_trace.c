@@ -71,6 +71,25 @@ START_TEST(outlives_its_process)
 }
 END_TEST
 
+START_TEST(tells_the_next_incarnation_only_steps_that_counted)
+{
+    struct local_id id = id_of(1), next = id_of(2);
+    struct trace *trace;
+    ck_ok(trace_open(&id, &trace, &failure));
+    ck_assert_int_eq(trace_read_previous_step(&next), -1);
+    trace_step(trace, 8);
+    ck_assert_int_eq(trace_read_previous_step(&next), 8);
+    trace_counted_limit(trace, 6);
+    ck_assert_int_eq(trace_read_previous_step(&next), 6);
+    expect(1, getpid(), 8, TRACE_NO_SUBTASK);
+    trace_counted_limit(trace, 0);
+    ck_assert_int_eq(trace_read_previous_step(&next), 0);
+    trace_counted_limit(trace, -1);
+    ck_assert_int_eq(trace_read_previous_step(&next), 8);
+    trace_close(trace);
+}
+END_TEST
+
 START_TEST(goes_with_the_next_incarnation)
 {
     pid_t first = leave(9, 40, 5), second = leave(10, 40, 5);
@@ -106,8 +125,8 @@ START_TEST(leaves_nothing_when_it_is_closed)
 END_TEST
 
 /* What else may be there under the name of a trace. */
-static const char *const others[] = {"", "onwardT", "onwardX\0aaaaaaaaaaaaaaaa"};
-static const size_t sizes[] = {0, 8, 24};
+static const char *const others[] = {"", "onwardT", "onwardX\0aaaaaaaaaaaaaaaaaaaaaaaa"};
+static const size_t sizes[] = {0, 8, 32};
 
 START_TEST(takes_nothing_else_for_one)
 {
@@ -140,6 +159,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, make_scratch, remove_scratch);
     tcase_add_test(cases, outlives_its_process);
+    tcase_add_test(cases, tells_the_next_incarnation_only_steps_that_counted);
     tcase_add_test(cases, goes_with_the_next_incarnation);
     tcase_add_test(cases, goes_with_the_files_of_the_task);
     tcase_add_test(cases, leaves_nothing_when_it_is_closed);
