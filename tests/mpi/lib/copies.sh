@@ -17,7 +17,7 @@ exec unshare -u sh -c 'hostname "\$0"; exec "\$@"' "\$host" env LD_PRELOAD="\$pr
 END
 chmod +x "$work/on_host"
 trial=$work/on_host
-export ONWARD_REPLACE=none ONWARD_LOCAL_STEPS=10 preload= copied_program=stencil
+export ONWARD_REPLACE=none ONWARD_LOCAL_STEPS=10 copied_program=stencil preload=
 
 # cut_short TASK WORKERS [ARGUMENT...]: killed at once as a whole, behind step 200
 cut_short() {
