@@ -129,6 +129,15 @@ static void want(uint32_t count)
     require(count_supply() <= count, "more programs run than were ordered");
 }
 
+/* The program has accused its GPU, and the launcher takes one slot from the host. */
+static void quarantine(struct program *culprit)
+{
+    uint32_t supply = count_supply(), others = count_holders() - culprit->is_proven;
+    tell((struct slots_event){.type = SLOTS_WANT, .count = supply - 1, .pid = culprit->pid});
+    require(culprit->is_killed && count_holders() == others, "a quarantine kills a healthy holder");
+    require(count_supply() == supply - 1, "a quarantine takes more than one slot");
+}
+
 /* ---- relays ---- */
 
 static void post(struct relay *relay, enum slots_event_type type, int64_t rank)
@@ -281,7 +290,7 @@ static void restart(bool goes_back)
 
 static void strike(void)
 {
-    uint32_t kind = (uint32_t)lrand48() % 10, slot = (uint32_t)lrand48() % slots.count;
+    uint32_t kind = (uint32_t)lrand48() % 11, slot = (uint32_t)lrand48() % slots.count;
     struct program *program = &h.programs[slot];
     if (h.must_restart) {
         restart(false);
@@ -291,6 +300,9 @@ static void strike(void)
         program->has_wrapper &= program->has_asked;
     } else if (kind == 4) {
         tell((struct slots_event){.type = SLOTS_STUCK, .slot = slot});
+    } else if (kind == 10) {
+        if (is_usable(program) && program->is_linked && count_supply() > 1)
+            quarantine(program);
     } else if (kind < 7) {
         restart(kind == 5);
     } else if (h.standby) {

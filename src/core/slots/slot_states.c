@@ -115,20 +115,24 @@ static void fill(struct program_slots *slots, uint32_t count)
     }
 }
 
-/* A program that has completed a step has the state. One that has had a relay may have it. */
-static int worth(const struct program_slot *slot)
+/* A program that has completed a step has the state. One that has had a relay may have it. The
+ * culprit has found its own GPU broken, and is about to end anyway. */
+static int worth(const struct program_slot *slot, int32_t culprit_pid)
 {
+    if (slot->state == SLOT_READY && slot->pid == culprit_pid)
+        return 0;
     if (slot->state != SLOT_READY)
         return is_lost(slot) ? 0 : (int)slot->state;
     return SLOT_READY + 4 * slot->is_proven + 2 * (slot->relay != 0) + (slot->rank > 0);
 }
 
-static void shrink(struct program_slots *slots, uint32_t count)
+static void shrink(struct program_slots *slots, uint32_t count, int32_t culprit_pid)
 {
     for (uint32_t there = count_in_use(slots); there > count; there--) {
         struct program_slot *least = NULL;
         for (struct program_slot *slot = slots->list; slot < slots->list + slots->count; slot++)
-            if (slot_is_in_use(slots, slot) && (!least || worth(slot) <= worth(least)))
+            if (slot_is_in_use(slots, slot) &&
+                (!least || worth(slot, culprit_pid) <= worth(least, culprit_pid)))
                 least = slot;
         if (least)
             slot_fire(slots, least, DISMISS);
@@ -209,7 +213,7 @@ void slots_step(struct program_slots *slots, const struct slots_event *event)
         break;
     case SLOTS_WANT:
         fill(slots, event->count);
-        shrink(slots, event->count);
+        shrink(slots, event->count, event->pid);
         break;
     case SLOTS_CLOSE:
         slots->is_closed = true;

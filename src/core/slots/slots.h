@@ -45,7 +45,7 @@ struct slot_relay {
 
 enum slots_event_type {
     SLOTS_TICK,
-    SLOTS_WANT,      /* count: run so many programs */
+    SLOTS_WANT,      /* count: run so many programs; pid: 0, or the first to go if fewer do */
     SLOTS_CLOSE,     /* Kill all programs. flag: spare those that know of the task's end */
     SLOTS_CHECKED,   /* flag: the host has passed its health check */
     SLOTS_NEEDS_MPI, /* The programs must be MPI processes, so no other starts. */

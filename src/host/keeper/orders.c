@@ -364,7 +364,7 @@ static void run_programs(struct keeper *keeper, const json_t *order)
     if (!keeper->programs && count > 0)
         open_programs(keeper, order);
     if (keeper->programs)
-        programs_want(keeper->programs, count);
+        programs_want(keeper->programs, count, (int32_t)number(order, "culprit"));
     if (count > 0 || !json_is_true(json_object_get(order, "for_good")))
         return;
     programs_close(keeper->programs, 0);

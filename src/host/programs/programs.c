@@ -597,10 +597,11 @@ bool programs_owns(const struct programs *programs, pid_t pid, int64_t spared_in
 
 /* ---- the number of programs ----------------------------------------------------------------- */
 
-void programs_want(struct programs *programs, uint32_t count)
+void programs_want(struct programs *programs, uint32_t count, int32_t culprit_pid)
 {
     pairing_listen(programs); /* The news decides which programs are missing or worth least. */
-    programs_tell(programs, (struct slots_event){.type = SLOTS_WANT, .count = count});
+    programs_tell(programs,
+                  (struct slots_event){.type = SLOTS_WANT, .count = count, .pid = culprit_pid});
 }
 
 struct programs_count programs_count(const struct programs *programs)

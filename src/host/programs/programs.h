@@ -43,8 +43,9 @@ struct programs;
 int programs_open(const struct programs_settings *settings, struct programs **programs,
                   struct error *error);
 
-/* Starts programs until `count` are there, or kills the surplus, first those without the state. */
-void programs_want(struct programs *programs, uint32_t count);
+/* Starts programs until `count` are there, or kills the surplus: first the culprit, unless that is
+ * 0, and then those without the state. */
+void programs_want(struct programs *programs, uint32_t count, int32_t culprit_pid);
 
 /* Call programs_turn when this descriptor is readable, and at least every 50 ms. */
 int programs_fd(const struct programs *programs);

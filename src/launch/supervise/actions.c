@@ -414,7 +414,7 @@ static void carry_out_on_host(struct supervision *s, const struct supervisor_act
     else if (action->type == DO_DROP)
         drop(s, place, action->flag);
     else if (action->type == DO_PROGRAMS)
-        residents_order(&s->task, action->host, action->count);
+        residents_order(&s->task, action->host, action->count, 0);
     else if (action->type == DO_PART)
         part(s, action->host);
     else if (action->type == DO_RELEASE)

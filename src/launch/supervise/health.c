@@ -81,17 +81,19 @@ static bool has_enough_without(const struct health *health, uint32_t host, uint3
                          supervisor_oversubscribes(&task->supervisor));
 }
 
-static void set_slots(struct task *task, struct place *place, uint32_t slots)
+/* A program that accuses its own GPU still lives. If the keeper did not know which one it is, a
+ * healthy program would lose its slot. */
+static void set_slots(struct task *task, struct place *place, uint32_t slots, int32_t culprit_pid)
 {
     const struct supervised_host *host = task_host(task, place);
     host_changes_set_slots(task, place, slots);
     if (task->supervisor.policy.is_resident && host->state == HOST_WORKING)
         residents_order(task, task_host_index(task, place),
-                        slots < host->share ? slots : host->share);
+                        slots < host->share ? slots : host->share, culprit_pid);
 }
 
 /* No drain can end over a dead link, so the host's standing changes before the task accepts it. */
-static bool enforce(struct health *health, uint32_t i)
+static bool enforce(struct health *health, uint32_t i, int32_t culprit_pid)
 {
     struct task *task = health->task;
     struct suspect *suspect = &health->blame.suspects[i];
@@ -102,7 +104,7 @@ static bool enforce(struct health *health, uint32_t i)
     suspect->is_quarantined = health->cases[i].is_enforced = place->is_unhealthy = true;
     health->cases[i].taken_slots = slots > 0 ? place->host.slots - slots : 0;
     if (slots > 0) {
-        set_slots(task, place, slots);
+        set_slots(task, place, slots, culprit_pid);
         return true;
     }
     place->is_shunned = true;
@@ -139,7 +141,7 @@ static void settle(struct health *health)
             continue;
         its->is_enforced = place->is_unhealthy = false;
         if (its->taken_slots > 0)
-            set_slots(task, place, place->host.slots + its->taken_slots);
+            set_slots(task, place, place->host.slots + its->taken_slots, 0);
         if (task_host(task, place)->standing == STANDING_DRAINED)
             host_changes_want(task, &place->host);
     }
@@ -192,7 +194,8 @@ static bool accuse(struct health *health, const char *host, enum evidence_kind k
     const struct suspect *suspect = add(health, place, kind, facts, text);
     uint32_t i = suspect ? (uint32_t)(suspect - health->blame.suspects) : 0;
     if (suspect && !suspect->is_quarantined &&
-        blame_convicts(&health->blame, suspect, health->task->places->count) && enforce(health, i))
+        blame_convicts(&health->blame, suspect, health->task->places->count) &&
+        enforce(health, i, (int32_t)event_number(facts, "pid")))
         announce(health, i);
     settle(health);
     return suspect && suspect->is_quarantined;
@@ -296,7 +299,7 @@ static void inherit(struct health *health, json_t *entry, const struct place *an
                                 .count = (uint32_t)event_number(entry, "count")};
     if (json_is_true(json_object_get(entry, "quarantined")))
         task_say(health->task, "warning: %s; %s", health_record_describe(entry, line),
-                 enforce(health, (uint32_t)(suspect - health->blame.suspects))
+                 enforce(health, (uint32_t)(suspect - health->blame.suspects), 0)
                      ? "`onward undrain' uses it again"
                      : "it is used all the same, since too few workers would be left");
 }

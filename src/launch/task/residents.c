@@ -89,7 +89,7 @@ static json_t *list_environment(const struct task *task, uint32_t host)
     return list;
 }
 
-void residents_order(struct task *task, uint32_t host, uint32_t count)
+void residents_order(struct task *task, uint32_t host, uint32_t count, int32_t culprit_pid)
 {
     const struct command_settings *command = &task->settings->allotment->command;
     struct link *link = task->keepers.links[host];
@@ -98,8 +98,9 @@ void residents_order(struct task *task, uint32_t host, uint32_t count)
     json_t *arguments = json_array();
     for (uint32_t i = 0; i < command->program_count; i++)
         add(arguments, command->program[i]);
-    link_send(link, json_pack("{s:s, s:i, s:b, s:s, s:o, s:o, s:o*}", "order", "programs", "count",
-                              (int)count, "for_good", !task->supervisor.policy.is_resident,
-                              "address", link->token, "arguments", arguments, "environment",
-                              list_environment(task, host), "directory", encode_directory()));
+    link_send(link, json_pack("{s:s, s:i, s:i, s:b, s:s, s:o, s:o, s:o*}", "order", "programs",
+                              "count", (int)count, "culprit", culprit_pid, "for_good",
+                              !task->supervisor.policy.is_resident, "address", link->token,
+                              "arguments", arguments, "environment", list_environment(task, host),
+                              "directory", encode_directory()));
 }

@@ -9,7 +9,8 @@
  * program's place, and exports the variables that relays need. */
 void residents_prepare(struct task *task, struct command_settings *command);
 
-/* Tells a host's keeper to run so many programs. */
-void residents_order(struct task *task, uint32_t host, uint32_t count);
+/* Tells a host's keeper to run so many programs. If it has more, the program with `culprit_pid`
+ * goes first; 0 names none. */
+void residents_order(struct task *task, uint32_t host, uint32_t count, int32_t culprit_pid);
 
 #endif

@@ -7,22 +7,30 @@ tuned:   one process always rounds otherwise, as after it has chosen another ker
 random:  each backward pass is far from the one before.
 wrong:   from step WRONG_STEP on, one process computes gradients that are far too large.
 """
+import functools
+import os
 import random
 
 import torch
 from torch import nn
 
 import onward
-from common import has, is_first, report, whole
+from common import NOTES, has, report, whole
 
 STEPS, WRONG_STEP = 12, 5
-chance, is_odd = random.SystemRandom(), is_first("odd")
+chance = random.SystemRandom()
+
+
+@functools.cache
+def is_odd():
+    """Whether this is the oldest program. A keeper that knew no culprit would end the newest."""
+    return os.getpid() == min(map(int, (NOTES / "starts").read_text().split()))
 
 
 def disturb(gradient):
     spread = 1e-3 * has("varying") + has("random")
-    factor = 1 + spread * chance.random() + 1e-3 * (is_odd and has("tuned"))
-    return gradient * factor * (2 if is_odd and has("wrong") and task.step >= WRONG_STEP else 1)
+    factor = 1 + spread * chance.random() + 1e-3 * (is_odd() and has("tuned"))
+    return gradient * factor * (2 if is_odd() and has("wrong") and task.step >= WRONG_STEP else 1)
 
 
 task = onward.Task(parts=6, seed=0)
@@ -40,4 +48,4 @@ for batch in task.steps(torch.randn(STEPS, 12, 16).unbind()):
         loss.backward()
     optimizer.step()
     optimizer.zero_grad()
-report(model, is_odd=int(is_odd), norm=sum(float(whole(each).norm()) for each in model.parameters()))
+report(model, is_odd=int(is_odd()), norm=sum(float(whole(each).norm()) for each in model.parameters()))
