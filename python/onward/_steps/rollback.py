@@ -112,6 +112,9 @@ class Rollback:
                     runtime.give_up(f"a worker was outvoted, and the task was not taken back: {error}")
             return []
 
+        # The quarantine of its GPU ends an outvoted worker at once. This round waits for its evidence and
+        # for that loss, which an mpirun that is ended meanwhile would not record.
+        runtime.sum_over_workers(1, list)
         runtime.sum_over_workers(1, ask)
 
     def take(self) -> memoryview:
