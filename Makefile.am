@@ -283,9 +283,10 @@ sanitize_mpi_tests = \
 SANITIZE_CC = $(CC)
 check-sanitize: sanitized = $(sanitize_tests) $(sanitize_mpi_tests)
 check-sanitize-mpi: sanitized = $(sanitize_mpi_tests)
+# configure writes libtool last, so only that file shows that it was not interrupted.
 check-sanitize check-sanitize-mpi:
 	$(MKDIR_P) sanitize
-	test -f sanitize/Makefile || (cd sanitize && $(abs_srcdir)/configure --quiet \
+	test -x sanitize/libtool || (cd sanitize && $(abs_srcdir)/configure --quiet \
 		--enable-sanitizers --enable-werror CFLAGS='-g1 -O1' CC='$(SANITIZE_CC)' MPICC='$(MPICC)' MPIRUN='$(MPIRUN)')
 	cd sanitize && $(MAKE) check TESTS='$(sanitized)'
 
