@@ -10,6 +10,7 @@ mpi_tests += \
 	tests/mpi/library/orbits.mpi \
 	tests/mpi/library/plain.mpi \
 	tests/mpi/library/released.mpi \
+	tests/mpi/library/released_loops.mpi \
 	tests/mpi/library/released_trainings.mpi \
 	tests/mpi/library/scalapack.mpi \
 	tests/mpi/library/workers.mpi

@@ -20,6 +20,7 @@ ridge_check_SOURCES = tests/mpi/programs/ridge_check.c
 # Programs of earlier releases, which tests/mpi/library/released.mpi compiles with the header of then.
 dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c \
 	tests/data/released/1/power.h tests/data/released/1/stencil.c \
+	tests/data/released/2/onward.h tests/data/released/2/stencil.c \
 	tests/data/released/3/onward.h tests/data/released/3/onward_keep.h \
 	tests/data/released/3/power.c tests/data/released/3/power.h \
 	tests/data/released/4/onward.h tests/data/released/4/onward_keep.h \
