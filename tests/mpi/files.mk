@@ -36,6 +36,7 @@ EXTRA_DIST += \
 	tests/mpi/lib/python_resident.sh \
 	tests/mpi/lib/python_trainer.sh \
 	tests/mpi/lib/printed.sh \
+	tests/mpi/lib/released.sh \
 	tests/mpi/lib/ridge.sh \
 	tests/mpi/lib/ridge_data.sh \
 	tests/mpi/lib/run \

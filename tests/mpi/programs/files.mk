@@ -17,7 +17,7 @@ heat_SOURCES = tests/mpi/programs/heat.c
 ridge_check_CPPFLAGS = $(libtrain_la_CPPFLAGS) $(HDF5_CFLAGS)
 ridge_check_LDADD = libtrain.la libstore.la libcore.la libbase.la
 ridge_check_SOURCES = tests/mpi/programs/ridge_check.c
-# Programs of earlier releases, which tests/mpi/library/released.mpi compiles with the header of then.
+# Programs of earlier releases, which tests/mpi/lib/released.sh compiles with their release's headers.
 dist_noinst_DATA = tests/data/released/1/onward.h tests/data/released/1/power.c \
 	tests/data/released/1/power.h tests/data/released/1/stencil.c \
 	tests/data/released/2/onward.h tests/data/released/2/stencil.c \

@@ -1,0 +1,16 @@
+# shellcheck shell=sh
+# released.sh - for scenarios that use tests/data/released. Source it after lib.sh, and before the scenario changes its folder.
+releases=$(cd "$srcdir/tests/data/released" && pwd)
+libraries=$(cd "$builddir" && pwd)/.libs
+
+enter_release() { # NUMBER: moves into a copy of that release's folder, in which its stored tasks can be resumed
+    cp -r "$releases/$1" "$work/$1"
+    cd "$work/$1" || exit 1
+    chmod -R u+w .
+    grep -rIl '@HERE@' . | xargs sed -i "s#@HERE@#$work/$1#g"
+}
+compile_released() { # PROGRAM [LIBRARY]: compiles PROGRAM.c with that release's headers, and links it with this build
+    # shellcheck disable=SC2046
+    ${CC:-cc} -std=gnu11 -I. "$1.c" -o "$1" -L"$libraries" -Wl,-rpath,"$libraries" ${2:+"-l$2"} -lonward \
+        $(pkg-config --cflags --libs ompi-c) -lm 2>"$work/$1.log" || fail "$PWD/$1.c does not compile"
+}
