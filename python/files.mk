@@ -54,17 +54,22 @@ python_files = \
 	python/onward/_script/loaders.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \
+	python/onward/_script/omissions.py \
 	python/onward/_script/output.py \
 	python/onward/_script/place.py \
 	python/onward/_script/preload.py \
+	python/onward/_script/restoring.py \
 	python/onward/_script/rewriting.py \
+	python/onward/_script/saving.py \
 	python/onward/_script/signals.py \
 	python/onward/_script/snapshot.py \
 	python/onward/_script/start.py \
 	python/onward/_script/state.py \
+	python/onward/_script/steps.py \
 	python/onward/_script/trackers.py \
 	python/onward/_script/training.py \
 	python/onward/_script/transfer.py \
+	python/onward/_script/updates.py \
 	python/onward/_site/onward_script.py \
 	python/onward/_site/sitecustomize.py \
 	python/onward/_state/__init__.py \
@@ -130,8 +135,10 @@ python_files = \
 	python/onward/_variables/fields.py \
 	python/onward/_variables/layers.py \
 	python/onward/_variables/memory.py \
+	python/onward/_variables/open_files.py \
 	python/onward/_variables/ownership.py \
 	python/onward/_variables/restore.py \
+	python/onward/_variables/rows.py \
 	python/onward/_variables/rules.py \
 	python/onward/_variables/sight.py \
 	python/onward/_variables/watch.py \

@@ -26,10 +26,7 @@ _addresses = (f"onward-test/{os.getpid()}/{number}" for number in itertools.coun
 builtins.__onward_on__ = bool
 rewriting.install()
 
-# Rewriting all shapes takes longer than running one, so the forks share that, too.
 rewriting.compile_followed = functools.lru_cache(None)(rewriting.compile_followed)
-with open(SHAPES, "rb") as _file:
-    rewriting.compile_followed(_file.read(), SHAPES)
 
 
 def pytest_unconfigure():
@@ -60,10 +57,17 @@ def _fork(folder, variables, work):
 
 
 class Task:
-    """One shape of shapes.py. `snapshots` has what the script has saved, by the step."""
+    """One shape of shapes.py, or of another file as in "shapes_files.name".
+
+    `snapshots` has what the script has saved, by the step.
+    """
 
     def __init__(self, folder, shape):
-        self.shape, self.snapshots, self._starts = shape, {}, 0
+        module, _, self.shape = shape.rpartition(".")
+        self.script = os.path.join(os.path.dirname(SHAPES), f"{module or 'shapes'}.py")
+        self.snapshots, self._starts = {}, 0
+        with open(self.script, "rb") as file:  # Rewriting takes longer than a run, so the forks share it.
+            rewriting.compile_followed(file.read(), self.script)
         self.plain, self.work, self.run = (folder / name for name in ("plain", "work", "run"))
         for each in (self.plain, self.work, self.run / "logs", self.run / "ckpt"):
             each.mkdir(parents=True)
@@ -79,8 +83,8 @@ class Task:
 
     def run_plain(self, **variables):
         def work():
-            sys.argv = [SHAPES, self.shape]
-            runpy.run_path(SHAPES, run_name="__main__")
+            sys.argv = [self.script, self.shape]
+            runpy.run_path(self.script, run_name="__main__")
 
         assert os.waitpid(_fork(self.plain, variables, work), 0)[1] == 0, self.text("plain.err")
         return self._result(self.plain)
@@ -90,7 +94,7 @@ class Task:
         def work():
             files.watch_writers()
             sys.modules["__main__"] = type(sys)("__main__")
-            entry._run_rank(address, str(self.run), [SHAPES, self.shape])
+            entry._run_rank(address, str(self.run), [self.script, self.shape])
 
         address, memory = next(_addresses), os.memfd_create("snapshot")
         os.write(memory, self.snapshots.get(step, b""))

@@ -703,10 +703,14 @@ def describe(value):
     )
 
 
-if __name__ == "__main__":
+def main(shapes):
     torch.manual_seed(0)
     random.seed(0)
     numpy.random.seed(0)
-    result = {"value": describe(globals()[sys.argv[1]]()), "ticks": counts.ticks, "items": counts.items}
+    result = {"value": describe(shapes[sys.argv[1]]()), "ticks": counts.ticks, "items": counts.items}
     with open(f"{os.getcwd()}.result", "w") as result_file:
         json.dump(result, result_file)
+
+
+if __name__ == "__main__":
+    main(globals())

@@ -145,5 +145,5 @@ def test_traceback_shows_the_script_alone(task):
     made = task("raising")
     assert made.start().status != 0
     lines = made.text("work.err").splitlines()
-    assert ["shapes.py" in each for each in lines if each.startswith("  File")] == [True, True]
+    assert ["shapes.py" in each for each in lines if each.startswith("  File")] == [True, True, True]
     assert "    print(1 / (2 - step))" in lines and lines[-1].startswith("ZeroDivisionError")

@@ -51,6 +51,9 @@ class Member:
     def say(self, kind: int, text: str) -> None:
         self.send(kind, data=text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode())
 
+    def name_unsaved(self, text: str) -> None:
+        self.say(WARNING, text)
+
     def _await_answer(self, step: int, limit_s: float) -> Optional[Tuple[int, bool]]:
         end_s = time.monotonic() + limit_s
         while self._socket.fileno() >= 0 and self._poll.poll(max(0.0, end_s - time.monotonic()) * 1000):

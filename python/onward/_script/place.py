@@ -102,11 +102,10 @@ class Place:
         if saved:
             self.stack[0].goal, self.stack[0].exits = self._goals[0], self._goals[0]["exits"]
 
-    def attach(
-        self, listener: Listener, follow: Callable[[Loop, Any], None], counted: Callable[[Any], Any]
-    ) -> None:
+    def attach(self, steps: Any, saver: Any, restorer: Any, iterators: Any) -> None:
         """No loop can train before PyTorch is imported, which the listener needs."""
-        self._listener, self._follow, self.counted = listener, follow, counted
+        self._listener, self._saver, self._restorer = steps, saver, restorer
+        self._follow, self.counted = iterators.follow, iterators.counted
 
     @property
     def is_on_the_way(self) -> bool:
@@ -182,7 +181,7 @@ class Place:
             return self._steer(loop, is_step and not loop.is_doubted)
         if loop.has_inner_steps:
             turn_s, loop.top_s = time.monotonic() - loop.top_s, time.monotonic()
-            loop.top_copy = self._listener.copy_lightly(turn_s)
+            loop.top_copy = self._saver.copy_lightly(turn_s)
         if is_step and not loop.is_doubted:
             self._note_step(loop)
             self._listener.end_step(all(map(self._can_reach, self.stack[1:-1])))
@@ -233,14 +232,18 @@ class Place:
     def _end_training(self, loop: Loop, parent: Loop) -> None:
         if self._goals:
             if loop.goal:
-                self._listener.lose_way(f"the loop {loop.site} ends after {loop.turn} turns, and the saved "
+                self._restorer.lose_way(f"the loop {loop.site} ends after {loop.turn} turns, and the saved "
                                         f"state is from its turn {loop.goal['turn']}")
             copy = parent.goal["exits"].get(loop.key) if parent.goal else None
             if copy:
-                self._listener.load_lightly(copy)
+                self._restorer.load_lightly(copy)
             return
+        if parent is self.stack[0]:
+            self._listener.end_training()
+        else:
+            self._listener.end_epoch()
         is_wanted = parent is self.stack[0] or loop.site in self._early_sites
-        parent.exits[loop.key] = self._listener.copy_lightly(None) if is_wanted else None
+        parent.exits[loop.key] = self._saver.copy_lightly(None) if is_wanted else None
         if len(parent.exits) > _MOST_EXITS:
             del parent.exits[next(iter(parent.exits))]
 
@@ -252,7 +255,7 @@ class Place:
             if loop.goal and loop.turn == loop.goal["turn"]:
                 continue
             if loop.goal and loop.turn > loop.goal["turn"]:
-                self._listener.lose_way(
+                self._restorer.lose_way(
                     f"the loop {loop.site} has passed its turn {loop.goal['turn']} without "
                     "entering the loop that the saved state is from"
                 )
@@ -274,12 +277,12 @@ class Place:
             return not loop.leaves
         self._counted_updates, loop.is_doubted = self._updates, False
         if loop.skips and loop.iterator is not None:
-            self._listener.skip(loop, None if goal is self._goals[-1] else goal["top_copy"])
+            self._restorer.skip(loop, None if goal is self._goals[-1] else goal["top_copy"])
         loop.skips, loop.turn, loop.top_copy = False, goal["turn"], goal["top_copy"]
         if goal is self._goals[-1]:
             self._arrive()
         elif loop.top_copy:
-            self._listener.load_lightly(loop.top_copy)
+            self._restorer.load_lightly(loop.top_copy)
         return True
 
     def _arrive(self) -> None:
@@ -291,4 +294,5 @@ class Place:
             loop.goal = None
         self._step_sites, self._early_sites = set(self._saved["step_sites"]), set(self._saved["early_sites"])
         self.updates_by_hand, self._goals = self._saved["updates_by_hand"], []
+        self._restorer.load()
         self._listener.arrive()

@@ -107,15 +107,21 @@ class Start:
             self.warn(f"PyTorch {torch.__version__} is too old, so no state is saved; expected 2.1 or later")
             return
         from .._torch import torch_private
-        from .training import Training
+        from . import training
         place.is_compiling = torch_private.find_is_compiling()
-        self.training = Training(self, self.place)
+        self.training = training.begin(self, self.place)
         after_import(torch_private.COMPILER, lambda dynamo: _hide_from_compiler(dynamo.eval_frame))
 
     def warn(self, text: str) -> None:
         if text not in self._said:
             self._said.add(text)
             self.member.say(member.WARNING, text)
+
+    def name_unsaved(self, text: str) -> None:
+        """Warns of something that a restart would miss."""
+        if text not in self._said:
+            self._said.add(text)
+            self.member.name_unsaved(text)
 
     def show_life(self) -> None:
         if place.is_on():

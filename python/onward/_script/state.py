@@ -13,6 +13,7 @@ from . import generators
 from .iterators import Iterators
 from .place import Loop
 
+FORMAT = 1  # of the manifest
 _HAS_LIVE_LOCALS = sys.version_info >= (3, 13)  # Before, f_locals is a copy that has to be written back.
 
 
@@ -31,9 +32,11 @@ def running_frames(innermost: Any, outermost: Any) -> List[Any]:
 
 
 class State:
-    def __init__(self, iterators: Iterators, outermost_frame: Callable[[], Any]) -> None:
+    def __init__(self, iterators: Iterators, outermost_frame: Callable[[], Any],
+                 tracker_counts: Dict[str, int]) -> None:
         self.baseline: Optional[Baseline] = None
         self._iterators, self._outermost_frame = iterators, outermost_frame
+        self._tracker_counts = tracker_counts
 
     def _functions(self, loop: Loop) -> Dict[str, Any]:
         """A module's variables are its globals, which the baseline finds by itself."""
@@ -53,18 +56,19 @@ class State:
     def walk(self, loop: Loop) -> Baseline:
         return Baseline(self._scopes(loop), Sight())
 
-    def copy(self, loop: Loop, is_light: bool, counts: Dict[str, Any]) -> Tuple[Copy, Capture]:
+    def copy(self, loop: Loop, is_light: bool) -> Tuple[Copy, Capture]:
         assert self.baseline
-        capture = Capture(self.baseline, self._iterators.describe, is_light)
+        capture = Capture(self.baseline, self._iterators.describe, is_light, self._functions(loop))
+        counts = {"step": self._iterators.step, "trackers": self._tracker_counts}
         extra = {"generators": generators.read(generators.everywhere()), "counts": counts,
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "pulls": self._iterators.describe_record(loop.pulls.records[0]) if loop.pulls else None}
         return Copy(capture.run(self._scopes(loop), extra), capture.blobs), capture
 
-    def open(self, copy: Copy) -> Tuple[Restore, Dict[str, Any]]:
+    def open(self, loop: Loop, copy: Copy) -> Tuple[Restore, Dict[str, Any]]:
         """Returns the means to load a copy, and what it has beside the variables."""
         assert self.baseline
-        restore = Restore(self.baseline, copy.tree, copy.blobs.__getitem__)
+        restore = Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
         return restore, restore.value(copy.tree["extra"])
 
     def _load_variables(self, loop: Loop, restore: Restore) -> None:
@@ -78,10 +82,10 @@ class State:
                 ctypes.pythonapi.PyFrame_LocalsToFast(ctypes.py_object(frame), 0)
         self._scopes(loop)
 
-    def load(self, loop: Loop, copy: Copy) -> Tuple[Restore, Dict[str, Any]]:
+    def load(self, loop: Loop, copy: Copy) -> Restore:
         """Iterators that go on are advanced before the load, as that changes variables. Others are made again
         from the loaded variables, which are then loaded once more."""
-        iterators, (restore, extra) = self._iterators, self.open(copy)
+        iterators, (restore, extra) = self._iterators, self.open(loop, copy)
         to_make = []
         for number, node in enumerate(copy.tree["iterators"]):
             saved = restore.value(node["place"])
@@ -106,4 +110,6 @@ class State:
         while iterators.pending:
             iterators.pending.pop(0)()
         generators.write(generators.everywhere(), extra["generators"])
-        return restore, extra["counts"]
+        iterators.step = extra["counts"]["step"]
+        self._tracker_counts.update(extra["counts"]["trackers"])
+        return restore

@@ -29,7 +29,9 @@ _LIGHT_BYTES = 8 << 20
 class Capture:
     """`describe_iterator` returns the place of an iterator as plain data, or None if it is unknown."""
 
-    def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool) -> None:
+    def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool,
+                 frames: Optional[Dict[str, Any]] = None) -> None:
+        self.frames = frames or {}  # of the running functions, by the names of their scopes
         self.blobs: List[Any] = []  # tensors of bytes, which share the program's memory unless is_light
         self.uncopyable: Dict[str, str] = {}  # the class of each variable
         self.constants: Dict[int, Tuple[Entry, Any, str]] = {}  # unchanged storages, with bytes and checksum

@@ -43,7 +43,9 @@ def _make(kind: Any) -> Any:
 class Restore:
     """`blob` returns the bytes of a blob as a tensor."""
 
-    def __init__(self, baseline: Baseline, tree: Dict[str, Any], blob: Callable[[int], Any]) -> None:
+    def __init__(self, baseline: Baseline, tree: Dict[str, Any], blob: Callable[[int], Any],
+                 frames: Optional[Dict[str, Any]] = None) -> None:
+        self.frames = frames or {}  # of the running functions, by the names of their scopes
         self.iterators: Dict[int, Any] = {}  # The caller finds these, and brings them to their places.
         self.unmade: Set[str] = set()  # the classes of objects that this process lacks, and cannot make
         self._baseline, self._tree, self._blob = baseline, tree, blob

@@ -8,17 +8,18 @@ import enum
 import fractions
 import functools
 import io
-import os
 import pathlib
 import random
 import sys
 import types
 import weakref
-from typing import Any, Callable, Dict, NamedTuple, Optional, TypeVar
+from typing import Any, Callable, Dict, TypeVar
 
 import torch
 
 from .._torch import torch_private
+from . import open_files
+from .rows import Calls, Value
 
 SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
 Result = TypeVar("Result")
@@ -34,19 +35,6 @@ class Kind(enum.Enum):
     ITERATOR = "brought to its place by taking items"
     ALONE = "belongs to the process, and is never copied"
     OPAQUE = "may hold state that onward cannot reach"
-
-
-class Value(NamedTuple):
-    """`split` gives simpler values, and `join` takes the class and those."""
-    split: Callable[[Any], Any]
-    join: Callable[[Any, Any], Any]
-
-
-class Calls(NamedTuple):
-    """`make` creates an object for `put`, from the class and the state. None: the object must exist."""
-    get: Callable[[Any], Any]
-    put: Callable[[Any, Any], Any]
-    make: Optional[Callable[[Any, Any], Any]] = None
 
 
 def _split_bytes(data: Any) -> str:
@@ -68,29 +56,6 @@ def _put_buffer(buffer: Any, state: Any) -> None:
     buffer.truncate()
     buffer.write(state[0])
     buffer.seek(state[1])
-
-
-def _get_file(file: Any) -> Any:
-    """A file that is read by next() cannot tell its position, and counts as an iterator."""
-    if file.closed or not isinstance(getattr(file, "name", 0), (str, os.PathLike)):
-        return None
-    try:
-        position = None if file.writable() else file.tell()
-    except OSError:
-        position = None
-    return os.fspath(file.name), getattr(file, "mode", "r"), getattr(file, "encoding", None), position
-
-
-def _put_file(file: Any, state: Any) -> None:
-    if state and state[3] is not None and not file.closed:
-        file.seek(state[3])
-
-
-def _make_file(_: Any, state: Any) -> Any:
-    if not state:
-        raise LookupError("a closed file")
-    mode = state[1].replace("w", "a").replace("x", "a")
-    return open(state[0], mode, encoding=state[2])
 
 
 def _make_generator(kind: Any, state: Any) -> Any:
@@ -139,8 +104,7 @@ CALLS: Dict[Any, Calls] = {
     **dict.fromkeys((io.StringIO, io.BytesIO), Calls(
         lambda buffer: None if buffer.closed else (buffer.getvalue(), buffer.tell()),
         _put_buffer, lambda kind, _: kind())),
-    **dict.fromkeys((io.TextIOWrapper, io.BufferedReader, io.BufferedWriter, io.BufferedRandom, io.FileIO),
-                    Calls(_get_file, _put_file, _make_file)),
+    **open_files.ROWS,
 }
 
 # Objects of these packages and modules are handles, caches or constants of one process.

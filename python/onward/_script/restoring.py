@@ -1,0 +1,70 @@
+"""Loads the copies of a snapshot, as a new start comes to their places."""
+import contextlib
+from typing import Any, Dict, Iterator
+
+from .._variables.restore import Mismatch
+from . import files, model
+from .iterators import Iterators
+from .place import Loop, Place
+from .snapshot import FIRST_DATA
+from .state import Copy, State
+from .transfer import Transfer
+
+
+class Restorer:
+    def __init__(self, start: Any, where: Place, state: State, transfer: Transfer, iterators: Iterators) -> None:
+        self._start, self._place, self._state, self._transfer = start, where, state, transfer
+        self._iterators = iterators
+
+    def lose_way(self, text: str) -> None:
+        self._start.differ(
+            f"rank {self._start.rank} cannot come back to step {self._start.member.restored_step}: {text}"
+        )
+
+    @contextlib.contextmanager
+    def _finding_way(self) -> Iterator[None]:
+        try:
+            yield
+        except Mismatch as error:
+            self.lose_way(str(error))
+
+    def _unpack(self, packed: Dict[str, Any]) -> Copy:
+        return Copy(packed["tree"], [self._transfer.blob(packed["first"] + index).clone()
+                                     for index in range(packed["count"])])
+
+    def _full_copy(self) -> Copy:
+        return Copy(
+            self._start.manifest["state"],
+            [self._transfer.blob(index) for index in range(len(self._start.snapshot.table) - FIRST_DATA)],
+        )
+
+    def skip(self, loop: Loop, copy: Any) -> None:
+        assert loop.goal
+        pulls = self._state.open(loop, self._unpack(copy) if copy else self._full_copy())[1]["pulls"]
+        with self._finding_way():
+            self._iterators.skip(loop, pulls, loop.goal["turn"])
+
+    def load_lightly(self, copy: Any) -> None:
+        with self._finding_way():
+            self._state.load(self._place.stack[-1], self._unpack(copy))
+
+    def load(self) -> None:
+        for loop in self._place.stack:  # The next snapshot overwrites the memory that these copies are in.
+            loop.top_copy = loop.top_copy and self._unpack(loop.top_copy)
+            loop.exits = {key: copy and self._unpack(copy) for key, copy in loop.exits.items()}
+        files.arrive()
+        with self._finding_way():
+            restore = self._state.load(self._place.stack[-1], self._full_copy())
+            for path, checksum in restore.other_constants().items():
+                data = model.read_frozen(self._start.run, checksum)
+                if data is None:
+                    self._start.warn(f"{restore.name(path)[-120:]} has other values than in the first start, "
+                                     "although the training has not changed it")
+                else:
+                    restore.load_memory(path, data)
+            for kind in sorted(restore.unmade):
+                self._start.warn(f"the saved state has a {kind}, and onward cannot make one: the script goes "
+                                 "on without it. onward.keep() in the script saves it by calls")
+        for text in files.warnings():
+            self._start.name_unsaved(text)
+        self._iterators.loaders.stand_ins = None
