@@ -9,7 +9,7 @@ import hashlib
 import pickle
 import sys
 import weakref
-from typing import Any, Deque, Dict, List, Optional, Tuple
+from typing import Any, Container, Deque, Dict, List, Optional, Tuple
 
 import torch
 
@@ -108,9 +108,12 @@ class Entry:
 
 
 class Baseline:
-    """`scopes` are the variables of the running functions, by a name that another process would give too."""
+    """`scopes` are the variables of the running functions, by a name that another process would give too.
 
-    def __init__(self, scopes: Dict[str, Dict[str, Any]], sight: Sight) -> None:
+    With `has_modules` the globals of the user's own modules are roots, too.
+    """
+
+    def __init__(self, scopes: Dict[str, Dict[str, Any]], sight: Sight, has_modules: bool = True) -> None:
         self.entries: List[Entry] = []
         self.by_id: Dict[int, Entry] = {}
         self.checksums: Dict[int, Optional[str]] = {}  # of storages; None once one has changed
@@ -119,7 +122,7 @@ class Baseline:
         self._queues: Tuple[Deque[Entry], Deque[Entry]] = (collections.deque(), collections.deque())
         for name, variables in scopes.items():
             self._add_scope(name, variables)
-        for name, module in own_modules(is_fresh=True).items():
+        for name, module in own_modules(is_fresh=True).items() if has_modules else ():
             if id(module) not in self.by_id:
                 self.roots[name] = self._add(None, (FIELD, name), module)
         self._walk()
@@ -167,6 +170,8 @@ class Baseline:
         if how != FIELD and is_flat(held):
             return Contents(keys, None, held)
         ids, in_data = list(map(id, held)), how != FIELD and len(held) > LONG
+        if in_data and self.sight.has_constant_items:
+            return Contents(keys, ids, held)
         for index, value in enumerate(held):
             kind = type(value)
             if kind in SCALARS or kind_of(kind) is Kind.VALUE or kind is tuple and is_flat(value):
@@ -207,9 +212,11 @@ class Baseline:
         entry = self.by_id.get(id(value))
         return entry if entry and entry.get() is value else None
 
-    def is_ignored(self, entry: Optional[Entry]) -> bool:
+    def is_ignored(self, entry: Optional[Entry], left_out: Container[int] = ()) -> bool:
         """The sight may have left out an object since the baseline was taken."""
-        while entry and not (entry.identity in self.sight.ignored and entry.get() is not ABSENT):
+        ignored = self.sight.ignored
+        while entry and not ((entry.identity in ignored or entry.identity in left_out)
+                             and entry.get() is not ABSENT):
             entry = entry.parent
         return entry is not None
 

@@ -15,7 +15,7 @@ A *light* capture leaves out models, optimizers and large data. It suffices to s
 """
 import collections
 from types import MethodType
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Collection, Dict, List, Optional, Tuple
 
 from . import fields, memory, rules
 from .baseline import LONG, SMALL_BYTES, Baseline, Contents, Entry, describe_opaque, has_members, is_heavy
@@ -27,17 +27,20 @@ _LIGHT_BYTES = 8 << 20
 
 
 class Capture:
-    """`describe_iterator` returns the place of an iterator as plain data, or None if it is unknown."""
+    """`describe_iterator` returns the place of an iterator as plain data, or None if it is unknown.
+
+    `left_out` has the ids of objects that this capture ignores. A restore leaves them as it finds them.
+    """
 
     def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool,
-                 frames: Optional[Dict[str, Any]] = None) -> None:
+                 frames: Optional[Dict[str, Any]] = None, left_out: Collection[int] = ()) -> None:
         self.frames = frames or {}  # of the running functions, by the names of their scopes
         self.blobs: List[Any] = []  # tensors of bytes, which share the program's memory unless is_light
         self.uncopyable: Dict[str, str] = {}  # the class of each variable
         self.constants: Dict[int, Tuple[Entry, Any, str]] = {}  # unchanged storages, with bytes and checksum
         self.storages: Dict[int, Any] = {}  # the node of each storage that was seen
         self._baseline, self._sight, self._describe_iterator = baseline, baseline.sight, describe_iterator
-        self._is_light, self._light_bytes = is_light, 0
+        self._is_light, self._light_bytes, self._left_out = is_light, 0, left_out
         self._occupied: List[Entry] = []
         self._paths: List[Any] = []
         self._path_numbers: Dict[int, int] = {}
@@ -53,8 +56,8 @@ class Capture:
         self._occupied = baseline.occupied()
         entries = [each for each in self._occupied
                    if each.kind is not Kind.ALONE and not (self._is_light and each.is_heavy)]
-        if self._sight.ignored:
-            entries = [each for each in entries if not baseline.is_ignored(each)]
+        if self._sight.ignored or self._left_out:
+            entries = [each for each in entries if not baseline.is_ignored(each, self._left_out)]
         memories = [found for each in entries if each.kind in (Kind.TENSOR, Kind.ARRAY)
                     if (found := self._memory(each))]
         changes = [[self.path(each), changed] for each in entries if (changed := self._changes(each))]
@@ -67,6 +70,7 @@ class Capture:
             "extra": self.node(extra),
             "constants": constants,
             "iterators": self._iterators,
+            "left_out": [self.path(baseline.by_id[each]) for each in self._left_out if each in baseline.by_id],
             "paths": self._paths,
             "objects": self._objects,
             "is_light": self._is_light,
@@ -180,6 +184,8 @@ class Capture:
         if items is None and not isinstance(value, (set, frozenset)):
             return None
         is_map = isinstance(value, dict)
+        if before and not is_map and self._sight.has_constant_items and len(before.held) > LONG:
+            return self._slots(items, before)
         if items is not None and not is_map and is_flat(items):
             return ["flat", list(items), getattr(value, "maxlen", None) if type(value) is not list else None]
         if self._is_light and len(value) > LONG:
@@ -200,6 +206,13 @@ class Capture:
             pair = [self.node(key) if index is None or is_name(key) else ["place", index]]
             pairs.append(pair if is_same else [*pair, self.node(each)])
         return ["map", pairs]
+
+    def _slots(self, items: Any, before: Contents) -> Any:
+        """An item that has only moved is named by its old place."""
+        places = dict(zip(before.ids or (), range(len(before.held))))
+        return ["slots", len(items), [
+            [index, ["place", places[id(each)]] if id(each) in places else self.node(each)]
+            for index, each in enumerate(items) if index >= len(before.held) or not before.holds(index, each)]]
 
     def _name(self, value: Any) -> None:
         entry, field = self._where
@@ -244,6 +257,8 @@ class Capture:
             return ["base", self.path(entry)]
         if id(value) in self._seen:
             return self._seen[id(value)][0]
+        if id(value) in self._left_out:
+            return KEEP
         how = self._sight.kind(value, True)
         if how is Kind.VALUE:
             return ["value", name_class(kind), self.node(rules.value_row(kind).split(value))]

@@ -112,13 +112,14 @@ class Restore:
         self._claimed.clear()
         changes = {id(self._entries[path]): found for path, found in self._tree["changes"]}
         occupied = set(map(id, self._baseline.occupied()))
+        left_out = {id(self.base(path)) for path in self._tree.get("left_out", ())}
         for entry in self._baseline.entries:
             if id(entry) not in occupied and id(entry) not in changes:
                 continue
             found = changes.get(id(entry))
             value = entry.get()
             is_covered = found or not self._tree["is_light"] or goes_back and not entry.is_heavy
-            if value is ABSENT or not is_covered or self._baseline.is_ignored(entry):
+            if value is ABSENT or not is_covered or self._baseline.is_ignored(entry, left_out):
                 continue
             if found and "state" in found and entry.kind is Kind.CALLS:
                 rules.calls_row(type(value)).put(value, self.value(found["state"]))
@@ -194,6 +195,12 @@ class Restore:
             members = [self.value(each) for each in node[1]]
             if not any(each is ABSENT for each in members):
                 fields.fill(container, members)
+        elif node[0] == "slots":
+            old = list(before.held if before else ())
+            items = (old + [None] * node[1])[:node[1]]
+            for index, each in node[2]:
+                items[index] = old[each[1]] if type(each) is list and each[0] == "place" else self.value(each)
+            fields.fill(container, items)
         elif node[0] != "map":
             fields.fill(container, self._item_values(donor, node))
         else:

@@ -29,6 +29,8 @@ def undisturbed() -> Iterator[None]:
 
 class Sight:
     """Sees all that the script has not given to onward.ignore()."""
+    # True: the items of a long container are constants, so a baseline notes only which item is where.
+    has_constant_items = False
 
     def __init__(self) -> None:
         self.ignored: Container[int] = choices.ignored  # ids
