@@ -124,7 +124,7 @@ class Task:
         return outcome
 
     def _serve(self, connection, memory, saves):
-        outcome = types.SimpleNamespace(steps=[], warnings=[], difference=None, restart=None)
+        outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None)
         for data in iter(lambda: connection.recv(4096), b""):
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
@@ -137,6 +137,7 @@ class Task:
                 (self.run / "ckpt" / f"step-{step:08}.h5").touch()  # Otherwise old files are not kept.
             elif kind == member.WARNING:
                 outcome.warnings.append(text)
+                outcome.unsaved += [text] * code
             elif kind in (member.DIFFERS, member.RESTART):
                 setattr(outcome, "difference" if kind == member.DIFFERS else "restart", text)
                 break

@@ -12,7 +12,7 @@ from .._runtime.wire import HEAD
 _VERSION = 1
 WELCOME, GO, SAVE = 1, 2, 3
 ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS = range(16, 25)
-_TEXT_BYTES = 255
+_TEXT_BYTES = 960
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.
 _ANSWER_S = 10.0
@@ -48,11 +48,13 @@ class Member:
         except OSError:
             self.close()
 
-    def say(self, kind: int, text: str) -> None:
-        self.send(kind, data=text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode())
+    def say(self, kind: int, text: str, code: int = 0) -> None:
+        data = text.encode(errors="replace")[:_TEXT_BYTES].decode(errors="ignore").encode()
+        self.send(kind, code=code, data=data)
 
     def name_unsaved(self, text: str) -> None:
-        self.say(WARNING, text)
+        """Warns of something that a restart would miss. The task's status and last line repeat the text."""
+        self.say(WARNING, text, 1)
 
     def _await_answer(self, step: int, limit_s: float) -> Optional[Tuple[int, bool]]:
         end_s = time.monotonic() + limit_s

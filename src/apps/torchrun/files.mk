@@ -6,6 +6,8 @@ onward_torchrun_SOURCES = \
 	src/apps/torchrun/main.c \
 	src/apps/torchrun/member.c \
 	src/apps/torchrun/member.h \
+	src/apps/torchrun/news.c \
+	src/apps/torchrun/news.h \
 	src/apps/torchrun/placement.c \
 	src/apps/torchrun/placement.h \
 	src/apps/torchrun/protocol.h \

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "apps/gang/gang_address.h"
+#include "apps/torchrun/news.h"
 #include "apps/torchrun/placement.h"
 #include "apps/torchrun/protocol.h"
 #include "apps/torchrun/snapshot.h"
@@ -106,20 +107,12 @@ static bool check(struct member *member, int code)
     return !member->is_over;
 }
 
-/* The controller needs a moment to log the text. */
-static void say_last_words(struct member *member, const char *text)
-{
-    onward_warn(member->ow, text);
-    for (int64_t end_ns = clock_ns() + REST_AGAIN_NS; clock_ns() < end_ns; sleep_ns(IDLE_NS))
-        worker_poll(member->ow);
-}
-
 _Noreturn static void take_difference(struct member *member, const char *text)
 {
     struct onward *ow = member->ow;
     bool tries_again = retries_advance(ow->run.path, member->retries, ow->run.incarnation,
                                        member->restored_step, text);
-    say_last_words(member, text);
+    news_tell(ow, "warning", text);
     if (tries_again)
         start_again(member);
     say("the script does not come back to step %lld as it was there. All saved state is kept. "
@@ -243,7 +236,7 @@ static bool take_message(struct member *member)
         mark_place(ow, member->has_stepped ? BEAT_STEP : BEAT_FINAL);
         return false;
     case SCRIPT_WARNING:
-        onward_warn(ow, member->message.bytes);
+        news_tell(ow, member->message.head.code ? "unsaved" : "warning", member->message.bytes);
         return false;
     case SCRIPT_ARRIVED:
         member->has_arrived = true;
@@ -261,7 +254,7 @@ static bool take_message(struct member *member)
     case SCRIPT_DIFFERS:
         take_difference(member, member->message.bytes);
     case SCRIPT_RESTART:
-        say_last_words(member, member->message.bytes);
+        news_tell(ow, "restart", member->message.bytes);
         start_again(member);
     default:
         return true;

@@ -12,7 +12,7 @@
 /* With this the user accepts a restore that differs. */
 #define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED"
 
-enum { SCRIPT_VERSION = 1 };
+enum { SCRIPT_VERSION = 1, SCRIPT_TEXT_BYTES = 960 };
 
 enum script_message {
     /* From the member. */
@@ -26,7 +26,7 @@ enum script_message {
                             script can save and waits for the answer; the loss as a double */
     SCRIPT_SAVED,        /* a: the step; b: the nanoseconds that it took; code: 0 if it failed */
     SCRIPT_ALIVE,        /* A loop turns, although no step ends. */
-    SCRIPT_WARNING,      /* the text */
+    SCRIPT_WARNING,      /* the text; code: 1 if it names something that a restart would miss */
     SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
     SCRIPT_DIFFERS,      /* They have not; the text */
     SCRIPT_RESTART,      /* The script has to start again; the reason */

@@ -111,7 +111,8 @@ static void take_warning(struct report_events *events, const json_t *event, int6
 static void take_restart(struct report_events *events, const json_t *event, int64_t time_ms)
 {
     json_t *last = json_array_get(events->runs, json_array_size(events->runs) - 1);
-    events->is_planned_restart = !strcmp(event_text(last, "end"), "stopped");
+    events->is_planned_restart =
+        !strcmp(event_text(last, "end"), "stopped") || json_is_true(json_object_get(event, "own"));
     events->is_restart = true;
     events->restarts++;
     events->run = last;

@@ -10,6 +10,7 @@
 #include "apps/farm/journal/journal.h"
 #include "base/portable.h"
 #include "base/say.h"
+#include "base/words.h"
 #include "cli/base/json_output.h"
 #include "cli/start/follower.h"
 #include "cli/start/growing_job.h"
@@ -19,6 +20,9 @@
 #include "launch/task/notify.h"
 #include "store/rundir/health_record.h"
 #include "store/rundir/rundir_completion.h"
+#include "store/rundir/script_record.h"
+
+enum { SHOWN_UNSAVED = 4 };
 
 static const char *result_place(const struct rundir *rundir, char *path, size_t path_bytes)
 {
@@ -100,6 +104,19 @@ static void add_doubt(const struct rundir *rundir, char *text, size_t text_bytes
     fclose(file);
 }
 
+/* The same holds for what a restart of a script would miss. */
+static void add_unsaved(const struct rundir *rundir, char *text, size_t text_bytes)
+{
+    struct words words = {text, strlen(text), text_bytes};
+    json_t *texts = script_record_unsaved(rundir_path(rundir));
+    size_t count = json_array_size(texts);
+    for (size_t i = 0; i < count && i < SHOWN_UNSAVED; i++)
+        words_add(&words, "; warning: %s", json_string_value(json_array_get(texts, i)));
+    if (count > SHOWN_UNSAVED)
+        words_add(&words, "; `onward status' has %zu more", count - SHOWN_UNSAVED);
+    json_decref(texts);
+}
+
 static void tell_suspects(const struct rundir *rundir)
 {
     char line[HEALTH_LINE_BYTES];
@@ -113,7 +130,7 @@ int ending_report(const struct launch_options *options, struct supervise_result 
                   const struct rundir *rundir, const struct task_record *record)
 {
     const char *task = record->task;
-    char path[PATH_MAX + 16], text[2 * PROGRESS_LINE_BYTES + PATH_MAX];
+    char path[PATH_MAX + 16], text[(2 + 2 * SHOWN_UNSAVED) * PROGRESS_LINE_BYTES + PATH_MAX];
     const char *place = result_place(rundir, path, sizeof path);
     bool is_farm = !strcmp(record->program, "farm");
     bool is_resumable = result->exit_code == EXIT_RESUMABLE || result->exit_code == EXIT_TOO_FEW;
@@ -138,10 +155,11 @@ int ending_report(const struct launch_options *options, struct supervise_result 
                                .hosts_lost = result->hosts_lost};
     progress_end_line(&end, text, sizeof text);
     add_doubt(rundir, text, sizeof text);
+    add_unsaved(rundir, text, sizeof text);
     if (!options->quiet)
         tell_suspects(rundir);
     if (result->exit_code != 0) {
-        say("%s", text);
+        fprintf(stderr, "onward: %s\n", text); /* say() would cut the line short. */
         if (is_resumable)
             say("`onward resume %s' goes on with it", task);
         return result->exit_code;

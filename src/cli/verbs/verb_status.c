@@ -14,6 +14,7 @@
 #include "cli/verbs/verb.h"
 #include "cli/view/progress.h"
 #include "store/rundir/health_record.h"
+#include "store/rundir/script_record.h"
 
 enum { MAX_TASKS = 100000 };
 
@@ -125,6 +126,14 @@ static void print_suspects(const struct rundir *rundir)
     json_decref(suspects);
 }
 
+static void print_unsaved(const struct rundir *rundir)
+{
+    json_t *texts = script_record_unsaved(rundir_path(rundir));
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        row("unsaved", json_string_value(json_array_get(texts, i)));
+    json_decref(texts);
+}
+
 static int print_table(const struct rundir *rundir, const char *task,
                        const struct standing *standing)
 {
@@ -151,6 +160,7 @@ static int print_table(const struct rundir *rundir, const char *task,
         if (standing->owned)
             print_running(status);
         print_suspects(rundir);
+        print_unsaved(rundir);
         row("updated", status->time);
         if (status->text[0])
             row("text", status->text);
@@ -182,6 +192,7 @@ static json_t *standing_json(const struct rundir *rundir, const char *task,
     if (root && standing->has_status)
         add_status(root, &standing->status);
     json_object_set_new(root, "suspects", health_record_load(rundir_path(rundir)));
+    json_object_set_new(root, "unsaved", script_record_unsaved(rundir_path(rundir)));
     return root;
 }
 

@@ -127,6 +127,10 @@ static void describe_relaunch(const struct progress_events *events, const json_t
                               struct words *words)
 {
     long long hosts = event_number(event, "hosts");
+    if (json_is_true(json_object_get(event, "own"))) {
+        words_add(words, "%s", event_text(event, "cause"));
+        return;
+    }
     words_add(words, "%s %s %lld%s: starting again", event_text(event, "cause"),
               events->in_seconds ? "after" : "at step", event_number(event, "step"),
               events->in_seconds ? " s"

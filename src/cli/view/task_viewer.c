@@ -25,7 +25,7 @@ static void show_stacks(struct task_viewer *viewer, const json_t *groups)
 static void show_event(void *context, const json_t *event, bool in_seconds, double restart_s)
 {
     struct task_viewer *viewer = context;
-    char text[PROGRESS_LINE_BYTES];
+    char text[2 * PROGRESS_LINE_BYTES]; /* A script's warning also gives its remedy. */
     bool is_warning = !strcmp(event_text(event, "event"), "warning");
     viewer->events.in_seconds = in_seconds || viewer->counts_seconds;
     viewer->events.restart_s = restart_s;

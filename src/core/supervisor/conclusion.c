@@ -149,7 +149,7 @@ static enum task_ending find_refusal(struct supervisor *s)
 enum task_ending conclusion_of_restart(struct supervisor *s)
 {
     const struct aftermath *after = &s->run.aftermath;
-    s->next.is_planned = is_planned(s);
+    s->next.is_planned = is_planned(s) || after->is_wanted;
     s->next.is_free = s->next.is_planned || is_same_outage(s);
     s->policy.is_resident &= s->run.outcome != OUTCOME_NEEDS_MPI;
     if (s->next.is_free)

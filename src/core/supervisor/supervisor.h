@@ -147,6 +147,7 @@ struct aftermath {
     bool is_complete, is_poisoned;
     bool is_unrecorded;   /* see ENDING_UNRECORDED */
     bool is_bad_input;    /* The program refused its input, and would do so again. */
+    bool is_wanted;       /* onward has asked for the restart, and nothing has failed. */
     bool were_stuck;      /* No worker came back from its step. */
     bool has_crashes;     /* The program itself caused losses at the newest step. */
     bool is_stateless;    /* The program has nothing that a checkpoint could save. */

@@ -47,18 +47,19 @@ static void tell_relaunch(struct supervision *s)
     bool is_least =
         s->task.settings->allotment->command.restarts && !s->task.supervisor.next.is_planned;
     cause_describe_with_hosts(&s->cause, cause, sizeof cause, lost);
-    s->task.result->restarts++;
+    bool is_own = script_news_note_restart(&s->cause.script, &s->task);
+    s->task.result->restarts += !is_own;
     s->task.result->hosts_lost += (uint32_t)json_array_size(lost);
-    json_t *extra =
-        json_pack("{s:s, s:i, s:O, s:o*}", "cause", cause, "restarts", s->task.result->restarts,
-                  "hosts_lost", lost, "at_least", is_least ? json_true() : NULL);
+    json_t *extra = json_pack("{s:s, s:i, s:O, s:o*, s:o*}", "cause", cause, "restarts",
+                              s->task.result->restarts, "hosts_lost", lost, "at_least",
+                              is_least ? json_true() : NULL, "own", is_own ? json_true() : NULL);
     rundir_event(s->task.settings->rundir, "relaunch", s->task.watch.status.epoch,
                  s->task.starts.last_step, extra, NULL);
     notify_of_hosts(s, cause, lost);
     json_t *event =
-        json_pack("{s:s, s:I, s:I, s:b, s:s, s:I}", "event", "relaunch", "incarnation",
+        json_pack("{s:s, s:I, s:I, s:b, s:b, s:s, s:I}", "event", "relaunch", "incarnation",
                   (json_int_t)s->task.incarnation, "step", (json_int_t)s->task.starts.last_step,
-                  "at_least", is_least, "cause", cause, "hosts",
+                  "at_least", is_least, "own", is_own, "cause", cause, "hosts",
                   (json_int_t)(s->task.places->is_alone ? 0 : count_planned(s)));
     monitor_show_event(&s->monitor, event);
     json_decref(event);

@@ -15,6 +15,7 @@ void cause_begin(struct cause *cause)
     cause->lost_host[0] = cause->text[0] = cause->task->cut_off[0] = '\0';
     cause->is_bad_input = cause->had_lost_daemon = false;
     cause->has_named_hosts = true;
+    cause->script.wish = WISH_NONE;
 }
 
 void cause_note_lost_host(struct cause *cause, const struct place *place, bool was_silent)
@@ -85,6 +86,8 @@ static void describe(const struct cause *cause, enum outcome outcome, char *text
 {
     if (cause->yield->is_told || outcome == OUTCOME_OVERDUE)
         snprintf(text, text_bytes, "%s", cause->yield->cause);
+    else if (cause->script.wish != WISH_NONE)
+        snprintf(text, text_bytes, "%s", cause->script.reason);
     else if (outcome == OUTCOME_NEEDS_MPI)
         snprintf(text, text_bytes, "the program uses MPI itself, so it must run below mpirun");
     else if (outcome == OUTCOME_ENDED)
@@ -139,6 +142,8 @@ struct aftermath cause_weigh(struct cause *cause)
     if (task->settings->plain)
         step = plain_account(cause->monitor->plain, cause->monitor->timing.down_s,
                              has_lost_host(cause));
+    if (cause->lost_host[0]) /* The loss may have caused what the scripts saw. */
+        cause->script.wish = WISH_NONE;
     describe(cause, outcome, cause->text, sizeof cause->text);
     cause->is_bad_input = !monitor_has_opened(cause->monitor) &&
                           (mpirun_exited_with(cause->monitor->mpirun, EXIT_USAGE) ||
@@ -155,7 +160,9 @@ struct aftermath cause_weigh(struct cause *cause)
         .is_complete = task->watch.complete,
         .is_poisoned = *cause->monitor->losses.poison != '\0',
         .is_unrecorded = monitor_find_unrecorded_end(cause->monitor, text, sizeof text) >= 0,
-        .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final || has_aborted,
+        .is_bad_input = cause->is_bad_input || cause->monitor->plain->is_final || has_aborted ||
+                        cause->script.wish == WISH_END,
+        .is_wanted = cause->script.wish == WISH_RESTART,
         .were_stuck = cause->monitor->detector.is_stuck,
         .has_crashes = cause->monitor->losses.crashes > 0,
         .is_stateless = !task->supervisor.policy.is_resident && !status->interval.reason[0],
@@ -366,7 +373,10 @@ static void conclude(struct cause *cause, enum task_ending ending)
         fail(cause, cause->monitor->losses.poison, "it is not started again");
         break;
     case ENDING_HOPELESS:
-        fail(cause, cause->text, "it is not started again");
+        if (cause->script.wish == WISH_END)
+            end_result(task, 1, "failed", cause->text);
+        else
+            fail(cause, cause->text, "it is not started again");
         break;
     case ENDING_REPEATED:
         fail(cause, cause->text, "it did so in the start before, too, and is not started again");

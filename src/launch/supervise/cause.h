@@ -5,6 +5,7 @@
 
 #include "launch/supervise/monitor.h"
 #include "launch/supervise/requests.h"
+#include "launch/supervise/script_news.h"
 
 enum { CAUSE_BYTES = 1024 };
 
@@ -12,6 +13,7 @@ struct cause {
     struct task *task;
     struct monitor *monitor;
     const struct yield *yield;
+    struct script_news script;
     struct error disk_error; /* why the newest claim could not be written */
     char lost_host[192];     /* the reason for OUTCOME_HOST_LOST */
     char text[512];          /* the description of the outcome, once cause_weigh has run */

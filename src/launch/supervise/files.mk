@@ -18,6 +18,8 @@ liblaunch_la_SOURCES += \
 	src/launch/supervise/requests.h \
 	src/launch/supervise/rollback.c \
 	src/launch/supervise/rollback.h \
+	src/launch/supervise/script_news.c \
+	src/launch/supervise/script_news.h \
 	src/launch/supervise/signals.c \
 	src/launch/supervise/signals.h \
 	src/launch/supervise/supervise.c \

@@ -170,6 +170,7 @@ static void close_parts(struct supervision *s)
     request_queue_close(&s->task.requests);
     board_close(&s->task.board);
     health_close(&s->health);
+    script_news_close(&s->cause.script);
     signals_close(&s->signals);
     monitor_close(&s->monitor);
     plain_close(&s->plain);

@@ -1,0 +1,19 @@
+/* script_record.h - script.json, what the launcher keeps about the script of `onward torchrun`. */
+#ifndef STORE_SCRIPT_RECORD_H
+#define STORE_SCRIPT_RECORD_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+/* Returns a new array with the warnings about things that a restart would miss. */
+json_t *script_record_unsaved(const char *run);
+/* Appends such a warning, unless the record has it or is full. */
+int script_record_add_unsaved(const char *run, const char *text, struct error *error);
+
+/* The restarts that onward has made for its own purposes, and not after a failure. */
+int64_t script_record_own_restarts(const char *run);
+int script_record_add_own_restart(const char *run, struct error *error);
+
+#endif
