@@ -55,7 +55,7 @@ static void replace(char *path)
 
 void alias_apply(char *path)
 {
-    if (!files_are_repeated())
+    if (!files_are_repeated() || files.phase == FILES_DETACHED)
         replace(path);
 }
 

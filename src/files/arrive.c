@@ -6,13 +6,15 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/grow.h"
 #include "files/alias.h"
+#include "files/detach.h"
 #include "files/follow.h"
+#include "files/mappings.h"
 #include "files/undo.h"
+#include "files/written.h"
 
 /* A descriptor that the repeated setup has opened for writing. */
 struct opened {
@@ -161,38 +163,14 @@ static int move_descriptors(void)
     return code;
 }
 
-static void move_mapping(char *begin, size_t length, off_t offset, const char *path)
+static void move_mapping(struct mapping *mapping)
 {
-    struct stat status;
-    int fd = open(path, O_RDWR | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &status) != 0 ||
-        status.st_size + sysconf(_SC_PAGESIZE) <= offset + (off_t)length ||
-        mmap(begin, length, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, fd, offset) != begin)
-        files_warn(path, "is mapped into memory, and what the program writes there is lost");
-    if (fd >= 0)
-        close(fd);
-}
-
-static void move_mappings(void)
-{
-    char *line = NULL, *path, access[5];
-    size_t room = 0;
-    void *begin, *end;
-    unsigned long long offset;
-    FILE *maps = fopen("/proc/self/maps", "re");
-    while (maps && getline(&line, &room, maps) > 0) {
-        char real[PATH_MAX];
-        line[strcspn(line, "\n")] = '\0';
-        if (sscanf(line, "%p-%p %4s %llx", &begin, &end, access, &offset) != 4 ||
-            strcmp(access, "rw-s") != 0 || !(path = strchr(line, '/')) || !path_exists(path) ||
-            !path_join(real, path, "") || !path_rebase(real, files.scratch, ""))
-            continue;
-        alias_apply_all(real);
-        move_mapping(begin, (size_t)((char *)end - (char *)begin), (off_t)offset, real);
-    }
-    if (maps)
-        fclose(maps);
-    free(line);
+    if (!path_rebase(mapping->path, files.scratch, ""))
+        return;
+    alias_apply_all(mapping->path);
+    if (!mapping_move(mapping, mapping->path, true))
+        files_warn(mapping->path,
+                   "is mapped into memory, and what the program writes there is lost");
 }
 
 static int move_directory(void)
@@ -213,8 +191,9 @@ int arrive_now(void)
 {
     files.phase = FILES_FOLLOWING;
     alias_arrive();
+    written_forget();
     int code = move_descriptors();
-    move_mappings();
+    mappings_visit(move_mapping);
     entries_free(&record);
     return code == ONWARD_OK ? move_directory() : code;
 }
@@ -226,7 +205,11 @@ void arrive_catch_up(void)
     if (step != files.step)
         follow_forget_changes();
     files.step = step;
+    if (files.phase == FILES_DETACHED)
+        return;
     if (files_are_repeated() && phase < FILES_REPEATED_SETUP && arrive_now() != ONWARD_OK)
         fprintf(stderr, "onward: warning: %s\n", files.error.text);
+    if (phase == FILES_DETACHED)
+        detach_now();
     files.phase = phase;
 }

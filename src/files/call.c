@@ -363,6 +363,8 @@ bool call_write(int fd, int64_t offset, int64_t length)
         unlock_with_errno();
         return false;
     }
+    if (offset >= 0 && length != BY_STREAM)
+        follow_overwrites(fd, offset);
     if (!files_are_repeated() && length == BY_STREAM)
         follow_stream_moved(fd, offset);
     else if (!files_are_repeated())

@@ -11,11 +11,13 @@
 
 #include "files/alias.h"
 #include "files/arrive.h"
+#include "files/detach.h"
 #include "files/follow.h"
 #include "files/kept.h"
 #include "files/rollback.h"
 #include "files/sandbox.h"
 #include "files/scratch.h"
+#include "files/written.h"
 
 static struct bytes newest_record;
 
@@ -129,7 +131,7 @@ static int enter(const char *function)
 int onward_files_end_setup(void)
 {
     int code = enter("onward_files_end_setup");
-    if (code == ONWARD_OK)
+    if (code == ONWARD_OK && files.phase != FILES_DETACHED)
         files.progress->phase = files.phase =
             files_are_repeated() ? FILES_REPEATING : FILES_FOLLOWING;
     files_unlock();
@@ -140,7 +142,7 @@ int onward_files_arrive(void)
 {
     fflush(NULL);
     int code = enter("onward_files_arrive");
-    if (code == ONWARD_OK && files_are_repeated()) {
+    if (code == ONWARD_OK && files_are_repeated() && files.phase != FILES_DETACHED) {
         /* A stream forgets the position that it has cached only if it is flushed by name. */
         for (int fd = 0; fd < FOLLOW_DESCRIPTORS; fd++)
             if (follow_stream(fd) && ftrylockfile(follow_stream(fd)) == 0) {
@@ -179,6 +181,31 @@ int onward_files_note(int64_t step, const void **record, size_t *size)
         code = note(step);
     *record = code == ONWARD_OK ? newest_record.data : NULL;
     *size = code == ONWARD_OK ? newest_record.size : 0;
+    files_unlock();
+    return code;
+}
+
+int onward_files_detach(void)
+{
+    fflush(NULL);
+    int code = enter("onward_files_detach");
+    if (code == ONWARD_OK && !files_are_repeated()) {
+        files.progress->phase = FILES_DETACHED;
+        detach_now();
+    }
+    files_unlock();
+    return code;
+}
+
+int onward_files_written(const void **list, size_t *size)
+{
+    static struct bytes newest;
+    fflush(NULL);
+    int code = enter("onward_files_written");
+    newest.size = 0;
+    written_take(&newest);
+    *list = newest.data;
+    *size = newest.size;
     files_unlock();
     return code;
 }

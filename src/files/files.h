@@ -36,6 +36,14 @@ ONWARD_FILES_API int onward_files_arrive(void);
  * Errors: ORDER, MEMORY. */
 ONWARD_FILES_API int onward_files_note(int64_t step, const void **record, size_t *size);
 
+/* From now on no write of this rank reaches the real files, and the rank still sees its own writes.
+ * Only onward_files_written may follow. The caller has flushed its buffers. Errors: ORDER. */
+ONWARD_FILES_API int onward_files_detach(void);
+
+/* Returns the files that this process has changed since the last call, each as "OFFSET PATH" and a
+ * zero. The new bytes begin at OFFSET. The list is valid until the next call. Errors: ORDER. */
+ONWARD_FILES_API int onward_files_written(const void **list, size_t *size);
+
 /* The calling thread is not followed between these two. Pairs may be nested. */
 ONWARD_FILES_API void onward_files_suspend(void);
 ONWARD_FILES_API void onward_files_resume(void);

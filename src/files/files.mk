@@ -10,6 +10,8 @@ libfiles_la_SOURCES = \
 	src/files/arrive.h \
 	src/files/call.c \
 	src/files/call.h \
+	src/files/detach.c \
+	src/files/detach.h \
 	src/files/files.c \
 	src/files/files.h \
 	src/files/first_inputs.c \
@@ -20,6 +22,8 @@ libfiles_la_SOURCES = \
 	src/files/journal.h \
 	src/files/kept.c \
 	src/files/kept.h \
+	src/files/mappings.c \
+	src/files/mappings.h \
 	src/files/path.c \
 	src/files/path.h \
 	src/files/process.c \
@@ -37,7 +41,9 @@ libfiles_la_SOURCES = \
 	src/files/wrap_death.c \
 	src/files/wrap_listing.c \
 	src/files/wrap_open.c \
-	src/files/wrap_paths.c
+	src/files/wrap_paths.c \
+	src/files/written.c \
+	src/files/written.h
 
 lib_LTLIBRARIES += libonward-files.la
 libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS)

@@ -14,6 +14,7 @@
 #include "files/alias.h"
 #include "files/kept.h"
 #include "files/table.h"
+#include "files/written.h"
 
 enum {
     BLOCK_BYTES = 16 << 10,  /* overwritten bytes are saved in whole blocks */
@@ -75,6 +76,12 @@ static struct row *row_of(int fd, struct stat *status)
         status->st_dev != descriptor->device || (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDONLY)
         descriptor->row = NULL;
     return descriptor->row;
+}
+
+void follow_overwrites(int fd, int64_t offset)
+{
+    if (follow_may_know(fd) && !descriptors[fd].appends)
+        written_add(descriptors[fd].row->path, offset, true);
 }
 
 const char *follow_path(int fd)
@@ -273,6 +280,7 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
     if (!row)
         return;
     struct file *file = row->value;
+    written_add(path, status.st_size, is_created);
     if (is_created || (is_changed && files_are_repeated())) {
         expose(file, 0);
         file->is_changed = file->is_new = true;
@@ -366,6 +374,7 @@ void follow_removed(const char *path)
 void follow_renamed(const char *from, const char *to, bool is_directory)
 {
     follow_removed(to);
+    written_renamed(from, to, is_directory);
     if (is_directory)
         table_rename(&active, from, to);
     else

@@ -33,6 +33,8 @@ bool follow_open(const char *path, int flags);
 void follow_truncate(const char *path, int64_t length);
 /* `offset` is -1 for the descriptor's position. `length` is INT64_MAX for all up to the end. */
 void follow_write(int fd, int64_t offset, int64_t length);
+/* Tells written.h of a write at `offset`, in any phase. */
+void follow_overwrites(int fd, int64_t offset);
 /* stdio may write from `offset` on, without a call of a wrapper. */
 void follow_stream_moved(int fd, int64_t offset);
 /* Keeps a file that is about to be removed or replaced. If the file has left its place for that,

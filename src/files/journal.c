@@ -39,7 +39,7 @@ struct entry_head entry_head(enum entry_kind kind, int64_t number)
                                .number = number};
 }
 
-static void append(struct bytes *bytes, const void *data, size_t size)
+void bytes_append(struct bytes *bytes, const void *data, size_t size)
 {
     if (bytes->size + size > bytes->room) {
         size_t room = 2 * (bytes->size + size);
@@ -58,9 +58,9 @@ void entry_encode(struct bytes *bytes, struct entry_head head, const char *path,
 {
     head.path_bytes = (uint32_t)strlen(path) + 1;
     head.other_bytes = (uint32_t)strlen(other) + 1;
-    append(bytes, &head, sizeof head);
-    append(bytes, path, head.path_bytes);
-    append(bytes, other, head.other_bytes);
+    bytes_append(bytes, &head, sizeof head);
+    bytes_append(bytes, path, head.path_bytes);
+    bytes_append(bytes, other, head.other_bytes);
 }
 
 void entries_begin(struct bytes *bytes)

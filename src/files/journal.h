@@ -49,6 +49,7 @@ struct bytes {
     bool has_failed; /* for lack of memory */
 };
 
+void bytes_append(struct bytes *bytes, const void *data, size_t size);
 struct entry_head entry_head(enum entry_kind kind, int64_t number);
 void entry_encode(struct bytes *bytes, struct entry_head head, const char *path, const char *other);
 /* Empties `bytes`, and begins a list. */

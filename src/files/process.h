@@ -13,7 +13,8 @@ enum files_phase {
     FILES_FIRST_SETUP,    /* follows, and notes the shape of new names (alias.h) */
     FILES_FOLLOWING,      /* follows */
     FILES_REPEATED_SETUP, /* writes to the scratch tree, and hides what the task has created */
-    FILES_REPEATING       /* writes to the scratch tree */
+    FILES_REPEATING,      /* writes to the scratch tree */
+    FILES_DETACHED        /* writes to a new scratch tree, until the process ends */
 };
 
 /* The steps of a start before its first note. */
@@ -36,7 +37,7 @@ struct files_process {
     char host[HOST_NAME_MAX + 1];
     char run[PATH_MAX];
     char own[PATH_MAX];     /* RUN/files/START */
-    char scratch[PATH_MAX]; /* RUN/files/START/scratch in a restoring start, or "" */
+    char scratch[PATH_MAX]; /* RUN/files/START/scratch in a restoring start, or ""; see detach.h */
     char first_directory[PATH_MAX];
     char sandbox[PATH_MAX]; /* see sandbox.h; or "" */
     dev_t run_device;

@@ -42,13 +42,13 @@ bool scratch_is_known(const char *path)
 
 static bool name_mark(char *mark, const char *path)
 {
-    return path_format(mark, "%s/removed/%016" PRIx64, files.own, table_hash(path));
+    return path_format(mark, "%s.removed/%016" PRIx64, files.scratch, table_hash(path));
 }
 
 static bool is_removed(const char *path)
 {
     char above[PATH_MAX], mark[PATH_MAX];
-    if (!path_join(mark, files.own, "/removed") || !path_exists(mark) ||
+    if (!path_join(mark, files.scratch, ".removed") || !path_exists(mark) ||
         !path_join(above, path, ""))
         return false;
     do
@@ -80,7 +80,10 @@ static const char *find_real(const char *path, struct stat *status)
         return NULL;
     if (row && lstat(row->value, status) == 0 && S_ISREG(status->st_mode))
         return row->value;
-    return lstat(path, status) == 0 ? path : NULL;
+    if (lstat(path, status) == 0)
+        return path;
+    static char orphan[PATH_MAX];
+    return alias_find_orphan(path, orphan) && lstat(orphan, status) == 0 ? orphan : NULL;
 }
 
 bool scratch_has_real(const char *path)

@@ -1,8 +1,9 @@
 /* scratch.h - the files as a restoring start sees them until it arrives. The caller holds the lock.
  *
  * All ranks write to one tree, RUN/files/START/scratch, which mirrors the root directory and covers
- * the real files. A real path that the start has removed has a mark in RUN/files/START/removed.
- * Paths are canonical. Functions that return false have set errno. */
+ * the real files. A real path that the start has removed has a mark in
+ * RUN/files/START/scratch.removed. Paths are canonical. Functions that return false have set errno.
+ */
 #ifndef FILES_SCRATCH_H
 #define FILES_SCRATCH_H
 

@@ -6,7 +6,7 @@ import functools
 import io
 import os
 import weakref
-from typing import Any, Iterator, List, Optional
+from typing import Any, Dict, Iterator, List, Optional
 
 from .._ranks.imports import after_import
 
@@ -87,6 +87,21 @@ def note(step: int) -> bytes:
     flush()
     _check(_library.onward_files_note(ctypes.c_int64(step), ctypes.byref(record), ctypes.byref(size)))
     return ctypes.string_at(record, size.value)
+
+
+def detach() -> None:
+    """From now on no write of this rank reaches the user's files. The rank still sees its own writes."""
+    flush()
+    _check(_library.onward_files_detach())
+
+
+def written() -> Dict[str, int]:
+    """Returns the files that this rank has changed since the last call, with the offsets of their new bytes."""
+    found, size = ctypes.c_void_p(), ctypes.c_size_t()
+    flush()
+    _check(_library.onward_files_written(ctypes.byref(found), ctypes.byref(size)))
+    pairs = (each.split(b" ", 1) for each in ctypes.string_at(found, size.value).split(b"\0")[:-1])
+    return {os.fsdecode(path): int(offset) for offset, path in pairs}
 
 
 def warnings() -> List[str]:

@@ -165,11 +165,53 @@ START_TEST(an_open_hdf5_file_is_named_and_never_mixed)
 }
 END_TEST
 
+static const char *written(void)
+{
+    const void *list;
+    size_t size;
+    DO(onward_files_written(&list, &size));
+    ck_assert(size == 0 || size == strlen(list) + 1);
+    return size > 0 ? list : "";
+}
+
+START_TEST(a_detached_start_sees_its_writes_and_changes_nothing)
+{
+    START (1, FRESH) {
+        FILE *log = fopen("log", "w");
+        int table = open("map", O_RDWR | O_CREAT, 0666), large = creat("large", 0666);
+        ck_assert(write(table, "a", 1) == 1 && ftruncate(large, 1 << 30) == 0);
+        char *map = mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_SHARED, table, 0);
+        put("old", "w", "old");
+        fputs("12", log);
+        note(1);
+        DO(onward_files_written(&(const void *){0}, &(size_t){0}));
+        DO(onward_files_detach());
+        ck_assert_str_eq(written(), "");
+        fputs("3", log);
+        ck_assert_int_eq(atoi(written()), 2);
+        put("new", "w", "new");
+        ck_assert_str_eq(strrchr(written(), '/'), "/new");
+        *map = 'b';
+        ck_assert(write(large, "x", 1) == 1 && unlink("old") == 0);
+        HOLDS("log", "123");
+        HOLDS("map", "b");
+        ck_assert_str_eq(matching("[no]*"), "new ");
+    }
+    HOLDS("log", "12");
+    HOLDS("map", "a");
+    HOLDS("large", "");
+    ck_assert_str_eq(matching("[no]*"), "old ");
+}
+END_TEST
+
 int main(void)
 {
-    const TTest *tests[] = {
-        the_setup_sees_the_files_of_the_first_start,  the_setup_changes_nothing_of_the_users,
-        names_from_the_clock_continue_the_first_ones, other_new_names_keep_working,
-        directory_duplicates_and_mappings_arrive,     an_open_hdf5_file_is_named_and_never_mixed};
+    const TTest *tests[] = {the_setup_sees_the_files_of_the_first_start,
+                            the_setup_changes_nothing_of_the_users,
+                            names_from_the_clock_continue_the_first_ones,
+                            other_new_names_keep_working,
+                            directory_duplicates_and_mappings_arrive,
+                            an_open_hdf5_file_is_named_and_never_mixed,
+                            a_detached_start_sees_its_writes_and_changes_nothing};
     return run_tests("setup", tests, sizeof tests / sizeof *tests);
 }

@@ -1,0 +1,19 @@
+/* mappings.h - the files that this process has mapped for writing. */
+#ifndef FILES_MAPPINGS_H
+#define FILES_MAPPINGS_H
+
+#include "files/path.h"
+
+struct mapping {
+    char *begin;
+    size_t length;
+    int64_t offset;
+    char path[PATH_MAX];
+};
+
+/* Calls `visit` for each shared, writable mapping of a file that still has its name. */
+void mappings_visit(void (*visit)(struct mapping *));
+/* Lets the same addresses show the file at `place`. Unless `is_shared`, no write reaches it. */
+bool mapping_move(const struct mapping *mapping, const char *place, bool is_shared);
+
+#endif
