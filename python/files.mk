@@ -43,12 +43,14 @@ python_files = \
 	python/onward/_runtime/wire.py \
 	python/onward/_script/__init__.py \
 	python/onward/_script/chance.py \
+	python/onward/_script/clocks.py \
 	python/onward/_script/drill.py \
 	python/onward/_script/entry.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files.py \
 	python/onward/_script/fingerprints.py \
 	python/onward/_script/generators.py \
+	python/onward/_script/heads.py \
 	python/onward/_script/iterators.py \
 	python/onward/_script/launchers.py \
 	python/onward/_script/loaders.py \
@@ -66,10 +68,14 @@ python_files = \
 	python/onward/_script/start.py \
 	python/onward/_script/state.py \
 	python/onward/_script/steps.py \
+	python/onward/_script/threads.py \
 	python/onward/_script/trackers.py \
 	python/onward/_script/training.py \
 	python/onward/_script/transfer.py \
 	python/onward/_script/updates.py \
+	python/onward/_script/way.py \
+	python/onward/_script/workers.py \
+	python/onward/_script/yields.py \
 	python/onward/_site/onward_script.py \
 	python/onward/_site/sitecustomize.py \
 	python/onward/_state/__init__.py \

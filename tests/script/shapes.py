@@ -2,6 +2,7 @@
 
 A shape calls tick() in each step, and returns what has to come out equal. With KILL=N it dies in step N.
 """
+import asyncio
 import collections
 import csv
 import dataclasses
@@ -669,12 +670,13 @@ def frozen():
     return model
 
 
-def in_generator():
-    def steps():
+def in_coroutine():
+    async def steps():
         model, optimizer = begin()
         for _ in range(STEPS):
-            yield update(model, optimizer, torch.randn(4, 4))
-    return list(steps())
+            update(model, optimizer, torch.randn(4, 4))
+        return model
+    return asyncio.run(steps())
 
 
 def in_library():

@@ -24,9 +24,7 @@ def begun(task, shape, **variables):
     return made, expected, first
 
 
-@pytest.mark.parametrize("shape", [*PLAIN, *LIBRARIES])
-def test_comes_back(task, shape):
-    needs(LIBRARIES.get(shape, "torch"))
+def comes_back(task, shape, repeated_steps=6):
     made, expected, first = begun(task, shape)
     assert first.warnings == []
     assert len(made.snapshots) >= len(first.steps) - 3
@@ -36,7 +34,14 @@ def test_comes_back(task, shape):
         assert (again.difference, again.warnings) == (None, []), step
         assert again.result.get("value") == expected["value"], (step, made.text("work.err"))
         assert again.steps == first.steps[step:]
-        assert again.result["ticks"] <= expected["ticks"] - step + 6 or not expected["ticks"], step
+        most_ticks = expected["ticks"] - step + repeated_steps
+        assert again.result["ticks"] <= most_ticks or not expected["ticks"], step
+
+
+@pytest.mark.parametrize("shape", [*PLAIN, *LIBRARIES])
+def test_comes_back(task, shape):
+    needs(LIBRARIES.get(shape, "torch"))
+    comes_back(task, shape)
 
 
 @pytest.mark.parametrize(
@@ -124,8 +129,8 @@ def test_constants_are_written_once(task):
     assert made.start(20, OTHER_TABLE="1").result["value"] == expected["value"]
 
 
-def test_loop_in_generator_is_refused(task):
-    made, _, first = begun(task, "in_generator")
+def test_loop_in_coroutine_is_refused(task):
+    made, _, first = begun(task, "in_coroutine")
     assert "cannot follow the training loop in steps" in first.warnings[0]
     assert not made.snapshots
 

@@ -2,13 +2,13 @@
 
 Until the first step has ended, each function of the table notes its results by the line that calls it. A
 later start gets those results again. So a script without a seed splits its data alike, and a folder that
-is named by the clock keeps its name. The monotonic clocks count on from the first start, on any host.
+is named by the clock keeps its name. Names are made of the local time, and requests are signed in UTC. So a
+library gets only the local time again.
 """
 import ctypes
 import datetime
 import functools
 import gc
-import importlib
 import os
 import random
 import sys
@@ -17,10 +17,9 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._ranks.imports import after_import
 from .._variables.ownership import is_own_file
-from . import place
+from . import clocks, place
 
 _MOST_CALLS, _MOST_LINES = 16, 1000
-_STOPWATCHES = {"perf_counter": True, "monotonic": False}  # whether libraries see it: theirs times the waits
 
 
 def _same(value: Any) -> Any:
@@ -39,17 +38,13 @@ class Row(NamedTuple):
 _TABLE = (
     Row("time", "time"), Row("time", "time_ns"), Row("time", "ctime"), Row("time", "asctime"),
     Row("time", "strftime", True, 1),
-    Row("time", "localtime", True, 0, list, lambda parts: time.struct_time(parts)),
-    Row("time", "gmtime", True, 0, list, lambda parts: time.struct_time(parts)),
+    Row("time", "localtime", True, 1, list, lambda parts: time.struct_time(parts)),
+    Row("time", "gmtime", False, 0, list, lambda parts: time.struct_time(parts)),
     Row("os", "urandom", False, 1, bytes.hex, bytes.fromhex),
     Row("secrets", "token_hex", False, 1), Row("secrets", "randbits", False, 1),
     Row("uuid", "uuid4", False, 0, str, lambda text: sys.modules["uuid"].UUID(text)),
     Row("numpy.random.bit_generator", "randbits", True, 1),
 )
-
-
-def _import_name(module: str, name: str) -> Any:
-    return getattr(importlib.import_module(module), name)
 
 
 class _Repeatable:
@@ -60,52 +55,33 @@ class _Repeatable:
         self._chance, self._row, self._plain = chance, row, plain
 
     def __call__(self, *arguments: Any, **options: Any) -> Any:
-        value, row = self._plain(*arguments, **options), self._row
+        plain, row = self._plain, self._row
+        value = plain.read_for(sys._getframe(1)) if type(plain) is clocks.Clock else \
+            plain(*arguments, **options)
         if not place.is_on() or not self._chance.is_on or options or len(arguments) > row.most_arguments:
             return value
         return row.load(self._chance.repeat(row.name, row.store(value), row.for_libraries))
 
     def __reduce__(self) -> Any:
-        return _import_name, self._row[:2]
-
-
-class _Stopwatch:
-    """A monotonic clock of a later start. The setup sees the time of the first start's setup. Afterwards the
-    clock is as far from there as the wall clock is, so a time since the setup never goes back."""
-
-    def __init__(self, chance: "Chance", name: str, for_libraries: bool) -> None:
-        self._plain = getattr(time, name)
-        functools.update_wrapper(self, self._plain)
-        self._chance, self._name, self._for_libraries = chance, name, for_libraries
-        self._offset_s = chance.record["began"][name] - self._plain()
-        self._passed_s = max(0, time.time() - chance.record["began"]["time"])
-
-    def __call__(self) -> Any:
-        if not self._for_libraries and not is_own_file(sys._getframe(1).f_code.co_filename):
-            return self._plain()
-        is_setup = self._chance.is_on and place.is_on()
-        return self._plain() + self._offset_s + (0 if is_setup else self._passed_s)
-
-    def __reduce__(self) -> Any:
-        return _import_name, ("time", self._name)
+        return clocks.import_name, self._row[:2]
 
 
 class Chance:
     def __init__(self, record: Optional[Dict[str, Any]]) -> None:
         self.record = record or {"seed": int.from_bytes(os.urandom(4), "little"), "results": {},
-                                 "began": {name: getattr(time, name)() for name in ("time", *_STOPWATCHES)}}
+                                 "began": dict(zip(clocks.NAMES, clocks.read()))}
         self.is_on = True
         self._counts: Dict[str, int] = {}
         self._undo: List[Tuple[Any, str, Any]] = []
-        for name, for_libraries in _STOPWATCHES.items() if record else ():
-            setattr(time, name, _Stopwatch(self, name, for_libraries))
+        if record:
+            clocks.install(record["began"])
         seed = self.record["seed"]
         random.seed(seed)
         after_import("numpy.random", lambda module: module.seed(seed))
         after_import("torch", self._seed_torch)
         for row in _TABLE:
             after_import(row.module, functools.partial(self._wrap, row))
-        self._wrap_clock()
+        self._wrap_clock(bool(record))
         self._wrap_seeding()
 
     def repeat(self, name: str, value: Any, for_libraries: bool = True) -> Any:
@@ -155,7 +131,7 @@ class Chance:
         self._replace(gc.get_referents(vars(random.Random))[0], "seed", seed)
         _notice_change(random.Random)
 
-    def _wrap_clock(self) -> None:
+    def _wrap_clock(self, is_restored: bool) -> None:
         """A subclass in the place of datetime would break isinstance(), so the class itself is changed."""
         for kind, name in (
             (datetime.datetime, "now"),
@@ -164,12 +140,18 @@ class Chance:
         ):
             def read(asking: Any, *zone: Any, plain: Any = vars(kind)[name], **named: Any) -> Any:
                 value = plain(asking, *zone, **named)
-                if not place.is_on() or asking not in (datetime.datetime, datetime.date):
+                if asking not in (datetime.datetime, datetime.date):
                     return value
-                first = asking.fromisoformat(self.repeat("now", value.isoformat()))
+                if asking is datetime.datetime:
+                    value += datetime.timedelta(seconds=clocks.offset_s("time", sys._getframe(1)))
+                if not place.is_on():
+                    return value
+                is_local = plain.__name__ != "utcnow" and not getattr(value, "tzinfo", None)
+                first = asking.fromisoformat(self.repeat("now", value.isoformat(), is_local))
                 return first.astimezone(value.tzinfo) if getattr(value, "tzinfo", None) else first
 
             self._replace(gc.get_referents(vars(kind))[0], name, classmethod(read))
+            del self._undo[len(self._undo) - is_restored:]  # A restored start needs its own time to the end.
             _notice_change(kind)
 
     def end(self) -> None:

@@ -59,7 +59,7 @@ def _run_rank(address: str, run: str, words: List[str]) -> None:
     try:
         path, source = _find_main(words, module)
         start.outermost_frame = sys._getframe()
-        exec(rewriting.compile_followed(source, path), vars(module))
+        exec(rewriting.compile_followed(source, path, *rewriting.learned_functions(path)), vars(module))
     except SystemExit as end:
         start.end(end.code in (0, None))
         raise

@@ -8,6 +8,12 @@ import torch
 from .._variables.rules import calls_row
 
 
+def is_generator(value: Any) -> bool:
+    kind = type(value)
+    return issubclass(kind, (torch.Generator, random.Random)) or kind.__module__.startswith("numpy.random") \
+        and kind.__name__ in ("Generator", "RandomState")
+
+
 def on_host() -> List[Any]:
     numpy = sys.modules.get("numpy.random")
     return [torch.default_generator, vars(random)["_inst"], numpy.mtrand._rand if numpy else None]
@@ -29,11 +35,12 @@ def write(generators: List[Any], states: List[Any]) -> None:
 
 
 def keep_changed(before: List[Any], after: List[Any]) -> List[Any]:
-    """Returns the states of on_host() that have changed, and None for the others."""
+    """Returns the states that have changed, and None for the others. PyTorch's may follow on_host()."""
     def flatten(state: Dict[str, Any]) -> Any:
         inner = state["state"]
         return (inner["pos"], inner["key"][0], state["has_gauss"]) if "pos" in inner else repr(state)
 
     are_same = (torch.equal(before[0][1], after[0][1]), before[1] == after[1],
-                before[2] is None or flatten(before[2]) == flatten(after[2]))
+                before[2] is None or flatten(before[2]) == flatten(after[2]),
+                *(torch.equal(one[1], other[1]) for one, other in zip(before[3:], after[3:])))
     return [None if is_same else state for state, is_same in zip(before, are_same)]

@@ -1,30 +1,39 @@
 """Counts the items that a script takes from its iterators, and brings a new start to those counts.
 
 An iterator cannot be copied, so its items are taken again. A pull that has drawn random numbers, as at the
-start of a shuffled epoch, gets the same state of the generators again.
+start of a shuffled epoch, gets the same state of the generators again. A queue that a thread fills counts as
+an iterator. A pull is *nested* if it is a part of another iterator's.
 """
 import builtins
+import functools
 import gc
 import inspect
 import itertools
+import queue
 import sys
 import time
 import weakref
 from types import GeneratorType
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any, Callable, Dict, List, Optional, Tuple
 
+import torch
 from torch.utils.data import DataLoader
 
 from .._variables.fields import ABSENT
 from .._variables.restore import Mismatch
 from .._variables.rules import Kind, kind_of
 from . import generators, loaders
-from .loaders import MOST_AHEAD, Loaders, is_loader_iterator
+from .loaders import Loaders, is_loader_iterator
+from .threads import Threads
+from .workers import MOST_AHEAD
 
 _SAMPLES: Any = ([], (), range(1), range(1 << 64), {}, {}.values(), {}.items(), set(), "a", "ä", b"")
 _PLAIN = frozenset(type(iter(each)) for each in _SAMPLES) | {type(reversed([])), reversed}
+_CONTAINERS = (list, tuple, range, dict, set, str)
 _TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
 _MOST_NOTES, _MOST_RECORDS, _PROGRESS_S, _RUN = 64, 256, 5.0, 1024
+_QUEUE_S = 600.0  # for one item of a thread
+_numbers = itertools.count(1)
 
 
 def _sources(iterator: Any) -> List[Any]:
@@ -48,6 +57,24 @@ def _call_of(generator: Any) -> Any:
     return functions[0], {name: generator.gi_frame.f_locals[name] for name in names}
 
 
+def _find_draws(source: Any) -> Tuple[List[Any], List[Any]]:
+    """Returns what decides a loader's order: its own generators, and its samplers with an epoch."""
+    owners = loaders.samplers_of(source) if isinstance(source, DataLoader) else []
+    found = [vars(each).get("generator") for each in owners]
+    return ([each for each in found if isinstance(each, torch.Generator)],
+            [each for each in owners if type(vars(each).get("epoch")) is int])
+
+
+def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:
+    for sampler, epoch in zip(samplers, epochs):
+        sampler.epoch = epoch
+
+
+def _taker(iterator: Any) -> Callable[[], Any]:
+    return functools.partial(iterator.get, timeout=_QUEUE_S) if isinstance(iterator, queue.Queue) else \
+        iterator.__next__
+
+
 class Record:
     """The history of one iterator. `origin` is what iter() was called on, or a generator's call."""
 
@@ -57,24 +84,52 @@ class Record:
         self.weak = weakref.ref(iterator) if type(iterator).__weakrefoffset__ else None
         self.strong = None if self.weak else iterator
         self.count = 0
-        self.is_nested = self.has_ended = False  # Nested: another iterator's pulls advance this one.
-        self.opening: Any = None  # the generators' states before it was made
-        self.notes: Dict[int, Any] = {}  # those before each pull that changed them
+        self.has_ended = False
+        self.trains = False  # Steps end within its pulls, so it is a generator that place.py follows.
+        self.number = next(_numbers)
+        self.outer: Optional[int] = None  # the number of the record within whose pull its newest one was
+        self.outlives = False  # It has served several such records.
+        self.maker: Callable[[], Any] = lambda: None  # the record whose pull has made it
+        self.is_plain_loader = False  # DataLoader's own code has made it from `origin`.
+        self.opening: Any = None  # the generators' states and the samplers' epochs before it was made
+        self.notes: Dict[int, Any] = {}  # the states before each pull that changed them
+        self.epochs: Dict[int, List[Any]] = {}  # the epochs before each pull that found others
+        self.generators: List[Any] = []  # of its loaders
+        self.samplers: List[Any] = []  # those of its loaders that have an epoch
         self.fetches: Dict[int, int] = {}  # the batches that its pulls have loaded, by the dataset's id
-        self.loader: Callable[[], Any] = lambda: None  # the newest loader's iterator
+        self.loaders: Dict[int, Any] = {}  # the newest loader's iterator for each dataset, held weakly
+        self.loader: Callable[[], Any] = lambda: None  # the newest of all
         self.loader_count = self.most_ahead = 0  # A wrapper holds fewer batches once the stream has ended.
         self.is_indexed = itertools.cycle not in map(type, _sources(iterator))  # That keeps the batches.
 
     def get(self) -> Any:
         return self.weak() if self.weak else self.strong
 
+    def meet_loader(self, iterator: Any) -> None:
+        self.loader = self.loaders[id(iterator._dataset)] = weakref.ref(iterator)
+        self.loader_count += 1
+        self.is_indexed &= loaders.can_skip(iterator)
+        if self.loader_count <= _MOST_NOTES:
+            own_generators, samplers = _find_draws(loaders.loader_of(iterator))
+            self.generators += [each for each in own_generators if each not in self.generators]
+            self.samplers += [each for each in samplers if not any(each is known for known in self.samplers)]
+
     def note(self, states: List[Any], opens: bool) -> None:
-        self.notes[self.count] = [opens, states]
-        if all(self.count - back in self.notes for back in range(MOST_AHEAD + 2)):  # Each pull draws numbers.
-            if not self.notes[self.count - MOST_AHEAD - 1][0]:
-                del self.notes[self.count - MOST_AHEAD - 1]
+        """For the pull that has just been counted."""
+        last = self.count - 1
+        self.notes[last] = [opens, states]
+        if all(last - back in self.notes for back in range(MOST_AHEAD + 2)):  # Each pull draws numbers.
+            if not self.notes[last - MOST_AHEAD - 1][0]:
+                del self.notes[last - MOST_AHEAD - 1]
         if len(self.notes) > _MOST_NOTES:
             del self.notes[next(iter(self.notes))]
+
+    def note_epochs(self) -> None:
+        epochs = [each.epoch for each in self.samplers]
+        if not self.epochs or epochs != next(reversed(self.epochs.values())):
+            self.epochs[self.count] = epochs
+            if len(self.epochs) > _MOST_NOTES:
+                del self.epochs[next(iter(self.epochs))]
 
     def ahead(self) -> Optional[int]:
         """How many batches the wrappers hold, or None unless one item is one batch."""
@@ -82,26 +137,34 @@ class Record:
         return max(leads) if leads and 0 <= min(leads) and max(leads) <= MOST_AHEAD else None
 
 
+def _list_teams(record: Record) -> List[Tuple[Any, Any]]:
+    iterators = [each() for each in record.loaders.values()]
+    return [(each, None if getattr(each, "_shutdown", True) else loaders.team_of(each)) for each in iterators]
+
+
 class LoopPulls:
     """Takes the items of a for loop. The first record is the loop's own."""
 
     def __init__(self, owner: "Iterators", loop: Any, records: List[Record]) -> None:
         self.records, self._owner, self._loop = records, owner, weakref.ref(loop)
-        self._is_shared = len(records) > 1
+        self._always_notes = len(records) > 1 or loop.place.has_steps(loop.site)
 
     def take(self, iterator: Any) -> Any:
         loop: Any = self._loop()
-        return self._owner.pull(self.records, iterator.__next__, self._is_shared or loop.has_gradient)
+        return self._owner.pull(self.records, iterator.__next__, self._always_notes or loop.has_gradient)
 
 
 class Iterators:
     def __init__(self, note_batch: Callable[[Any, Any], None], note_indices: Callable[[Any], None],
-                 tell: Callable[[str], None], show_life: Callable[[], None]) -> None:
+                 tell: Callable[[str], None], show_life: Callable[[], None],
+                 name_unsaved: Callable[[str], None]) -> None:
         self.step = 0
-        self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices)
+        self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices, name_unsaved)
+        self.threads = Threads(lambda line, get: self.pull([self._record(line)], get, False), show_life)
         self.pending: List[Callable[[], Any]] = []  # to call once the variables are loaded
         self._records: Dict[int, Record] = {}
-        self._pulling: List[Record] = []
+        self._pulling: List[Record] = []  # the records of the running pulls, from the outermost
+        self._nested: List[Record] = []  # those that the outermost pull has advanced, and that take no notes
         self._tell, self._show_life = tell, show_life
         self._has_opened = False
 
@@ -116,6 +179,8 @@ class Iterators:
             self.forget_dead()
         self._records.pop(id(iterator), None)
         record = self._records[id(iterator)] = Record(iterator, self.step, origin)
+        if self._pulling:
+            record.maker = weakref.ref(self._pulling[0])
         return record
 
     def _record(self, iterator: Any) -> Record:
@@ -133,40 +198,60 @@ class Iterators:
                   and (type(each) not in _PLAIN or self._find(each))]
         return [self._record(each) for each in (iterator, *shared)]
 
+    def note_step(self) -> None:
+        for record in self._pulling:
+            record.trains = True
+        self._pulling = []
+
     def pull(self, records: List[Record], take: Callable[[], Any], notes: bool) -> Any:
-        if self._pulling:
-            inner = [record for record in records if record not in self._pulling]
+        outer, own = self._pulling, records[0]
+        if own.trains:
             item = take()
-            for record in inner:
-                record.count, record.is_nested = record.count + 1, True
+            own.count += 1
             return item
-        self._pulling, self._has_opened = records, False
-        before = generators.read(generators.on_host()) if notes else None
+        if outer:
+            records = [record for record in records if record not in outer]
+            for record in records:
+                record.outlives |= record.outer not in (None, outer[0].number)
+                record.outer = outer[0].number
+            notes = notes and own.outlives and own in records
+        else:
+            self._has_opened, self._nested, own.outer = False, [], None
+        for record in records:
+            if record.samplers:
+                record.note_epochs()
+        watched = [*generators.on_host(), *own.generators] if notes else []
+        before = generators.read(watched)
+        self._pulling = outer + records
         try:
             item = take()
         except StopIteration:
-            records[0].has_ended = True
+            own.has_ended = True
             raise
         finally:
-            self._pulling = []
-        changed = generators.keep_changed(before, generators.read(generators.on_host())) if before else []
+            self._pulling = outer if self._pulling else []
         for record in records:
-            if any(each is not None for each in changed):
-                record.note(changed, self._has_opened or record.count == 0)
             record.count += 1
+        if notes and not own.trains:
+            self._note_draws(records + ([] if outer else self._nested), before, generators.read(watched))
+        elif outer and records and own.loaders and own not in self._nested:
+            self._nested.append(own)
         return item
+
+    def _note_draws(self, records: List[Record], before: List[Any], after: List[Any]) -> None:
+        changed = generators.keep_changed(before, after)
+        for record in records if any(each is not None for each in changed) else ():
+            is_alike = record.generators == records[0].generators
+            record.note(changed if is_alike else changed[:3], self._has_opened or record.count == 1)
 
     def _fetch(self, iterator: Any, fetch: Callable[[], Any]) -> Any:
         def fetch_and_count() -> Any:
-            batch = fetch()
+            batch, key = fetch(), id(iterator._dataset)
             for record in self._pulling:
-                record.fetches[id(iterator._dataset)] = record.fetches.get(id(iterator._dataset), 0) + 1
-                if record.loader() is not iterator:
-                    record.loader, record.loader_count = weakref.ref(iterator), record.loader_count + 1
-                    record.is_indexed &= loaders.is_indexed(iterator)
-                record.most_ahead = max(
-                    record.most_ahead, record.fetches[id(iterator._dataset)] - record.count - 1
-                )
+                record.fetches[key] = record.fetches.get(key, 0) + 1
+                if key not in record.loaders or record.loaders[key]() is not iterator:
+                    record.meet_loader(iterator)
+                record.most_ahead = max(record.most_ahead, record.fetches[key] - record.count - 1)
                 if record.most_ahead > 0 and loaders.stream_of(iterator) is not None:
                     self.loaders.remember_states(iterator)
             return batch
@@ -175,16 +260,25 @@ class Iterators:
 
     @staticmethod
     def _generators_of(source: Any) -> List[Any]:
+        """The first five are those that copies of format 1 have."""
         owners = (source, getattr(source, "sampler", None)) if isinstance(source, DataLoader) else ()
-        return [*generators.on_host(), *(getattr(each, "generator", None) for each in owners)]
+        return [*generators.on_host(), *(getattr(each, "generator", None) for each in owners),
+                *_find_draws(source)[0]]
 
-    def _open(self, source: Any, make: Callable[[], Any]) -> Any:
-        is_plain = type(source) in (list, tuple, range, dict, set, str)
-        opening = None if is_plain or self._pulling else generators.read(self._generators_of(source))
+    def _open(self, source: Any, make: Callable[[], Any], is_plain_loader: bool = False) -> Any:
+        is_needed = is_plain_loader or not self._pulling and type(source) not in _CONTAINERS
+        states = generators.read(self._generators_of(source)) if is_needed else None
+        epochs = [each.epoch for each in _find_draws(source)[1]]
         iterator = make()
         self._has_opened = True
         if iterator is not source and kind_of(type(iterator)) is Kind.ITERATOR:
-            self._add(iterator, source).opening = opening
+            record = self._find(iterator)
+            if is_plain_loader or not record or record.count == 0:  # Otherwise all epochs share it.
+                record = self._add(iterator, source)
+                record.opening, record.is_plain_loader = (states, epochs), is_plain_loader
+                if is_loader_iterator(iterator) and isinstance(source, DataLoader):
+                    loaders.note_loader(iterator, source)
+                    record.meet_loader(iterator)
         return iterator
 
     def _next(self, iterator: Any, *default: Any) -> Any:
@@ -231,9 +325,11 @@ class Iterators:
             and loaders.stream_of(loader) is not None
         ):
             stream = self.loaders.stream_state(loader, ahead)
-        is_bare = not (record.fetches or record.is_nested or record.has_ended) and record.count > 0 \
+        is_bare = not (record.fetches or record.outer or record.has_ended) and record.count > 0 \
             and loaders.has_state(record.origin)
         return {"count": record.count, "notes": list(record.notes.items()), "stream": stream,
+                "epochs": list(record.epochs.items()), "trains": record.trains,
+                "teams": [team and team.describe(each) for each, team in _list_teams(record)],
                 "ahead": ahead if record.is_indexed or stream else None, "has_ended": record.has_ended,
                 "bare_stream": [record.origin.state_dict()] if is_bare else []}
 
@@ -245,14 +341,19 @@ class Iterators:
         record = self._find(iterator)
         if not record:
             return None
+        maker = record.maker()
+        is_made_by_outer = maker and not (maker.trains or maker.has_ended) and maker.get() is not None
         return {
             **self.describe_record(record),
             "step": record.step,
             "name": record.name,
             "origin": record.origin,
             "twin": self._twins(record.step, record.name).index(record),
-            "is_nested": record.is_nested,
-            "opening": record.opening,
+            "is_nested": record.outer is not None,
+            "is_made_by_outer": bool(is_made_by_outer),
+            "is_plain_loader": record.is_plain_loader,
+            "opening": record.opening and record.opening[0],
+            "opening_epochs": record.opening[1] if record.opening else [],
         }
 
     # ---- restoring
@@ -263,14 +364,16 @@ class Iterators:
             return ABSENT
         if of_baseline is not ABSENT:
             record = self._find(of_baseline)
-            is_reused = record and is_loader_iterator(of_baseline) and record.step != saved["step"]
+            is_reused = record and is_loader_iterator(of_baseline) and record.step != saved["step"] \
+                and not saved["has_ended"]
             return ABSENT if is_reused else of_baseline
         twins = self._twins(saved["step"], saved["name"])
         return twins[saved["twin"]].get() if saved["twin"] < len(twins) else ABSENT
 
     def make_again(self, saved: Dict[str, Any], origin: Any) -> Any:
-        """A nested iterator is not made: advancing the outer one has left the right one in its variable."""
-        if origin is None or origin is ABSENT or saved["is_nested"]:
+        """An outer iterator makes its inner ones again, and leaves them in their variables."""
+        if origin is None or origin is ABSENT or saved.get("is_made_by_outer", saved["is_nested"]) \
+                or saved.get("trains"):
             return ABSENT
         if saved["bare_stream"]:
             self.pending.append(lambda: origin.load_state_dict(saved["bare_stream"][0]))
@@ -280,15 +383,28 @@ class Iterators:
             iterator = origin[0](**origin[1])
         else:
             generators.write(self._generators_of(origin), saved["opening"] or [])
-            iterator = self._iter(origin)
+            _set_epochs(_find_draws(origin)[1], saved.get("opening_epochs", []))
+            iterator = loaders.open_plainly(origin) if saved.get("is_plain_loader") else self._iter(origin)
         self._record(iterator).step = saved["step"]
         return iterator
 
     def advance(self, iterator: Any, saved: Dict[str, Any]) -> None:
-        if not saved["is_nested"]:
-            self._advance(iterator, self._records_of(iterator), saved)
-            if saved["has_ended"]:
-                self._next(iterator, None)
+        """Call this for nested iterators last, since the outer ones may bring them to their places."""
+        records = self._records_of(iterator)
+        if saved.get("trains") or saved["is_nested"] and records[0].count > saved["count"]:
+            return
+        if saved["has_ended"] and is_loader_iterator(iterator) and iterator._persistent_workers:
+            self._resume_workers(records[0], saved)  # The next epoch begins by dropping what is left.
+            return
+        self._advance(iterator, records, saved)
+        if saved["has_ended"]:
+            self._next(iterator, None)
+
+    def _resume_workers(self, record: Record, saved: Dict[str, Any]) -> None:
+        for (iterator, team), described in zip(_list_teams(record), saved.get("teams", ())):
+            if team and described and (self.loaders.stand_ins is not None or iterator._persistent_workers):
+                team.resume(iterator, described, saved["has_ended"])
+        self.loaders.release_workers()
 
     def skip(self, loop: Any, saved: Optional[Dict[str, Any]], turn: int) -> None:
         """`loop.turn` items are taken already."""
@@ -305,32 +421,43 @@ class Iterators:
 
     def _advance(self, iterator: Any, records: List[Record], saved: Dict[str, Any]) -> None:
         record, goal, ahead, notes = records[0], saved["count"], saved["ahead"], dict(saved["notes"])
+        epochs = dict(saved.get("epochs", ()))
+        if saved.get("trains"):  # yields.py hands out stand-ins.
+            ahead, notes, epochs, record.trains = None, {}, {}, True
         if record.count > goal:
             raise Mismatch(
                 f"this start has taken {record.count} items from {record.name}, and the first {goal}"
             )
         if ahead is not None and self.loaders.stand_ins is not None and record.count < goal - ahead:
             if saved["stream"] and record.loader() is None:
-                self._take_until(iterator, records, record.count + 1, notes)
+                self._take_until(iterator, records, record.count + 1, notes, epochs)
             self.loaders.begin_skipping(goal - ahead - record.count)
-            self._take_until(iterator, records, goal - ahead, notes)
+            self._take_until(iterator, records, goal - ahead, notes, epochs)
             if not self.loaders.end_skipping():
                 raise Mismatch(f"{record.name} keeps the batches of its loader, so they cannot be skipped")
+            for each in self._records.values():  # Skipping leaves out the records of nested loaders.
+                loader = each.get()
+                if is_loader_iterator(loader) and loaders.is_indexed(loader):
+                    each.count = each.fetches[id(loader._dataset)] = loader._num_yielded
             for each in records:
                 each.fetches = dict.fromkeys(each.fetches, each.count + ahead)
             if saved["stream"]:
                 self.pending.append(lambda: self.loaders.resume_stream(record.loader(), saved["stream"][0]))
                 if ahead > 0:
                     self.pending.pop()()
-        self._take_until(iterator, records, goal, notes)
-        record.notes = notes
+        if ahead is not None:
+            self._resume_workers(record, saved)
+        self._take_until(iterator, records, goal, notes, epochs)
+        record.notes, record.epochs = notes, epochs
 
-    def _take_until(self, iterator: Any, records: List[Record], goal: int, notes: Dict[int, Any]) -> None:
+    def _take_until(self, iterator: Any, records: List[Record], goal: int, notes: Dict[int, Any],
+                    epochs: Dict[int, Any]) -> None:
         record, tell_s = records[0], time.monotonic() + _PROGRESS_S
         while record.count < goal:
             if record.count in notes:
-                generators.write(generators.on_host(), notes[record.count][1])
-            end = min([goal, record.count + _RUN, *(count for count in notes if count > record.count)])
+                generators.write([*generators.on_host(), *record.generators], notes[record.count][1])
+            _set_epochs(record.samplers, epochs.get(record.count, []))
+            end = min(each for each in (goal, record.count + _RUN, *notes, *epochs) if each > record.count)
             if not self._take_run(iterator, records, end - record.count if self.loaders.to_skip else 1):
                 raise Mismatch(f"{record.name} ends after {record.count} items, and had {goal} in the first "
                                "start")
@@ -341,14 +468,14 @@ class Iterators:
 
     def _take_run(self, iterator: Any, records: List[Record], count: int) -> bool:
         """As so many calls of pull() without notes, in less time. False: the iterator has ended."""
-        loaders, take, self._pulling = self.loaders, iterator.__next__, records
+        loaders, take, self._pulling = self.loaders, _taker(iterator), records
         try:
             for _ in range(count):
                 take()
                 loaders.to_skip -= loaders.to_skip > 0
                 for record in records:
                     record.count += 1
-        except StopIteration:
+        except (StopIteration, queue.Empty):
             return False
         finally:
             self._pulling = []

@@ -10,17 +10,17 @@ import functools
 import inspect
 import sys
 import weakref
-from typing import Any, Callable, Deque, Dict, Iterator, List, Optional
+from typing import Any, Callable, Deque, Dict, Iterator, List, Optional, Set
 
 import torch
 from torch.utils.data import DataLoader, IterableDataset, dataloader
 
 from .._ranks.imports import after_import
 from . import place
+from .workers import MOST_AHEAD, Team
 
-MOST_AHEAD = 4  # A wrapper that holds more batches may be a buffer that shuffles.
 _MOST_REFERENCES = 8
-_LOADER = "_onward_loader"
+_LOADER, _TEAM = "_onward_loader", "_onward_team"
 
 
 def has_state(stream: Any) -> bool:
@@ -39,6 +39,10 @@ def is_loader_iterator(value: Any) -> bool:
     return issubclass(type(value), dataloader._BaseDataLoaderIter)
 
 
+def note_loader(iterator: Any, loader: Any) -> None:
+    vars(iterator).setdefault(_LOADER, weakref.ref(loader))
+
+
 def loader_of(iterator: Any) -> Any:
     return vars(iterator).get(_LOADER, lambda: None)()
 
@@ -55,16 +59,42 @@ def is_indexed(iterator: Any) -> bool:
     return not isinstance(iterator._dataset, IterableDataset) and not hasattr(iterator, "state_dict")
 
 
+def team_of(iterator: Any) -> Optional[Team]:
+    return vars(iterator).get(_TEAM)
+
+
+def can_skip(iterator: Any) -> bool:
+    return is_indexed(iterator) and (iterator._num_workers == 0 or team_of(iterator) is not None)
+
+
+def samplers_of(loader: Any) -> List[Any]:
+    """Returns a loader and the samplers that it draws from, also through wrappers."""
+    found = [loader] if loader is not None else []
+    for each in found:
+        found += [inner for inner in getattr(each, "__dict__", {}).values() if len(found) < 8
+                  and hasattr(type(inner), "__iter__") and hasattr(inner, "__dict__")
+                  and not isinstance(inner, (torch.utils.data.Dataset, torch.Tensor, dict))
+                  and not is_loader_iterator(inner) and not any(inner is known for known in found)]
+    return found
+
+
+def open_plainly(loader: Any) -> Any:
+    """As DataLoader's own __iter__(), which a subclass may have replaced."""
+    return DataLoader.__iter__(loader) if loader.persistent_workers else DataLoader._get_iterator(loader)
+
+
 class Loaders:
-    """`take(iterator, fetch)` has to call fetch(). `opened(iterator, loader, open)` has to call open()."""
+    """`take(iterator, fetch)` has to call fetch(). `opened(loader, open, is_plain)` has to call open()."""
 
     def __init__(self, take: Callable[..., Any], opened: Callable[..., Any],
-                 note_batch: Callable[[Any, Any], None], note_indices: Callable[[Any], None]) -> None:
+                 note_batch: Callable[[Any, Any], None], note_indices: Callable[[Any], None],
+                 name_unsaved: Callable[[str], None]) -> None:
         self.stand_ins: Optional[Dict[int, Any]] = None  # by the dataset's id, while a start is on its way
         self.to_skip = 0  # how many more items are taken with stand-ins
-        self.has_random_workers = False  # Loading processes have skipped batches, and their random numbers.
+        self.has_random_workers = False
         self._take, self._opened, self._note_batch = take, opened, note_batch
-        self._owed: Dict[Any, int] = {}  # the indices that loading processes have not been given
+        self._name_unsaved = name_unsaved
+        self._skipping_teams: Set[Team] = set()
         self._passing: Any = None  # the iterator without processes that is being skipped
         self._stand_in: Any = None  # and what it hands out
         self._references: Dict[int, int] = {}
@@ -89,24 +119,41 @@ class Loaders:
 
         base._next_index, base.__next__ = next_index, functools.wraps(self._plain_next)(fetch)
         self._hook_opening(DataLoader)
+        self._hook_opening(DataLoader, "_get_iterator")
+        self._hook_workers(dataloader._MultiProcessingDataLoaderIter)
         after_import(
             "torchdata.stateful_dataloader", lambda module: self._hook_opening(module.StatefulDataLoader)
         )
 
-    def _hook_opening(self, kind: Any) -> None:
-        plain = kind.__iter__
+    def _hook_workers(self, kind: Any) -> None:
+        plain_reset, plain_get = kind._reset, kind._get_data
+
+        def reset(iterator: Any, loader: Any, first_iter: bool = False) -> None:
+            if first_iter and place.is_on() and is_indexed(iterator) and Team.can_follow(iterator):
+                vars(iterator)[_TEAM] = Team(iterator, self._name_unsaved)
+            if team := team_of(iterator):
+                team.begin_epoch()
+            plain_reset(iterator, loader, first_iter)
+
+        def get_data(iterator: Any) -> Any:
+            team = team_of(iterator)
+            return team.receive(iterator._rcvd_idx, lambda: plain_get(iterator)) if team else \
+                plain_get(iterator)
+
+        kind._reset, kind._get_data = reset, get_data
+
+    def _hook_opening(self, kind: Any, name: str = "__iter__") -> None:
+        plain = getattr(kind, name)
 
         @functools.wraps(plain)
         def open_loader(loader: Any) -> Any:
             if not place.is_on():
                 return plain(loader)
-            if kind is DataLoader and self._skips_whole(loader):
+            if (kind, name) == (DataLoader, "__iter__") and self._skips_whole(loader):
                 return self._skip_whole(loader)
-            iterator = self._opened(loader, lambda: plain(loader))
-            vars(iterator)[_LOADER] = weakref.ref(loader)
-            return iterator
+            return self._opened(loader, lambda: plain(loader), kind is DataLoader)
 
-        kind.__iter__ = open_loader
+        setattr(kind, name, open_loader)
 
     def _skips_whole(self, loader: Any) -> bool:
         return (
@@ -128,7 +175,7 @@ class Loaders:
     def _fetch(self, iterator: Any) -> Any:
         key = id(iterator._dataset)
         if self.to_skip and self.stand_ins and key in self.stand_ins:
-            if is_indexed(iterator):
+            if can_skip(iterator):
                 self._pass_over(iterator)
             iterator._num_yielded += 1
             return self.stand_ins[key]
@@ -141,16 +188,14 @@ class Loaders:
         return batch
 
     def _pass_over(self, iterator: Any) -> None:
-        if iterator._num_workers == 0:
+        team, stand_in = team_of(iterator), (self.stand_ins or {})[id(iterator._dataset)]
+        if team:
+            team.stand_in = [stand_in]
+            self._skipping_teams.add(team)
+            iterator._next_data()
+        else:
             next(iterator._sampler_iter)
-            self._passing, self._stand_in = iterator, (self.stand_ins or {})[id(iterator._dataset)]
-            return
-        self.has_random_workers = True
-        if iterator not in self._owed:
-            self._owed[iterator] = 0
-            iterator._try_put_index = lambda: self._owed.update({iterator: self._owed[iterator] + 1})
-        if iterator._rcvd_idx < iterator._send_idx or next(iterator._sampler_iter, self) is self:
-            iterator._next_data()  # The batch is under way already, or else the epoch is over.
+            self._passing, self._stand_in = iterator, stand_in
 
     def begin_skipping(self, count: int) -> None:
         self.to_skip = count
@@ -159,13 +204,15 @@ class Loaders:
     def end_skipping(self) -> bool:
         """Returns False if a wrapper has kept the stand-ins, as itertools.cycle does."""
         self.to_skip, self._passing, self._stand_in = 0, None, None
-        for iterator, count in self._owed.items():
-            del iterator._try_put_index
-            for _ in range(0 if iterator._shutdown else count):
-                iterator._try_put_index()
-        self._owed = {}
+        for team in self._skipping_teams:
+            team.stand_in = []
         return all(sys.getrefcount(batch) <= self._references.get(key, sys.maxsize) + _MOST_REFERENCES
                    for key, batch in (self.stand_ins or {}).items())
+
+    def release_workers(self) -> None:
+        """Sends the orders that the skipping has held back."""
+        while self._skipping_teams:
+            self._skipping_teams.pop().release()
 
     def remember_states(self, iterator: Any) -> None:
         """A wrapper loads ahead, so a copy needs the stream's state from some batches ago."""

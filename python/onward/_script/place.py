@@ -1,17 +1,20 @@
-"""Where a script is: the loops that it is in. Also steers a new start back to such a place.
+"""Where a script is: the loops that it is in. way.py decides how a new start comes back to such a place.
 
 A *site* is a loop in the source, and an *entry* one execution of it. The *top* of a turn lies before the loop
 takes its next item or tests its condition. A *step* ends at the first top after an update, in a loop that has
 computed a gradient. Such a loop must have shown once that it goes on behind an update, so that a loop over
-micro-batches does not count.
+micro-batches does not count. Until then it is *doubted*, and its step ends once the next turn has begun.
 
-A new start computes one step in each loop that it enters, so that all lazy things exist. It then leaves the
-loops that had ended, and skips to the right turn of the others, from the outermost inward.
+The loops of a generator leave the stack while it is suspended. A step that a generator has computed ends in
+the generator's own loop, where all variables are in running frames.
 """
 import sys
 import threading
 import time
-from typing import Any, Callable, Dict, Iterator, List, Optional, Protocol, Set
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set
+
+from . import way
+from .way import Action, Course, Event, Way
 
 _ALIVE_S = 1.0
 _MOST_EXITS = 64
@@ -43,45 +46,36 @@ class Loop:
     """One entry of a loop. `goal` describes the same entry at the place that this start heads for."""
     iterator: Any = None
     pulls: Any = None  # how items are taken from the iterator; None: it is of a plain container
-    goal: Optional[Dict[str, Any]] = None
+    course = Course.STRAY
+    goal: Any = None
     top_copy: Any = None  # a light copy from the top of this turn
+    head_copy: Any = None  # the weights that this turn has used before its first step
+    handed: Any = None  # yields.py: the items that a generator's loop has given to code of C
     first_step_turn: Optional[int] = None
-    has_gradient = has_inner_steps = skips = leaves = is_doubted = False
+    has_gradient = has_inner_steps = is_doubted = False
     turn = -1
     top_s = 0.0
 
     def __init__(self, place: "Place", site: str, entry: int, frame: Any) -> None:
-        self.site, self.entry, self.frame, self._place = site, entry, frame, place
-        self.updates_before = place.count_updates()
+        self.site, self.entry, self.frame, self.place = site, entry, frame, place
+        self.updates_before = self.updates_outside = place.count_updates()  # when it began, and last went on
         self.entries: Dict[str, int] = {}  # of the loops in this turn
-        self.exits: Dict[str, Any] = {}  # light copies from the ends of those that have trained
+        self.exits: Dict[str, Any] = {}  # copies from the ends of those that have trained
 
     @property
     def key(self) -> str:
         return f"{self.site}/{self.entry}"
 
-    def __enter__(self) -> None:
-        pass
+    def __enter__(self) -> "Loop":
+        return self
 
     def __exit__(self, error: Any, *_: Any) -> None:
-        self._place.leave(self, error)
-
-
-class Listener(Protocol):
-    def end_step(self, can_save: bool) -> None: ...
-    def end_repeated_step(self) -> None: ...
-    def copy_lightly(self, turn_s: Optional[float]) -> Any: ...
-    def load_lightly(self, copy: Any) -> None: ...
-    def skip(self, loop: Loop, copy: Any) -> None: ...
-    def arrive(self) -> None: ...
-    def lose_way(self, text: str) -> None: ...
+        self.place.leave(self, error)
 
 
 class Place:
     """The object `__onward__` of rewriting.py."""
     Jump = Jump
-
-    _listener: Listener
 
     def __init__(self, show_life: Callable[[], None], saved: Optional[Dict[str, Any]]) -> None:
         self.counted: Callable[[Any], Any] = lambda function: function
@@ -90,29 +84,45 @@ class Place:
         self.has_update = False  # Compiled code can set a flag, but would be compiled anew for a counter.
         self.updates_by_hand = False  # No optimizer shows the updates, so each gradient counts as one.
         self.has_new_gradient = False
-        self._show_life, self._saved = show_life, saved
-        self._goals: List[Dict[str, Any]] = saved["loops"] if saved else []
+        self.end_head: Optional[Callable[[], None]] = None  # is called as the next step begins
+        self.suspended: Dict[Loop, int] = {}  # the loops of generators that train, with the updates so far
+        self.way = Way(saved) if saved else None
+        self._show_life = show_life
         self._step_sites: Set[str] = set()
         self._early_sites: Set[str] = set()  # Another loop trains behind these, in the same turn.
+        self._ended_sites: Set[str] = set()  # Their first end has shown whether they are early.
+        self._lasting_sites: Set[str] = set()  # The generator of such a loop yields to another loop.
         self._updates = self._counted_updates = 0
-        self._target: Optional[Loop] = None
         self._alive_s = 0.0
+        self._shows_gradients = False  # Without autograd, or in compiled code, an update stands for one.
+        self._is_skipping = False
+        self.ended: Optional[Loop] = None  # the newest loop that has handed out items
         self.stack = [Loop(self, "", 0, None)]
-        self.stack[0].turn = 0
-        if saved:
-            self.stack[0].goal, self.stack[0].exits = self._goals[0], self._goals[0]["exits"]
+        self.stack[0].turn, self.stack[0].course = 0, Course.THERE
+        if self.way:
+            self.stack[0].goal, self.stack[0].exits = self.way.goals[0], self.way.goals[0]["exits"]
 
     def attach(self, steps: Any, saver: Any, restorer: Any, iterators: Any) -> None:
-        """No loop can train before PyTorch is imported, which the listener needs."""
-        self._listener, self._saver, self._restorer = steps, saver, restorer
+        """No loop can train before PyTorch is imported, which these parts need."""
+        self._steps, self._saver, self._restorer, self._iterators = steps, saver, restorer, iterators
         self._follow, self.counted = iterators.follow, iterators.counted
 
     @property
     def is_on_the_way(self) -> bool:
-        return bool(self._goals)
+        return self.way is not None
+
+    @property
+    def is_skipping(self) -> bool:
+        return self._is_skipping
+
+    def has_steps(self, site: str) -> bool:
+        """Whether steps have ended in a loop of this site, in any start."""
+        return site in self._step_sites or self.way is not None and site in self.way.saved["step_sites"]
 
     def count_updates(self) -> int:
         if self.has_update or self.updates_by_hand and self.has_new_gradient:
+            if not self._shows_gradients:
+                self._mark_stack()
             self.has_update = self.has_new_gradient = False
             self._updates += 1
         return self._updates
@@ -121,36 +131,39 @@ class Place:
         return self.count_updates() > self._counted_updates
 
     def note_gradient(self) -> None:
-        self.has_new_gradient = True
+        self.has_new_gradient = self._shows_gradients = True
+        self._mark_stack()
+
+    def _mark_stack(self) -> None:
         for loop in self.stack:
             loop.has_gradient = True
+        if self.end_head:
+            self.end_head()
 
     def describe(self) -> Dict[str, Any]:
-        """The light copies stay in the result as they are."""
-        loops = [{"key": loop.key, "turn": loop.turn, "top_copy": loop.top_copy, "exits": loop.exits,
-                  "first_step_turn": loop.first_step_turn, "has_inner_steps": loop.has_inner_steps,
-                  "entries": loop.entries} for loop in self.stack]
-        return {
-            "loops": loops,
-            "step_sites": sorted(self._step_sites),
-            "early_sites": sorted(self._early_sites),
-            "updates_by_hand": self.updates_by_hand,
-        }
+        """The copies stay in the result as they are."""
+        names = ("key", "turn", "top_copy", "head_copy", "exits", "first_step_turn", "has_inner_steps",
+                 "entries")
+        return {"loops": [{name: getattr(loop, name) for name in names} for loop in self.stack],
+                "step_sites": sorted(self._step_sites), "early_sites": sorted(self._early_sites),
+                "lasting_sites": sorted(self._lasting_sites), "updates_by_hand": self.updates_by_hand}
 
-    # ---- called by the script
+    # ---- called by the script. Another thread may go on with a generator, and must change nothing here.
 
     def enter(self, site: str) -> Loop:
-        parent = self.stack[-1]
-        entry = parent.entries[site] = parent.entries.get(site, -1) + 1
-        loop = Loop(self, site, entry, sys._getframe(1))
-        depth = len(self.stack)
-        if parent.goal and parent.turn == parent.goal["turn"] and depth < len(self._goals) \
-                and self._goals[depth]["key"] == loop.key:
-            loop.goal = self._goals[depth]
+        if not is_on():
+            return Loop(self, site, 0, None)
+        entries = self.stack[-1].entries
+        entries[site] = entries.get(site, -1) + 1
+        loop = Loop(self, site, entries[site], sys._getframe(1))
         self.stack.append(loop)
+        if self.way:
+            self.way.aim(self.stack)
         return loop
 
     def over(self, items: Any) -> Iterator[Any]:
+        if not is_on():
+            return iter(items)
         loop = self.stack[-1]
         self._follow(loop, items)
         return self._turns(loop)
@@ -161,11 +174,16 @@ class Place:
                 box = [loop.pulls.take(loop.iterator) if loop.pulls else next(loop.iterator)]
             except StopIteration:
                 return
-            if not (loop.is_doubted and self.begin()):
+            except Jump:  # The loop's generator has computed a step.
+                self.catch()
+                continue
+            if not ((loop.is_doubted or self.end_head) and self.begin()):
                 yield box.pop()  # The script alone decides how long the item lives.
 
     def top(self) -> bool:
         """Returns False if the loop is to end here."""
+        if not is_on():
+            return True
         loop = self.stack[-1]
         loop.turn += 1
         if loop.entries:
@@ -173,52 +191,85 @@ class Place:
         if time.monotonic() > self._alive_s:
             self._alive_s = time.monotonic() + _ALIVE_S
             self._show_life()
-        if not loop.has_gradient or not is_on():
+        if not (loop.has_gradient or self.has_update or self.way):
             return True
-        is_step = self.count_updates() > max(self._counted_updates, loop.updates_before)
-        loop.is_doubted = is_step and loop.site not in self._step_sites and not (loop.skips or loop.leaves)
-        if self._goals:
+        is_step = self.count_updates() > max(self._counted_updates, loop.updates_before) \
+            and loop.has_gradient and self._updates not in self.suspended.values()
+        loop.is_doubted = is_step and loop.site not in self._step_sites and not way.is_chosen(loop)
+        if self.way:
             return self._steer(loop, is_step and not loop.is_doubted)
-        if loop.has_inner_steps:
-            turn_s, loop.top_s = time.monotonic() - loop.top_s, time.monotonic()
-            loop.top_copy = self._saver.copy_lightly(turn_s)
         if is_step and not loop.is_doubted:
             self._note_step(loop)
-            self._listener.end_step(all(map(self._can_reach, self.stack[1:-1])))
+        if loop.has_inner_steps:
+            turn_s, loop.top_s = time.monotonic() - loop.top_s, time.monotonic()
+            self._saver.copy_top(loop, turn_s)
+        if is_step and not loop.is_doubted:
+            self._steps.end_step(all(map(self._can_reach, self.stack[1:-1])))
         return True
 
     def begin(self) -> bool:
         """The loop goes on with another turn. Returns True if a new start has to drop that turn."""
+        if not is_on():
+            return False
         loop = self.stack[-1]
+        if self.end_head and not loop.has_inner_steps and self.has_steps(loop.site):
+            self.end_head()
         if not loop.is_doubted:
             return False
-        loop.is_doubted = False
         self._step_sites.add(loop.site)
         self._note_step(loop)
-        if not self._goals:
-            self._listener.end_step(False)
+        if not self.way:
+            self._steps.end_step(False)
             return False
-        self._listener.end_repeated_step()
-        return self._choose_target(loop)
+        self._end_repeated_step(loop)
+        return way.is_chosen(loop)
 
     def catch(self) -> None:
-        if self.stack[-1] is not self._target:
+        if not self.way or self.way.find_target(self.stack) is not self.stack[-1]:
             raise Jump
 
     def leave(self, loop: Loop, error: Any) -> None:
-        parent = self.stack[-2]
+        if self.stack[-1] is not loop:
+            return
         try:
-            if loop.first_step_turn is not None and error is None and is_on():
-                self._end_training(loop, parent)
+            if error is None and is_on() and (loop.first_step_turn is not None or loop.goal):
+                self._end_training(loop, self.stack[-2])
         finally:
             self.stack.pop()
+            self.ended = loop if loop.handed else None
             loop.frame = loop.iterator = loop.pulls = None
+
+    # ---- generators
+
+    def suspend(self, frames: List[Any], is_lasting: bool) -> List[Loop]:
+        """Takes the loops of generators' frames from the stack. `is_lasting`: a loop takes its items."""
+        first = len(self.stack)
+        while self.stack[first - 1].frame in frames:
+            first -= 1
+        loops = self.stack[first:]
+        if loops and (loops[0].first_step_turn is not None
+                      or self.count_updates() > loops[0].updates_outside):
+            self.suspended[loops[0]] = self._updates
+            self._lasting_sites.update(loop.site for loop in loops if is_lasting)
+        del self.stack[first:]
+        return loops
+
+    def resume(self, loops: List[Loop]) -> None:
+        for loop in loops:
+            self.suspended.pop(loop, None)
+            if is_on():
+                loop.updates_outside = self.count_updates()
+                self.stack.append(loop)
+                if self.way:
+                    self.way.aim(self.stack)
 
     # ---- the first time
 
     def _note_step(self, loop: Loop) -> None:
         self._counted_updates = self._updates
+        self._iterators.note_step()
         for each in self.stack:
+            each.is_doubted = False
             each.has_inner_steps |= each is not loop
             if each.first_step_turn is None:
                 each.first_step_turn = each.turn
@@ -227,72 +278,90 @@ class Place:
 
     @staticmethod
     def _can_reach(loop: Loop) -> bool:
-        return loop.top_copy is not None or loop.first_step_turn == loop.turn
+        return (loop.top_copy is not None or loop.first_step_turn == loop.turn) and all(loop.exits.values())
 
     def _end_training(self, loop: Loop, parent: Loop) -> None:
-        if self._goals:
-            if loop.goal:
-                self._restorer.lose_way(f"the loop {loop.site} ends after {loop.turn} turns, and the saved "
-                                        f"state is from its turn {loop.goal['turn']}")
-            copy = parent.goal["exits"].get(loop.key) if parent.goal else None
-            if copy:
-                self._restorer.load_lightly(copy)
+        if self.way:
+            self._carry_out(loop, way.advance(loop, Event.END))
             return
-        if parent is self.stack[0]:
-            self._listener.end_training()
+        is_outermost = parent is self.stack[0]
+        if is_outermost:
+            self._steps.end_training()
         else:
-            self._listener.end_epoch()
-        is_wanted = parent is self.stack[0] or loop.site in self._early_sites
-        parent.exits[loop.key] = self._saver.copy_lightly(None) if is_wanted else None
+            self._steps.end_epoch()
+        is_wanted = is_outermost or loop.site in self._early_sites or loop.site not in self._ended_sites
+        self._ended_sites.add(loop.site)
+        parent.exits[loop.key] = self._saver.copy_exit(is_outermost) if is_wanted else None
         if len(parent.exits) > _MOST_EXITS:
             del parent.exits[next(iter(parent.exits))]
 
     # ---- on the way back
 
-    def _choose_target(self, current: Loop) -> bool:
-        """Finds the outermost loop that is not where it should be. Returns True if that is `current`."""
-        for loop in self.stack[1:]:
-            if loop.goal and loop.turn == loop.goal["turn"]:
-                continue
-            if loop.goal and loop.turn > loop.goal["turn"]:
-                self._restorer.lose_way(
-                    f"the loop {loop.site} has passed its turn {loop.goal['turn']} without "
-                    "entering the loop that the saved state is from"
-                )
-            loop.skips, loop.leaves, self._target = bool(loop.goal), not loop.goal, loop
-            if loop is not current:
-                raise Jump
-            return True
-        return False
+    def _jump(self, current: Loop) -> None:
+        assert self.way
+        if self.way.find_target(self.stack) not in (None, current):
+            raise Jump
+
+    def _end_repeated_step(self, loop: Loop) -> None:
+        assert self.way
+        self._restorer.settle()
+        self._steps.end_repeated_step()
+        self._restorer.hold_baseline()
+        self.way.choose(self.stack)
+        self._jump(loop)
 
     def _steer(self, loop: Loop, is_step: bool) -> bool:
-        if is_step and not (loop.skips or loop.leaves):
+        if self._is_skipping:  # A loop of a generator that is being skipped has no say.
+            return True
+        if is_step and not way.is_chosen(loop):
             self._note_step(loop)
-            self._listener.end_repeated_step()
-            self._choose_target(loop)
-        goal = loop.goal
-        if loop.is_doubted and self.stack[0].first_step_turn is None:
-            return True  # The first step ends behind the top, as in the first start.
-        if loop.leaves or not goal or not (loop.skips or loop.turn == goal["turn"]):
-            return not loop.leaves
-        self._counted_updates, loop.is_doubted = self._updates, False
-        if loop.skips and loop.iterator is not None:
-            self._restorer.skip(loop, None if goal is self._goals[-1] else goal["top_copy"])
-        loop.skips, loop.turn, loop.top_copy = False, goal["turn"], goal["top_copy"]
-        if goal is self._goals[-1]:
+            self._end_repeated_step(loop)
+        self._jump(loop)
+        event = Event.TOP
+        if loop.goal and loop.turn == loop.goal["turn"]:
+            has_trained = loop.has_gradient and self.stack[0].first_step_turn is not None
+            event = Event.GOAL_TOP if has_trained else Event.EARLY_GOAL_TOP
+        return self._carry_out(loop, way.advance(loop, event))
+
+    def _carry_out(self, loop: Loop, action: Action) -> bool:
+        """Returns False if the loop is to end."""
+        if action is Action.LOAD_TURN:
+            self._load_turn(loop)
+        elif action is Action.LOAD_EXIT:
+            parent = self.stack[-2]
+            copy = parent.goal["exits"].get(loop.key) if parent.course is Course.THERE else None
+            if copy:
+                self._restorer.load_exit(copy)
+        elif action is Action.FAIL_SHORT:
+            self._restorer.lose_way(f"the loop {loop.site} ends after {loop.turn} turns, and the saved "
+                                    f"state is from its turn {loop.goal['turn']}")
+        elif action is Action.FAIL_PAST:
+            self._restorer.lose_way(f"the loop {loop.site} has passed its turn {loop.goal['turn']} without "
+                                    "entering the loop that the saved state is from")
+        return action is not Action.LEAVE
+
+    def _load_turn(self, loop: Loop) -> None:
+        assert self.way
+        goal, is_last = loop.goal, loop.goal is self.way.goals[-1]
+        self._is_skipping = True
+        if loop.iterator is not None and (is_last or goal["top_copy"] or loop.turn < goal["turn"]):
+            self._restorer.skip(loop, None if is_last else goal["top_copy"])
+        loop.turn, loop.is_doubted = goal["turn"], False
+        if is_last:
             self._arrive()
-        elif loop.top_copy:
-            self._restorer.load_lightly(loop.top_copy)
-        return True
+        elif goal["top_copy"]:
+            self._restorer.load_top(goal["top_copy"], goal.get("head_copy"))
+        self._is_skipping, self._counted_updates = False, self.count_updates()
 
     def _arrive(self) -> None:
-        assert self._saved
-        for loop, goal in zip(self.stack, self._goals):
-            vars(loop).update(
-                {name: goal[name] for name in ("exits", "entries", "first_step_turn", "has_inner_steps")}
-            )
-            loop.goal = None
-        self._step_sites, self._early_sites = set(self._saved["step_sites"]), set(self._saved["early_sites"])
-        self.updates_by_hand, self._goals = self._saved["updates_by_hand"], []
+        assert self.way
+        saved = self.way.saved
+        for loop, goal in zip(self.stack, self.way.goals):
+            vars(loop).update({name: each for name, each in goal.items() if name != "key"})
         self._restorer.load()
-        self._listener.arrive()
+        for loop in self.stack:
+            loop.goal, loop.course = None, Course.STRAY
+        self._step_sites, self._early_sites = set(saved["step_sites"]), set(saved["early_sites"])
+        self._lasting_sites = set(saved.get("lasting_sites", ()))
+        self.updates_by_hand, self.way = saved["updates_by_hand"], None
+        self._steps.arrive()

@@ -1,9 +1,9 @@
 """Loads the copies of a snapshot, as a new start comes to their places."""
 import contextlib
-from typing import Any, Dict, Iterator
+from typing import Any, Dict, Iterator, List, Optional
 
 from .._variables.restore import Mismatch
-from . import files, model
+from . import files, heads, model
 from .iterators import Iterators
 from .place import Loop, Place
 from .snapshot import FIRST_DATA
@@ -12,9 +12,21 @@ from .transfer import Transfer
 
 
 class Restorer:
-    def __init__(self, start: Any, where: Place, state: State, transfer: Transfer, iterators: Iterators) -> None:
+    def __init__(self, start: Any, where: Place, state: State, transfer: Transfer,
+                 iterators: Iterators) -> None:
         self._start, self._place, self._state, self._transfer = start, where, state, transfer
         self._iterators = iterators
+        self._held: Optional[List[Any]] = None
+
+    def settle(self) -> None:
+        """A job that a repeated step has begun has to see the files of that step, and no later ones."""
+        self._iterators.threads.settle()
+
+    def hold_baseline(self) -> None:
+        """The saved state may have kept an object of step 1, which this start drops as it skips."""
+        if self._held is None:
+            restore = self._state.open(self._place.stack[-1], Copy(self._start.manifest["state"], []))
+            self._held = list(map(restore.base, range(len(self._start.manifest["state"]["paths"]))))
 
     def lose_way(self, text: str) -> None:
         self._start.differ(
@@ -40,18 +52,27 @@ class Restorer:
 
     def skip(self, loop: Loop, copy: Any) -> None:
         assert loop.goal
-        pulls = self._state.open(loop, self._unpack(copy) if copy else self._full_copy())[1]["pulls"]
+        pulls = self._state.read_pulls(loop, self._unpack(copy) if copy else self._full_copy())
         with self._finding_way():
             self._iterators.skip(loop, pulls, loop.goal["turn"])
 
-    def load_lightly(self, copy: Any) -> None:
+    def load_top(self, copy: Any, head_copy: Any) -> None:
+        if self._place.end_head:
+            self._place.end_head()
+        self.load_exit(copy)
+        if head_copy and head_copy["tree"]["calls"]:
+            heads.load(self._place, self._unpack(head_copy))
+
+    def load_exit(self, copy: Any) -> None:
         with self._finding_way():
             self._state.load(self._place.stack[-1], self._unpack(copy))
 
     def load(self) -> None:
         for loop in self._place.stack:  # The next snapshot overwrites the memory that these copies are in.
             loop.top_copy = loop.top_copy and self._unpack(loop.top_copy)
+            loop.head_copy = loop.head_copy and self._unpack(loop.head_copy)
             loop.exits = {key: copy and self._unpack(copy) for key, copy in loop.exits.items()}
+        self.settle()
         files.arrive()
         with self._finding_way():
             restore = self._state.load(self._place.stack[-1], self._full_copy())
@@ -67,4 +88,4 @@ class Restorer:
                                  "on without it. onward.keep() in the script saves it by calls")
         for text in files.warnings():
             self._start.name_unsaved(text)
-        self._iterators.loaders.stand_ins = None
+        self._iterators.loaders.stand_ins, self._held = None, None

@@ -12,7 +12,8 @@
                                         body
 
 torch.compile, other threads and other processes take the second branch, which is the code as it was written.
-Calls of iter() and next() are counted in the same way.
+Calls of iter() and next() are counted in the same way. Generators and comprehensions are rewritten only if
+they are expected to train, or have been seen to: yields.py has what they call.
 """
 import ast
 import contextlib
@@ -26,7 +27,7 @@ import os
 import re
 import sys
 import types
-from typing import Any, List, Set
+from typing import Any, Callable, Collection, List, Optional, Set
 
 from .._variables.ownership import is_own_file
 
@@ -36,24 +37,43 @@ _NEVER = re.compile(r"-packages/(torch|deepspeed|numpy|datasets|wandb|mlflow|cli
                     r"|/lib/python[\d.]+/(?!\w+-p)")
 _COMPILERS = re.compile(r"jit|vectorize|kernel|compile|script|cuda|stencil")
 _WORDS = re.compile(rb"backward|step|train|update|optim|epoch|fit|next\(")
-_CACHE_TAG = "onward1"  # Change this with the form of the code.
+_TRAINING_NAMES = "backward run_backward grad fit learn train_step train_epoch train_one_epoch".split()
+_CACHE_TAG = "onward2"  # Change this with the form of the code.
 
 # A function may be pickled by value for a process without onward.
 _PREAMBLE = "try: __onward_on__\nexcept NameError: __import__('builtins').__onward_on__ = bool"
 _GUARD = "if __onward_on__(): pass"
 _LOOP = "with __onward__.enter({site!r}):\n try: pass\n except __onward__.Jump: __onward__.catch()"
 
-learned: Set[str] = set()  # further files to follow
+learned: Set[str] = set()  # further files to follow, and functions as "PATH:NAME"
 followed: Set[str] = set()  # the files that were rewritten
+trainer_packages: Set[str] = set()  # the packages with such files
 _SCOPES = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef, ast.Lambda)
+_COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
+_BOUND_TO_FUNCTION = (ast.NamedExpr, ast.Yield, ast.YieldFrom, ast.Await)  # A lambda would change these.
+
+
+def _move(node: ast.AST, place: ast.AST) -> List[ast.AST]:
+    """Gives a node and all below it the position of `place`, and returns them."""
+    line, column = getattr(place, "lineno", 1), getattr(place, "col_offset", 0)
+    nodes = list(ast.walk(node))
+    for each in nodes:
+        vars(each).update(lineno=line, end_lineno=line, col_offset=column, end_col_offset=column)
+    return nodes
 
 
 def _parse(text: str, place: ast.AST) -> Any:
-    node = ast.parse(text).body[0]
-    line, column = getattr(place, "lineno", 1), getattr(place, "col_offset", 0)
-    for each in ast.walk(node):
-        vars(each).update(lineno=line, end_lineno=line, col_offset=column, end_col_offset=column)
-    return node
+    return _move(ast.parse(text).body[0], place)[0]
+
+
+def _fill(text: str, place: ast.AST, *parts: Any) -> Any:
+    """Parses an expression, and puts `parts` where it has `_`, from left to right."""
+    statement = ast.parse(text).body[0]
+    holes = sorted((each for each in ast.walk(statement) if getattr(each, "id", None) == "_"),
+                   key=lambda each: getattr(each, "col_offset"))
+    filling = dict(zip(map(id, holes), parts))
+    _replace_expressions(_move(statement, place), lambda each: filling.get(id(each), each))
+    return getattr(statement, "value")
 
 
 def _walk_scope(node: ast.AST) -> List[ast.AST]:
@@ -81,77 +101,153 @@ def _without_declarations(node: Any) -> Any:
     return node if isinstance(node, _SCOPES) else _with_blocks(node, _without_declarations)
 
 
+def _find_called(node: ast.AST) -> Set[str]:
+    return {str(getattr(each.func, "attr", getattr(each.func, "id", "")))
+            for each in ast.walk(node) if isinstance(each, ast.Call)}
+
+
+def _find_training_names(tree: ast.AST) -> Set[str]:
+    """Returns the names whose call probably trains. A wrong guess costs a restart, or microseconds."""
+    callers = [(each.name, _find_called(each)) for each in ast.walk(tree)
+               if isinstance(each, ast.FunctionDef)]
+    names = set(_TRAINING_NAMES)
+    while more := {name for name, called in callers if name not in names and called & names}:
+        names |= more
+    return names - {"__init__", "__call__", "forward"}
+
+
 class _Scope:
-    """Rewrites the statements of one function or module."""
+    """Rewrites the statements of one function or module. `trains` judges generators and comprehensions."""
 
-    def __init__(self, name: str, needs_words: bool) -> None:
-        self._name, self._needs_words, self.count = name, needs_words, 0
+    def __init__(self, name: str, needs_words: bool, trains: Callable[[ast.AST], bool], yields: bool) -> None:
+        self._name, self._needs_words, self._trains, self._yields = name, needs_words, trains, yields
+        self.counts = {"": 0, "over": 0, "in": 0}  # Each kind has its own numbers, which are in saved places.
 
-    def _may_train(self, node: Any) -> bool:
+    def _name_site(self, kind: str) -> str:
+        self.counts[kind] += 1
+        return f"{self._name}#{kind}{self.counts[kind]}"
+
+    def _find_kind(self, node: Any) -> Optional[str]:
+        """Returns None for a statement that is no loop, or cannot train."""
         if not isinstance(node, (ast.For, ast.While)):
-            return False
-        if self._needs_words:
-            return bool(_WORDS.search(ast.dump(node).encode()))
-        return any(isinstance(each, ast.Call) for statement in node.body for each in ast.walk(statement))
+            return None
+        if _WORDS.search(ast.dump(node).encode()) if self._needs_words else \
+                any(isinstance(each, ast.Call) for statement in node.body for each in ast.walk(statement)):
+            return ""
+        return "over" if self._trains(node) else None
 
     def guarded(self, node: Any) -> Any:
         if isinstance(node, _SCOPES):
             return node
-        if not self._may_train(node):
+        if self._find_kind(node) is None:
             return _with_blocks(node, self.guarded)
         guard = _parse(_GUARD, node)
         guard.body, guard.orelse = [self._followed(node)], [_without_declarations(node)]
+        if self._yields:
+            guard.body.append(_parse("yield from __onward_yields__.backlog()", node))
         return guard
 
     def _followed(self, node: Any) -> Any:
         if isinstance(node, _SCOPES):
             return node
-        if not self._may_train(node):
+        kind = self._find_kind(node)
+        if kind is None:
             return _with_blocks(node, self._followed)
-        self.count += 1
-        outer = _parse(_LOOP.format(site=f"{self._name}#{self.count}"), node)
+        outer = _parse(_LOOP.format(site=self._name_site(kind)), node)
         loop, turn = _with_blocks(node, self._followed), outer.body[0]
         turn.body, loop.body, outer.body = loop.body, [turn], [loop]
         if isinstance(loop, ast.For):
-            call = _parse("__onward__.over()", node).value
-            call.args, loop.iter = [loop.iter], call
+            loop.iter = _fill("__onward__.over(_)", node, loop.iter)
         else:
-            test, loop.test = loop.test, _parse("__onward__.top() and 1", node).value
-            loop.test.values[1] = test
+            loop.test = _fill("__onward__.top() and _", node, loop.test)
             turn.body.insert(0, _parse("if __onward__.begin(): continue", node))
         return outer
 
+    def _generate(self, node: Any, depth: int) -> Any:
+        clause, site = node.generators[depth], self._name_site("in")
+        if depth + 1 < len(node.generators):
+            results = self._generate(node, depth + 1)
+        else:
+            results = _fill("[(_, _)]", node, node.key, node.value) if isinstance(node, ast.DictComp) else \
+                _fill("[_]", node, node.elt)
+        call = _fill(f"__onward_yields__.generate({site!r}, _, lambda __item: [_ for x in (__item,)])",
+                     node, clause.iter, results)
+        vars(call.args[2].body.generators[0]).update(target=clause.target, ifs=clause.ifs)
+        return call
 
-def _is_exempt(node: Any, nodes: List[ast.AST]) -> bool:
-    """A generator leaves its loops open, and a compiler may read a function's bytecode."""
+    def replace(self, node: Any) -> Any:
+        """Returns what takes the place of an expression."""
+        if isinstance(node, (ast.Yield, ast.YieldFrom)):
+            method = "hand" if isinstance(node, ast.Yield) else "delegate"
+            followed = _fill(f"(yield from __onward_yields__.{method}(_))", node,
+                             node.value or _fill("None", node))
+        elif isinstance(node, _COMPREHENSIONS) and self._trains(node) and \
+                not any(isinstance(each, _BOUND_TO_FUNCTION) for each in ast.walk(node)):
+            followed = _fill(f"__onward_yields__.gather[{type(node).__name__!r}](_)", node,
+                             self._generate(node, 0))
+        else:
+            return node
+        return _fill("_ if __onward_on__() else _", node, followed, node)
+
+
+def _is_exempt(node: Any) -> bool:
+    """A compiler may read a function's bytecode."""
     if not isinstance(node, ast.FunctionDef):
         return not isinstance(node, ast.Module)
-    return node.name == "forward" or any(isinstance(each, (ast.Yield, ast.YieldFrom)) for each in nodes) or \
+    return node.name == "forward" or \
         any(_COMPILERS.search(ast.unparse(getattr(each, "func", each))) for each in node.decorator_list)
 
 
-def _rewrite(node: Any, name: str, needs_words: bool) -> None:
+def _replace_expressions(nodes: List[Any], replace: Callable[[Any], Any]) -> None:
+    for parent in reversed(nodes):  # The inner ones come first.
+        for name, child in ast.iter_fields(parent):
+            setattr(parent, name, list(map(replace, child)) if isinstance(child, list) else replace(child))
+
+
+def _rewrite(node: Any, name: str, needs_words: bool, names: Set[str], functions: Collection[str]) -> None:
+    """`names` are those whose call trains, and `functions` are known to train."""
+    def trains(part: ast.AST) -> bool:
+        return name in functions or not names.isdisjoint(_find_called(part))
+
     nodes = _walk_scope(node)
     for each in nodes:
         if isinstance(each, (ast.FunctionDef, ast.ClassDef)):
-            _rewrite(each, f"{name}.{each.name}", needs_words)
-    if _is_exempt(node, nodes):
+            _rewrite(each, f"{name}.{each.name}", needs_words, names, functions)
+    yields = any(isinstance(each, (ast.Yield, ast.YieldFrom)) for each in nodes)
+    if _is_exempt(node) or yields and not trains(node):
         return
     calls = [each for each in nodes if isinstance(each, ast.Call) and isinstance(each.func, ast.Name)
              and each.func.id in ("iter", "next")]
     for call in calls:
         function = ast.unparse(call.func)
-        call.func = _parse(f"__onward__.counted({function}) if __onward_on__() else {function}", call).value
-    scope = _Scope(name, needs_words)
+        call.func = _fill(f"__onward__.counted({function}) if __onward_on__() else {function}", call)
+    scope = _Scope(name, needs_words, trains, yields)
+    _replace_expressions([each for each in nodes if not isinstance(each, _SCOPES)], scope.replace)
     node.body = [scope.guarded(each) for each in node.body]
-    if (calls or scope.count) and isinstance(node, ast.FunctionDef):
+    if (calls or yields or any(scope.counts.values())) and isinstance(node, ast.FunctionDef):
         has_text = ast.get_docstring(node, clean=False) is not None
         node.body.insert(has_text, _parse(_PREAMBLE, node.body[has_text]))
 
 
-def compile_followed(source: bytes, path: str) -> types.CodeType:
+def learned_functions(path: str) -> List[str]:
+    return sorted(each[len(path) + 1:] for each in learned if each.startswith(path + ":"))
+
+
+def name_lessons(path: str, line: int) -> Set[str]:
+    """Returns what `learned` needs for a loop at that line: the file, and the function in it."""
+    name = os.path.basename(path)
+    with contextlib.suppress(OSError, SyntaxError), open(path, "rb") as file:
+        for each in ast.walk(ast.parse(file.read())):  # An outer function comes before an inner one.
+            if isinstance(each, _SCOPES[:3]) and each.lineno <= line <= (each.end_lineno or 0):
+                if isinstance(each, ast.AsyncFunctionDef):
+                    return set()
+                name += f".{each.name}"
+    return {path, f"{path}:{name}"}
+
+
+def compile_followed(source: bytes, path: str, *functions: str) -> types.CodeType:
     tree = ast.parse(source, path)
-    _rewrite(tree, os.path.basename(path), b"numba" in source)
+    _rewrite(tree, os.path.basename(path), b"numba" in source, _find_training_names(tree), functions)
     followed.add(path)
     try:
         return compile(tree, path, "exec", dont_inherit=True)
@@ -162,14 +258,15 @@ def compile_followed(source: bytes, path: str) -> types.CodeType:
 
 def _compile_cached(source: bytes, path: str) -> types.CodeType:
     cache = importlib.util.cache_from_source(path, optimization=f"{_CACHE_TAG}o{sys.flags.optimize}")
-    digest: Any = importlib.util.source_hash(os.fsencode(path) + source)
+    functions = learned_functions(path)
+    digest: Any = importlib.util.source_hash(os.fsencode(" ".join((path, *functions))) + source)
     head = importlib.util.MAGIC_NUMBER + digest
     with contextlib.suppress(OSError, ValueError, EOFError, TypeError), open(cache, "rb") as file:
         if file.read(len(head)) == head:
             code = marshal.load(file)
             followed.add(path)
             return code
-    code = compile_followed(source, path)
+    code = compile_followed(source, path, *functions)
     if not sys.dont_write_bytecode and path in followed:
         unfinished = f"{cache}.{os.urandom(8).hex()}"
         with contextlib.suppress(OSError):
@@ -202,6 +299,7 @@ def install() -> None:
         if path in learned or is_own_file(path) or _TRAINERS.search(path) and can_learn(path):
             source = loader.get_data(path)
             if path in learned or _WORDS.search(source):
+                trainer_packages.add(name.partition(".")[0])
                 return _compile_cached(source, path)
         return get_plain_code(loader, name)
 

@@ -7,34 +7,59 @@ import torch
 
 from .._variables import memory
 from .._variables.sight import undisturbed
-from . import files, member, model, omissions, rewriting
-from .place import Place
+from . import files, heads, member, model, omissions, rewriting
+from .place import Loop, Place
 from .state import FORMAT, Copy, State
+from .threads import Threads
 from .transfer import Transfer
 from .updates import Updates
 
-_LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn always gets one
+_LIGHT_SHARE, _LONG_TURN_S = 0.003, 2.0  # of the time for light copies; a longer turn gets one all the same
+_LONG_TURN_SHARE = 0.02  # unless that takes more than this share of it
+_MOST_WHOLE_EXITS = 4
 
 
 class Saver:
-    def __init__(self, start: Any, where: Place, state: State, transfer: Transfer, updates: Updates) -> None:
+    def __init__(self, start: Any, where: Place, state: State, transfer: Transfer, updates: Updates,
+                 threads: Threads) -> None:
         self.is_wanted = False  # A save is near.
         self._start, self._place, self._state, self._transfer = start, where, state, transfer
         self._updates, updates.before_update = updates, self.finish
         self._saving_ns: Optional[int] = None  # what the snapshot that is under way has cost
         self._step, self._has_gpu, self._has_frozen = 0, False, False
-        self._begin_s, self._light_s = time.monotonic(), 0.0
+        self._threads = threads
+        self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
 
-    def copy_lightly(self, turn_s: Optional[float]) -> Optional[Copy]:
+    def _spend(self, seconds: float) -> None:
+        self._light_s += seconds
+        self._top_s += seconds
+
+    def _is_constant(self, storage: Any) -> bool:
+        before = self._state.baseline and self._state.baseline.checksums.get(storage._cdata)
+        return bool(before) and memory.checksum(memory.storage_bytes(storage)) == before
+
+    def copy_top(self, loop: Loop, turn_s: float) -> None:
         """Short turns get a copy only if a save is near, or as long as such copies cost next to nothing."""
-        begin_s = time.monotonic()
-        if turn_s is not None and turn_s < _LONG_TURN_S and not self.is_wanted \
+        if self._place.end_head:
+            self._place.end_head()
+        begin_s, loop.top_copy, loop.head_copy = time.monotonic(), None, None
+        if turn_s < max(_LONG_TURN_S, self._top_s / _LONG_TURN_SHARE) and not self.is_wanted \
                 and self._light_s > _LIGHT_SHARE * (begin_s - self._begin_s):
-            return None
+            return
+        self._top_s = 0.0
         with self._surviving(), undisturbed():
-            copy = self._state.copy(self._place.stack[-1], True)[0]
-            self._light_s += time.monotonic() - begin_s
-            return copy
+            loop.top_copy = self._state.copy(loop, True)[0]
+            loop.head_copy = heads.note(self._place, self._is_constant, self._spend)
+        self._spend(time.monotonic() - begin_s)
+
+    def copy_exit(self, is_outermost: bool) -> Optional[Copy]:
+        """The code between two trainings may export the model, or make data or a teacher of it. So the copy
+        from a training's end has the weights, and lacks only the optimizers' state."""
+        loop = self._place.stack[-1]
+        is_light = not is_outermost or len(self._place.stack[0].exits) >= _MOST_WHOLE_EXITS
+        with self._surviving(), undisturbed():
+            copy = self._state.copy(loop, is_light, {id(each.state) for each in self._updates.optimizers})[0]
+            return copy if is_light else Copy(copy.tree, [each.to("cpu", copy=True) for each in copy.blobs])
         return None
 
     @contextlib.contextmanager
@@ -59,9 +84,13 @@ class Saver:
         }
 
     def save(self, step: int, checks: Dict[str, Any], has_gpu: bool, waits: bool) -> None:
-        """Answers the member's SAVE. `checks` go into the manifest. Unless `waits`, a GPU may go on copying."""
+        """Answers the member's SAVE. `checks` go into the manifest. Unless `waits`, a GPU copies on."""
         begin_ns, is_under_way = time.monotonic_ns(), False
         self._step, self._has_gpu = step, has_gpu
+        running = self._threads.settle()
+        if running is None:
+            self._start.member.send(member.SAVED, step)
+            return
         with self._surviving(), undisturbed():
             copy, capture = self._state.copy(self._place.stack[-1], False)
             tensors = model.index(capture, set(map(id, self._updates.weights())))
@@ -76,12 +105,21 @@ class Saver:
             self._start.snapshot.lay_out(manifest, files.note(step), [each.numel() for each in blobs])
             is_under_way = self._transfer.begin(blobs, self._list_updated() if has_gpu else None)
             self._saving_ns = time.monotonic_ns() - begin_ns
-            for text in (*omissions.describe(capture), *files.warnings()):
+            for text in (*omissions.describe(capture), *self._describe_running(running), *files.warnings()):
                 self._start.name_unsaved(text)
         if self._saving_ns is None:
             self._start.member.send(member.SAVED, step)
         elif waits or not is_under_way:
             self.finish()
+
+    def _describe_running(self, threads: List[str]) -> List[str]:
+        generators = [f"the generator with the loop {loop.site} trains by turns with another loop"
+                      for loop in self._place.suspended if loop.first_step_turn is not None]
+        return [*(f"{each} keeps running beside the training, and onward cannot copy where it is: after a "
+                  "restart it is as the script's setup leaves it. A thread comes back if it only fills a "
+                  "queue.Queue for the loop, or waits on one" for each in threads),
+                *(f"{each}, and onward cannot copy where it is: a restart would miss that. Move its "
+                  "variables into an object" for each in generators)]
 
     def finish(self) -> None:
         if self._saving_ns is not None:
@@ -100,7 +138,6 @@ def _pack(described: Dict[str, Any], blobs: List[Any]) -> Dict[str, Any]:
         return {"tree": copy.tree, "first": len(blobs) - len(copy.blobs), "count": len(copy.blobs)}
 
     for loop in described["loops"]:
-        loop.update(
-            top_copy=pack(loop["top_copy"]), exits={key: pack(each) for key, each in loop["exits"].items()}
-        )
+        loop.update(top_copy=pack(loop["top_copy"]), head_copy=pack(loop["head_copy"]),
+                    exits={key: pack(each) for key, each in loop["exits"].items()})
     return described

@@ -5,7 +5,7 @@ import json
 import os
 import sys
 import types
-from typing import Any, Set
+from typing import Any, List, Set
 
 from .._ranks.imports import after_import
 from .._runtime import stack_dump
@@ -16,6 +16,7 @@ from .output import Output
 from .signals import Signals
 from .snapshot import Snapshot
 from .trackers import Trackers
+from .yields import Yields
 
 _LEAST_TORCH = (2, 1)
 
@@ -52,7 +53,7 @@ class Start:
         self._process = os.getpid()
         self._said: Set[str] = set()
         os.makedirs(os.path.join(run, "script"), exist_ok=True)
-        rewriting.learned.update(self.manifest["learned"] if self.manifest else rewriting.read_learned(run))
+        rewriting.learned.update(rewriting.read_learned(run), (self.manifest or {}).get("learned", ()))
         self.imports = preload.Recorder()
         self.trackers = Trackers(self.own_file("trackers"))
         self.trackers.is_on_the_way = bool(self.manifest)
@@ -66,7 +67,7 @@ class Start:
         self.place = vars(builtins)["__onward__"] = place.Place(
             self.show_life, self.manifest and self.manifest["place"]
         )
-        vars(builtins)["__onward_on__"] = place.is_on
+        vars(builtins).update(__onward_on__=place.is_on, __onward_yields__=Yields(self.place, self.give_up))
         os.register_at_fork(after_in_child=self._leave_child)
         place.switch(True)
         after_import("torch", self._begin_training)
@@ -127,10 +128,15 @@ class Start:
         if place.is_on():
             self.member.send(member.ALIVE)
 
-    def learn(self, paths: Any) -> None:
+    def give_up(self, reason: str) -> None:
+        if not self.place.is_lost:
+            self.place.is_lost = True
+            self.name_unsaved(f"no further state is saved, so a failure loses all later steps: {reason}")
+
+    def learn(self, lessons: Set[str], paths: List[str]) -> None:
         """Starts the task again, with the loops of these files followed."""
         with open(self.own_file("learned"), "w") as file:
-            json.dump(sorted({*rewriting.learned, *paths}), file)
+            json.dump(sorted({*rewriting.learned, *lessons}), file)
         self.member.say(
             member.RESTART,
             f"the training loop is in {', '.join(paths)}: the script starts once more, "

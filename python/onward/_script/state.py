@@ -1,7 +1,9 @@
-"""Copies and loads all that a script has at the top of a loop: variables, iterators and random generators."""
+"""Copies and loads all that a script has at the top of a loop: variables, iterators, chance and time."""
 import ctypes
+import os
 import sys
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
+import time
+from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables import choices
 from .._variables.baseline import Baseline
@@ -9,12 +11,14 @@ from .._variables.capture import Capture
 from .._variables.fields import ABSENT
 from .._variables.restore import Restore
 from .._variables.sight import Sight, undisturbed
-from . import generators
+from . import clocks, generators
 from .iterators import Iterators
 from .place import Loop
+from .yields import Handed
 
-FORMAT = 1  # of the manifest
+FORMAT = 2  # of the manifest
 _HAS_LIVE_LOCALS = sys.version_info >= (3, 13)  # Before, f_locals is a copy that has to be written back.
+_HERE = os.path.dirname(__file__)
 
 
 class Copy(NamedTuple):
@@ -22,31 +26,39 @@ class Copy(NamedTuple):
     blobs: List[Any]  # tensors of bytes
 
 
+def is_of_onward(frame: Any) -> bool:
+    return bool(frame.f_code.co_filename.startswith(_HERE))
+
+
 def running_frames(innermost: Any, outermost: Any) -> List[Any]:
     """Returns the script's frames, from its top down."""
     frames = []
     while innermost is not None and innermost is not outermost:
-        frames.append(innermost)
+        frames += [] if is_of_onward(innermost) else [innermost]
         innermost = innermost.f_back
     return frames[::-1]
 
 
 class State:
+    """`chance` is the record of chance.py."""
+
     def __init__(self, iterators: Iterators, outermost_frame: Callable[[], Any],
-                 tracker_counts: Dict[str, int]) -> None:
+                 tracker_counts: Dict[str, int], chance: Dict[str, Any]) -> None:
         self.baseline: Optional[Baseline] = None
         self._iterators, self._outermost_frame = iterators, outermost_frame
-        self._tracker_counts = tracker_counts
+        self._tracker_counts, self._chance = tracker_counts, chance
 
     def _functions(self, loop: Loop) -> Dict[str, Any]:
         """A module's variables are its globals, which the baseline finds by itself."""
         frames = [each for each in running_frames(loop.frame, self._outermost_frame())
                   if each.f_code.co_name != "<module>"]
-        return {f"{depth}:{frame.f_code.co_name}": frame for depth, frame in enumerate(frames)}
+        return {**{f"{depth}:{frame.f_code.co_name}": frame for depth, frame in enumerate(frames)},
+                **self._iterators.threads.find_servants()}
 
-    def _scopes(self, loop: Loop) -> Dict[str, Dict[str, Any]]:
+    @staticmethod
+    def _scopes(frames: Dict[str, Any]) -> Dict[str, Dict[str, Any]]:
         scopes = {"0:onward.keep": {f"kept{index}": each for index, each in enumerate(choices.kept)}}
-        for name, frame in self._functions(loop).items():
+        for name, frame in frames.items():
             variables = frame.f_locals
             scopes[name] = dict(variables)
             if not _HAS_LIVE_LOCALS and sys.gettrace() is None:
@@ -54,62 +66,85 @@ class State:
         return scopes
 
     def walk(self, loop: Loop) -> Baseline:
-        return Baseline(self._scopes(loop), Sight())
+        self._iterators.threads.settle(has_jobs=False)
+        return Baseline(self._scopes(self._functions(loop)), Sight())
 
-    def copy(self, loop: Loop, is_light: bool) -> Tuple[Copy, Capture]:
+    def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = ()) -> Tuple[Copy, Capture]:
         assert self.baseline
-        capture = Capture(self.baseline, self._iterators.describe, is_light, self._functions(loop))
-        counts = {"step": self._iterators.step, "trackers": self._tracker_counts}
-        extra = {"generators": generators.read(generators.everywhere()), "counts": counts,
+        frames = self._functions(loop)
+        capture = Capture(self.baseline, self._iterators.describe, is_light, frames, left_out)
+        extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
+                 "counts": {"step": self._iterators.step, "trackers": self._tracker_counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
-                 "pulls": self._iterators.describe_record(loop.pulls.records[0]) if loop.pulls else None}
-        return Copy(capture.run(self._scopes(loop), extra), capture.blobs), capture
+                 "handed": [each.handed and each.handed.items for each in loop.place.stack]}
+        tree = capture.run(self._scopes(frames), extra)
+        tree["pulls"] = capture.node(loop.pulls and self._iterators.describe_record(loop.pulls.records[0]))
+        return Copy(tree, capture.blobs), capture
 
-    def open(self, loop: Loop, copy: Copy) -> Tuple[Restore, Dict[str, Any]]:
-        """Returns the means to load a copy, and what it has beside the variables."""
+    def open(self, loop: Loop, copy: Copy) -> Restore:
         assert self.baseline
-        restore = Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
-        return restore, restore.value(copy.tree["extra"])
+        return Restore(self.baseline, copy.tree, copy.blobs.__getitem__, self._functions(loop))
 
-    def _load_variables(self, loop: Loop, restore: Restore) -> None:
-        scopes = self._scopes(loop)
-        restore.load_objects(scopes)
-        for name, frame in self._functions(loop).items():
+    def read_pulls(self, loop: Loop, copy: Copy) -> Any:
+        """Returns the place of the loop's own iterator, as Iterators.describe_record() gave it."""
+        restore = self.open(loop, copy)
+        return restore.value(copy.tree["pulls"]) if "pulls" in copy.tree else \
+            restore.value(copy.tree["extra"])["pulls"]
+
+    def _load_variables(self, restore: Restore) -> None:
+        self._iterators.threads.settle()
+        with undisturbed():
+            restore.load_memories()
+            scopes = self._scopes(restore.frames)
+            restore.load_objects(scopes)
+        for name, frame in restore.frames.items():
             variables = frame.f_locals
             for variable, value in scopes[name].items():
                 variables[variable] = value
             if not _HAS_LIVE_LOCALS:
                 ctypes.pythonapi.PyFrame_LocalsToFast(ctypes.py_object(frame), 0)
-        self._scopes(loop)
+        self._scopes(restore.frames)
 
-    def load(self, loop: Loop, copy: Copy) -> Restore:
+    def _load_iterators(self, restore: Restore, nodes: List[Dict[str, Any]]) -> None:
         """Iterators that go on are advanced before the load, as that changes variables. Others are made again
         from the loaded variables, which are then loaded once more."""
-        iterators, (restore, extra) = self._iterators, self.open(loop, copy)
-        to_make = []
-        for number, node in enumerate(copy.tree["iterators"]):
-            saved = restore.value(node["place"])
-            iterator = iterators.find_again(saved, restore.base(node["path"]))
-            if iterator is ABSENT:
-                to_make.append((number, saved, node["origin"]))
-            else:
-                iterators.advance(restore.iterators.setdefault(number, iterator), saved)
-        with undisturbed():
-            restore.load_memories()
-            self._load_variables(loop, restore)
-        for number, saved, origin in to_make:
-            iterator = iterators.make_again(saved, restore.value(origin))
-            if iterator is not ABSENT:
-                iterators.advance(restore.iterators.setdefault(number, iterator), saved)
-        if to_make:
-            with undisturbed():
-                restore.load_memories()
-                self._load_variables(loop, restore)
+        iterators, places = self._iterators, [restore.value(node["place"]) for node in nodes]
+        found = [iterators.find_again(saved, restore.base(node["path"]))
+                 for node, saved in zip(nodes, places)]
+        missing = [number for number, each in enumerate(found) if each is ABSENT]
+        rounds = [[number for number, saved in enumerate(places)
+                   if found[number] is not ABSENT and not saved["is_nested"]],
+                  [number for number in missing if not places[number]["is_nested"]],
+                  [number for number, saved in enumerate(places) if saved["is_nested"]]]
+        restore.iterators.update({number: each for number, each in enumerate(found) if each is not ABSENT})
+        for number in rounds[0] + ([] if rounds[1] else [each for each in rounds[2] if each not in missing]):
+            iterators.advance(found[number], places[number])
+        self._load_variables(restore)
+        late = rounds[1] + [each for each in rounds[2] if rounds[1] or each in missing]
+        for number in late:
+            if number in missing:
+                found[number] = iterators.make_again(places[number], restore.value(nodes[number]["origin"]))
+            if found[number] is not ABSENT:
+                iterators.advance(restore.iterators.setdefault(number, found[number]), places[number])
+        if any(found[number] is not ABSENT for number in late):
+            self._load_variables(restore)
+
+    def load(self, loop: Loop, copy: Copy) -> Restore:
+        iterators, restore = self._iterators, self.open(loop, copy)
+        self._load_iterators(restore, copy.tree["iterators"])
+        extra = restore.value(copy.tree["extra"])
         for (_, put), kept in zip(choices.kept_by_calls, extra["kept"]):
             put(kept)
         while iterators.pending:
             iterators.pending.pop(0)()
+        for each, items in zip(loop.place.stack, extra.get("handed", ())):
+            if items:
+                each.handed = each.handed or Handed()
+                each.handed.items = items
         generators.write(generators.everywhere(), extra["generators"])
+        began = self._chance["began"]  # A copy of format 1 has no clocks, and counts the time in between.
+        clocks.go_on_from(extra.get("clocks") or [began[name] + time.time() - began["time"]
+                                                  for name in clocks.NAMES])
         iterators.step = extra["counts"]["step"]
         self._tracker_counts.update(extra["counts"]["trackers"])
         return restore

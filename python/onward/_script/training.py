@@ -22,10 +22,12 @@ def begin(start: Any, where: Place) -> Steps:
         raise SystemExit(f"onward: the saved state has format {start.manifest['format']}; expected at most "
                          f"{FORMAT}")
     collector, transfer = Collector(), Transfer(start.snapshot)
-    iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life)
-    state = State(iterators, lambda: start.outermost_frame, start.trackers.counts)
+    iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life,
+                          start.name_unsaved)
+    state = State(iterators, lambda: start.outermost_frame, start.trackers.counts, start.chance.record)
     updates = Updates(start, where, collector.note_loss)
-    saver = Saver(start, where, state, transfer, updates)
+    updates.before_first_gradient = iterators.threads.end_setup
+    saver = Saver(start, where, state, transfer, updates, iterators.threads)
     steps = Steps(start, where, collector, iterators, state, updates, saver)
     if start.manifest and not start.member.facts["is_careful"]:
         iterators.loaders.stand_ins = {}

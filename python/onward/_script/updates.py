@@ -4,20 +4,25 @@ import functools
 import importlib
 import inspect
 import weakref
-from typing import Any, Callable, List, Optional
+from typing import Any, Callable, List, Optional, Set
 
 import torch
 
 from . import place, rewriting
 from .place import Place
-from .state import running_frames
+from .state import is_of_onward, running_frames
 
 _MOST_GRADIENTS = 1024  # After so many without a step of any optimizer, the script updates by hand.
+_JUMPS = frozenset((*dis.hasjrel, *dis.hasjabs)) - {dis.opmap.get("JUMP_BACKWARD_NO_INTERRUPT", -1)}
 
 
-def _is_in_loop(frame: Any) -> bool:
-    return any(each.opcode in (*dis.hasjrel, *dis.hasjabs) and each.argval <= frame.f_lasti <= each.offset
-               for each in dis.get_instructions(frame.f_code))
+def _is_in_other_loop(frame: Any, followed: int) -> bool:
+    """Whether a frame is in more loops than the followed ones. Python 3.12 puts comprehensions there, too."""
+    instructions = list(dis.get_instructions(frame.f_code))
+    if followed:
+        return followed < sum(each.opname == "FOR_ITER" and each.offset < frame.f_lasti < each.argval
+                              for each in instructions)
+    return any(each.opcode in _JUMPS and each.argval <= frame.f_lasti <= each.offset for each in instructions)
 
 
 class Updates:
@@ -25,10 +30,12 @@ class Updates:
         self.optimizers: Any = weakref.WeakSet()
         self.rate: Any = None  # of the newest update
         self.before_update: Callable[[], None] = lambda: None
+        self.before_first_gradient: Callable[[], None] = lambda: None
         self._start, self._place, self._note_loss = start, where, note_loss
         self._gradients = 0
-        self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at the first gradient
-        self._has_looked = bool(start.manifest)
+        self._seen_sites: Set[str] = set()  # of the innermost loops around gradients
+        self._unfollowed: Optional[List[Any]] = None  # the frames in such loops at a site's first gradient
+        self._updates_then = 0
         self._hook()
 
     def weights(self) -> List[Any]:
@@ -36,69 +43,76 @@ class Updates:
                 for weight in group["params"]]
 
     def _hook(self) -> None:
-        def watched(plain: Any, first: str) -> Any:
-            @functools.wraps(plain)
-            def differentiate(*arguments: Any, **options: Any) -> Any:
-                if place.is_on():
-                    self._note_gradient(arguments[0] if arguments else options.get(first))
-                return plain(*arguments, **options)
-            return differentiate
+        """Every way to a gradient ends in the engine of autograd."""
+        plain_init, variable = torch.optim.Optimizer.__init__, torch.autograd.Variable
+        engine_class: Any = type(variable._execution_engine)
 
-        plain_init = torch.optim.Optimizer.__init__
+        def run_backward(engine: Any, *arguments: Any, **options: Any) -> Any:
+            if place.is_on():
+                self._note_gradient(arguments[0] if arguments else options.get("tensors"))
+            return engine_class.run_backward(engine, *arguments, **options)
 
         @functools.wraps(plain_init)
         def init(optimizer: Any, *arguments: Any, **options: Any) -> None:
             plain_init(optimizer, *arguments, **options)
             self.optimizers.add(optimizer)
 
-        torch.autograd.backward = watched(torch.autograd.backward, "tensors")
-        torch.autograd.grad = watched(torch.autograd.grad, "outputs")
+        variable._execution_engine = type("Engine", (engine_class,), {"run_backward": run_backward})()
         torch.optim.Optimizer.__init__ = init
         importlib.import_module("torch.optim.optimizer").register_optimizer_step_pre_hook(self._note_update)
 
     def _note_update(self, optimizer: Any, *_: Any) -> None:
-        self._place.has_update = True
         if place.is_on():
             self.before_update()
+            if not self._gradients:  # The script has its gradients from elsewhere.
+                self._look_for_loops()
             self.optimizers.add(optimizer)
             self._gradients, self._place.updates_by_hand = 0, False
             self.rate = optimizer.param_groups[0].get("lr") if optimizer.param_groups else None
+        self._place.has_update = True
 
     def _note_gradient(self, loss: Any) -> None:
-        if not self._has_looked and not self._place.is_on_the_way:
-            self._look_for_loops()
+        self._look_for_loops()
         self._gradients += 1
         self._note_loss(loss)
         self._place.count_updates()
-        self._place.updates_by_hand = not self.optimizers or \
-            self._gradients > _MOST_GRADIENTS and self._place.stack[0].first_step_turn is None or self._place.updates_by_hand
+        self._place.updates_by_hand = self._place.updates_by_hand or not self.optimizers or \
+            self._gradients > _MOST_GRADIENTS and self._place.stack[0].first_step_turn is None
         self._place.note_gradient()
+
+    def _find_unfollowed(self) -> List[Any]:
+        followed = [loop.frame for loop in self._place.stack]
+        return [each for each in running_frames(inspect.currentframe(), self._start.outermost_frame)
+                if rewriting.can_learn(each.f_code.co_filename) and not self._is_turn(each)
+                and _is_in_other_loop(each, followed.count(each))]
+
+    @staticmethod
+    def _is_turn(frame: Any) -> bool:
+        """Whether it is the function that rewriting.py makes of one turn of a comprehension."""
+        if frame.f_code.co_name == "<listcomp>":
+            frame = frame.f_back
+        return frame.f_code.co_name == "<lambda>" and is_of_onward(frame.f_back)
 
     def _look_for_loops(self) -> None:
         """A loop that is still running at the gradient after an update has to be a followed one."""
-        if self._unfollowed is not None and not self._place.count_updates():
-            return
-        followed = {loop.frame for loop in self._place.stack}
-        frames = [
-            each
-            for each in running_frames(inspect.currentframe(), self._start.outermost_frame)
-            if each not in followed and rewriting.can_learn(each.f_code.co_filename) and _is_in_loop(each)
-        ]
+        site = self._place.stack[-1].site
         if self._unfollowed is None:
-            self._unfollowed = frames
+            if site not in self._seen_sites:
+                if not self._seen_sites:
+                    self.before_first_gradient()
+                self._seen_sites.add(site)
+                self._unfollowed, self._updates_then = self._find_unfollowed(), self._place.count_updates()
             return
-        frames, self._unfollowed, self._has_looked = (
-            [each for each in frames if each in self._unfollowed],
-            [],
-            True,
-        )
-        paths = sorted({each.f_code.co_filename for each in frames} - rewriting.followed - rewriting.learned)
-        if paths:
-            self._start.learn(paths)
-        if frames:
-            code = frames[0].f_code
-            self._start.warn(
-                f"no state is saved, and a failure begins anew: onward cannot follow the training loop "
-                f"in {code.co_name} ({code.co_filename}), as in a generator or a compiled function"
-            )
-            self._place.is_lost = True
+        if self._place.count_updates() == self._updates_then:
+            return
+        frames = [each for each in self._find_unfollowed() if each in self._unfollowed]
+        self._unfollowed = None
+        if not frames or self._place.is_on_the_way:
+            return
+        lessons = set().union(*(rewriting.name_lessons(each.f_code.co_filename, each.f_lineno)
+                                for each in frames))
+        if lessons - rewriting.learned:
+            self._start.learn(lessons, sorted({each.f_code.co_filename for each in frames}))
+        code = frames[0].f_code
+        self._start.give_up(f"onward cannot follow the training loop in {code.co_name} ({code.co_filename}:"
+                            f"{frames[0].f_lineno}), as in a coroutine or a compiled function")

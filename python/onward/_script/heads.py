@@ -1,0 +1,79 @@
+"""Gives the head of a turn the weights that it had, if it runs a model before the turn's first step.
+
+Such a *head* may label the data of its epoch, or weigh its samples. A light copy has no weights, so the
+modules that a head calls are noted as they are called. A new start loads them at the same calls.
+"""
+import time
+from typing import Any, Callable, List, Optional
+
+import torch
+
+from .._variables import memory
+from .._variables.sight import undisturbed
+from . import place
+from .place import Place
+from .state import Copy
+
+
+def _storages(module: Any) -> List[Any]:
+    tensors = (*module.parameters(), *module.buffers())
+    pieces = [getattr(each, "ds_tensor", getattr(each, "_local_tensor", each)) for each in tensors]
+    return [each.untyped_storage() if memory.has_storage(each) else None for each in pieces]
+
+
+def _watch(where: Place, meet: Callable[[Any], None]) -> None:
+    """Calls `meet` once for each module that the script calls itself, until the next step begins."""
+    plain, seen = torch.nn.Module.__call__, set()
+
+    def call(module: Any, *arguments: Any, **options: Any) -> Any:
+        if not place.is_on() or where.end_head is not end:
+            return plain(module, *arguments, **options)
+        if id(module) not in seen:
+            seen.add(id(module))
+            with undisturbed():
+                meet(module)
+        torch.nn.Module.__call__ = plain  # Inner modules and torch.compile find the class as it is.
+        try:
+            return plain(module, *arguments, **options)
+        finally:
+            torch.nn.Module.__call__ = call if where.end_head is end else plain
+
+    def end() -> None:
+        where.end_head, torch.nn.Module.__call__ = None, plain
+
+    where.end_head, torch.nn.Module.__call__ = end, call
+
+
+def note(where: Place, is_constant: Callable[[Any], bool], spend: Callable[[float], None]) -> Copy:
+    """Returns a copy that fills as the head runs. `spend` gets the seconds that this takes."""
+    copy, known = Copy({"calls": []}, []), set()
+
+    def keep(storage: Any) -> Optional[int]:
+        if storage is None or storage._cdata in known or is_constant(storage):
+            return None
+        known.add(storage._cdata)
+        copy.blobs.append(memory.storage_bytes(storage).to("cpu", copy=True))
+        return len(copy.blobs) - 1
+
+    def meet(module: Any) -> None:
+        begin_s = time.monotonic()
+        copy.tree["calls"].append(
+            [[each.training for each in module.modules()], list(map(keep, _storages(module)))])
+        spend(time.monotonic() - begin_s)
+
+    _watch(where, meet)
+    return copy
+
+
+def load(where: Place, copy: Copy) -> None:
+    calls = iter(copy.tree["calls"])
+
+    def meet(module: Any) -> None:
+        modes, blobs = next(calls, ((), ()))
+        for each, mode in zip(module.modules(), modes):
+            vars(each)["training"] = mode
+        for storage, blob in zip(_storages(module), blobs):
+            if blob is not None and storage is not None and storage.nbytes() == len(copy.blobs[blob]):
+                memory.storage_bytes(storage).copy_(copy.blobs[blob])
+
+    _watch(where, meet)

@@ -1,0 +1,404 @@
+"""Loops in generators and comprehensions, data that outlive an epoch, threads and clocks. See shapes.py."""
+import concurrent.futures
+import copy
+import datetime
+import glob
+import itertools
+import logging
+import os
+import queue
+import random
+import threading
+import time
+
+import numpy
+import torch
+from shapes import STEPS, Items, begin, counts, endless, epochs, loading_ahead, main, network, tick
+from torch.nn.functional import mse_loss
+from torch.utils.data import DataLoader, DistributedSampler, TensorDataset, WeightedRandomSampler
+
+
+def update(model, optimizer, x):
+    """As in shapes.py. Here it shows which generators train, so that no start has to learn that."""
+    loss = mse_loss(model(x), x.sin().sum(1, keepdim=True))
+    optimizer.zero_grad()
+    loss.backward()
+    optimizer.step()
+    tick()
+    return loss.item()
+
+
+def train_steps(model, optimizer, count=STEPS):
+    mean = 0.0
+    for x in itertools.islice(endless(DataLoader(Items(), 4, shuffle=True)), count):
+        mean = 0.9 * mean + update(model, optimizer, x)
+        yield mean
+
+
+def generator_in_loop():
+    model, optimizer = begin()
+    seen = []
+    for number, mean in enumerate(train_steps(model, optimizer)):
+        seen.append((number, mean))
+    return model, seen
+
+
+def generator_by_next():
+    model, optimizer = begin()
+    steps, seen = train_steps(model, optimizer), []
+    while len(seen) < STEPS:
+        seen.append(next(steps))
+    return model, seen
+
+
+def generator_in_slices():
+    model, optimizer = begin()
+    steps, seen = train_steps(model, optimizer), []
+    for epoch in range(4):
+        for mean in itertools.islice(steps, 9):
+            seen.append((epoch, mean))
+    return model, seen
+
+
+def generator_for_each_epoch():
+    model, optimizer = begin()
+    seen = []
+    for _ in range(4):
+        for mean in train_steps(model, optimizer, 9):
+            seen.append(mean)
+    return model, seen
+
+
+def generator_of_epochs():
+    def run():
+        for _ in range(4):
+            for x in DataLoader(Items(36), 4, shuffle=True):
+                last = update(model, optimizer, x)
+            yield last
+
+    model, optimizer = begin()
+    seen = []
+    for last in run():
+        seen.append(last)
+    return model, seen
+
+
+def generator_in_list():
+    def run():
+        for _ in range(4):
+            yield from train_steps(model, optimizer, 9)
+
+    model, optimizer = begin()
+    return list(run()), model
+
+
+def generator_then_loop():
+    model, optimizer = begin()
+    total = sum(train_steps(model, optimizer, 8))
+    for _ in range(STEPS - 8):
+        update(model, optimizer, torch.randn(4, 4) * total)
+    return model, total
+
+
+def trained(rate, steps=9):
+    model = network()
+    optimizer = torch.optim.SGD(model.parameters(), rate)
+    for _ in range(steps):
+        update(model, optimizer, torch.randn(4, 4))
+    return model
+
+
+def comprehension_of_models():
+    return {(rate, twin): trained(rate) for rate in (0.1, 0.01, 0.5) if rate < 0.2 for twin in range(2)}
+
+
+def comprehension_of_steps():
+    model, optimizer = begin()
+    loader, means = DataLoader(Items(36), 4, shuffle=True), []
+    for _ in range(2):
+        means.append(numpy.mean([update(model, optimizer, x) for x in loader]))
+        means.append(sum(update(model, optimizer, x) for x in loader))
+    return model, means
+
+
+def hidden_training():
+    """No name tells that the comprehension trains."""
+    works = [trained] * 4
+    return [work(0.01) for work in works]
+
+
+def engine_gradient():
+    model, optimizer = begin()
+    for _ in range(STEPS):
+        optimizer.zero_grad()
+        loss = model(torch.randn(4, 4)).square().mean()
+        torch.autograd.Variable._execution_engine.run_backward(
+            (loss,), (torch.ones_like(loss),), False, False, (), allow_unreachable=True, accumulate_grad=True)
+        optimizer.step()
+        tick()
+    return model
+
+
+def without_autograd():
+    weights = torch.randn(4, 1)
+    optimizer = torch.optim.Adam([weights], 0.1)
+    for _ in range(STEPS):
+        x = torch.randn(8, 4)
+        weights.grad = x.T @ (x @ weights - x[:, :1])
+        optimizer.step()
+        tick()
+    return weights
+
+
+OWN_NUMBERS = numpy.random.default_rng(7)
+
+
+class Augmented(Items):
+    """Each worker has four generators, and mixes in the samples that it has seen last."""
+
+    def __init__(self, count=40):
+        super().__init__(count)
+        self.numbers, self.recent = numpy.random.default_rng(3), []
+
+    def __getitem__(self, index):
+        time.sleep(float(os.environ.get("ITEM_S", 0)))
+        with open(os.environ.get("ITEM_LOG", os.devnull), "a") as log:
+            log.write(".")
+        self.recent = [*self.recent[-3:], index]
+        noise = random.random() + numpy.random.rand() + self.numbers.random() + OWN_NUMBERS.random()
+        return self.x[index] + self.x[random.choice(self.recent)] + noise * torch.randn(4)
+
+
+def over_epochs(loader, count=4, checks=()):
+    model, optimizer = begin()
+    sums = []
+    for epoch in range(count):
+        if isinstance(loader.sampler, DistributedSampler):
+            loader.sampler.set_epoch(epoch)
+        for x in loader:
+            update(model, optimizer, x)
+        for x in checks:
+            sums.append(x.sum())
+    return model, sums
+
+
+def augmenting_workers():
+    return over_epochs(DataLoader(Augmented(), 4, shuffle=True, num_workers=2))
+
+
+def long_epoch_of_workers():
+    return over_epochs(DataLoader(Augmented(4 * STEPS), 4, num_workers=2), 1)
+
+
+def persistent_augmenting_workers():
+    options = {"num_workers": 2, "persistent_workers": True}
+    return over_epochs(DataLoader(Augmented(), 4, shuffle=True, **options), 4,
+                       DataLoader(Augmented(8), 4, **options))
+
+
+def workers_ahead():
+    model, optimizer = begin()
+    loader = DataLoader(Augmented(), 4, shuffle=True, num_workers=2, persistent_workers=True)
+    for _ in range(4):
+        for x in loading_ahead(loader):
+            update(model, optimizer, x)
+    return model
+
+
+class Again:
+    def __init__(self, sampler):
+        self.sampler = sampler
+
+    def __iter__(self):
+        while True:
+            yield from self.sampler
+
+
+class Lasting(DataLoader):
+    """One iterator serves all epochs, until reset() is called."""
+
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        object.__setattr__(self, "batch_sampler", Again(self.batch_sampler))
+        self.iterator = super().__iter__()
+
+    def __iter__(self):
+        for _ in range(len(self.batch_sampler.sampler)):
+            yield next(self.iterator)
+
+    def reset(self):
+        self.iterator = self._get_iterator()
+
+
+def lasting_iterator():
+    return over_epochs(Lasting(Items(36), 4, shuffle=True))
+
+
+def lasting_workers():
+    data = Augmented(36)
+    return over_epochs(Lasting(data, 4, sampler=DistributedSampler(data, 1, 0), num_workers=2))
+
+
+def lasting_workers_reset():
+    data = Augmented(24)
+    loader = Lasting(data, 4, sampler=DistributedSampler(data, 1, 0), num_workers=1)
+    model, optimizer = begin()
+    for epoch in range(6):
+        loader.sampler.set_epoch(epoch)
+        if epoch == 2:
+            data.x = data.x * 2
+            loader.reset()
+        for x in loader:
+            update(model, optimizer, x)
+    return model
+
+
+def labels_from_the_model():
+    model, optimizer = begin()
+    data = torch.randn(36, 4)
+    for _ in range(4):
+        with torch.no_grad():
+            scores = model(data)
+        sampler = WeightedRandomSampler(scores[:, 0].softmax(0), len(data))
+        for x, in DataLoader(TensorDataset(data + scores), 4, sampler=sampler, num_workers=1):
+            update(model, optimizer, x)
+    return model
+
+
+def large_labels_from_the_epoch_before():
+    model, optimizer = begin()
+    data = torch.randn(36, 1 << 16)
+    for _ in range(4):
+        for x, in DataLoader(TensorDataset(data[:, :4] * 2), 4, num_workers=1):
+            last = update(model, optimizer, x)
+        data = data + last
+    return model
+
+
+def teacher_from_the_first_phase():
+    model, optimizer = begin()
+    for _ in range(8):
+        update(model, optimizer, torch.randn(4, 4))
+    data = torch.randn(4 * (STEPS - 8), 4)
+    for x in (data + model(data).detach()).split(4):
+        update(model, optimizer, x)
+    return model
+
+
+def produce(ready):
+    numbers = numpy.random.default_rng(1)
+    while True:
+        ready.put(torch.tensor(numbers.normal(size=(4, 4)), dtype=torch.float32))
+
+
+def thread_prefetches():
+    model, optimizer = begin()
+    ready = queue.Queue(3)
+    threading.Thread(target=produce, args=(ready,), daemon=True).start()
+    for _ in range(STEPS):
+        update(model, optimizer, ready.get())
+    return model
+
+
+class Prefetcher(threading.Thread):
+    def __init__(self, seed):
+        super().__init__(daemon=True)
+        self.ready, self.numbers, self.made = queue.Queue(2), torch.Generator().manual_seed(seed), 0
+        self.start()
+
+    def run(self):
+        while self.made < 9:
+            self.made += 1
+            self.ready.put(torch.randn(4, 4, generator=self.numbers) * self.made)
+        self.ready.put(None)
+
+
+def thread_for_each_epoch():
+    model, optimizer = begin()
+    for epoch in range(4):
+        prefetcher = Prefetcher(epoch)
+        while (x := prefetcher.ready.get()) is not None:
+            update(model, optimizer, x)
+    return model
+
+
+def thread_serves():
+    def serve():
+        total = 0.0
+        while (loss := losses.get()) is not None:
+            total += loss
+            with open("totals.txt", "a") as file:
+                print(total, file=file)
+
+    model, optimizer = begin()
+    losses = queue.Queue()
+    servant = threading.Thread(target=serve)
+    servant.start()
+    for _ in range(STEPS):
+        losses.put(update(model, optimizer, torch.randn(4, 4)))
+    losses.put(None)
+    servant.join()
+    return model, open("totals.txt").read()
+
+
+def saves_in_the_background():
+    def save(weights, step):
+        os.makedirs(f"unfinished-{step}")
+        time.sleep(0.03)
+        torch.save(weights, f"unfinished-{step}/model.pt")
+        os.rename(f"unfinished-{step}", f"saved-{step}")
+
+    model, optimizer = begin()
+    pool, futures, threads = concurrent.futures.ThreadPoolExecutor(1), [], []
+    for step in range(STEPS):
+        update(model, optimizer, torch.randn(4, 4))
+        if step % 9 == 0:
+            futures.append(pool.submit(save, copy.deepcopy(model.state_dict()), step))
+        if step % 9 == 1:
+            threads.append(threading.Thread(target=save, args=(copy.deepcopy(model.state_dict()), step)))
+            threads[-1].start()
+    for each in futures:
+        each.result()
+    for each in threads:
+        each.join()
+    return {path: torch.load(path) for path in sorted(glob.glob("*/model.pt"))}, sorted(glob.glob("*"))
+
+
+def busy_thread():
+    def beat():
+        while True:
+            time.sleep(0.01)
+
+    threading.Thread(target=beat, name="heart", daemon=True).start()
+    return epochs()
+
+
+def budget_of_time():
+    """With QUEUE_S, a later start waits in the queue."""
+    model, optimizer = begin()
+    clocks = time.time, time.monotonic, time.perf_counter, lambda: datetime.datetime.now().timestamp()
+    began, longest_s = [clock() for clock in clocks], 0.0
+    for step in range(STEPS):
+        update(model, optimizer, torch.randn(4, 4))
+        if step == 0 and "QUEUE_S" in os.environ:
+            time.sleep(float(os.environ["QUEUE_S"]))
+        longest_s = max(longest_s, *(clock() - first for clock, first in zip(clocks, began)))
+    counts.items = longest_s
+    return model
+
+
+def clock_of_libraries():
+    import library_with_clock
+    model, optimizer = begin()
+    name = time.strftime("%H%M%S", library_with_clock.local_time(logging.makeLogRecord({}).created))
+    counts.items = library_with_clock.sign()
+    for step in range(STEPS):
+        loss = update(model, optimizer, torch.randn(4, 4))
+        if step % 5 == 4:
+            with open(f"{name}.log", "a") as file:
+                print(loss, file=file)
+    return [open(each).read() for each in glob.glob("*.log")]
+
+
+if __name__ == "__main__":
+    main(globals())

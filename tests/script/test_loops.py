@@ -1,0 +1,78 @@
+"""Generators, lasting iterators, loading processes, threads and clocks come back to their steps."""
+import os
+import time
+
+import pytest
+from test_shapes import begun, comes_back
+
+SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_for_each_epoch
+    generator_of_epochs generator_in_list generator_then_loop comprehension_of_models comprehension_of_steps
+    engine_gradient without_autograd augmenting_workers persistent_augmenting_workers workers_ahead
+    lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model
+    large_labels_from_the_epoch_before teacher_from_the_first_phase thread_prefetches thread_for_each_epoch
+    thread_serves saves_in_the_background""".split()
+
+
+@pytest.mark.parametrize("shape", SHAPES)
+def test_comes_back(task, shape):
+    comes_back(task, f"shapes_loops.{shape}", repeated_steps=8)
+
+
+@pytest.mark.parametrize("shape", ["generator_in_slices", "generator_in_list", "lasting_workers",
+                                   "persistent_augmenting_workers", "thread_prefetches"])
+def test_comes_back_twice(task, shape):
+    made = task(f"shapes_loops.{shape}")
+    expected = made.run_plain()
+    assert made.start(KILL="16").status != 0
+    assert made.start(15, KILL="14").status != 0
+    assert max(made.snapshots) > 20
+    assert made.start(max(made.snapshots)).result["value"] == expected["value"]
+
+
+def test_workers_go_on_from_their_snapshots(task, request):
+    log = f"/dev/shm/onward-test-items-{os.getpid()}"  # onward puts no file back there.
+    request.addfinalizer(lambda: os.remove(log))
+    made, expected, _ = begun(task, "shapes_loops.long_epoch_of_workers", ITEM_S="0.03")
+    again = made.start(32, ITEM_LOG=log)
+    assert again.result["value"] == expected["value"]
+    assert os.path.getsize(log) < 4 * 36
+
+
+def test_comprehension_is_learned(task):
+    made = task("shapes_loops.hidden_training")
+    assert "shapes_loops.py" in made.start().restart
+    assert made.start().warnings == []
+    assert made.start(20).result["value"] == made.run_plain()["value"]
+
+
+def test_busy_thread_is_named(task):
+    _, _, first = begun(task, "shapes_loops.busy_thread")
+    assert len(first.warnings) == 1 and "the thread heart (" in first.warnings[0]
+
+
+def test_time_in_the_queue_does_not_count(task):
+    made = task("shapes_loops.budget_of_time")
+    first = made.start()
+    before_s = time.monotonic()
+    again = made.start(30, QUEUE_S="2")
+    assert again.result["items"] < first.result["items"] + time.monotonic() - before_s - 2
+
+
+def test_library_names_by_the_old_time_and_signs_by_the_true_one(task, tmp_path, monkeypatch):
+    (tmp_path / "site-packages").mkdir()
+    (tmp_path / "site-packages" / "library_with_clock.py").write_text("""
+import calendar, datetime, time
+def local_time(seconds):
+    return time.localtime(seconds)
+def sign():
+    return min(time.time(), datetime.datetime.now(datetime.timezone.utc).timestamp(),
+        *(calendar.timegm(each) + 1 for each in (time.gmtime(), datetime.datetime.utcnow().timetuple())))
+""")
+    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    made = task("shapes_loops.clock_of_libraries")
+    first = made.start()
+    time.sleep(1.1)
+    before_s = time.time()
+    again = made.start(20)
+    assert again.result["value"] == first.result["value"]
+    assert again.result["items"] >= before_s
