@@ -45,6 +45,9 @@ python_files = \
 	python/onward/_script/chance.py \
 	python/onward/_script/clocks.py \
 	python/onward/_script/drill.py \
+	python/onward/_script/drill_clock.py \
+	python/onward/_script/drill_plan.py \
+	python/onward/_script/drill_variables.py \
 	python/onward/_script/entry.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files.py \
@@ -52,11 +55,14 @@ python_files = \
 	python/onward/_script/generators.py \
 	python/onward/_script/heads.py \
 	python/onward/_script/iterators.py \
+	python/onward/_script/journal.py \
+	python/onward/_script/judge.py \
 	python/onward/_script/launchers.py \
 	python/onward/_script/loaders.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \
 	python/onward/_script/omissions.py \
+	python/onward/_script/notes.py \
 	python/onward/_script/output.py \
 	python/onward/_script/place.py \
 	python/onward/_script/preload.py \
@@ -75,6 +81,7 @@ python_files = \
 	python/onward/_script/updates.py \
 	python/onward/_script/way.py \
 	python/onward/_script/workers.py \
+	python/onward/_script/written.py \
 	python/onward/_script/yields.py \
 	python/onward/_site/onward_script.py \
 	python/onward/_site/sitecustomize.py \

@@ -89,8 +89,8 @@ class Task:
         assert os.waitpid(_fork(self.plain, variables, work), 0)[1] == 0, self.text("plain.err")
         return self._result(self.plain)
 
-    def start(self, step=0, saves=lambda step: True, is_careful=False, **variables):
-        """Restores `step`, and returns the script's result and messages."""
+    def start(self, step=0, saves=lambda step: True, is_careful=False, stop=0, facts=(), **variables):
+        """Restores `step`, and returns the script's result and messages. The task stops behind `stop`."""
         def work():
             files.watch_writers()
             sys.modules["__main__"] = type(sys)("__main__")
@@ -106,6 +106,7 @@ class Task:
             "is_careful": is_careful,
             "is_unchecked": False,
             "drill": None,
+            **dict(facts),
         }
         with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
             listener.bind("\0" + address)
@@ -118,28 +119,38 @@ class Task:
                     [HEAD.pack(member.WELCOME, 1, step, 0, 0) + json.dumps(facts).encode()],
                     [memory],
                 )
-                outcome = self._serve(connection, memory, saves)
+                outcome = self._serve(connection, memory, saves, stop)
         outcome.status, outcome.result = os.waitpid(child, 0)[1], self._result(self.work)
         os.close(memory)
         return outcome
 
-    def _serve(self, connection, memory, saves):
-        outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None)
+    def _serve(self, connection, memory, saves, stop):
+        outcome = types.SimpleNamespace(steps=[], warnings=[], unsaved=[], difference=None, restart=None,
+                                        is_proof=False, failure=None, is_verified=False)
         for data in iter(lambda: connection.recv(4096), b""):
             (kind, code, step, _, _), text = HEAD.unpack_from(data), data[HEAD.size:].decode(errors="replace")
             if kind == member.STEP:
                 outcome.steps.append(step)
-                verdict = member.SAVE if code and saves(step) else member.GO
-                connection.send(HEAD.pack(verdict, 0, step, verdict == member.GO, 0))
+                verdict = member.SAVE if code and (saves(step) or step == stop) else member.GO
+                connection.send(HEAD.pack(verdict, 0, step, verdict == member.GO or step == stop, 0))
             elif kind == member.SAVED and code:
                 size = int.from_bytes(os.pread(memory, 8, 16), "little")
                 self.snapshots[step] = os.pread(memory, size, 0)
                 (self.run / "ckpt" / f"step-{step:08}.h5").touch()  # Otherwise old files are not kept.
+                if step == stop:
+                    connection.send(HEAD.pack(member.WITNESS, 0, step, 0, 0))
+            elif kind == member.WITNESSED:
+                break
+            elif kind == member.VERIFIED:
+                outcome.is_verified = True
+            elif kind == member.FAILS:
+                outcome.failure = code, text
             elif kind == member.WARNING:
                 outcome.warnings.append(text)
                 outcome.unsaved += [text] * code
             elif kind in (member.DIFFERS, member.RESTART):
                 setattr(outcome, "difference" if kind == member.DIFFERS else "restart", text)
+                outcome.is_proof = kind == member.DIFFERS and not code
                 break
         return outcome
 

@@ -1,24 +1,24 @@
-"""Notes the batch, learning rate and loss of each step, and compares a new start with the steps before it."""
+"""Gathers the fingerprint of a step: indices, batch, learning rate and loss, and on demand the weights."""
 import collections
+import importlib
 import math
-import os
-import struct
+import weakref
 import zlib
 from collections.abc import Mapping
-from typing import Any, Deque, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Deque, Dict, Iterator, List, NamedTuple, Tuple
 
 import torch
 
+from .._variables import memory
 from .._variables.memory import as_buffer
+from .._variables.sight import undisturbed
+from . import place
 
-_RECORD = struct.Struct("<qddIIqq")
-_RING_STEPS = 1 << 17
 _SAMPLE = 256
-# Kernels that add in a varying order change the last bits, and the steps then drift apart.
-_SAME_KERNELS, _OTHER_KERNELS, _DRIFTING_STEPS = 1e-6, 2e-2, 5
 
 
 class Fingerprint(NamedTuple):
+    """Manifests and journals store the fields in this order. An earlier release has the first seven."""
     step: int
     rate: float  # NaN: unknown, as the loss may be
     loss: float
@@ -26,6 +26,10 @@ class Fingerprint(NamedTuple):
     indices: int  # the same for the indices that the sampler has drawn
     output_bytes: int
     error_bytes: int
+    weights: int = 0  # a checksum of the weights and the optimizers' state; 0: unknown
+    history: int = 0  # see journal.py
+    start: int = 0  # in which the user has seen the step's output
+    is_witness: bool = False  # Nobody has seen it.
 
 
 def _tensors(value: Any, depth: int = 0) -> Iterator[Any]:
@@ -36,29 +40,31 @@ def _tensors(value: Any, depth: int = 0) -> Iterator[Any]:
             yield from _tensors(each, depth + 1)
 
 
-def _differ(one: float, other: float, tolerance: float) -> bool:
-    return not (one == other or math.isnan(one) and math.isnan(other)
-                or abs(one - other) <= tolerance * max(abs(one), abs(other), 1e-3))
+def _leaves(loss: Any) -> Iterator[Any]:
+    nodes, seen = [getattr(loss, "grad_fn", None)], set()
+    while nodes:
+        node = nodes.pop()
+        if node is not None and node not in seen:
+            seen.add(node)
+            nodes.extend(each for each, _ in node.next_functions)
+            if isinstance(getattr(node, "variable", None), torch.Tensor):
+                yield node.variable
 
 
-class Journal:
-    """A ring of records in the run directory, which outlives the host. One rank writes it."""
+def _updated_by(optimizer: Any) -> Iterator[Any]:
+    for group in optimizer.param_groups:
+        for weight in group["params"]:
+            state = optimizer.state.get(weight, {})
+            yield from (weight, *(state[name] for name in sorted(state, key=str)))
 
-    def __init__(self, path: str) -> None:
-        self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o666)
 
-    def read(self, step: int) -> Optional[Fingerprint]:
-        data = os.pread(self._descriptor, _RECORD.size, step % _RING_STEPS * _RECORD.size)
-        found = Fingerprint(*_RECORD.unpack(data)) if len(data) == _RECORD.size else None
-        return found if found and found.step == step else None
-
-    def write(self, fingerprint: Fingerprint) -> None:
-        try:
-            os.pwrite(
-                self._descriptor, _RECORD.pack(*fingerprint), fingerprint.step % _RING_STEPS * _RECORD.size
-            )
-        except OSError:  # A full disk only leaves fewer steps to compare.
-            pass
+def _add_to_sum(total: int, tensor: Any) -> int:
+    tensor = getattr(tensor, "_local_tensor", tensor)
+    if type(tensor) not in (torch.Tensor, torch.nn.Parameter) or not memory.has_storage(tensor) \
+            or not tensor.numel() or not tensor.untyped_storage().nbytes():
+        return total
+    data = tensor.detach().reshape(-1).contiguous().view(torch.uint8)
+    return zlib.crc32(memory.checksum(data.clone() if data.storage_offset() % 4 else data).encode(), total)
 
 
 class Collector:
@@ -66,11 +72,23 @@ class Collector:
 
     def __init__(self) -> None:
         self.has_gpu = False
+        self.is_attentive = True  # The weights of the running step may be asked for.
+        self.has_optimizers: Callable[[], bool] = lambda: False
+        self.note_loader: Any = None  # The drill wants to see the iterator of each batch.
         self._batch = self._indices = 0
         self._loss: Any = None
+        self._optimizers: Dict[int, Any] = {}  # weakly, those that have made an update in this step
+        self._leaves: Dict[int, Any] = {}  # weakly, the tensors with gradients, for a step without optimizers
         self._on_the_way: Deque[Tuple[Fingerprint, Any, Any]] = collections.deque()
+        importlib.import_module("torch.optim.optimizer").register_optimizer_step_pre_hook(self._note_update)
 
-    def note_batch(self, batch: Any, _iterator: Any) -> None:
+    def _note_update(self, optimizer: Any, *_: Any) -> None:
+        if place.is_on() and self.is_attentive:
+            self._optimizers[id(optimizer)] = weakref.ref(optimizer)
+
+    def note_batch(self, batch: Any, iterator: Any) -> None:
+        if self.note_loader:
+            self.note_loader(iterator)
         for tensor in _tensors(batch):
             if (
                 type(tensor) is torch.Tensor
@@ -89,22 +107,38 @@ class Collector:
 
     def note_loss(self, tensors: Any) -> None:
         loss = tensors[0] if isinstance(tensors, (list, tuple)) and tensors else tensors
+        if self.is_attentive and not self.has_optimizers():
+            self._leaves.update((id(each), weakref.ref(each)) for each in _leaves(loss))
         loss = getattr(loss, "_local_tensor", loss)
         if type(loss) is torch.Tensor and loss.numel() == 1 and loss.is_floating_point() and not loss.is_meta:
             self._loss = loss.detach()
 
-    def end_step(self, step: int, rate: Any, sizes: List[int], waits: bool) -> List[Fingerprint]:
-        """Returns the fingerprints that are complete now. With `waits` this step's is among them."""
-        loss, event, self._loss = self._loss, None, None
+    def sum_weights(self) -> int:
+        """Sums what the running step has updated. Adam's first update hides noise in the gradients, but its
+        state shows that noise."""
+        total = 0
+        try:
+            with undisturbed():
+                for each in (weak() for weak in (self._optimizers or self._leaves).values()):
+                    for tensor in _updated_by(each) if hasattr(each, "param_groups") else (each,):
+                        total = _add_to_sum(total, tensor)
+        except Exception:  # An optimizer of an unknown build only leaves less to compare.
+            return 0
+        return total
+
+    def end_step(self, step: int, rate: Any, sizes: List[int]) -> None:
+        loss, event = self._loss, None
         if loss is not None and loss.is_cuda:
             self.has_gpu = True
             event = torch.cuda.current_stream(loss.device)
             loss, event = loss.to("cpu", non_blocking=True), event.record_event()
         rate = float(rate) if isinstance(rate, (int, float)) or getattr(rate, "is_cpu", False) else math.nan
         self._on_the_way.append(
-            (Fingerprint(step, rate, math.nan, self._batch, self._indices, *sizes), loss, event)
+            (Fingerprint(step, rate, math.nan, self._batch, self._indices, sizes[0], sizes[1]), loss, event)
         )
-        self._batch = self._indices = 0
+
+    def take(self, waits: bool) -> List[Fingerprint]:
+        """Returns the fingerprints that are complete now. With `waits` the newest step's is among them."""
         complete = []
         while self._on_the_way and (
             waits or self._on_the_way[0][2] is None or self._on_the_way[0][2].query()
@@ -115,58 +149,5 @@ class Collector:
             complete.append(fingerprint if loss is None else fingerprint._replace(loss=loss.item()))
         return complete
 
-    def forget(self) -> None:
-        self._batch, self._indices, self._loss = 0, 0, None
-
-
-class Judge:
-    """Compares repeated steps with their fingerprints. `remarks` collects what the user should hear once."""
-
-    def __init__(self) -> None:
-        self.remarks: List[str] = []
-        self._drifted_steps: Optional[int] = None
-        self._has_other_batches = False
-
-    def compare(
-        self, old: Fingerprint, new: Fingerprint, has_gpu: bool, has_random_workers: bool
-    ) -> Optional[str]:
-        """Returns what differs, or None."""
-        if self._drifted_steps is not None:
-            self._drifted_steps += 1
-        is_exact = not self._has_other_batches and self._drifted_steps is None
-        if not is_exact and (self._drifted_steps or 0) > _DRIFTING_STEPS:
-            return None
-        if old.indices != new.indices:
-            return "its sampler draws other indices"
-        if _differ(old.rate, new.rate, _SAME_KERNELS if is_exact else _OTHER_KERNELS):
-            return f"its learning rate is {new.rate:.9g}, and was {old.rate:.9g}"
-        if old.batch != new.batch and not self._has_other_batches and not has_random_workers:
-            return "it has another batch"
-        if old.batch != new.batch or self._has_other_batches or has_random_workers and is_exact \
-                and _differ(old.loss, new.loss, _SAME_KERNELS) and not old.batch:
-            self._allow_other_batches()
-            return None
-        may_drift = has_gpu or self._drifted_steps is not None or new.step == 1
-        if _differ(old.loss, new.loss, _OTHER_KERNELS if may_drift else _SAME_KERNELS):
-            return f"its loss is {new.loss:.9g}, and was {old.loss:.9g}"
-        if _differ(old.loss, new.loss, 0) and self._drifted_steps is None:
-            self._drifted_steps = 0
-            self.remarks.append(
-                "the repeated steps agree up to rounding, and not to the bit: some kernels vary"
-            )
-        return None
-
-    def give_up(self) -> None:
-        self._drifted_steps = _DRIFTING_STEPS
-
-    def arrive(self) -> None:
-        """A drift of the first step says nothing about how far the restored steps have drifted."""
-        self._drifted_steps = self._drifted_steps and 0
-
-    def _allow_other_batches(self) -> None:
-        if not self._has_other_batches:
-            self.remarks.append(
-                "the loading processes draw random numbers, so the rest of this epoch has the same "
-                "samples with other augmentations. The losses of those steps are not compared"
-            )
-        self._has_other_batches, self._drifted_steps = True, self._drifted_steps or 0
+    def begin_step(self) -> None:
+        self._batch, self._indices, self._loss, self._optimizers, self._leaves = 0, 0, None, {}, {}

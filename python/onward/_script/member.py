@@ -1,17 +1,21 @@
 """The script's end of the socket to its member. src/apps/torchrun/protocol.h describes the messages."""
 import json
 import os
+import re
 import select
 import socket
 import struct
+import sys
 import time
-from typing import Any, Dict, Optional, Tuple
+import traceback
+from typing import Any, Dict, NoReturn, Optional, Tuple
 
 from .._runtime.wire import HEAD
 
 _VERSION = 1
-WELCOME, GO, SAVE = 1, 2, 3
-ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS = range(16, 25)
+WELCOME, GO, SAVE, WITNESS = 1, 2, 3, 4
+ARRIVED, STEP, SAVED, ALIVE, WARNING, VERIFIED, DIFFERS, RESTART, FAILS, WITNESSED = range(16, 26)
+IN_NEW_STEP, IN_REPEATED_SETUP, IN_RESTORE = range(3)  # where a script fails
 _TEXT_BYTES = 960
 
 # A member may be held up by a slow disk, or by a rank that needs this one first.
@@ -36,6 +40,7 @@ class Member:
         self.facts: Dict[str, Any] = json.loads(data[HEAD.size:])
         self.snapshot_descriptor = descriptors[0]
         os.set_inheritable(descriptors[0], False)
+        self.stage = IN_REPEATED_SETUP if self.restored_step else IN_NEW_STEP
         self._unanswered: Optional[int] = None
         self._is_writing = False  # The member is busy with a copy that takes longer than a step.
 
@@ -55,6 +60,17 @@ class Member:
     def name_unsaved(self, text: str) -> None:
         """Warns of something that a restart would miss. The task's status and last line repeat the text."""
         self.say(WARNING, text, 1)
+
+    def tell_failure(self) -> None:
+        """Call this while the exception that ends the script is handled. Its text may differ each time."""
+        _, error, trace = sys.exc_info()
+        where = [f" in {each.filename}:{each.lineno}" for each in traceback.extract_tb(trace)[-1:]]
+        self.say(FAILS, f"the script raises {type(error).__name__}{''.join(where)}", self.stage)
+
+    def fail_restore(self, text: str) -> NoReturn:
+        """Ends this start after an error in onward's own code, which the script must not catch."""
+        self.say(FAILS, re.sub(r" at 0x\w+", "", text), IN_RESTORE)
+        os._exit(1)
 
     def _await_answer(self, step: int, limit_s: float) -> Optional[Tuple[int, bool]]:
         end_s = time.monotonic() + limit_s
@@ -90,11 +106,15 @@ class Member:
         if self._unanswered is not None and self._await_answer(self._unanswered, _ANSWER_S):
             self._unanswered = None
 
-    def hold(self, step: int) -> None:
-        """The task stops behind this step, unless its checkpoint fails."""
-        self._await_answer(step, _HOLD_S)
+    def hold(self, step: int) -> bool:
+        """The task is to stop behind this step. Returns whether the script may compute witness steps."""
+        return self._await_answer(step, _HOLD_S) == (WITNESS, False)
 
-    def await_end(self) -> None:
+    def end_witness_steps(self) -> NoReturn:
+        self.send(WITNESSED)
+        self.await_end(_HOLD_S)
+
+    def await_end(self, limit_s: float = _ANSWER_S) -> NoReturn:
         """The member is about to kill this process."""
-        self._await_answer(-1, _ANSWER_S)
+        self._await_answer(-1, limit_s)
         os._exit(1)

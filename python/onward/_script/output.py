@@ -3,6 +3,7 @@ import contextlib
 import ctypes
 import os
 import re
+import stat
 import sys
 from typing import List, Sequence, Tuple
 
@@ -18,6 +19,8 @@ def flush() -> None:
 
 
 def _read_from(descriptor: int, offset: int) -> bytes:
+    if not stat.S_ISREG(os.fstat(descriptor).st_mode):
+        return b""
     try:
         with open(f"/proc/self/fd/{descriptor}", "rb") as file:
             file.seek(offset)
@@ -50,6 +53,22 @@ class Output:
         for each in _STREAMS:
             os.dup2(descriptor, each)
         os.close(descriptor)
+
+    def divert(self) -> None:
+        """Sends all further output into memory, where read_diverted() finds it."""
+        flush()
+        self._real = self._real or [os.dup(each) for each in _STREAMS]
+        for stream in _STREAMS:
+            os.dup2(ctypes.CDLL(None).memfd_create(b"onward-output", 1), stream)
+
+    def read_diverted(self) -> List[bytes]:
+        flush()
+        return [_read_from(stream, 0) for stream in _STREAMS]
+
+    def read_logs(self, sizes: Sequence[int]) -> List[bytes]:
+        """Returns what the logs have behind `sizes`."""
+        flush()
+        return [_read_from(each, size) for each, size in zip(self._real or _STREAMS, sizes)]
 
     def hold_back(self, sizes: Sequence[int]) -> None:
         """Call this before the step that a failure has interrupted. `sizes` are those of the logs at that

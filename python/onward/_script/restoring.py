@@ -1,5 +1,6 @@
 """Loads the copies of a snapshot, as a new start comes to their places."""
 import contextlib
+import traceback
 from typing import Any, Dict, Iterator, List, Optional
 
 from .._variables.restore import Mismatch
@@ -39,6 +40,10 @@ class Restorer:
             yield
         except Mismatch as error:
             self.lose_way(str(error))
+        except Exception as error:
+            self._start.output.unmute()
+            traceback.print_exc()
+            self._start.member.fail_restore(f"loading raises {type(error).__name__}: {error}")
 
     def _unpack(self, packed: Dict[str, Any]) -> Copy:
         return Copy(packed["tree"], [self._transfer.blob(packed["first"] + index).clone()
@@ -52,8 +57,8 @@ class Restorer:
 
     def skip(self, loop: Loop, copy: Any) -> None:
         assert loop.goal
-        pulls = self._state.read_pulls(loop, self._unpack(copy) if copy else self._full_copy())
         with self._finding_way():
+            pulls = self._state.read_pulls(loop, self._unpack(copy) if copy else self._full_copy())
             self._iterators.skip(loop, pulls, loop.goal["turn"])
 
     def load_top(self, copy: Any, head_copy: Any) -> None:
@@ -73,8 +78,8 @@ class Restorer:
             loop.head_copy = loop.head_copy and self._unpack(loop.head_copy)
             loop.exits = {key: copy and self._unpack(copy) for key, copy in loop.exits.items()}
         self.settle()
-        files.arrive()
         with self._finding_way():
+            files.arrive()
             restore = self._state.load(self._place.stack[-1], self._full_copy())
             for path, checksum in restore.other_constants().items():
                 data = model.read_frozen(self._start.run, checksum)

@@ -10,7 +10,7 @@ from typing import Any, List, Set
 from .._ranks.imports import after_import
 from .._runtime import stack_dump
 from .._variables import choices
-from . import files, member, place, preload, rewriting
+from . import drill_clock, files, member, place, preload, rewriting
 from .chance import Chance
 from .output import Output
 from .signals import Signals
@@ -57,6 +57,7 @@ class Start:
         self.imports = preload.Recorder()
         self.trackers = Trackers(self.own_file("trackers"))
         self.trackers.is_on_the_way = bool(self.manifest)
+        drill_clock.begin(self.member.facts["drill"])
         self.chance = Chance(self.manifest["chance"] if self.manifest else self._read_shared_chance())
         choices.is_used = True
         stack_dump.offer()
@@ -156,8 +157,10 @@ class Start:
     def end(self, is_well: bool) -> None:
         if os.getpid() != self._process:
             return
+        if self.training:
+            self.training.end_witness_steps()
         if not is_well:
-            self.member.send(member.FAILS)
+            self.member.tell_failure()
         was_on_the_way = self.place.is_on_the_way
         if was_on_the_way and is_well:
             self.differ(

@@ -1,16 +1,60 @@
-"""Ends each step of a script: notes or checks it, and asks the member whether to save."""
+"""Ends each step of a script: notes or checks it, and asks the member whether to save.
+
+A start is in one *phase* at a time. _TRANSITIONS leads from phase to phase, and _PHASES says what each one
+does with a step. doc/developers/check.md describes the whole.
+"""
+import contextlib
+import enum
+import math
 import zlib
-from typing import Any, List, Optional
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables.sight import undisturbed
-from . import member
+from . import files, member
 from .drill import Drill
-from .fingerprints import Collector, Fingerprint, Journal, Judge
+from .fingerprints import Collector, Fingerprint
 from .iterators import Iterators
+from .journal import Journal
+from .judge import Judge
 from .place import Place
 from .saving import Saver
 from .state import State
 from .updates import Updates
+from .written import Written
+
+_WITNESS_STEPS = 3
+
+
+class Phase(enum.Enum):
+    SETUP = enum.auto()  # Nothing is restored, and step 1 has not ended.
+    REPEATED_SETUP = enum.auto()  # The same, in a start that is going to restore.
+    ON_THE_WAY = enum.auto()  # The script heads for the saved place. Its steps do not count.
+    REPEATING = enum.auto()  # The state is loaded, and the journal has the running step.
+    TRAINING = enum.auto()
+    WITNESSING = enum.auto()  # The task stops, and the running step has no effect. No phase follows.
+
+
+class Event(enum.Enum):
+    FIRST_STEP = enum.auto()
+    ARRIVAL = enum.auto()
+    LAST_RECORD = enum.auto()
+    STOP = enum.auto()
+
+
+_TRANSITIONS: Dict[Tuple[Phase, Event], Phase] = {
+    (Phase.SETUP,          Event.FIRST_STEP):  Phase.TRAINING,
+    (Phase.REPEATED_SETUP, Event.FIRST_STEP):  Phase.ON_THE_WAY,
+    (Phase.ON_THE_WAY,     Event.ARRIVAL):     Phase.REPEATING,
+    (Phase.REPEATING,      Event.LAST_RECORD): Phase.TRAINING,
+    (Phase.REPEATING,      Event.STOP):        Phase.WITNESSING,
+    (Phase.TRAINING,       Event.STOP):        Phase.WITNESSING,
+}
+
+
+class Row(NamedTuple):
+    take: Callable[["Steps", Fingerprint], None]  # what becomes of a step's fingerprint
+    is_attentive: bool  # A step waits for its loss, and can sum its weights.
+    stage: int  # what an exception of the script means to the member
 
 
 class Steps:
@@ -19,111 +63,212 @@ class Steps:
     def __init__(self, start: Any, where: Place, collector: Collector, iterators: Iterators, state: State,
                  updates: Updates, saver: Saver) -> None:
         self._start, self._place, self._member = start, where, start.member
-        self._collector, self._journal, self._judge = collector, Journal(start.own_file("steps")), Judge()
+        self._collector = collector
+        self._journal = Journal(start.own_file("journal"), start.own_file("steps"))
+        self._judge, self._written = Judge(start, collector.sum_weights), Written(start)
         self._iterators, self._state, self._updates, self._saver = iterators, state, updates, saver
-        self._drill = Drill(self._member.facts["drill"], start) if self._member.facts["drill"] else None
+        self._drill = Drill(start, collector, self._walk) if self._member.facts["drill"] else None
+        self._number, self._rewound = self._member.facts["start"], self._member.facts.get("rewound", 0)
         self._first: Optional[List[Any]] = start.manifest and start.manifest["first_step"]
-        self._is_comparing = False  # The steps since the restore are being repeated.
+        self._history: int = start.manifest.get("history", 0) if start.manifest else self._number
+        self._restored_history, self._stopped_step = self._history, 0
+        self._phase = Phase.REPEATED_SETUP if start.manifest else Phase.SETUP
+        collector.has_optimizers = lambda: bool(updates.optimizers)
 
-    def _end_fingerprint(self, waits: bool) -> List[Fingerprint]:
-        self._iterators.step += 1
-        self._iterators.forget_dead()
-        return self._collector.end_step(self._iterators.step, self._updates.rate, self._start.output.sizes(), waits)
+    def _go(self, event: Event) -> None:
+        self._phase = _TRANSITIONS[self._phase, event]
+        self._collector.is_attentive = _PHASES[self._phase].is_attentive
+        self._member.stage = _PHASES[self._phase].stage
 
-    def _end_setup(self) -> None:
-        self._start.end_setup()
-        with undisturbed():
-            self._state.baseline = self._state.walk(self._place.stack[-1])
-            if self._drill:
-                self._drill.note_first_step(self._state.baseline)
+    def _walk(self) -> Any:
+        return self._state.walk(self._place.stack[-1])
+
+    # ---- called by the place
 
     def end_step(self, can_save: bool) -> None:
         self._saver.finish()
-        is_first, is_repeated = self._state.baseline is None, self._is_comparing
-        complete = self._end_fingerprint(is_first or is_repeated)
-        if is_first:
-            self._first = list(complete[0])
-            self._end_setup()
         if self._start.output.holds_back:
             self._start.output.unmute()
-        if is_repeated:
-            self._compare(complete[-1])
-        else:
-            for fingerprint in complete:
-                self._journal.write(fingerprint)
-        turns = zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
-        loss = complete[-1].loss if complete and complete[-1].loss == complete[-1].loss else None
-        can_save &= not self._place.is_lost
-        can_save &= not self._drill or self._drill.may_save(self._iterators.step)
-        verdict, flag = self._member.end_step(self._iterators.step, turns, can_save, loss)
-        self._saver.is_wanted = flag or verdict == member.SAVE
-        if verdict == member.SAVE:
-            self._saver.save(self._iterators.step, {"first_step": self._first}, self._collector.has_gpu, flag)
-            if flag:
-                self._member.hold(self._iterators.step)
-        self._start.signals.end_step()
+        loss = self._take_step()
+        if self._phase is not Phase.WITNESSING:
+            self._ask_member(can_save, loss)
+
+    def end_repeated_step(self) -> None:
+        self._take_step()
+
+    def arrive(self) -> None:
+        """The state is loaded."""
+        step = self._iterators.step
+        self._go(Event.ARRIVAL)
+        self._start.arrive()
+        self._start.trackers.arrive(self._rewound)
+        self._collector.begin_step()
+        self._member.send(member.ARRIVED)
+        self._written.expect([step, self._history], self._sizes_after(step))
+        following = self._journal.read(step + 1)
+        self._prepare_repeating()
+        if self._start.rank == 0 and not (following and following.history == self._history):
+            self._start.output.write(f"no witness step follows step {step}, so this restore is not checked")
+
+    def end_training(self) -> None:
+        """The script leaves the outermost loop that has had steps. Another training may follow."""
+        self.end_witness_steps()
         if self._drill:
-            if verdict == member.SAVE:
-                self._drill.note_saved(self._iterators.step)
-            with undisturbed():
-                self._drill.end_step(self._iterators.step, lambda: self._state.walk(self._place.stack[-1]))
+            self._drill.end_training()
+
+    def end_epoch(self) -> None:
+        """The script leaves a loop that has had steps, within a loop that may go on."""
+        if self._drill:
+            self._drill.end_epoch()
+
+    def end_witness_steps(self) -> None:
+        """Does not return in a witness step. Call this before anything that the task must not do twice."""
+        if self._phase is Phase.WITNESSING:
+            self._member.end_witness_steps()
 
     def end(self, is_well: bool) -> None:
         """A last step that has left its loop by `break` has come to no top, and counts here."""
         self._saver.finish()
-        if is_well and self._iterators.step > 0 and self._place.has_uncounted_update():
-            self._member.end_step(self._iterators.step + 1, 0, False, None)
-        if is_well:
-            self._member.await_backlog()
+        if not is_well:
+            return
+        step = self._iterators.step + (self._iterators.step > 0 and self._place.has_uncounted_update())
+        if step > self._iterators.step:
+            self._member.end_step(step, 0, False, None)
+        following = self._journal.read(step + 1)
+        if self._phase is Phase.REPEATING and following and following.history == self._history:
+            self._start.warn(f"the script ends after step {step}, but went on from there before the restore")
+        self._member.await_backlog()
+        if self._drill:
+            self._drill.end(step)
 
-    def end_training(self) -> None:
-        """The script leaves the outermost loop that has had steps. Another training may follow."""
+    # ---- every step
 
-    def end_epoch(self) -> None:
-        """The script leaves a loop that has had steps, within a loop that may go on."""
+    def _take_step(self) -> Optional[float]:
+        """Returns the newest loss that is known."""
+        self._iterators.step += 1
+        self._iterators.forget_dead()
+        self._collector.end_step(self._iterators.step, self._updates.rate, self._start.output.sizes())
+        loss = self._take_fingerprints(self._collector.is_attentive)
+        self._collector.begin_step()
+        return loss
 
-    def _check(self, old: Fingerprint, new: Fingerprint) -> None:
-        difference = self._judge.compare(
-            old, new, self._collector.has_gpu, self._iterators.loaders.has_random_workers
-        )
-        if difference and new.step == 1 and self._member.facts["is_unchecked"]:
-            self._start.warn(f"rank {self._start.rank} does not repeat step 1: {difference}")
-        elif difference:
-            self._start.differ(f"rank {self._start.rank} does not repeat step {new.step}: {difference}")
-            self._judge.give_up()
-        while self._judge.remarks:
-            self._start.warn(self._judge.remarks.pop())
+    def _take_fingerprints(self, waits: bool) -> Optional[float]:
+        loss = math.nan
+        for fingerprint in self._collector.take(waits):
+            _PHASES[self._phase].take(self, fingerprint)
+            loss = fingerprint.loss
+        return None if math.isnan(loss) else loss
 
-    def end_repeated_step(self) -> None:
-        fingerprint = self._end_fingerprint(True)[-1]
-        if self._state.baseline is None and self._first:
-            self._check(Fingerprint(*self._first), fingerprint)
-            self._end_setup()
+    def _ask_member(self, can_save: bool, loss: Optional[float]) -> None:
+        step = self._iterators.step
+        turns = zlib.crc32(repr([loop.turn for loop in self._place.stack]).encode())
+        can_save &= not self._place.is_lost
+        can_save &= not self._drill or self._drill.may_save(step)
+        verdict, flag = self._member.end_step(step, turns, can_save, loss)
+        self._saver.is_wanted = flag or verdict == member.SAVE
+        if verdict == member.SAVE:
+            checks = {"first_step": self._first, "history": self._history}
+            self._saver.save(step, checks, self._collector.has_gpu, flag)
+            if flag and self._member.hold(step):
+                self._begin_witness_steps()
+                return
+        self._start.signals.end_step()
+        if self._drill:
+            self._drill.end_step(step, verdict == member.SAVE)
 
-    def arrive(self) -> None:
-        """The state is loaded."""
-        self._is_comparing = True
-        self._start.arrive()
-        self._collector.forget()
-        self._judge.arrive()
-        self._member.send(member.ARRIVED)
-        self._end_comparing_if_due()
+    def _note(self, new: Fingerprint) -> None:
+        self._journal.write(Fingerprint(*new[:8], self._history, self._number))
+
+    # ---- step 1
+
+    def _end_setup(self) -> None:
+        self._go(Event.FIRST_STEP)
+        self._start.end_setup()
+        with undisturbed():
+            self._state.baseline = self._walk()
+            if self._drill:
+                self._drill.note_first_step(self._state.baseline)
+
+    def _note_first(self, new: Fingerprint) -> None:
+        self._first = list(new._replace(weights=self._collector.sum_weights()))
+        self._note(new)
+        self._end_setup()
+
+    def _compare_first(self, new: Fingerprint) -> None:
+        old = Fingerprint(*self._first or ())
+        new = new._replace(weights=old.weights and self._collector.sum_weights())
+        self._judge.compare_first_step(old, new)
+        self._end_setup()
+
+    # ---- repeated steps
+
+    def _was_shown(self, old: Optional[Fingerprint]) -> bool:
+        """After `onward resume --from` the user expects to see the steps again."""
+        return old is not None and not old.is_witness and old.start >= self._rewound
+
+    def _sizes_after(self, step: int) -> List[int]:
+        old = self._journal.read(step)
+        if old and self._was_shown(old):
+            return [old.output_bytes, old.error_bytes]
+        return list(self._start.output.sizes())
 
     def _compare(self, new: Fingerprint) -> None:
         old = self._journal.read(new.step)
-        if old:
-            self._check(old, new)
-        self._journal.write(
-            new._replace(output_bytes=old.output_bytes, error_bytes=old.error_bytes) if old else new
-        )
-        self._end_comparing_if_due()
+        if old and old.history == self._restored_history:
+            new = new._replace(weights=old.weights and self._collector.sum_weights())
+            self._judge.compare(old, new, self._collector.has_gpu)
+        if self._judge.has_drifted:
+            self._history = self._number
+        else:
+            self._written.compare(new.step)
+        sizes = self._sizes_after(new.step)
+        self._note(new._replace(output_bytes=sizes[0], error_bytes=sizes[1]))
+        self._prepare_repeating()
 
-    def _end_comparing_if_due(self) -> None:
+    def _prepare_repeating(self) -> None:
         step = self._iterators.step
-        if self._journal.read(step + 1):
-            return
-        last, self._is_comparing = self._journal.read(step), False
-        self._start.output.hold_back(
-            [last.output_bytes, last.error_bytes] if last else self._start.output.sizes()
-        )
-        self._member.send(member.VERIFIED)
+        following = self._journal.read(step + 1)
+        if not self._was_shown(following):
+            self._start.output.hold_back(self._sizes_after(step))
+        if not following:
+            self._go(Event.LAST_RECORD)
+            self._member.send(member.VERIFIED)
+        elif following.history != self._history:  # This state has never passed that step.
+            self._member.stage = member.IN_NEW_STEP
+
+    # ---- witness steps
+
+    def _begin_witness_steps(self) -> None:
+        self._take_fingerprints(True)
+        self._stopped_step = self._iterators.step
+        self._go(Event.STOP)
+        try:
+            self._start.output.divert()
+            self._start.trackers.mute(self.end_witness_steps)
+            files.detach()
+            files.written()
+        except OSError:  # The steps could have effects, so there are none.
+            self.end_witness_steps()
+
+    def _witness(self, new: Fingerprint) -> None:
+        old = self._journal.read(new.step)
+        new = new._replace(weights=self._collector.sum_weights(), history=self._history, is_witness=True)
+        if old and self._was_shown(old):
+            new = new._replace(output_bytes=old.output_bytes, error_bytes=old.error_bytes, start=old.start,
+                               is_witness=False)
+        if not old or old.history != self._history:  # An older record of this history is the better witness.
+            self._journal.write(new._replace(start=new.start or self._number))
+        with contextlib.suppress(OSError):
+            self._written.note([self._stopped_step, self._history], new.step)
+        if new.step == self._stopped_step + _WITNESS_STEPS:
+            self.end_witness_steps()
+
+
+_PHASES = {
+    Phase.SETUP:          Row(Steps._note_first,       True,  member.IN_NEW_STEP),
+    Phase.REPEATED_SETUP: Row(Steps._compare_first,    True,  member.IN_REPEATED_SETUP),
+    Phase.ON_THE_WAY:     Row(lambda steps, new: None, True,  member.IN_RESTORE),
+    Phase.REPEATING:      Row(Steps._compare,          True,  member.IN_RESTORE),
+    Phase.TRAINING:       Row(Steps._note,             False, member.IN_NEW_STEP),
+    Phase.WITNESSING:     Row(Steps._witness,          True,  member.IN_NEW_STEP),
+}

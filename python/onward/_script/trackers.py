@@ -7,7 +7,7 @@ import functools
 import json
 import os
 import struct
-from typing import Any, Dict
+from typing import Any, Callable, Dict
 
 from .._ranks.imports import after_import
 from . import files, place
@@ -27,12 +27,24 @@ class Trackers:
         self._descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o666)
         stored = os.pread(self._descriptor, os.fstat(self._descriptor).st_size, 0)
         self._made = _COUNT.unpack_from(stored)[0] if len(stored) >= _COUNT.size else 0
-        self._runs: Dict[str, str] = json.loads(stored[_COUNT.size:] or "{}")
+        self._before_run: Callable[[], None] = lambda: None
+        self._runs: Dict[str, Any] = json.loads(stored[_COUNT.size:] or "{}")
         self._is_inside = False
         for module in ("tensorboard.summary.writer.event_file_writer", "tensorboardX.event_file_writer"):
             after_import(module, self._hook_tensorboard)
         after_import("mlflow.tracking.client", self._hook_mlflow)
         after_import("wandb", self._hook_wandb)
+
+    def arrive(self, rewound: int) -> None:
+        """`rewound` is the first start after the newest `onward resume --from`, or 0. The user has given up
+        the steps behind that checkpoint, so their calls are made anew."""
+        if rewound > self._runs.get("rewound", 0):
+            self._made = self.counts["calls"]
+            self._note_run("rewound", rewound)
+
+    def mute(self, before_run: Callable[[], None]) -> None:
+        """Drops all further calls. The opening of a run cannot be dropped, and calls `before_run` first."""
+        self.is_on_the_way, self._before_run = True, before_run
 
     @staticmethod
     def _hook_tensorboard(module: Any) -> None:
@@ -62,10 +74,11 @@ class Trackers:
         return call
 
     def _next_run(self, tracker: str) -> str:
+        self._before_run()
         self.counts[tracker] += 1
         return f"{tracker} {self.counts[tracker]}"
 
-    def _note_run(self, key: str, identity: str) -> None:
+    def _note_run(self, key: str, identity: Any) -> None:
         self._runs[key] = identity
         os.pwrite(self._descriptor, _COUNT.pack(self._made) + json.dumps(self._runs).encode(), 0)
 

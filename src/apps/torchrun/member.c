@@ -5,6 +5,7 @@
  *     ends a step, and asks      answers at once whether a copy or checkpoint is due
  *     writes its snapshot,       meets the other members, and writes the copy if all have one
  *       and computes on
+ *     computes witness steps     writes the checkpoint of a stop
  *     exits with status 0        goes on meeting, until all scripts have
  *
  * The script waits for no other rank here, so onward adds no barrier to its steps. */
@@ -27,6 +28,7 @@
 #include "runtime/member/options.h"
 #include "runtime/state/state.h"
 #include "runtime/worker/worker.h"
+#include "store/rundir/rundir_completion.h"
 
 enum { IDLE_NS = 20000000, FIRST_PAUSE_NS = 250000, MOST_DOUBLINGS = 6, REST_AGAIN_NS = 200000000 };
 
@@ -35,6 +37,8 @@ enum { SOON_STEPS = 256 };
 
 /* A rank often fails only because another one has died. That death is to be reported first. */
 static const double others_first_s = 1;
+/* Witness steps delay a stop by no more than this. */
+static const double witness_s = 2;
 
 struct member {
     struct onward *ow;
@@ -44,9 +48,12 @@ struct member {
     struct team team;
     uint64_t restored_bytes; /* of the part that is still in the runtime's buffer; 0: none */
     int64_t restored_step;
-    int64_t rest_ns; /* when to ask for a checkpoint of the restored step again */
-    double alive_s;  /* when the script began, or one of its loops last turned */
-    double failed_s; /* when an exception reached the script's top, or 0 */
+    int64_t rest_ns;                   /* when to ask for a checkpoint of the restored step again */
+    double alive_s;                    /* when the script began, or one of its loops last turned */
+    double failed_s;                   /* when an exception reached the script's top, or 0 */
+    char error[SCRIPT_TEXT_BYTES + 1]; /* that exception */
+    enum script_stage stage;           /* in which it came */
+    double stepped_s;                  /* when the first step of this start ended */
     bool is_welcomed, has_arrived, has_stepped, is_over;
     bool is_verified; /* The steps since the restored one have repeated, or nothing was restored. */
     bool is_stopped;  /* before the task's first step */
@@ -63,6 +70,7 @@ enum {
     MEET_NEGATED_PLACE,
     MEET_FILLING_NS,
     MEET_GOES_ON,
+    MEET_IS_UNVERIFIED,
     MEET_COUNT
 };
 
@@ -90,7 +98,7 @@ _Noreturn static void abort_task(struct member *member, int exit_status)
     _exit(exit_status);
 }
 
-/* Restarts the task, without counting against this member's host. */
+/* Ends this start, without counting against this member's host. */
 _Noreturn static void start_again(struct member *member)
 {
     marks_ask_launcher(member->ow, NOTICE_REPEAT, 0);
@@ -107,19 +115,40 @@ static bool check(struct member *member, int code)
     return !member->is_over;
 }
 
-_Noreturn static void take_difference(struct member *member, const char *text)
+_Noreturn static void take_difference(struct member *member, const char *text, bool is_proof)
 {
+    char reason[SCRIPT_TEXT_BYTES];
     struct onward *ow = member->ow;
-    bool tries_again = retries_advance(ow->run.path, member->retries, ow->run.incarnation,
-                                       member->restored_step, text);
+    bool tries_again = (is_proof ? retries_advance : retries_doubt)(
+        ow->run.path, member->retries, ow->run.incarnation, member->restored_step, text);
     news_tell(ow, "warning", text);
-    if (tries_again)
-        start_again(member);
-    say("the script does not come back to step %lld as it was there. All saved state is kept. "
+    snprintf(
+        reason, sizeof reason,
+        "the script does not come back to step %lld as it was there. All saved state is kept. "
         "onward.keep() in the script names state that onward missed; " SCRIPT_UNCHECKED_VARIABLE
         "=1 lets a resume go on all the same",
         (long long)member->restored_step);
-    abort_task(member, 1);
+    news_tell(ow, tries_again ? "restart" : "end",
+              !tries_again ? reason
+              : is_proof && member->retries.attempt > 0
+                  ? "onward starts the script again, from an older state"
+                  : "onward restores the state once more, to see whether the script varies");
+    start_again(member);
+}
+
+/* Returns if the script's exception is an ordinary failure, and not that of a restore. */
+static void take_error(struct member *member)
+{
+    struct onward *ow = member->ow;
+    enum news_verdict verdict =
+        news_tell_error(ow, member->error, member->stage, member->restored_step);
+    if (verdict == NEWS_END)
+        retries_give_up(ow->run.path, member->retries);
+    else if (verdict == NEWS_RESTART && member->retries.attempt == 0)
+        retries_doubt(ow->run.path, member->retries, ow->run.incarnation, member->restored_step,
+                      member->error);
+    if (verdict != NEWS_BLAME)
+        start_again(member);
 }
 
 /* An error before the first step would come again, unless the user expects otherwise. */
@@ -135,6 +164,8 @@ static void look_at_end(struct member *member)
     if (result->signal == 0 && member->ow->complete_step == 0 &&
         member->process->settings->max_restarts == 0)
         abort_task(member, result->exit_status);
+    if (result->signal == 0 && member->error[0])
+        take_error(member);
     die(member, result->signal, result->exit_status);
 }
 
@@ -149,9 +180,10 @@ static void welcome(struct member *member)
     struct onward *ow = member->ow;
     const char *unchecked = getenv(SCRIPT_UNCHECKED_VARIABLE);
     json_t *facts = json_pack(
-        "{s:i, s:i, s:I, s:b, s:b, s:s?}", "rank", ow->role.rank, "ranks", ow->role.size, "start",
-        (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0, "is_unchecked",
-        unchecked && !strcmp(unchecked, "1"), "drill", getenv(SCRIPT_DRILL_VARIABLE));
+        "{s:i, s:i, s:I, s:b, s:b, s:s?, s:I}", "rank", ow->role.rank, "ranks", ow->role.size,
+        "start", (json_int_t)ow->run.incarnation, "is_careful", member->retries.attempt > 0,
+        "is_unchecked", unchecked && !strcmp(unchecked, "1"), "drill",
+        getenv(SCRIPT_DRILL_VARIABLE), "rewound", (json_int_t)rundir_read_rewind_at(ow->run.path));
     char *text = json_dumps(facts, JSON_COMPACT);
     json_decref(facts);
     if (!text)
@@ -243,16 +275,16 @@ static bool take_message(struct member *member)
         copies_restart_clock(ow);
         return false;
     case SCRIPT_VERIFIED:
-        if (ow->role.rank == 0)
-            retries_succeed(ow->run.path, member->retries);
-        member->retries.attempt = 0;
         member->is_verified = true;
         return false;
     case SCRIPT_FAILS:
         member->failed_s = clock_now_s();
+        member->stage = member->message.head.code;
+        snprintf(member->error, sizeof member->error, "%.*s", SCRIPT_TEXT_BYTES,
+                 member->message.bytes);
         return false;
     case SCRIPT_DIFFERS:
-        take_difference(member, member->message.bytes);
+        take_difference(member, member->message.bytes, member->message.head.code == 0);
     case SCRIPT_RESTART:
         news_tell(ow, "restart", member->message.bytes);
         start_again(member);
@@ -301,6 +333,7 @@ static bool serve_step(struct member *member, int64_t values[MEET_COUNT])
         onward_metric(ow, "loss", *(double *)memcpy(&loss, member->message.bytes, sizeof loss));
     if (!member->has_stepped && !member->has_arrived)
         copies_restart_clock(ow);
+    member->stepped_s = member->has_stepped ? member->stepped_s : clock_now_s();
     member->has_stepped = true;
     begin_first_step(member);
     if (!advance(member, OWN_STATE_WANTED))
@@ -343,6 +376,54 @@ static void compare_places(struct member *member, const int64_t values[MEET_COUN
         onward_warn(member->ow, text);
 }
 
+/* Waits a little for witness steps that are under way, unless not even one can end in that time. */
+static void await_witnesses(struct member *member, double begin_s)
+{
+    struct rank_process *process = member->process;
+    int64_t steps = member->ow->complete_step - member->restored_step - 1;
+    double end_s = clock_now_s() + witness_s;
+    if (steps > 0 && (begin_s - member->stepped_s) / (double)steps > end_s - begin_s)
+        return;
+    while (!process->has_ended && clock_now_s() < end_s) {
+        rank_process_wait(process, IDLE_NS, true);
+        while (rank_process_receive(process, &member->message))
+            if (member->message.head.kind == SCRIPT_WITNESSED)
+                return;
+    }
+}
+
+/* Writes the checkpoint of a stop, while the script computes witness steps. Those have changed its
+ * variables. So if the checkpoint fails, the task goes on from a copy of the snapshot. */
+static void stop_with_witnesses(struct member *member)
+{
+    struct onward *ow = member->ow;
+    double begin_s = clock_now_s();
+    int64_t nothing = 0;
+    answer(member, (struct wire_head){.kind = SCRIPT_WITNESS, .a = ow->complete_step});
+    if (!advance(member, ONWARD_STEP)) {
+        if (ow->end.is_known)
+            await_witnesses(member, begin_s);
+        return;
+    }
+    copies_write_now(ow);
+    member->is_over |= !team_max(&member->team, &nothing, 1);
+    if (member->is_over)
+        return;
+    news_tell(ow, "restart",
+              "the checkpoint has failed: onward tries again, from a copy of the same step");
+    start_again(member);
+}
+
+/* A rank may find a difference after another one has repeated all of its steps. */
+static void note_verified(struct member *member, const int64_t values[MEET_COUNT])
+{
+    if (values[MEET_IS_UNVERIFIED])
+        return;
+    if (member->ow->role.rank == 0)
+        retries_succeed(member->ow->run.path, member->retries);
+    member->retries.attempt = 0;
+}
+
 /* Returns false if no step follows. */
 static bool follow_step(struct member *member)
 {
@@ -352,6 +433,7 @@ static bool follow_step(struct member *member)
     bool holds = runs && serve_step(member, values);
     uint64_t size = 0;
     values[MEET_GOES_ON] = !holds;
+    values[MEET_IS_UNVERIFIED] = !member->is_verified;
     if (member->is_over || !team_max(&member->team, values, MEET_COUNT))
         return check(member, ONWARD_ERR_LOST);
     if (values[MEET_IS_STOPPED]) { /* Only now, since mpirun kills all when one member exits. */
@@ -363,16 +445,20 @@ static bool follow_step(struct member *member)
     if (!values[MEET_RUNS] || (!runs && !advance(member, OWN_STATE_WANTED)))
         return false;
     compare_places(member, values);
+    note_verified(member, values);
     if (values[MEET_GOES_ON])
         worker_checkpoint_note_gone_on(ow);
     else
         worker_checkpoint_note_together(ow);
-    if (values[MEET_LACKS_SNAPSHOT] || member->is_apart)
+    bool has_state = !values[MEET_LACKS_SNAPSHOT] && !member->is_apart;
+    if (!has_state)
         own_state_pass(ow);
     else if (check(member, snapshot_reduce(&member->snapshot, &member->team, ow->role.rank,
                                            ow->role.size, &size, &ow->error)))
         own_state_lend(ow, member->snapshot.bytes, size, values[MEET_FILLING_NS]);
-    if (advance(member, ONWARD_STEP) && holds)
+    if (has_state && !values[MEET_GOES_ON] && !member->is_over)
+        stop_with_witnesses(member);
+    else if (advance(member, ONWARD_STEP) && holds)
         answer(member, (struct wire_head){.kind = SCRIPT_GO, .a = ow->complete_step});
     return !member->is_over;
 }

@@ -3,10 +3,23 @@
 #ifndef TORCHRUN_NEWS_H
 #define TORCHRUN_NEWS_H
 
+#include <stdbool.h>
+
+#include "apps/torchrun/protocol.h"
 #include "onward.h"
 
 /* `what` is "warning", "unsaved", "restart" or "end". Waits a moment for the launcher's answer, so
  * that the text is known there before this member ends. */
 void news_tell(struct onward *ow, const char *what, const char *text);
+
+enum news_verdict {
+    NEWS_BLAME,   /* The error counts as a failure of the script or its host. */
+    NEWS_RESTART, /* The restore is tried once more. */
+    NEWS_END      /* The restore has failed. */
+};
+
+/* Tells of an exception that has ended the script, and returns what the launcher makes of it. */
+enum news_verdict news_tell_error(struct onward *ow, const char *text, enum script_stage stage,
+                                  int64_t restored_step);
 
 #endif

@@ -7,7 +7,7 @@
 #define SCRIPT_ENTRY_VARIABLE "ONWARD_SCRIPT_ENTRY"  /* the path of _site/onward_script.py */
 #define SCRIPT_FILES_VARIABLE "ONWARD_FILES_LIBRARY" /* the path of libonward-files.so */
 #define SCRIPT_WAIT_VARIABLE "ONWARD_SCRIPT_WAIT_S"  /* for the replacement of a lost host */
-#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the step to save or 0, and the last step */
+#define SCRIPT_DRILL_VARIABLE "ONWARD_SCRIPT_DRILL"  /* the role of the run, and its steps or 0 */
 
 /* With this the user accepts a restore that differs. */
 #define SCRIPT_UNCHECKED_VARIABLE "ONWARD_UNCHECKED"
@@ -18,8 +18,9 @@ enum script_message {
     /* From the member. */
     SCRIPT_WELCOME = 1, /* code: SCRIPT_VERSION; a: the restored step; JSON; the snapshot's file */
     SCRIPT_GO,          /* answers SCRIPT_STEP; a: its step; b: a save is due soon */
-    SCRIPT_SAVE, /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO;
-                    code: 1 if it waits for no answer until the member has written the copy */
+    SCRIPT_SAVE,    /* the same, and asks for a snapshot; b: the script then waits for SCRIPT_GO;
+                       code: 1 if it waits for no answer until the member has written the copy */
+    SCRIPT_WITNESS, /* comes in place of that SCRIPT_GO: all ranks have their snapshot for a stop */
     /* From the script. */
     SCRIPT_ARRIVED = 16, /* A restoring script has loaded its state. */
     SCRIPT_STEP,         /* a: the step that is complete; b: a checksum of the place; code: 1 if the
@@ -28,9 +29,17 @@ enum script_message {
     SCRIPT_ALIVE,        /* A loop turns, although no step ends. */
     SCRIPT_WARNING,      /* the text; code: 1 if it names something that a restart would miss */
     SCRIPT_VERIFIED,     /* The steps behind the restore have repeated. */
-    SCRIPT_DIFFERS,      /* They have not; the text */
+    SCRIPT_DIFFERS,      /* They have not; the text; code: 1 if that is a doubt, and no proof yet */
     SCRIPT_RESTART,      /* The script has to start again; the reason */
-    SCRIPT_FAILS /* The script is about to exit with an error, which its peers will follow. */
+    SCRIPT_FAILS,    /* The script is about to exit with an error, which its peers will follow; what
+                        and where; code: enum script_stage */
+    SCRIPT_WITNESSED /* The script computes no further witness step. */
+};
+
+enum script_stage {
+    SCRIPT_IN_NEW_STEP,
+    SCRIPT_IN_REPEATED_SETUP, /* up to the end of step 1 */
+    SCRIPT_IN_RESTORE         /* from there up to the last step that has been computed before */
 };
 
 #endif

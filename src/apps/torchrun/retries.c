@@ -58,10 +58,22 @@ bool retries_advance(const char *run, struct retries retries, int64_t incarnatio
     retries.refused_incarnation = incarnation;
     if (retries.attempt == ATTEMPT_OLDER && refuse(run, step, reason, &retries))
         return save(run, retries);
+    retries_give_up(run, retries);
+    return false;
+}
+
+bool retries_doubt(const char *run, struct retries retries, int64_t incarnation, int64_t step,
+                   const char *reason)
+{
+    return retries.attempt == ATTEMPT_OLDER - 1 ||
+           retries_advance(run, retries, incarnation, step, reason);
+}
+
+void retries_give_up(const char *run, struct retries retries)
+{
     if (retries.refused_step > 0)
         checkpoint_clear_mark(run, retries.refused_step, NULL);
     save(run, (struct retries){0});
-    return false;
 }
 
 void retries_succeed(const char *run, struct retries retries)

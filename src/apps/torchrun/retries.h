@@ -5,6 +5,7 @@
  *     1         the same          starts afresh, and loads every batch
  *     2         an older one      the same
  *
+ * A doubt leads to attempt 1, and only a proof beyond it (python/onward/_script/judge.py).
  * After the last attempt the task fails with all state kept, and a resume begins with attempt 0.
  * RUN/retries.json carries the attempt from one start to the next. */
 #ifndef TORCHRUN_RETRIES_H
@@ -24,6 +25,11 @@ struct retries retries_read(const char *run);
  */
 bool retries_advance(const char *run, struct retries retries, int64_t incarnation, int64_t step,
                      const char *reason);
+/* The same without a proof. An older state has failed if it gives any cause for doubt. */
+bool retries_doubt(const char *run, struct retries retries, int64_t incarnation, int64_t step,
+                   const char *reason);
+/* Lets a resume begin with attempt 0, and with the newest state. */
+void retries_give_up(const char *run, struct retries retries);
 void retries_succeed(const char *run, struct retries retries);
 
 #endif

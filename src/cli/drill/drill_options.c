@@ -168,7 +168,7 @@ static const struct argp_option table[] = {
      "instead, find a variable that a program with onward_world.h does not keep; the arguments of "
      "`onward run' follow",
      0},
-    {"steps", KEY_STEPS, "N", 0, "with torchrun: how many steps of the script to run (default 24)",
+    {"steps", KEY_STEPS, "N", 0, "with torchrun: how many steps of the script to run at most",
      GROUP_STEPS},
     {NULL, 0, NULL, 0, NULL, 0}};
 static const struct argp_child children[] = {{.argp = &task_argp}, {.argp = NULL}};

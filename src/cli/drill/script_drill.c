@@ -1,15 +1,19 @@
-/* script_drill.c - runs the first steps of a script up to three times, each in a sandbox:
+/* script_drill.c - runs the first steps of a script several times, each in a sandbox:
  *
- *     plain      makes no copy. Its variables, output and files are the right result
- *     restored   makes one copy in the middle, and is killed three steps later
- *     twin       repeats `plain`, if results differ: it shows which of them vary anyway
+ *     plain      makes no copy. Its variables, output and files are the right result. It also
+ *                chooses the steps for the other runs, and leaves them in plan.json
+ *     restored   makes one copy, is killed, is stopped, and is resumed
+ *     skewed     repeats `plain` with clocks that go wrong, if results differ. It is the *twin*,
+ * which shows the results that vary anyway twin       repeats `plain` as it is, if the script
+ * cannot run with such clocks
  *
- * Each rank ends by describing its variables (python/onward/_script/drill.py). */
+ * python/onward/_script/drill.py is the ranks' part. */
 #include "cli/drill/script_drill.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <math.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -22,42 +26,69 @@
 #include "cli/drill/output_files.h"
 #include "store/io/file.h"
 #include "store/rundir/run_file.h"
+#include "store/rundir/script_record.h"
 
-enum { NAME_BYTES = 48, MOST_NAMED = 5, DRIFT_FACTOR = 10 };
+enum { NAME_BYTES = 48, MOST_NAMED = 5, DRIFT_FACTOR = 10, LEAST_STEPS_TO_STRIKE = 4 };
+
+static const double look_s = 0.02;
 
 struct trial {
     const char *task;
     char run[PATH_MAX + NAME_BYTES], output[PATH_MAX + NAME_BYTES];
     struct sandbox sandbox;
+    bool has_failed, was_stopped;
+    int64_t steps, restored_step; /* of its last start */
+};
+
+/* python/onward/_script/drill_plan.py makes it. */
+struct plan {
+    json_int_t steps, last, copy;  /* last 0: the script runs to its end */
+    int has_epoch, has_evaluation; /* before the copy */
+    int has_later_epoch;
 };
 
 struct script_drill {
     char base[PATH_MAX];
     char *const *words;
     int64_t steps;
+    struct plan plan;
     struct trial plain, restored, twin;
 };
 
-static int launch(const struct script_drill *drill, const struct trial *trial, int *status,
-                  struct error *error)
+/* Rank 0 leaves a mark where the task is to be stopped, and waits until the mark is renamed. */
+static void await_launcher(const struct trial *trial, struct child *child)
+{
+    char due[sizeof trial->run + NAME_BYTES], done[sizeof due];
+    snprintf(due, sizeof due, "%s/script/stop.due", trial->run);
+    snprintf(done, sizeof done, "%s/script/stop.done", trial->run);
+    while (!child_await(child, look_s)) /* The launcher bounds this. */
+        if (rename(due, done) == 0)
+            kill(child->pid, SIGTERM);
+}
+
+/* Runs `onward VERB`, with the drill's options before `rest`. */
+static int launch(const struct script_drill *drill, const struct trial *trial, const char *verb,
+                  const char *const *rest, char *const *users, int *status, struct error *error)
 {
     char self[PATH_MAX];
-    const char *own[] = {self,        drill->words[0], "--quiet",   "--dir",
-                         drill->base, "--task",        trial->task, "--host-failures=1"};
-    size_t own_count = sizeof own / sizeof *own, count = 0;
+    const char *own[] = {self, verb, "--quiet", "--dir", drill->base};
+    size_t own_count = sizeof own / sizeof *own, rest_count = 0, count = 0;
     struct child child;
-    while (drill->words[count])
+    while (rest[rest_count])
+        rest_count++;
+    while (users[count])
         count++;
-    char **arguments = calloc(own_count + count, sizeof *arguments);
+    char **arguments = calloc(own_count + rest_count + count + 1, sizeof *arguments);
     int output = arguments && realpath("/proc/self/exe", self)
-                     ? open(trial->output, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666)
+                     ? open(trial->output, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666)
                      : -1;
     if (output < 0) {
         free(arguments);
         return error_set_errno(error, ONWARD_ERR_IO, errno, "drill: %.500s", trial->output);
     }
     memcpy(arguments, own, sizeof own);
-    memcpy(arguments + own_count, drill->words + 1, (count - 1) * sizeof *arguments);
+    memcpy(arguments + own_count, rest, rest_count * sizeof *arguments);
+    memcpy(arguments + own_count + rest_count, users, count * sizeof *arguments);
     struct child_plan plan = {.arguments = arguments,
                               .directory = trial->sandbox.directory,
                               .input = CHILD_NULL,
@@ -67,8 +98,27 @@ static int launch(const struct script_drill *drill, const struct trial *trial, i
     int code = child_launch(&child, &plan, error);
     close(output);
     free(arguments);
-    child_await(&child, INFINITY); /* The launcher bounds this. */
+    if (code == ONWARD_OK)
+        await_launcher(trial, &child);
     *status = child.status;
+    return code;
+}
+
+static int launch_and_resume(const struct script_drill *drill, struct trial *trial,
+                             struct error *error)
+{
+    char done[sizeof trial->run + NAME_BYTES];
+    int status = 0;
+    int code = launch(drill, trial, drill->words[0],
+                      (const char *[]){"--task", trial->task, "--host-failures=1", NULL},
+                      drill->words + 1, &status, error);
+    snprintf(done, sizeof done, "%s/script/stop.done", trial->run);
+    trial->was_stopped = code == ONWARD_OK && WIFEXITED(status) &&
+                         WEXITSTATUS(status) == EXIT_RESUMABLE && access(done, F_OK) == 0;
+    if (trial->was_stopped)
+        code = launch(drill, trial, "resume", (const char *[]){trial->task, NULL}, (char *[]){NULL},
+                      &status, error);
+    trial->has_failed = status != 0;
     return code;
 }
 
@@ -79,40 +129,31 @@ static json_t *load_variables(const struct trial *trial, int rank)
     return run_file_load(trial->run, name);
 }
 
-/* Returns 0, or the exit status of the drill. */
-static int run(struct script_drill *drill, struct trial *trial, const char *task,
-               int64_t saved_step)
+/* Returns 0, or the exit status of the drill after an error of its own. */
+static int run(struct script_drill *drill, struct trial *trial, const char *task)
 {
-    char plan[NAME_BYTES], kept[NAME_BYTES];
+    char role[NAME_BYTES], kept[NAME_BYTES];
     struct error error;
-    int status = 0;
-    trial->task = task;
+    *trial = (struct trial){.task = task};
     snprintf(trial->run, sizeof trial->run, "%s/%s", drill->base, task);
     snprintf(trial->output, sizeof trial->output, "%s/%s.out", drill->base, task);
-    snprintf(plan, sizeof plan, "%lld %lld", (long long)saved_step, (long long)drill->steps);
+    snprintf(role, sizeof role, "%s %lld", task, (long long)drill->steps);
     snprintf(kept, sizeof kept, "%s.files", task);
     fflush(stdout);
-    int code = setenv(SCRIPT_DRILL_VARIABLE, plan, 1) == 0
+    int code = setenv(SCRIPT_DRILL_VARIABLE, role, 1) == 0
                    ? sandbox_make(&trial->sandbox, drill->base, &error)
                    : error_set(&error, ONWARD_ERR_MEMORY, "drill: out of memory");
     if (code == ONWARD_OK)
-        code = launch(drill, trial, &status, &error);
+        code = launch_and_resume(drill, trial, &error);
     if (code == ONWARD_OK)
         code = sandbox_keep(&trial->sandbox, drill->base, kept, &error);
     if (code != ONWARD_OK)
         return say_error(&error);
     json_t *variables = load_variables(trial, 0);
-    bool is_described = variables != NULL,
-         is_restored = json_is_true(json_object_get(variables, "is_restored"));
+    trial->steps = json_integer_value(json_object_get(variables, "steps"));
+    trial->restored_step = json_integer_value(json_object_get(variables, "restored"));
     json_decref(variables);
-    if (status != 0)
-        printf("the script fails%s\n", saved_step > 0 ? " after the restore" : "");
-    else if (!is_described)
-        printf("onward has seen fewer than %lld steps of training: --steps lowers that number\n",
-               (long long)drill->steps);
-    else if (saved_step > 0 && !is_restored)
-        printf("onward could not save the script's state\n");
-    return status != 0 || !is_described || (saved_step > 0 && !is_restored);
+    return 0;
 }
 
 /* A variable is [checksum, norm or null, whether the training has changed it]. */
@@ -170,31 +211,110 @@ static bool is_right(const struct script_drill *drill, FILE *report)
         fprintf(report, "    the output lacks this line: %s\n", output.line);
     struct output_files files = output_files_compare(&plain->sandbox, twin ? &twin->sandbox : NULL,
                                                      &drill->restored.sandbox, report);
-    return variables == 0 && output.missing <= unsteady && files.different == 0;
+    bool has_other_steps =
+        drill->restored.steps != plain->steps && (!twin || twin->steps == plain->steps);
+    if (report && has_other_steps)
+        fprintf(report, "    it ends after %lld steps, expected %lld\n",
+                (long long)drill->restored.steps, (long long)plain->steps);
+    return variables == 0 && output.missing <= unsteady && files.different == 0 && !has_other_steps;
+}
+
+/* A script with a budget of time ends early under clocks that go wrong. */
+static int run_twin(struct script_drill *drill)
+{
+    printf("running them without copies and with other clocks, to see what varies anyway\n");
+    int status = run(drill, &drill->twin, "skewed");
+    if (status != 0 || (!drill->twin.has_failed && drill->twin.steps == drill->plain.steps))
+        return status;
+    printf("the script depends on the time: running it once more, with the true clocks\n");
+    status = run(drill, &drill->twin, "twin");
+    if (status == 0 && drill->twin.has_failed)
+        printf("the script fails\n");
+    return status ? status : drill->twin.has_failed;
+}
+
+static void tell_limits(const struct script_drill *drill)
+{
+    const struct plan *plan = &drill->plan;
+    const struct {
+        bool is_missed;
+        const char *text;
+    } limits[] = {{!plan->has_epoch, "an epoch's end before the copy"},
+                  {plan->has_epoch && !plan->has_later_epoch, "an epoch's end after the copy"},
+                  {!plan->has_evaluation, "an evaluation before the copy"},
+                  {!drill->restored.was_stopped, "a stop"},
+                  {plan->last > 0, "the script's end"}};
+    int count = 0;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
+        if (limits[i].is_missed)
+            printf("%s%s", count++ ? "; " : "the drill did not reach: ", limits[i].text);
+    if (count > 0)
+        printf("%s\n", plan->last > 0 ? ". `onward drill --steps N' goes further" : "");
+}
+
+static void tell_unsaved(const struct trial *trial)
+{
+    json_t *texts = trial->task ? script_record_unsaved(trial->run) : NULL;
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        printf("warning: %s\n", json_string_value(json_array_get(texts, i)));
+    json_decref(texts);
+}
+
+static int judge(struct script_drill *drill)
+{
+    const struct trial *restored = &drill->restored;
+    if (restored->has_failed || restored->restored_step == 0) {
+        printf("%s\n", restored->has_failed ? "the script fails after the restore"
+                                            : "onward could not save the script's state");
+        return 1;
+    }
+    int status = is_right(drill, NULL) ? 0 : run_twin(drill);
+    if (status != 0)
+        return status;
+    bool is_same = is_right(drill, NULL);
+    if (is_same)
+        printf("the script comes back right after a kill%s: its variables, output and files are "
+               "the same, times aside\n",
+               restored->was_stopped ? " and after a stop" : "");
+    else
+        printf("after a restore the script has another result:\n");
+    is_right(drill, stdout);
+    tell_limits(drill);
+    return !is_same;
 }
 
 static int run_all(struct script_drill *drill)
 {
-    long long steps = drill->steps, middle = steps / 2;
-    printf("running %lld steps without copies, in a copy of this directory\n", steps);
-    int status = run(drill, &drill->plain, "plain", 0);
+    struct plan *plan = &drill->plan;
+    if (drill->steps > 0)
+        printf("running %lld steps without copies, in a copy of this directory\n",
+               (long long)drill->steps);
+    else
+        printf("running the script without copies for at most a few minutes, in a copy of this "
+               "directory\n");
+    int status = run(drill, &drill->plain, "plain");
+    json_t *root = run_file_load(drill->base, "plan.json");
+    json_unpack(root, "{s:I, s:I, s:I, s:b, s:b, s:b}", "steps", &plan->steps, "last", &plan->last,
+                "copy", &plan->copy, "has_epoch", &plan->has_epoch, "has_evaluation",
+                &plan->has_evaluation, "has_later_epoch", &plan->has_later_epoch);
+    json_decref(root);
     if (status != 0)
         return status;
-    printf("running them again, with a copy at step %lld and a kill at step %lld\n", middle,
-           middle + 3);
-    status = run(drill, &drill->restored, "restored", middle);
-    if (status == 0 && !is_right(drill, NULL)) {
-        printf("running them without copies again, to see what varies anyway\n");
-        status = run(drill, &drill->twin, "twin", 0);
+    if (drill->plain.has_failed || plan->steps == 0) {
+        printf("%s\n", drill->plain.has_failed
+                           ? "the script fails"
+                           : "onward has seen no step of training, and so saves nothing");
+        return 1;
     }
-    if (status != 0)
-        return status;
-    bool is_same = is_right(drill, NULL);
-    printf("%s\n", is_same ? "the script comes back right: its variables, output and files are the "
-                             "same, times aside"
-                           : "after a restore the script has another result:");
-    is_right(drill, stdout);
-    return !is_same;
+    if (plan->steps < LEAST_STEPS_TO_STRIKE) {
+        printf("the drill did not reach a kill or a stop: the script ends after step %lld\n",
+               (long long)plan->steps);
+        return 0;
+    }
+    printf("running its %lld steps again, with a copy at step %lld, a kill, a stop and a resume\n",
+           (long long)plan->steps, (long long)plan->copy);
+    status = run(drill, &drill->restored, "restored");
+    return status ? status : judge(drill);
 }
 
 int script_drill_run(char *const *words, const char *directory, int64_t steps)
@@ -205,6 +325,7 @@ int script_drill_run(char *const *words, const char *directory, int64_t steps)
     if (sandbox_make_base(directory, drill.base, &error) != ONWARD_OK)
         return say_error(&error);
     int status = run_all(&drill);
+    tell_unsaved(drill.restored.task ? &drill.restored : &drill.plain);
     if (status == 0)
         file_remove_tree(drill.base);
     else

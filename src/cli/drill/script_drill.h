@@ -4,9 +4,10 @@
 
 #include <stdint.h>
 
-enum { SCRIPT_DRILL_STEPS = 24, SCRIPT_DRILL_LEAST_STEPS = 10 };
+enum { SCRIPT_DRILL_LEAST_STEPS = 10 };
 
-/* `words` begin with the verb, such as torchrun. Returns the exit status. */
+/* `words` begin with the verb, such as torchrun. With 0 `steps` the drill chooses their number.
+ * Returns the exit status. */
 int script_drill_run(char *const *words, const char *directory, int64_t steps);
 
 #endif

@@ -463,8 +463,7 @@ static int drill_main(int argc, char **argv)
     if (input.restored)
         return restore_drill_run(input.restored, input.task.directory);
     if (input.script)
-        return script_drill_run(input.script, input.task.directory,
-                                input.steps ? input.steps : SCRIPT_DRILL_STEPS);
+        return script_drill_run(input.script, input.task.directory, input.steps);
     if (input.rehearsed)
         return rehearsal_run("drill", (const char *[REHEARSAL_MAX_ARGUMENTS]){input.rehearsed});
     struct drill_run *run = calloc(1, sizeof *run);

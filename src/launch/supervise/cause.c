@@ -142,7 +142,8 @@ struct aftermath cause_weigh(struct cause *cause)
     if (task->settings->plain)
         step = plain_account(cause->monitor->plain, cause->monitor->timing.down_s,
                              has_lost_host(cause));
-    if (cause->lost_host[0]) /* The loss may have caused what the scripts saw. */
+    /* A rank that has died first, or a lost host, may have caused what the scripts saw. */
+    if (!culprit || culprit->notice.request != NOTICE_REPEAT || cause->lost_host[0])
         cause->script.wish = WISH_NONE;
     describe(cause, outcome, cause->text, sizeof cause->text);
     cause->is_bad_input = !monitor_has_opened(cause->monitor) &&

@@ -134,7 +134,7 @@ static void take_call(struct supervision *s, uint32_t host, const json_t *messag
     else if (!strcmp(kind, "request") && is_running)
         value = request_queue_fetch(&task->requests);
     else if (!strcmp(kind, "script") && is_current)
-        script_news_take(&s->cause.script, task, message);
+        value = script_news_take(&s->cause.script, task, message);
     else if (!strcmp(kind, "confirm"))
         value = json_boolean(is_running);
     else if (!strcmp(kind, "evidence"))

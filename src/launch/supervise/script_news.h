@@ -14,12 +14,18 @@ enum script_wish {
 
 struct script_news {
     json_t *told; /* an object; its keys are the warnings that this launcher has shown */
+    json_t
+        *errors; /* an object; its keys are the errors that steps have raised at their first try */
+    json_t *failed; /* the call about an error in the newest restore that had one, or NULL */
+    int64_t error_incarnation; /* the newest one in which a script has raised */
+    int failures;              /* of restores in a row */
     int restarts;
     enum script_wish wish; /* of the present incarnation */
     char reason[VIEWER_LINE_BYTES];
 };
 
-void script_news_take(struct script_news *news, struct task *task, const json_t *call);
+/* Returns the value of the answer, or NULL. */
+json_t *script_news_take(struct script_news *news, struct task *task, const json_t *call);
 /* Returns whether the start that is being claimed follows a WISH_RESTART, and records that. */
 bool script_news_note_restart(struct script_news *news, struct task *task);
 void script_news_close(struct script_news *news);

@@ -382,6 +382,15 @@ bool copies_are_due(const struct onward *ow)
     return ow->complete_step >= ow->state->copies.next_step;
 }
 
+void copies_write_now(struct onward *ow)
+{
+    struct copies_agreement agreed;
+    if (ow->state->copies.begin_step < ow->complete_step && agree(ow, &agreed)) {
+        copies_settle(ow, &agreed);
+        write_set(ow, &agreed);
+    }
+}
+
 void copies_restart_clock(struct onward *ow)
 {
     ow->state->copies.begin_ns = clock_ns();

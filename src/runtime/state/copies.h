@@ -60,6 +60,8 @@ void copies_opened(struct onward *ow, const struct copy_id *from);
  * steps. Returns true if they must wait for a transfer, and call again. Check transport_loss_seen
  * afterwards. */
 bool copies_step(struct onward *ow);
+/* Collective. Writes a set of complete_step, unless it has one. Transfers are not waited for. */
+void copies_write_now(struct onward *ow);
 /* Returns whether copies_step is about to write a copy. */
 bool copies_are_due(const struct onward *ow);
 /* Leaves the time until now out of the measured steps, as after a program's setup. */

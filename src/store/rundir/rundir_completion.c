@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "store/io/file.h"
+#include "store/rundir/run_file.h"
 #include "store/rundir/rundir_internal.h"
 
 int rundir_write_completion(struct rundir *rundir, const struct run_completion *completion,
@@ -68,9 +69,12 @@ int rundir_write_rewind(struct rundir *rundir, int64_t incarnation, struct error
 
 int64_t rundir_read_rewind(const struct rundir *rundir)
 {
-    json_t *root;
-    if (rundir_read_json(rundir, "rewound.json", &root, NULL) != ONWARD_OK)
-        return 0;
+    return rundir_read_rewind_at(rundir->path);
+}
+
+int64_t rundir_read_rewind_at(const char *run)
+{
+    json_t *root = run_file_load(run, "rewound.json");
     int64_t incarnation = json_integer_value(json_object_get(root, "incarnation"));
     json_decref(root);
     return incarnation;

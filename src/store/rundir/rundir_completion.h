@@ -19,5 +19,7 @@ int rundir_read_completion(const struct rundir *rundir, struct run_completion *c
 int rundir_write_rewind(struct rundir *rundir, int64_t incarnation, struct error *error);
 /* Returns that incarnation, or 0. */
 int64_t rundir_read_rewind(const struct rundir *rundir);
+/* The same for a worker, which knows only the path. */
+int64_t rundir_read_rewind_at(const char *run);
 
 #endif
