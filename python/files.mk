@@ -142,18 +142,30 @@ python_files = \
 	python/onward/_values/tensor_pieces.py \
 	python/onward/_values/tree.py \
 	python/onward/_variables/__init__.py \
+	python/onward/_variables/arrays.py \
 	python/onward/_variables/baseline.py \
 	python/onward/_variables/capture.py \
 	python/onward/_variables/choices.py \
+	python/onward/_variables/concurrency.py \
 	python/onward/_variables/fields.py \
+	python/onward/_variables/functions.py \
+	python/onward/_variables/harmless.py \
 	python/onward/_variables/layers.py \
+	python/onward/_variables/making.py \
 	python/onward/_variables/memory.py \
+	python/onward/_variables/names.py \
+	python/onward/_variables/nodes.py \
 	python/onward/_variables/open_files.py \
+	python/onward/_variables/origins.py \
 	python/onward/_variables/ownership.py \
+	python/onward/_variables/protocol.py \
 	python/onward/_variables/restore.py \
 	python/onward/_variables/rows.py \
 	python/onward/_variables/rules.py \
+	python/onward/_variables/settings.py \
+	python/onward/_variables/shells.py \
 	python/onward/_variables/sight.py \
+	python/onward/_variables/trainer_types.py \
 	python/onward/_variables/watch.py \
 	python/onward/checkpoint.py \
 	python/onward/lightning/__init__.py \

@@ -18,8 +18,9 @@ from torch.utils.data import DataLoader, DistributedSampler, IterableDataset
 from .._ranks.world import Rank, world
 from .._values import copies, digests, seeds
 from .._variables.ownership import own_modules
-from .._variables.rules import Kind, is_process_bound
-from .._variables.sight import Sight, StepSight
+from .._variables.rules import Kind
+from .._variables.sight import StepSight, WorkerSight
+from .._variables.trainer_types import is_process_bound
 from .._variables.watch import Watch, private_copy
 from . import sources
 
@@ -40,7 +41,7 @@ class Workers(Protocol):
         """Also keeps the worker from counting as one that hangs."""
 
 
-class _DataSight(Sight):
+class _DataSight(WorkerSight):
     """Notes whether a stream has a part whose changes nobody can see."""
 
     def __init__(self) -> None:

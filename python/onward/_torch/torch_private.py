@@ -17,9 +17,16 @@ COMPILER = "torch._dynamo"
 STATELESS_MODULES = (COMPILER, "torch._C", "torch._functorch", "torch._inductor", "torch._ops",
                      "torch._streambase", "torch.distributed.tensor._dtensor_spec")
 TENSOR_TABLES = ("_parameters", "_buffers")
+HOOK_TABLES = ("_backward_hooks", "_post_accumulate_grad_hooks")  # of a tensor
 MODULE_TABLES = ("_modules", *TENSOR_TABLES)
 # The last is a flag of transformers, which says that hooks are registered.
 _MODULE_INTERNALS = frozenset((*vars(torch.nn.Module()), "_output_capturing_hooks_installed"))
+# Classes for the tables of _variables. Before PyTorch 2.4 a GPU's events and streams lack the public bases.
+EVENTS, STREAMS = ("torch.Event", "torch._CudaEventBase"), ("torch.Stream", "torch._CudaStreamBase")
+COMPILER_CONTEXT, GRAPH_NODE, PROFILE = \
+    "torch._TorchDynamoContext", "torch._FunctionBase", "torch._KinetoProfile"
+SCRIPT_MODULE = torch._C.ScriptModule
+_of_scripts: Any = weakref.WeakKeyDictionary()
 _QUANTIZERS = ("bitsandbytes.", "torchao.")  # Their layers repack the weights as they run.
 
 
@@ -150,6 +157,83 @@ def as_subclass(kind: Any, tensor: torch.Tensor) -> torch.Tensor:
     return torch.Tensor._make_subclass(kind, tensor)
 
 
+def lacks_memory(tensor: Any) -> bool:
+    """Whether _make_wrapper_subclass() has made it. Its storage then has a size, and nothing behind that."""
+    if not tensor._python_dispatch or tensor.layout is not torch.strided or tensor.is_meta:
+        return False
+    try:
+        return not tensor.untyped_storage().data_ptr()
+    except RuntimeError:
+        return True
+
+
+def make_without_memory(kind: Any, dtype: Any, device: Any, shape: Any, strides: Any) -> Any:
+    """Returns a wrapper, a lazy tensor or one on the device `meta`, or else None."""
+    if issubclass(kind, torch.nn.parameter.UninitializedTensorMixin):
+        return kind(device=device, dtype=dtype)
+    if kind.__torch_dispatch__ is not torch.Tensor.__torch_dispatch__:
+        return torch.Tensor._make_wrapper_subclass(kind, shape, strides, dtype=dtype, device=device)
+    plain = torch.empty_strided(shape, strides, dtype=dtype, device=device) if device.type == "meta" else None
+    return plain if plain is None or kind is torch.Tensor else as_subclass(kind, plain)
+
+
+def hooks_of(tensor: Any) -> Dict[str, Any]:
+    if not tensor.requires_grad and not isinstance(tensor, torch.nn.Parameter) or not tensor.is_leaf:
+        return {}
+    return {name: table for name in HOOK_TABLES if (table := getattr(tensor, name, None)) is not None}
+
+
+def put_hooks(tensor: Any, name: str, table: Any) -> None:
+    """Autograd goes on to call a table that the tensor has lost, so such a table is emptied."""
+    old = getattr(tensor, name)
+    if old is not None and table is None:
+        old.clear()
+    elif table is not None:
+        setattr(tensor, name, table)
+
+
+def global_hooks() -> Dict[str, Any]:
+    """Returns the tables of the hooks that run for all modules, and for all optimizers."""
+    return {f"{module}.{name}": each for module in ("torch.nn.modules.module", "torch.optim.optimizer")
+            for name, each in vars(sys.modules[module]).items()
+            if name.startswith("_global_") and isinstance(each, dict)}
+
+
+def make_bare_optimizer(kind: Any) -> Any:
+    """The first optimizer of a class makes that class's step() call hooks."""
+    optimizer = object.__new__(kind)
+    torch.optim.Optimizer._patch_step_function(optimizer)
+    return optimizer
+
+
+def script_fields(module: Any) -> Dict[str, Any]:
+    """The tensors of a torch._C.ScriptModule. Their Python objects must live as long as it does."""
+    core = torch._C
+    found = _of_scripts[module] = \
+        dict((*core.ParameterDict(module).items(), *core.BufferDict(module).items()))
+    return {**found, **({"training": module.getattr("training")} if module.hasattr("training") else {})}
+
+
+def is_compiled(function: Any) -> bool:
+    return "_torchdynamo_orig_callable" in vars(function)
+
+
+def split_group(group: Any) -> Any:
+    """Returns the call by which another process finds the same process group."""
+    if group is dist.group.WORLD:
+        return dist.distributed_c10d._get_default_group, ()
+    raise TypeError("only the default group is sure to exist")
+
+
+def default_device() -> Any:
+    holder = torch._GLOBAL_DEVICE_CONTEXT
+    return getattr(getattr(holder, "device_context", holder), "device", None)
+
+
+def print_options() -> Dict[str, Any]:
+    return vars(torch._tensor_str.PRINT_OPTS)
+
+
 def has_compiled() -> bool:
     """Whether Inductor has made kernels in this process, or has taken them from its cache."""
     return any(name.startswith("torch._inductor.runtime.compile_tasks.") for name in list(sys.modules))
@@ -186,3 +270,84 @@ def guard_driver(refuse: Callable[[], int]) -> Callable[[], None]:
     plain = {name: names[name] for name in guards if name in names}
     names.update({name: guards[name] for name in plain})
     return lambda: names.update(plain)
+
+
+# ---- the reducer of a DistributedDataParallel that a restore has made
+
+DDP_HANDLES = ("reducer", "logger")
+_BUILTIN = "BuiltinCommHookType."
+_layouts: Any = weakref.WeakKeyDictionary()  # of the wrappers whose buckets are final
+
+
+def _read_buckets(wrapper: Any) -> List[List[int]]:
+    """Returns each bucket's weights, by their places in the model. The call allocates a whole gradient."""
+    places = {id(each): place for place, each in enumerate(wrapper.module.parameters())}
+    return [[places.get(id(each), -1) for each in bucket.parameters()]
+            for bucket in wrapper.reducer._get_zeros_like_grad_buckets()]
+
+
+def _is_final(wrapper: Any) -> bool:
+    return bool(wrapper._has_rebuilt_buckets or wrapper.find_unused_parameters and not wrapper.static_graph)
+
+
+def is_about_to_rebuild(wrapper: Any) -> bool:
+    """Whether the next step sorts the buckets by an order that only the reducer knows.
+
+    From three ranks on, the layout of the buckets decides the last bits of a sum.
+    """
+    return "reducer" in vars(wrapper) and not _is_final(wrapper) and wrapper.process_group.size() > 2 \
+        and wrapper._get_ddp_logging_data().get("iteration", 0) <= 1 + wrapper.static_graph \
+        and any(wrapper.reducer.get_backward_stats())
+
+
+def describe_reducer(wrapper: Any) -> Tuple[List[List[int]], str]:
+    """Returns the buckets, and the name of the hook for communication."""
+    if "reducer" not in vars(wrapper):
+        return [], ""
+    buckets = _layouts.get(wrapper) or _read_buckets(wrapper)
+    if _is_final(wrapper):
+        _layouts[wrapper] = buckets
+    return buckets, wrapper._get_ddp_logging_data().get("comm_hook", "")
+
+
+@contextlib.contextmanager
+def _replaced(module: Any, name: str, function: Any) -> Iterator[None]:
+    plain = getattr(module, name)
+    setattr(module, name, function)
+    try:
+        yield
+    finally:
+        setattr(module, name, plain)
+
+
+def make_reducer(wrapper: Any, description: Any, _is_made: bool) -> None:
+    """__setstate__ makes the reducer. Here it gets the saved buckets, and the wrapper's own group."""
+    buckets, hook_name = description
+    members = sorted(place for bucket in buckets for place in bucket)
+    if not buckets or "reducer" in vars(wrapper) and members == sorted(sum(_read_buckets(wrapper), [])):
+        return
+    weights, fields = list(wrapper.module.parameters()), dict(vars(wrapper))
+
+    def assign(reduced: List[Any], *_: Any) -> Any:
+        places = {id(each): place for place, each in enumerate(reduced)}
+        layout = [[places[id(weights[place])] for place in bucket] for bucket in reversed(buckets)]
+        return layout, [wrapper.bucket_bytes_cap] * len(layout)
+
+    # The script may have frozen or thawed weights since it has made the wrapper.
+    flags, reduced = [each.requires_grad for each in weights], set(members)
+    for place, weight in enumerate(weights):
+        weight.requires_grad_(place in reduced)
+    kind = torch.nn.parallel.DistributedDataParallel
+    with _replaced(dist, "_compute_bucket_assignment_by_size", assign), torch.enable_grad(), \
+            _replaced(sys.modules[kind.__module__], "_get_default_group", lambda: fields["process_group"]):
+        kind.__setstate__(wrapper, fields)
+    for weight, flag in zip(weights, flags):
+        weight.requires_grad_(flag)
+    vars(wrapper).update({name: each for name, each in fields.items() if name not in vars(wrapper)})
+    if wrapper.static_graph:  # The new reducer has to learn the graph.
+        wrapper._static_graph_delay_allreduce_enqueued = False
+    for hook, state in fields.get("_comm_hooks", ()):
+        wrapper.logger._set_comm_hook_name(hook_name)
+        dist._register_comm_hook(wrapper.reducer, state, hook)
+    if hook_name.startswith(_BUILTIN):
+        wrapper._register_builtin_comm_hook(getattr(dist.BuiltinCommHookType, hook_name[len(_BUILTIN):]))

@@ -4,24 +4,29 @@ Each object gets a path from a root. Another process that runs the same program 
 path. Objects are held weakly where Python allows it, so the baseline does not change when they die.
 """
 import collections
+import contextlib
 import ctypes
+import functools
 import hashlib
+import mmap
 import pickle
 import sys
+import types
 import weakref
-from typing import Any, Container, Deque, Dict, List, Optional, Tuple
+from typing import Any, Container, Deque, Dict, List, Optional, Set, Tuple
 
 import torch
 
-from . import memory
+from . import arrays, memory, names, ownership, protocol, settings
 from .fields import ABSENT, is_flat, is_name, items_of, keys_of
 from .ownership import own_modules
-from .rules import SCALARS, Kind, kind_of
+from .rules import SCALARS, Kind, goes_by_protocol, kind_of
 from .sight import Sight
 
 SMALL_BYTES = 4096  # Smaller memory is always copied, since a check would cost as much.
 LONG = 256  # The items of a longer container are data, and decide nothing about a loop.
 _PLAIN = (dict, collections.OrderedDict, list, set)
+_FROZEN = (tuple, types.MethodType, types.BuiltinFunctionType, types.MethodWrapperType, functools.partial)
 FIELD, ITEM, PLACE = "field", "item", "place"
 
 
@@ -76,14 +81,21 @@ _EMPTY = Contents([], [], [])
 
 class Entry:
     __slots__ = ("parent", "step", "kind", "is_heavy", "was_empty", "identity", "weak", "strong", "items",
-                 "fields", "mark")
+                 "fields", "mark", "type", "error", "is_stale")
 
     def __init__(self, parent: Optional["Entry"], step: Tuple[str, Any], value: Any, kind: Kind) -> None:
-        self.parent, self.step, self.kind, self.identity = parent, step, kind, id(value)
+        self.parent, self.step, self.kind = parent, step, kind
+        self.type = type(value)
         self.is_heavy = self.was_empty = False
+        self.is_stale = False  # A restore has replaced an object that this one holds.
+        self.error: Optional[Exception] = None  # why the walk could not look into the object
         self.items: Optional[Contents] = None
         self.fields = _EMPTY
         self.mark: Any = None  # a tensor's geometry, a set's members, or a description of the content
+        self.hold(value)
+
+    def hold(self, value: Any) -> None:
+        self.identity = id(value)
         self.weak = weakref.ref(value) if type(value).__weakrefoffset__ else None
         self.strong = ABSENT if self.weak else value
 
@@ -118,14 +130,31 @@ class Baseline:
         self.by_id: Dict[int, Entry] = {}
         self.checksums: Dict[int, Optional[str]] = {}  # of storages; None once one has changed
         self.roots: Dict[str, Entry] = {}
+        self.small_memories: Dict[int, Any] = {}  # the first bytes of storages and arrays, until they change
         self.sight = sight
+        has_process = has_modules and sight.is_complete
+        self.classes = names.all_classes() if has_process else {}
+        self.settings = settings.read() if has_process else {}
+        self._packages = set(sys.modules)
+        if has_process:
+            ownership.adopt_project()
         self._queues: Tuple[Deque[Entry], Deque[Entry]] = (collections.deque(), collections.deque())
         for name, variables in scopes.items():
             self._add_scope(name, variables)
         for name, module in own_modules(is_fresh=True).items() if has_modules else ():
             if id(module) not in self.by_id:
                 self.roots[name] = self._add(None, (FIELD, name), module)
+        if has_process:
+            self._add_scope(settings.SCOPE, settings.objects())
         self._walk()
+
+    def has_class(self, kind: type) -> bool:
+        """Whether another process has the class at its baseline. A baseline of a few objects assumes so."""
+        return not self.classes or id(kind) in self.classes
+
+    def late_packages(self) -> Set[str]:
+        """Returns the libraries that were imported since."""
+        return sys.modules.keys() - self._packages - own_modules().keys()
 
     def _add_scope(self, name: str, variables: Dict[str, Any]) -> None:
         root = self.roots[name] = Entry(None, (FIELD, name), None, Kind.OBJECT)
@@ -133,7 +162,16 @@ class Baseline:
 
     def _walk(self) -> None:
         while any(self._queues):  # An object that a model merely refers to must not count as heavy.
-            self._visit((self._queues[0] or self._queues[1]).popleft())
+            entry = (self._queues[0] or self._queues[1]).popleft()
+            try:
+                self._visit(entry)
+            except Exception as error:  # A copy names the object.
+                entry.error, entry.items, entry.fields = error.with_traceback(None), None, _EMPTY
+        for entry in self.entries if self.sight.is_complete else ():
+            if entry.kind in (Kind.OPAQUE, Kind.ITERATOR) and entry.mark is None \
+                    and entry.get() is not ABSENT:
+                with contextlib.suppress(Exception):
+                    entry.mark = protocol.fingerprint(entry.get(), self.find)
 
     def extend(self, name: str, variables: Dict[str, Any]) -> None:
         """Adds a scope, in place of an older one of that name. A light capture will see what it reaches."""
@@ -188,25 +226,74 @@ class Baseline:
             entry.was_empty = True
             entry.items, entry.mark = (None, set()) if type(value) is set else (_EMPTY, None)
             return
-        if entry.kind is Kind.OPAQUE:
-            entry.mark = describe_opaque(value)
-        elif entry.kind is Kind.ARRAY and value.nbytes > SMALL_BYTES and memory.is_watched(value):
-            entry.mark = memory.checksum(memory.array_bytes(value))
+        is_complete, items = self.sight.is_complete, None
+        if entry.kind is Kind.OBJECT:
+            items = items_of(value)
         elif entry.kind is Kind.TENSOR:
-            entry.mark = memory.geometry(value)
-            if entry.mark and entry.mark[0] not in self.checksums:
-                data = memory.storage_bytes(value.untyped_storage())
-                self.checksums[entry.mark[0]] = memory.checksum(data) if data.numel() > SMALL_BYTES else None
-        if entry.kind not in (Kind.OBJECT, Kind.TENSOR):
+            self._visit_tensor(entry, value)
+        elif entry.kind is Kind.ARRAY:
+            items = self._visit_array(entry, value)
+        elif entry.kind is Kind.OPAQUE and not is_complete:
+            entry.mark = describe_opaque(value)
+        elif entry.kind is Kind.OPAQUE and not goes_by_protocol(type(value)):
+            items = protocol.referents(value)
+        else:
             return
-        named, items = self.sight.fields(value), items_of(value)
+        if entry.kind in (Kind.ARRAY, Kind.OPAQUE) and not is_complete:
+            return
+        named = self.sight.fields(value)
         entry.fields = self._note(entry, FIELD, list(named), named.values())
         if items is not None:
-            entry.items = self._note(
-                entry, ITEM, list(keys_of(value)) if isinstance(value, dict) else None, items
-            )
+            is_map = entry.kind is Kind.OBJECT and issubclass(type(value), dict)
+            entry.items = self._note(entry, ITEM, list(keys_of(value)) if is_map else None, items)
         elif issubclass(type(value), set):
             entry.mark = set(map(id, value)) if not is_flat(value) else set(value)
+
+    def _visit_tensor(self, entry: Entry, tensor: Any) -> None:
+        entry.mark = memory.geometry(tensor)
+        if entry.mark and entry.mark[0] not in self.checksums:
+            data = memory.storage_bytes(tensor.untyped_storage())
+            self.checksums[entry.mark[0]] = memory.checksum(data) if data.numel() > SMALL_BYTES else None
+            if data.numel() <= SMALL_BYTES and self.settings and not is_heavy(tensor):
+                self.small_memories[entry.mark[0]] = data.clone()
+        elif self.sight.is_complete and (tensor.layout is not torch.strided or tensor.is_quantized):
+            entry.mark = memory.count_changes(tensor)
+
+    def _visit_array(self, entry: Entry, array: Any) -> Any:
+        """Returns the objects in the array. A writable mapping behind it gets an entry, too."""
+        if not memory.is_watched(array):
+            owner = arrays.owner_of(array)
+            if self.sight.is_complete and array.flags.writeable and type(owner) is mmap.mmap \
+                    and not self.find(owner) and not arrays.shows_file(array):
+                self._add(entry, (FIELD, "base"), owner)
+            return arrays.objects_in(array) if array.dtype.hasobject and self.sight.is_complete else None
+        if array.nbytes > SMALL_BYTES:
+            entry.mark = memory.checksum(memory.array_bytes(array))
+        elif self.settings:
+            self.small_memories[id(array)] = memory.array_bytes(array).clone()
+        return None
+
+    def first_memory(self, entry: Entry) -> Any:
+        """Returns the bytes that a small tensor or array had in this baseline, or None."""
+        is_same = entry.kind is Kind.TENSOR and entry.mark and memory.geometry(entry.get()) == entry.mark
+        return self.small_memories.get(entry.mark[0] if is_same else entry.identity)
+
+    def replace(self, entry: Entry, new: Any) -> None:
+        """Lets an entry stand for another object. A holder that cannot change is replaced in its turn."""
+        old = entry.get()
+        self.by_id.pop(entry.identity, None)
+        entry.hold(new)
+        entry.strong, self.by_id[id(new)] = new, entry
+        for holder in (*self.entries, *self.roots.values()):
+            for contents in (holder.items, holder.fields):
+                places = [index for index, each in enumerate(contents.held) if each is entry] \
+                    if contents and contents.ids and id(old) in contents.ids else []
+                for index in places:
+                    contents.ids[index], holder.is_stale = id(new), True  # type: ignore
+                value = holder.get()
+                if places and (issubclass(type(value), _FROZEN) or holder.kind is Kind.OPAQUE):
+                    with contextlib.suppress(Exception):
+                        self.replace(holder, protocol.rebuilt(value, old, new))
 
     def find(self, value: Any) -> Optional[Entry]:
         entry = self.by_id.get(id(value))
@@ -228,6 +315,8 @@ class Baseline:
         """Lets go of lists and dictionaries that only the baseline holds, and of the ids of dead objects."""
         dead = set()
         for entry in self.entries:  # A parent comes before its children.
+            if entry.weak:
+                entry.strong = ABSENT  # After replace() it has lived until its holders got it.
             if entry.weak() is None if entry.weak else sys.getrefcount(entry.strong) <= 2:
                 entry.strong = ABSENT
                 dead.add(entry.identity)

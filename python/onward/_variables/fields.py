@@ -1,23 +1,36 @@
 """Reads and writes the fields and the items of any object, without calling the object's own code."""
 import collections
+import ctypes
 import functools
 import sys
-from types import FunctionType, MethodType, ModuleType
+from types import (BuiltinFunctionType, FunctionType, GetSetDescriptorType, MethodType, MethodWrapperType,
+                   ModuleType)
 from typing import Any, Dict, Iterable, List, Optional
 
 import torch
 
+from .._torch import torch_private
 from .ownership import is_own_file, is_own_module
-from .rules import CONTAINERS, SCALARS, slot_descriptors
+from .rows import cached
+from .rules import CONTAINERS, SCALARS, Kind, kind_of, slot_descriptors
 
 ABSENT: Any = type("Absent", (), {})()  # in place of a value that does not exist, or cannot be made
-_CELL = "closure of "
+CELL = "closure of "
+OF_FUNCTIONS = ("__defaults__", "__kwdefaults__", "__name__", "__qualname__", "__module__")
+_BOUND = (BuiltinFunctionType, MethodWrapperType)
+_get_dictionary = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object, ctypes.c_void_p)(
+    ("PyObject_GenericGetDict", ctypes.pythonapi))
 _ADDRESS = 1 << 32  # A larger key is probably the id() of an object.
 
 
 def is_name(key: Any) -> bool:
     """Whether a key is the same in another process."""
     return type(key) in SCALARS and not (type(key) is int and key > _ADDRESS)
+
+
+def is_a(value: Any, kinds: Any) -> bool:
+    """isinstance() asks the object for its class, and a proxy may answer with anything."""
+    return issubclass(type(value), kinds)
 
 
 def is_flat(values: Iterable[Any]) -> bool:
@@ -69,7 +82,7 @@ def is_own_class(value: Any) -> bool:
 
 def _cells(function: FunctionType) -> Dict[str, Any]:
     return {
-        _CELL + name: cell for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ())
+        CELL + name: cell for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ())
     }
 
 
@@ -89,8 +102,25 @@ def _read_function(function: FunctionType) -> Dict[str, Any]:
     return found
 
 
+@cached
+def _hides_dictionary(kind: type) -> bool:
+    """Only the classes of Python's `class` statement are sure to show the real dictionary."""
+    found = next((vars(each)["__dict__"] for each in kind.__mro__ if "__dict__" in vars(each)), None)
+    return type(found) is not GetSetDescriptorType or kind_of(kind) is Kind.OPAQUE
+
+
 def own_dictionary(value: Any) -> Any:
-    return object.__getattribute__(value, "__dict__") if type(value).__dictoffset__ else {}
+    kind = type(value)
+    if not kind.__dictoffset__:
+        return {}
+    if _hides_dictionary(kind):
+        return _get_dictionary(ctypes.py_object(value), None)
+    return object.__getattribute__(value, "__dict__")
+
+
+def data_of_class(kind: Any) -> Dict[str, Any]:
+    return {name: each for name, each in read(kind).items()
+            if not hasattr(type(each), "__get__") and name != "_abc_impl"}
 
 
 def read(value: Any) -> Dict[str, Any]:
@@ -100,6 +130,12 @@ def read(value: Any) -> Dict[str, Any]:
         return _read_function(value)
     if kind is MethodType:
         return {"__self__": value.__self__, "__func__": value.__func__}
+    if issubclass(kind, _BOUND):
+        return {"__self__": value.__self__}
+    if kind is torch_private.SCRIPT_MODULE:
+        return torch_private.script_fields(value)
+    if kind is memoryview:
+        return {} if repr(value).startswith("<released") else {"obj": value.obj}
     if kind in (staticmethod, classmethod):
         return {"__func__": value.__func__}
     if kind is functools.partial:
@@ -120,14 +156,20 @@ def read(value: Any) -> Dict[str, Any]:
 def write(value: Any, name: str, new: Any) -> None:
     """ABSENT removes the field. A field that cannot be assigned stays as it is."""
     kind = type(value)
-    if kind in (MethodType, staticmethod, classmethod, functools.partial):
+    if kind in (MethodType, staticmethod, classmethod, functools.partial, memoryview) \
+            or issubclass(kind, _BOUND):
         return
-    if kind is FunctionType and name.startswith(_CELL):
+    if kind is FunctionType and name.startswith(CELL):
         if new is not ABSENT and name in _cells(value):
             _cells(value)[name].cell_contents = new
     elif name == "__defaults__" or issubclass(kind, torch.Tensor) and name in ("requires_grad", "grad"):
         if new is not ABSENT:
             setattr(value, name, new)
+    elif issubclass(kind, torch.Tensor) and name in torch_private.HOOK_TABLES:
+        torch_private.put_hooks(value, name, None if new is ABSENT else new)
+    elif kind is torch_private.SCRIPT_MODULE:
+        if new is not ABSENT:
+            value.setattr(name, new)
     elif issubclass(kind, type):
         type.__delattr__(value, name) if new is ABSENT else type.__setattr__(value, name, new)
     elif name in slot_descriptors(kind):

@@ -8,6 +8,7 @@ import torch
 
 from .._torch import torch_private
 from .._values.copies import are_equal
+from . import arrays
 
 Geometry = Tuple[int, int, Any, Any, Any]  # storage, offset, shape, strides, type
 _ROW = 1023  # An odd length notices that all signs have flipped.
@@ -15,7 +16,10 @@ _ROW = 1023  # An odd length notices that all signs have flipped.
 
 def is_wrapper(tensor: Any) -> bool:
     """Such a tensor, as a DTensor, has its numbers in other tensors among its fields."""
-    return hasattr(type(tensor), "__tensor_flatten__")
+    kind = type(tensor)
+    return kind is not torch.Tensor and kind is not torch.nn.Parameter and (
+        hasattr(kind, "__tensor_flatten__")
+        or issubclass(kind, torch.Tensor) and torch_private.lacks_memory(tensor))
 
 
 def has_storage(tensor: Any) -> bool:
@@ -39,8 +43,8 @@ def storage_bytes(storage: Any) -> Any:
     return torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage)
 
 
-def is_copyable(array: Any) -> bool:
-    return not array.dtype.hasobject and not array.dtype.names
+def bytes_as_tensor(data: bytes) -> Any:
+    return torch.frombuffer(bytearray(data), dtype=torch.uint8)
 
 
 def array_bytes(array: Any) -> Any:
@@ -48,7 +52,7 @@ def array_bytes(array: Any) -> Any:
     numpy = sys.modules["numpy"]
     flat = numpy.require(array, requirements="CWE").reshape(-1)
     return torch.frombuffer(flat.view("uint8"), dtype=torch.uint8) if flat.nbytes else \
-        torch.empty(0, dtype=torch.uint8)
+        torch.empty(0, dtype=torch.uint8, device="cpu")
 
 
 def as_buffer(data: Any) -> memoryview:
@@ -70,11 +74,9 @@ def checksum(data: Any) -> str:
 
 
 def is_watched(array: Any) -> bool:
-    """An array that cannot be written, or whose bytes are a file's, is no state."""
-    base = array
-    while hasattr(base, "base") and base.base is not None:
-        base = base.base
-    return is_copyable(array) and array.flags.writeable and type(base).__name__ != "mmap"
+    """Whether its bytes are state of its own: they can be written, and are no pointers and no mapping's."""
+    return not array.dtype.hasobject and array.flags.writeable \
+        and type(arrays.owner_of(array)).__name__ != "mmap"
 
 
 def count_changes(tensor: Any) -> int:

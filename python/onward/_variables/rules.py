@@ -1,4 +1,5 @@
-"""What onward knows about types: copy by these calls, or leave alone. All else is walked by its fields."""
+"""What onward knows about types: which are values, which are copied by calls, and how to see into others."""
+import abc
 import array
 import base64
 import collections
@@ -10,20 +11,20 @@ import functools
 import io
 import pathlib
 import random
+import struct
 import sys
 import types
 import weakref
-from typing import Any, Callable, Dict, TypeVar
+from typing import Any, Dict
 
 import torch
 
 from .._torch import torch_private
-from . import open_files
-from .rows import Calls, Value
+from . import arrays, concurrency, open_files
+from .harmless import harmless_row
+from .rows import Calls, Value, cached, find_row
 
 SCALARS = frozenset((type(None), bool, int, float, str))  # JSON has these
-Result = TypeVar("Result")
-_searched: Dict[str, Any] = {}
 
 
 class Kind(enum.Enum):
@@ -33,8 +34,8 @@ class Kind(enum.Enum):
     ARRAY = "an array of NumPy"
     CALLS = "copied by a row of CALLS"
     ITERATOR = "brought to its place by taking items"
-    ALONE = "belongs to the process, and is never copied"
-    OPAQUE = "may hold state that onward cannot reach"
+    ALONE = "harmless by a row of harmless.py, or ignored"
+    OPAQUE = "seen and copied by its own protocol for pickling"
 
 
 def _split_bytes(data: Any) -> str:
@@ -58,6 +59,28 @@ def _put_buffer(buffer: Any, state: Any) -> None:
     buffer.seek(state[1])
 
 
+def _join_number(_: Any, parts: Any) -> Any:
+    kind, data = arrays.join_type(parts[0]), base64.b64decode(parts[1])
+    return _numpy().frombuffer(data, kind)[0] if kind.itemsize else kind.type()
+
+
+def _get_bar(bar: Any) -> Any:
+    return getattr(bar, "n", 0), getattr(bar, "total", None), getattr(bar, "disable", True)
+
+
+def _put_bar(bar: Any, state: Any) -> None:
+    count = state[0] if type(state) is tuple else state  # An older copy has only the count.
+    vars(bar).update(n=count, last_print_n=count)
+
+
+def _make_bar(kind: Any, state: Any) -> Any:
+    if type(state) is not tuple:
+        raise LookupError("an older copy")
+    bar = object.__new__(kind) if state[2] else kind.__new__(kind)
+    sys.modules["tqdm"].tqdm.__init__(bar, total=state[1], initial=state[0], disable=state[2])
+    return bar
+
+
 def _make_generator(kind: Any, state: Any) -> Any:
     return kind(getattr(_numpy().random, state["bit_generator"])())
 
@@ -69,9 +92,9 @@ _OF_TORCH = Value(lambda value: str(value).split(".")[1], lambda _, name: vars(t
 # Both tables are searched for each class that a type inherits from.
 VALUES: Dict[Any, Value] = {
     enum.Enum: Value(lambda member: member.value, lambda kind, value: kind(value)),
-    "numpy.generic": Value(lambda number: (number.dtype.str, _split_bytes(number.tobytes())),
-                           lambda _, parts: _numpy().frombuffer(base64.b64decode(parts[1]), parts[0])[0]),
-    "numpy.dtype": Value(str, lambda _, name: _numpy().dtype(name)),
+    "numpy.generic": Value(lambda number: (arrays.split_type(number.dtype), _split_bytes(number.tobytes())),
+                           _join_number),
+    "numpy.dtype": Value(arrays.split_type, lambda _, parts: arrays.join_type(parts)),
     bytes: Value(_split_bytes, lambda _, text: base64.b64decode(text)),
     complex: _AS_TEXT, decimal.Decimal: _AS_TEXT, fractions.Fraction: _AS_TEXT, pathlib.PurePath: _AS_TEXT,
     datetime.date: _AS_ISO, datetime.time: _AS_ISO,
@@ -85,7 +108,7 @@ VALUES: Dict[Any, Value] = {
     float: Value(float.__float__, float.__new__),
 }
 
-CALLS: Dict[Any, Calls] = {
+DATA_CALLS: Dict[Any, Calls] = {
     torch.Generator: Calls(lambda each: (str(each.device), each.get_state()),
                            lambda each, state: each.set_state(state[1]), lambda kind, state: kind(state[0])),
     random.Random: Calls(lambda each: each.getstate(), lambda each, state: each.setstate(state),
@@ -95,157 +118,93 @@ CALLS: Dict[Any, Calls] = {
     "numpy.Generator": Calls(lambda each: each.bit_generator.state,
                              lambda each, state: setattr(each.bit_generator, "state", state),
                              _make_generator),
-    "numpy.BitGenerator": Calls(lambda each: each.state, lambda each, state: setattr(each, "state", state)),
-    "tqdm.tqdm": Calls(lambda bar: getattr(bar, "n", 0), lambda bar, count: vars(bar).update(
-        n=count, last_print_n=count)),
+    "numpy.BitGenerator": Calls(lambda each: each.state, lambda each, state: setattr(each, "state", state),
+                                lambda kind, _: kind()),
+    "tqdm.tqdm": Calls(_get_bar, _put_bar, _make_bar),
     bytearray: Calls(bytes, _put_slice, lambda kind, _: bytearray()),
     array.array: Calls(lambda each: (each.typecode, each.tobytes()), _put_slice,
                        lambda kind, state: array.array(state[0])),
     **dict.fromkeys((io.StringIO, io.BytesIO), Calls(
         lambda buffer: None if buffer.closed else (buffer.getvalue(), buffer.tell()),
         _put_buffer, lambda kind, _: kind())),
-    **open_files.ROWS,
 }
-
-# Objects of these packages and modules are handles, caches or constants of one process.
-_ALONE = tuple(name + "." for name in """
-    _abc _csv _ctypes _io _queue _socket _ssl _struct _thread abc argparse.ArgumentParser asyncio concurrent
-    contextlib _contextvars ctypes dataclasses importlib _frozen_importlib inspect io logging mmap
-    multiprocessing os posix queue re select signal socket sqlite3 subprocess tempfile threading typing
-    typing_extensions warnings weakref _weakrefset __future__ onward
-    torch.autograd torch.cuda torch.futures torch.fx torch.jit torch.profiler
-    torch.utils.hooks torch.utils.tensorboard
-    torch.distributed.device_mesh torch.distributed.distributed_c10d
-    torch.distributed.tensor.placement_types torch.Stream torch.Event torch.storage
-    aim clearml comet_ml fsspec h5py loguru mlflow neptune psutil pyarrow rich sentencepiece swanlab sympy
-    tensorboard tensorboardX tiktoken tokenizers triton wandb datasets.arrow_dataset datasets.dataset_dict
-    datasets.iterable_dataset transformers.tokenization_utils_base.PreTrainedTokenizerBase
-    transformers.utils.import_utils deepspeed.utils.timer deepspeed.runtime.zero.stage3.IPGBucketZ3
-    deepspeed.runtime.zero.stage_1_and_2.IPGBucket lightning.pytorch.callbacks.progress
-    pytorch_lightning.callbacks.progress""".split() + list(torch_private.STATELESS_MODULES))
-_ALONE_TYPES = (type, types.ModuleType, types.BuiltinFunctionType, types.CodeType, types.FrameType,
-                types.TracebackType, types.MappingProxyType, types.GenericAlias, types.MemberDescriptorType,
-                types.GetSetDescriptorType, types.MethodDescriptorType, types.WrapperDescriptorType,
-                types.MethodWrapperType, property, memoryview, BaseException, random.SystemRandom,
-                weakref.ref, *weakref.ProxyTypes, type(...), type(NotImplemented), type({}.keys()),
-                type({}.values()), type({}.items()), type(functools.lru_cache(len)))
-# A trainer keeps the state of these itself, or makes them anew. So it does with their subclasses.
-_OF_TRAINERS = tuple(name + "." for name in """
-    accelerate bitsandbytes.functional torch.distributed transformers.training_args
-    transformers.trainer.Trainer transformers.trainer_callback.CallbackHandler
-    transformers.trainer_callback.TrainerControl transformers.trainer_callback.TrainerState""".split() + [
-    f"{package}.{module}" for package in ("lightning.pytorch", "pytorch_lightning", "lightning.fabric",
-                                          "lightning_fabric")
-    for module in "accelerators core.optimizer loggers loops plugins profilers strategies trainer".split()])
+CALLS: Dict[Any, Calls] = {**DATA_CALLS, **concurrency.ROWS, **open_files.ROWS}
 CONTAINERS = (dict, list, tuple, collections.deque, set, frozenset)
-_WALKED = (*CONTAINERS, types.FunctionType, types.MethodType, functools.partial, staticmethod, classmethod)
+# fields.py reads and writes all that these classes of C hold.
+_WALKED = (*CONTAINERS, collections.OrderedDict, collections.defaultdict, types.SimpleNamespace, object,
+           types.FunctionType, types.MethodType, types.BuiltinFunctionType, types.MethodWrapperType,
+           functools.partial, staticmethod, classmethod, memoryview, torch_private.SCRIPT_MODULE)
+# The fields of these classes hold caches, which change when an object is only read.
+_BY_PROTOCOL = dict.fromkeys(("pandas.NDFrame", "pandas.ExtensionArray", "polars.DataFrame", "polars.Series",
+                              "PIL.Image"), True)
+MADE_BY_SCRIPTS = (enum.Enum, str, int, float)  # A script may define subclasses of these values.
+NAMED = (type, types.FunctionType, types.BuiltinFunctionType, type(functools.lru_cache(len)))
+PLAIN_METACLASSES = (type.__new__, abc.ABCMeta.__new__)
+# Their protocol tells their place, also if code that nobody counts has taken items.
+SEQUENCE_ITERATORS = tuple(type(iter(each)) for each in ([], (), range(1), reversed([])))
+_POINTER_BYTES = struct.calcsize("P")
 
 
-def _cached(function: Callable[[type], Result]) -> Callable[[type], Result]:
-    return functools.lru_cache(maxsize=None)(function)
-
-
-def _find_row(table: Dict[Any, Any], kind: type) -> Any:
-    for each in kind.__mro__:
-        row = table.get(each) or table.get(f"{str(each.__module__).partition('.')[0]}.{each.__name__}")
-        if row:
-            return row
-    return None
-
-
-@_cached
+@cached
 def value_row(kind: type) -> Value:
-    return VALUES[enum.Enum] if issubclass(kind, enum.Enum) else _find_row(VALUES, kind)
+    return VALUES[enum.Enum] if issubclass(kind, enum.Enum) else find_row(VALUES, kind)
 
 
-@_cached
+@cached
 def calls_row(kind: type) -> Calls:
-    return _find_row(CALLS, kind)
+    return find_row(CALLS, kind)
 
 
-@_cached
+@cached
 def slot_descriptors(kind: type) -> Dict[str, Any]:
     return {name: each for base in kind.__mro__ if "__slots__" in vars(base)
             for name, each in vars(base).items() if isinstance(each, types.MemberDescriptorType)}
 
 
-def _is_alone(kind: type) -> bool:
-    names = (f"{each.__module__}.{each.__name__}." for each in kind.__mro__)
-    handles = ("threading.", "logging.", "multiprocessing.", "transformers.", "argparse.", "lightning.",
-               "pytorch_lightning.")
-    return issubclass(kind, _ALONE_TYPES) or next(names).startswith(_ALONE) or \
-        any(name.startswith(_ALONE) and name.startswith(handles) for name in names)
-
-
-@_cached
-def is_trainer_part(kind: type) -> bool:
-    return not issubclass(kind, torch.nn.Module) and any(
-        f"{each.__module__}.{each.__name__}.".startswith(_OF_TRAINERS) for each in kind.__mro__)
-
-
-@_cached
-def is_process_bound(kind: type) -> bool:
-    """Only some workers of a trainer have such an object, although onward can copy it."""
-    return _inherits(kind, "tqdm") or issubclass(kind, io.IOBase) and not hasattr(kind, "getvalue")
-
-
-@_cached
-def is_kept_apart(kind: type) -> bool:
-    """Data, optimizers and metrics, which a step's watch leaves out."""
-    return any(each.__name__ in ("Dataset", "DataLoader", "Sampler", "Optimizer", "LRScheduler", "Metric")
-               and each.__module__.startswith("torch") for each in kind.__mro__)
-
-
-def _inherits(kind: type, name: str) -> bool:
+def inherits(kind: type, name: str) -> bool:
     return any(each.__name__ == name for each in kind.__mro__)
 
 
-@_cached
+def goes_by_protocol(kind: type) -> bool:
+    return bool(find_row(_BY_PROTOCOL, kind))
+
+
+def lends_parts(kind: type) -> bool:
+    """Whether such an object only binds others together, so that taking it apart costs nothing."""
+    return issubclass(kind, (types.MethodType, types.BuiltinFunctionType, functools.partial, weakref.ref,
+                             enumerate, zip, map, filter, *SEQUENCE_ITERATORS))
+
+
+def _has_hidden_part(kind: Any) -> bool:
+    """Whether a class of C has given its objects more room than their fields need."""
+    while not any(kind is each for each in _WALKED):
+        base = kind.__base__
+        pointers = len(slot_descriptors(kind).keys() - slot_descriptors(base).keys()) \
+            + bool(kind.__dictoffset__ and not base.__dictoffset__) \
+            + (kind.__weakrefoffset__ > 0 and not base.__weakrefoffset__)
+        if kind.__basicsize__ - base.__basicsize__ > pointers * _POINTER_BYTES:
+            return True
+        kind = base
+    return False
+
+
+@cached
 def kind_of(kind: type) -> Kind:
-    if kind in SCALARS or value_row(kind):
+    if type(kind) is type and kind in SCALARS or value_row(kind):
         return Kind.VALUE
     if issubclass(kind, torch.Tensor):
         return Kind.TENSOR
     if issubclass(kind, torch.nn.Module):
         return Kind.OBJECT
-    if _inherits(kind, "ndarray"):
-        return Kind.ALONE if _inherits(kind, "memmap") else Kind.ARRAY
-    if calls_row(kind) and not issubclass(kind, random.SystemRandom):
+    if find_row(open_files.ROWS, kind):
         return Kind.CALLS
-    if _is_alone(kind) or kind is object:
+    if inherits(kind, "ndarray"):
+        return Kind.ARRAY
+    if harmless_row(kind):
         return Kind.ALONE
-    has_fields = bool(kind.__dictoffset__ or any("__slots__" in vars(each) for each in kind.__mro__))
-    if _inherits(kind, "_BaseDataLoaderIter") or hasattr(kind, "__next__") and not has_fields:
+    if calls_row(kind):
+        return Kind.CALLS
+    is_hidden = _has_hidden_part(kind)
+    if inherits(kind, "_BaseDataLoaderIter") or is_hidden and hasattr(kind, "__next__"):
         return Kind.ITERATOR
-    if str(kind.__module__).startswith(("pandas.", "polars.")):
-        return Kind.OPAQUE
-    return Kind.OBJECT if has_fields or issubclass(kind, _WALKED) else \
-        Kind.ALONE if "__call__" in vars(kind) else Kind.OPAQUE
-
-
-def name_class(kind: type) -> str:
-    return f"{kind.__module__}:{kind.__qualname__}"
-
-
-def find_class(name: str) -> Any:
-    """Returns a class of a module that the program has imported, or None. Nothing is imported for it."""
-    module, _, path = name.partition(":")
-    found: Any = sys.modules.get(module)
-    for part in path.split("."):
-        found = getattr(found, "__dict__", {}).get(part)
-    return found if isinstance(found, type) else _search_class(name)
-
-
-def _search_class(name: str) -> Any:
-    """A private class has another name in its owner, and a function's class has none."""
-    known = _searched.get(name)
-    if name not in _searched and ("<locals>" in name or ".__" in name):
-        classes, seen = [object], {id(object)}
-        for each in classes:
-            new = [below for below in type.__subclasses__(each) if id(below) not in seen]
-            seen.update(map(id, new))
-            classes += new
-        path = name.partition(":")[2]
-        found = [each for each in classes if each.__qualname__ == path and name_class(each) == name]
-        known = _searched[name] = found[0] if len(found) == 1 else None
-    return known
+    return Kind.OPAQUE if is_hidden or goes_by_protocol(kind) else Kind.OBJECT

@@ -1,6 +1,5 @@
 """How far a walk over a program's variables looks."""
 import contextlib
-import gc
 from types import FunctionType, MethodType, ModuleType
 from typing import Any, Container, Dict, Iterator, Optional, Set, Tuple
 
@@ -8,29 +7,27 @@ import torch
 
 from .._ranks.world import FRAMEWORKS
 from .._torch import torch_private
-from . import choices, fields
+from . import choices, fields, settings
 from .fields import is_flat, items_of
 from .ownership import is_own_file, is_own_module
-from .rules import CONTAINERS, SCALARS, Kind, is_kept_apart, is_process_bound, is_trainer_part, kind_of
+from .rules import CONTAINERS, SCALARS, Kind, kind_of
+from .shells import shell_row
+from .trainer_types import is_kept_apart, is_process_bound, is_trainer_part, kind_for_trainers
 
 
 @contextlib.contextmanager
 def undisturbed() -> Iterator[None]:
-    """A walk makes many small objects, and each full collection would visit all of the script's."""
-    collects = gc.isenabled()
-    gc.disable()
-    try:
-        with torch.no_grad(), torch_private.without_overrides():
-            yield
-    finally:
-        if collects:
-            gc.enable()
+    with settings.suspended(), torch_private.without_overrides():
+        yield
 
 
 class Sight:
     """Sees all that the script has not given to onward.ignore()."""
     # True: the items of a long container are constants, so a baseline notes only which item is where.
     has_constant_items = False
+    # True: each object is copied, seen to be constant, or named. A restore may run code for that.
+    is_complete = True
+    kind_of = staticmethod(kind_of)
 
     def __init__(self) -> None:
         self.ignored: Container[int] = choices.ignored  # ids
@@ -39,14 +36,22 @@ class Sight:
         """`is_new`: the object is younger than the baseline, so another process may lack it."""
         if value is not None and id(value) in self.ignored:
             return Kind.ALONE
-        kind = kind_of(type(value))
+        kind = self.kind_of(type(value))
         is_own = kind is Kind.ALONE and not is_new and (
             is_own_module(value) or issubclass(type(value), type) and fields.is_own_class(value))
         return Kind.OBJECT if is_own else kind
 
     def fields(self, value: Any) -> Dict[str, Any]:
         """The result may be the object's own dictionary: do not change it."""
-        return fields.read(value)
+        named, shell = fields.read(value), shell_row(type(value))
+        if shell and shell.hidden:
+            return {name: each for name, each in named.items() if name not in shell.hidden}
+        hooks = issubclass(type(value), torch.Tensor) and torch_private.hooks_of(value)
+        return {**named, **hooks} if hooks else named
+
+    def young_fields(self, value: Any) -> Dict[str, Any]:
+        """The fields by which an object that the baseline lacks is made."""
+        return self.fields(value)
 
     def is_handle(self, value: Any) -> bool:
         """Whether a restore has to leave this young object in its variable."""
@@ -61,7 +66,19 @@ def package_of(kind: type) -> str:
     return str(kind.__module__).partition(".")[0]
 
 
-class TrainerSight(Sight):
+class WorkerSight(Sight):
+    """Sees only data, for the workers of one training. It takes the objects of whole packages for handles."""
+    is_complete = False
+    kind_of = staticmethod(kind_for_trainers)
+
+    def fields(self, value: Any) -> Dict[str, Any]:
+        return fields.read(value)
+
+    def young_fields(self, value: Any) -> Dict[str, Any]:
+        return fields.read(value)
+
+
+class TrainerSight(WorkerSight):
     """Sees the user's objects around a trainer, and not the trainer's machinery.
 
     A newcomer takes the state before it has run a step, so it must not get a library's flags of lazy setups.

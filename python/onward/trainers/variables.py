@@ -90,8 +90,8 @@ class Variables:
             saved = {"tree": json.dumps(tree, separators=(",", ":")), "sizes": list(map(len, capture.blobs)),
                      "small": torch.cat(small) if small else None,
                      "large": [each.cpu() for each in capture.blobs if len(each) >= _SMALL_BYTES]}
-        missed = {name: kind for name, kind in capture.uncopyable.items()
-                  if "." in name or kind != "builtins.function"}  # A global function is a late import.
+        missed = {name: each.kind for name, each in capture.uncopyable.items()
+                  if "." in name or each.kind != "builtins.function"}  # A global function is a late import.
         for name, kind in itertools.islice(missed.items(), 8):
             self._warn(f"{name[-80:]} changes, and onward cannot copy a {kind}: a new worker would miss "
                        "that. onward.keep() in the script saves it, and onward.ignore() ends this warning")

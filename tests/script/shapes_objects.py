@@ -1,0 +1,415 @@
+"""Trainings that make or change objects after their first step: python shapes_objects.py NAME."""
+import collections
+import concurrent.futures
+import contextlib
+import csv
+import dataclasses
+import functools
+import hashlib
+import itertools
+import logging
+import mmap
+import multiprocessing
+import os
+import queue
+import re
+import subprocess
+import sys
+import threading
+import types
+import weakref
+
+import numpy
+import torch
+from torch import nn
+from torch.utils.data import DataLoader
+
+from shapes import Items, begin, main, network, update
+
+STEPS = 14
+
+
+def train(model, optimizer, scale=1.0):
+    return update(model, optimizer, torch.randn(4, 4) * scale)
+
+
+def counter():
+    count = 0
+
+    def add():
+        nonlocal count
+        count += 1
+
+    return add, lambda: count
+
+
+def closures():
+    model, optimizer = begin()
+    add, read = early = counter()
+    scale, seen, late = 1.0, [], {}
+    for step in range(STEPS):
+        if step == 4:
+            def halve(by=2, *, times=1):
+                nonlocal scale
+                scale /= by * times
+
+            def fall(n):
+                return n and 1 + fall(n - 1)
+
+            add, read = counter()
+            late = {"halve": halve, "scale": lambda: scale, "step": lambda: step, "fall": fall,
+                    "partial": functools.partial(max, 3, key=lambda each: -each), "append": seen.append,
+                    "method": model.train, "relu": torch.relu, "sin": numpy.sin,
+                    "eval": eval("lambda x: x + 1"),
+                    "weak": weakref.ref(model), "proxy": weakref.proxy(optimizer), "dead": weakref.ref(set()),
+                    "table": weakref.WeakKeyDictionary({model: 1}), "module": re, "add": torch.ops.aten.add,
+                    "cached": functools.lru_cache(2)(lambda x: x * 2), "early": early[1]}
+        add()
+        if late:
+            late["halve"](1.1)
+            late["append"]((read(), late["scale"](), late["step"](), late["fall"](3), late["partial"](step),
+                            late["method"]() is model is late["weak"](), late["eval"](1), late["dead"](),
+                            late["proxy"].defaults["lr"], late["table"][model], late["cached"](step),
+                            late["sin"] is numpy.sin, late["relu"] is torch.relu, late["module"] is re,
+                            late["add"] is torch.ops.aten.add, late["early"]()))
+        train(model, optimizer, scale)
+    return model, seen
+
+
+def classes():
+    model, optimizer = begin()
+    late, seen = None, []
+    for step in range(STEPS):
+        if step == 4:
+            class Base:
+                calls = 0
+
+                def __call__(self):
+                    Base.calls += 1
+                    return Base.calls
+
+            @dataclasses.dataclass
+            class Late(Base):
+                size: int = 3
+
+                @property
+                def twice(self):
+                    return 2 * super().__call__()
+
+            class Double(nn.Module):
+                def forward(self, weight):
+                    return 2 * weight
+
+            late = Late(), collections.namedtuple("Pair", "a b")(1, 2), dataclasses.MISSING
+            nn.utils.parametrize.register_parametrization(model[0], "weight", Double())
+        if late:
+            seen.append((late[0].twice, late[0] == Late(3), isinstance(late[0], Base), late[1].b,
+                         late[2] is dataclasses.MISSING))
+        train(model, optimizer)
+    return model, seen
+
+
+def hooks():
+    model, optimizer = begin()
+    early = model[3].weight.register_hook(lambda gradient: gradient * 0.5)
+    handles, seen = [model[0].register_forward_hook(lambda _, __, out: out + 1)], []
+    for step in range(STEPS):
+        if step % 4 == 3:
+            for handle in (early, *handles):
+                handle.remove()
+            handles = [
+                model[0].weight.register_hook(lambda gradient, step=step: gradient.clamp(-0.01, step / 100)),
+                model[3].bias.register_post_accumulate_grad_hook(lambda bias: seen.append(bias.grad.sum())),
+                model[0].register_forward_hook(lambda _, __, out: out * (1 + step / 10)),
+                model[3].register_full_backward_hook(lambda _, inputs, __: (inputs[0] * 0.9,)),
+                optimizer.register_step_post_hook(lambda *_: seen.append(len(seen))),
+                nn.modules.module.register_module_forward_hook(lambda _, __, out: out * 0.99)]
+        if step == 12:
+            model[0].register_forward_hook(lambda _, __, out: out - 1)
+        train(model, optimizer)
+    return model, seen
+
+
+def late_training():
+    model = network()
+    optimizer = torch.optim.SGD(model[-1].parameters(), 1e-2)
+    schedule = torch.optim.lr_scheduler.StepLR(optimizer, 2, 0.9)
+    batches = iter(DataLoader(Items(), 4))
+    for step in range(STEPS):
+        if step == 4:
+            optimizer = torch.optim.AdamW(model.parameters(), 1e-3)
+            schedule = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda index: 1 / (1 + index))
+        if step % 5 == 4:
+            sampler = torch.utils.data.WeightedRandomSampler(torch.rand(40), 40)
+            batches = iter(DataLoader(Items(), 4, sampler=sampler,
+                                      collate_fn=lambda rows: torch.stack(rows) * 2))
+        update(model, optimizer, next(batches))
+        schedule.step()
+    return model
+
+
+def late_wrapper():
+    torch.distributed.init_process_group("gloo", store=torch.distributed.HashStore(), rank=0, world_size=1)
+    plain, seen = network(), []
+    plain[0].requires_grad_(False)
+    model = nn.parallel.DistributedDataParallel(plain)
+    optimizer = torch.optim.SGD(plain.parameters(), 1e-2)
+
+    def note(state, bucket):
+        state.append([tuple(each.shape) for each in bucket.parameters()])
+        future = torch.futures.Future()
+        future.set_result(bucket.buffer() * 0.5)
+        return future
+
+    for step in range(STEPS):
+        if step == 3:
+            model = nn.parallel.DistributedDataParallel(plain.requires_grad_(True), bucket_cap_mb=0.001)
+            model.register_comm_hook(seen, note)
+        train(model, optimizer)
+    return plain, seen
+
+
+def arrays():
+    model, optimizer = begin()
+    ring, weights = numpy.zeros(2400).reshape(600, 4), model[0].bias.detach()
+    records, things = numpy.zeros(STEPS, [("step", "i4"), ("loss", "f4")]), numpy.empty(STEPS, object)
+    masked, late = numpy.ma.masked_all(STEPS), None
+    for step in range(STEPS):
+        loss = train(model, optimizer)
+        records[step], things[step], masked[step] = (step, loss), [step], loss
+        things[0].append(step)
+        if step == 4:
+            young, shared = numpy.zeros((3, 5), order="F"), numpy.zeros(3)
+            late = types.SimpleNamespace(
+                column=ring[::-2, 1], bias=weights.numpy(), row=young[1], young=young,
+                record=records[2].copy(),
+                tensor=torch.from_numpy(ring[7]), other=torch.from_numpy(shared), shared=shared,
+                things=numpy.array([{"a": 1}, None]), records=records.copy().view(numpy.recarray),
+                masked=numpy.ma.masked_less([1.0, 5.0], 2), dates=numpy.array(["2020-01-01"], "M8[D]"))
+        if late:
+            late.column += 1
+            late.bias *= 0.9
+            late.row += 1
+            late.tensor += 1
+            late.other += 1
+            late.records.step += 1
+    return model, ring.sum(0), records, things, masked, vars(late), late.young.strides
+
+
+def tables():
+    import pandas
+    model, optimizer = begin()
+    history, constant = pandas.DataFrame(columns=["step", "loss"]), pandas.DataFrame({"name": ["a", "b"]})
+    counts, alias, means = pandas.Series([0, 0], ["a", "b"]), [history], None
+    for step in range(STEPS):
+        history.loc[len(history)] = step, train(model, optimizer)
+        counts[constant.name[step % 2]] += 1
+        if step % 4 == 3:
+            means = history.assign(kind=pandas.Categorical(history.step % 2),
+                                   at=pandas.Timestamp(0, tz="UTC"))
+    return alias[0].to_csv(), counts.to_csv(), means.to_csv()
+
+
+def arrow_tables():
+    import datasets
+    datasets.disable_progress_bars()
+    model, optimizer = begin()
+    datasets.Dataset.from_dict({"x": torch.randn(40000, 4).tolist()}).save_to_disk("table")
+    mapped, small = \
+        datasets.load_from_disk("table"), datasets.Dataset.from_dict({"x": torch.randn(8, 4).tolist()})
+    for step in range(STEPS):
+        if step % 4 == 3:
+            mapped = mapped.select(range(1, len(mapped)))
+            small = small.shuffle(seed=step).with_format("torch")
+        update(model, optimizer, torch.tensor(mapped[:4]["x"]) + torch.as_tensor(small[:4]["x"]))
+    return model
+
+
+class Worker(threading.Thread):
+    def run(self):
+        self.result = 7
+
+
+def concurrency():
+    model, optimizer = begin()
+    best, simple, locks, done = \
+        queue.PriorityQueue(), queue.SimpleQueue(), collections.deque(), threading.Event()
+    shared, local, late = multiprocessing.Value("i", 0), threading.local(), None
+    for step in range(STEPS):
+        best.put((train(model, optimizer), step))
+        simple.put(step)
+        locks.append(threading.Lock())
+        shared.value += 1
+        local.sum = getattr(local, "sum", 0) + step
+        if step == 4:
+            done.set()
+            pool = concurrent.futures.ThreadPoolExecutor(1)
+            late = [queue.LifoQueue(3), threading.Condition(), threading.Semaphore(2), pool.submit(abs, -3),
+                    Worker(),
+                    subprocess.Popen(["true"]), multiprocessing.get_context("fork").Process(target=int)]
+            late[0].put(1), late[3].result(), late[4].start(), late[4].join(), late[5].wait()
+            late[6].start(), late[6].join()
+    with late[1], late[2], locks[5]:
+        late[4].join(), late[6].join()
+        return ([best.get() for _ in range(STEPS)], simple.qsize(), len(locks), done.is_set(), shared.value,
+                local.sum, late[0].get(), late[3].result(), late[4].result, late[5].wait(), late[6].exitcode,
+                pool.submit(abs, -4).result())
+
+
+def loggers():
+    model, optimizer = begin()
+    logging.getLogger("early").setLevel(logging.ERROR)
+    logging.getLogger("early").addHandler(logging.FileHandler("early.log"))
+    for step in range(STEPS):
+        train(model, optimizer)
+        if step == 4:
+            logging.getLogger("early").setLevel(logging.INFO)
+            logging.getLogger("late").addHandler(logging.FileHandler("late.log"))
+            logging.getLogger("late").addHandler(logging.StreamHandler(sys.stdout))
+            logging.getLogger("late").handlers[0].setFormatter(logging.Formatter("%(name)s %(message)s"))
+        logging.getLogger("early").info(step)
+        logging.getLogger("late").warning(step)
+    return [open(name).read() for name in ("early.log", "late.log")]
+
+
+def settings():
+    model, optimizer = begin()
+    os.environ["EARLY"] = "1"
+    for step in range(STEPS):
+        train(model, optimizer)
+        if step == 4:
+            os.makedirs("inner", exist_ok=True)
+            os.chdir("inner")
+            os.umask(0o27)
+            os.environ["LATE"] = os.environ.pop("EARLY")
+            sys.path.append("late")
+            sys.setrecursionlimit(1234)
+            torch.set_float32_matmul_precision("high")
+            torch.use_deterministic_algorithms(True, warn_only=True)
+            torch.backends.cudnn.benchmark = True
+            torch.set_printoptions(precision=2)
+            torch.set_default_dtype(torch.float64)
+            model.double(), optimizer.state.clear()
+            numpy.seterr(over="raise")
+            __import__("gc").disable()
+    folder = os.path.basename(os.getcwd())
+    os.chdir("..")
+    return (folder, os.umask(0), os.environ.get("EARLY"), os.environ.get("LATE"), sys.path[-1],
+            sys.getrecursionlimit(), torch.get_float32_matmul_precision(), torch.backends.cudnn.benchmark,
+            torch.are_deterministic_algorithms_enabled(), str(torch.ones(1) / 3), numpy.geterr(), model,
+            __import__("gc").isenabled(), torch.is_grad_enabled())
+
+
+class Wrapped(torch.Tensor):
+    """As Transformer Engine's tensors, it has a storage without memory."""
+
+    @staticmethod
+    def __new__(cls, inner):
+        tensor = torch.Tensor._make_wrapper_subclass(cls, inner.shape, dtype=inner.dtype)
+        tensor.inner = inner
+        return tensor
+
+    @classmethod
+    def __torch_dispatch__(cls, *_):
+        raise NotImplementedError
+
+
+class Sealed:
+    count = 0
+
+    @property
+    def __dict__(self):
+        raise AttributeError("__dict__")
+
+    @property
+    def __class__(self):
+        raise RuntimeError("__class__")
+
+
+class Connected:
+    """Its protocol leaves out what cannot be copied."""
+
+    def __init__(self):
+        self.digest, self.count = hashlib.md5(), 0
+
+    def __getstate__(self):
+        return {"count": self.count}
+
+
+def odd_objects():
+    model, optimizer = begin()
+    scaler = torch.cuda.amp.GradScaler(growth_interval=3)
+    torch.amp.GradScaler.__init__(scaler, "cpu", growth_interval=3)
+    wrapped, sealed, sparse = [Wrapped(torch.zeros(2000))], [Sealed()], torch.eye(3).to_sparse()
+    numbers, take, late, seen = itertools.count(), itertools.count().__next__, None, []
+    pairs = {"it": enumerate(iter(list(range(100, 200)))).__next__}
+    for step in range(STEPS):
+        optimizer.zero_grad()
+        scaler.scale(model(torch.randn(4, 4)).square().mean()).backward()
+        scaler.step(optimizer)
+        scaler.update()
+        wrapped[-1].inner += 1
+        sealed[-1].count += 1
+        sparse.mul_(2)
+        if step == 4:
+            wrapped.append(Wrapped(torch.ones(3)))
+            sealed.append(Sealed())
+            with open("table.csv", "w") as file, contextlib.ExitStack() as stack:
+                writer = csv.writer(file)
+            chain = None
+            for index in range(400):
+                chain = [chain, index]
+            late = [zip(range(50), "abcdefghijklmnopqrstuvw").__next__, Connected(), re.search("b+", "abbc"),
+                    KeyError(3), {1: 2}.items(), chain, bytes(range(256)) * 9, sparse * 2, stack, writer]
+        seen.append((numbers.__next__(), take(), pairs["it"](), late and late[0]()))
+    return (model, scaler.get_scale(), [each.inner for each in wrapped], [each.count for each in sealed],
+            seen,
+            sparse.to_dense(), late[1].count, late[2].span(), late[3:5], late[5][1], late[6],
+            late[7].to_dense())
+
+
+def late_module():
+    model, optimizer = begin()
+    for step in range(STEPS):
+        train(model, optimizer)
+        if step >= 4:
+            __import__("late_helper").note(step)
+    return sys.modules["late_helper"].seen, sys.modules["late_helper"].Tally.count
+
+
+def installed_project():
+    import my_project
+    model, optimizer = begin()
+    for step in range(STEPS):
+        my_project.seen.append(train(model, optimizer))
+    return my_project.seen
+
+
+def edited_constant():
+    model, optimizer = begin()
+    weight, limits = \
+        torch.tensor(float(os.environ.get("WEIGHT", 1))), numpy.full(2, os.environ.get("WEIGHT", "1"))
+    for _ in range(STEPS):
+        train(model, optimizer)
+    return weight.item(), limits.tolist()
+
+
+def uncopyable():
+    model, optimizer = begin()
+    envs = [multiprocessing.get_context("fork").Process(target=threading.Event().wait, args=(60,),
+                                                        daemon=True)]
+    envs[0].start()
+    server = subprocess.Popen(["sleep", "60"])
+    board, unused = numpy.frombuffer(mmap.mmap(-1, 8)), mmap.mmap(-1, 8)
+    draw, parser = (index for index in itertools.count()).__next__, None
+    for step in range(6):
+        train(model, optimizer)
+        board += draw()
+        if step == 3:
+            parser = {"late": __import__("argparse").ArgumentParser()}
+    envs[0].kill(), server.kill()
+    return len(unused), bool(parser)
+
+
+if __name__ == "__main__":
+    main(globals())
