@@ -93,6 +93,9 @@ class Saver:
             return
         with self._surviving(), undisturbed():
             copy, capture = self._state.copy(self._place.stack[-1], False)
+            if capture.is_untimely:
+                self._start.member.send(member.SAVED, step)
+                return
             tensors = model.index(capture, set(map(id, self._updates.weights())))
             if not self._has_frozen:
                 begin_ns -= time.monotonic_ns()
