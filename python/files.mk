@@ -51,6 +51,11 @@ python_files = \
 	python/onward/_script/entry.py \
 	python/onward/_script/export.py \
 	python/onward/_script/files.py \
+	python/onward/_script/files_compressed.py \
+	python/onward/_script/files_hdf5.py \
+	python/onward/_script/files_mapped.py \
+	python/onward/_script/files_sqlite.py \
+	python/onward/_script/files_temporary.py \
 	python/onward/_script/fingerprints.py \
 	python/onward/_script/generators.py \
 	python/onward/_script/heads.py \
@@ -58,6 +63,7 @@ python_files = \
 	python/onward/_script/journal.py \
 	python/onward/_script/judge.py \
 	python/onward/_script/launchers.py \
+	python/onward/_script/libfiles.py \
 	python/onward/_script/loaders.py \
 	python/onward/_script/member.py \
 	python/onward/_script/model.py \
@@ -71,6 +77,8 @@ python_files = \
 	python/onward/_script/saving.py \
 	python/onward/_script/signals.py \
 	python/onward/_script/snapshot.py \
+	python/onward/_script/sqlite_changes.py \
+	python/onward/_script/sqlite_log.py \
 	python/onward/_script/start.py \
 	python/onward/_script/state.py \
 	python/onward/_script/steps.py \

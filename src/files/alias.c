@@ -3,12 +3,15 @@
 
 #include <ctype.h>
 #include <dirent.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/grow.h"
+#include "files/family.h"
 #include "files/follow.h"
 #include "files/scratch.h"
 #include "files/table.h"
@@ -91,6 +94,8 @@ static void read_aliases(void)
     for (size_t i = 0; i < entries.count; i++)
         if (entries.at[i].head.kind == ENTRY_MOVE)
             add(entries.at[i].path, entries.at[i].other);
+        else if (entries.at[i].head.kind == ENTRY_CREATE && files.is_executed)
+            table_add_text(&names.orphans, entries.at[i].path, entries.at[i].other);
     entries_free(&entries);
 }
 
@@ -137,15 +142,44 @@ static bool is_unknown(const char *path)
     return !scratch_is_known(path) && !path_exists(path);
 }
 
-void alias_created(const char *made, bool is_directory)
+static bool name_list_of_programs(char *path)
 {
-    char path[PATH_MAX], *copy = is_unknown(made) ? strdup(made) : NULL;
+    return path_format(path, "%s/made.%d", files.own, files.rank);
+}
+
+/* An executed program has mostly ended before the start arrives, so the rank settles its paths. */
+static void tell_rank(const char *made)
+{
+    char list[PATH_MAX];
+    int fd = name_list_of_programs(list)
+                 ? open(list, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)
+                 : -1;
+    if (fd < 0 || !write_all(fd, made, strlen(made) + 1))
+        files_warn(made, "may be missing after the restore: %.200s cannot be written", files.own);
+    if (fd >= 0)
+        close(fd);
+}
+
+static bool remember(const char *made)
+{
+    char *copy = strdup(made);
     char **grown = copy ? grow_by_one(names.made, names.made_count, sizeof *grown) : NULL;
     if (!grown) {
         free(copy);
-        return;
+        return false;
     }
     (names.made = grown)[names.made_count++] = copy;
+    return true;
+}
+
+void alias_created(const char *made, bool is_directory)
+{
+    char path[PATH_MAX];
+    if (files.phase == FILES_DETACHED || !is_unknown(made) ||
+        (!files.is_executed && !remember(made)))
+        return;
+    if (files.is_executed && files.phase == FILES_REPEATED_SETUP)
+        tell_rank(made);
     if (!is_directory || !path_join(path, made, ""))
         return;
     read_aliases();
@@ -157,7 +191,8 @@ void alias_created(const char *made, bool is_directory)
     }
 }
 
-static void settle(const char *made)
+/* A setup may fill a host's own disk, which is empty on a new host. */
+static void settle(const char *made, bool is_of_program)
 {
     char path[PATH_MAX], place[PATH_MAX];
     struct stat status;
@@ -170,24 +205,63 @@ static void settle(const char *made)
     const char *first = S_ISDIR(status.st_mode) ? NULL : match(made, path, false);
     if (first)
         add(path, first);
-    else if (!S_ISDIR(status.st_mode))
+    else if (!S_ISDIR(status.st_mode) &&
+             (is_of_program ||
+              (files.is_script && (entry_host(path) || files_is_scripts_temporary(path))))) {
+        if (follow_create(path) && (!path_make_parents(path) || !path_copy(place, path)))
+            journal_retract();
+    } else if (!S_ISDIR(status.st_mode))
         table_add_text(&names.orphans, path, place);
-    else if (follow_create(path) && (!path_make_parents(path) || mkdir(path, 0777) != 0))
+    else if (follow_create(path) &&
+             (!path_make_parents(path) ||
+              mkdir(path, files.is_script ? status.st_mode & 0777 : 0777) != 0))
         journal_retract();
+}
+
+static void settle_for_programs(void)
+{
+    char list[PATH_MAX], *made = NULL;
+    size_t room = 0;
+    FILE *file = name_list_of_programs(list) ? fopen(list, "re") : NULL;
+    while (file && getdelim(&made, &room, '\0', file) > 0)
+        settle(made, true);
+    if (file)
+        fclose(file);
+    free(made);
+}
+
+static void publish_for_programs(void)
+{
+    char name[32];
+    struct bytes bytes = {0};
+    snprintf(name, sizeof name, "aliases/of-%d", files.rank);
+    entries_begin(&bytes);
+    for (const struct row *row = NULL; (row = table_next(&names.aliases, row));)
+        entry_encode(&bytes, entry_head(ENTRY_MOVE, 0), row->path, row->value);
+    for (const struct row *row = NULL; (row = table_next(&names.orphans, row));)
+        entry_encode(&bytes, entry_head(ENTRY_CREATE, 0), row->path, row->value);
+    if (bytes.has_failed || entries_publish(name, bytes.data, bytes.size) != ONWARD_OK)
+        files_warn(files.own, "cannot be written, so a command may miss files of the setup");
+    free(bytes.data);
 }
 
 void alias_arrive(void)
 {
+    bool is_rank = files.is_script && !family_is_child();
     read_aliases();
     for (size_t i = 0; i < names.made_count; i++) {
-        settle(names.made[i]);
+        settle(names.made[i], false);
         free(names.made[i]);
     }
+    if (is_rank)
+        settle_for_programs();
     free(names.made);
     names.made = NULL;
     names.made_count = 0;
     entries_free(&names.view);
     names.is_any = names.aliases.count > 0 || names.orphans.count > 0;
+    if (is_rank && names.is_any)
+        publish_for_programs();
 }
 
 bool alias_is_any(void)

@@ -10,7 +10,9 @@
 
 #include "base/grow.h"
 #include "files/alias.h"
+#include "files/children.h"
 #include "files/detach.h"
+#include "files/family.h"
 #include "files/follow.h"
 #include "files/mappings.h"
 #include "files/undo.h"
@@ -91,9 +93,15 @@ static bool move_descriptor(const struct opened *opened)
             return false;
     }
     bool is_created = !path_exists(path) && path_make_parents(path) && follow_create(path);
-    if (!descriptor_reopen(opened->fd, path, O_CREAT, is_created ? 0 : position))
+    /* A shell and its command may share a position, and each moves on its own. */
+    int flags =
+        O_CREAT | (files.is_executed && (opened->flags & O_ACCMODE) == O_WRONLY ? O_APPEND : 0);
+    if (!descriptor_reopen(opened->fd, path, flags, is_created ? 0 : position))
         return false;
     follow_opened(opened->fd, path, opened->is_changed || noted, is_created);
+    struct stat status;
+    if ((flags & ~opened->flags & O_APPEND) && fstat(opened->fd, &status) == 0)
+        children_opened(opened->fd, path, status.st_ino, false);
     if (noted)
         noted->head.kind = 0; /* A second descriptor of the file takes the next position. */
     return true;
@@ -192,8 +200,11 @@ int arrive_now(void)
     files.phase = FILES_FOLLOWING;
     alias_arrive();
     written_forget();
+    follow_is_arriving = true;
     int code = move_descriptors();
+    follow_is_arriving = false;
     mappings_visit(move_mapping);
+    mappings_share_again();
     entries_free(&record);
     return code == ONWARD_OK ? move_directory() : code;
 }

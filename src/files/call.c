@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 #include "files/arrive.h"
 #include "files/first_inputs.h"
 #include "files/follow.h"
+#include "files/prepared.h"
 #include "files/sandbox.h"
 #include "files/scratch.h"
 #include "files/undo.h"
@@ -28,6 +30,18 @@ void *call_next(void *_Atomic *cache, const char *name)
 bool call_is_watched(void)
 {
     return __atomic_load_n(&files.progress, __ATOMIC_ACQUIRE) && files_suspended == 0;
+}
+
+static void begin_child(void)
+{
+    files.pid = getpid();
+    journal_close();
+    files_unlock();
+}
+
+bool call_follow_forks(void)
+{
+    return pthread_atfork(files_lock, files_unlock, begin_child) == 0;
 }
 
 void call_lock(void)
@@ -70,7 +84,8 @@ static bool makes_temporary(const struct call *call)
                           ? (call->flags & O_CREAT) && (call->flags & O_EXCL)
                           : call->intent == INTENT_MAKE && (call->flags & MAKES_DIRECTORY) &&
                                 (call->flags & 0777) == 0700;
-    return is_private && files_is_temporary(call->canonical);
+    return is_private && files_is_temporary(call->canonical) &&
+           !files_is_scripts_temporary(call->canonical);
 }
 
 static bool finish(struct call *call, bool is_done)
@@ -82,6 +97,8 @@ static bool finish(struct call *call, bool is_done)
 static bool begin_repeated_open(struct call *call)
 {
     const char *path = call->canonical;
+    if ((call->flags & O_CREAT) && (!may_only_read(call->flags) || (call->flags & O_EXCL)))
+        scratch_prepare_again(path);
     bool is_scratch = scratch_locate(path, call->place), exists = path_exists(call->place);
     if (exists && (call->flags & O_CREAT) && (call->flags & O_EXCL)) {
         errno = EEXIST;
@@ -105,7 +122,8 @@ static bool begin_repeated(struct call *call)
                finish(call, false);
     case INTENT_MAKE:
         call->is_created = true;
-        return scratch_create(path, call->place) || finish(call, false);
+        return scratch_create(path, call->flags & MAKES_DIRECTORY, call->place) ||
+               finish(call, false);
     case INTENT_REMOVE:
         scratch_locate(path, call->place);
         return finish(call, lstat(call->place, &status) == 0 &&
@@ -164,7 +182,22 @@ static bool is_redirected(const char *path)
            alias_is_any() || sandbox_is_on() || (*files.scratch && path_below(path, files.scratch));
 }
 
-static bool begin_locked(struct call *call, int directory, bool follows)
+static bool notes_reads(void)
+{
+    return files.is_script && files.progress->phase == FILES_FIRST_SETUP;
+}
+
+/* Returns whether a path with a library's name lies among followed files. */
+static bool is_in_followed_tree(const char *path)
+{
+    char above[PATH_MAX];
+    bool has_more = path_join(above, path, "");
+    while (has_more && files_has_foreign_name(above))
+        has_more = path_go_up(above);
+    return has_more && files_follow(above) && strcmp(above, path) != 0;
+}
+
+static bool begin_locked(struct call *call, int directory, bool follows, bool opens)
 {
     const char *given = call->path;
     if (!files_may_follow(given) || !scratch_canonical(directory, given, follows, call->canonical))
@@ -178,6 +211,11 @@ static bool begin_locked(struct call *call, int directory, bool follows)
                          !(call->flags & O_CREAT)))
         return finish(call, false);
     call->is_followed = files_follow(call->canonical);
+    if (call->is_followed && opens && call->intent == INTENT_LOOK && notes_reads())
+        prepared_read(call->canonical);
+    /* rm and shutil.rmtree come by a directory's descriptor, and a library by the file's path. */
+    call->is_followed |= files.is_script && files_are_repeated() && call->intent == INTENT_REMOVE &&
+                         directory != AT_FDCWD && is_in_followed_tree(call->canonical);
     if (call->is_followed)
         return files_are_repeated() ? begin_repeated(call) : begin_followed(call);
     if (call->intent == INTENT_REMOVE && files_is_temporary(call->canonical))
@@ -214,10 +252,11 @@ bool call_begin(struct call *call, enum intent intent, int directory, const char
     call->stream = NULL;
     call->is_locked = call->is_created = call->is_followed = false;
     if (!call_is_watched() || !path || !*path ||
-        (call->intent <= INTENT_ALTER && !is_redirected(path) && !first_inputs_are_wanted()))
+        (call->intent <= INTENT_ALTER && !is_redirected(path) && !first_inputs_are_wanted() &&
+         !(intent == INTENT_OPEN && notes_reads())))
         return true;
     call_lock();
-    bool goes_on = begin_locked(call, directory, follows);
+    bool goes_on = begin_locked(call, directory, follows, intent == INTENT_OPEN);
     if (goes_on && call->is_followed && first_inputs_are_wanted())
         take_first_input(call, intent == INTENT_OPEN);
     /* The lock is not held across a call that may wait, as the opening of a pipe does. */
@@ -269,6 +308,7 @@ static int rename_repeated(const char *from, const char *to, unsigned flags)
 {
     char place[PATH_MAX];
     struct stat status = {0};
+    scratch_prepare_again(to);
     scratch_locate(to, place);
     bool is_new = !path_exists(place);
     /* A caller copies where a rename cannot leave its file system, and its copy is followed. */
@@ -371,6 +411,16 @@ bool call_write(int fd, int64_t offset, int64_t length)
         follow_write(fd, offset, length);
     files_unlock();
     return true;
+}
+
+void call_written(int fd, ssize_t count, const void *bytes, size_t size)
+{
+    if (count <= 0 || !follow_may_append(fd) || !call_is_watched())
+        return;
+    files_lock();
+    if (!files_are_repeated())
+        follow_appended(fd, count, bytes, size < (size_t)count ? size : (size_t)count);
+    files_unlock();
 }
 
 bool call_stream_moved(FILE *stream)

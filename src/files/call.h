@@ -11,7 +11,7 @@
 #include <dlfcn.h>
 #include <stdio.h>
 
-#include "files/process.h"
+#include "files/family.h"
 
 /* Defines a wrapper, whose body follows. The label keeps it apart from the declarations and inline
  * functions of the C library's headers. The body calls the wrapped function as NEXT(name). */
@@ -64,6 +64,8 @@ struct call {
 void *call_next(void *_Atomic *cache, const char *name);
 /* Returns whether this thread's calls are followed. */
 bool call_is_watched(void);
+/* Lets forked children be followed. */
+bool call_follow_forks(void);
 /* Takes the lock, and brings a forked child up to date. */
 void call_lock(void);
 
@@ -79,7 +81,9 @@ int call_rename(int from_directory, const char *from, int to_directory, const ch
 
 /* Call this before a write; see follow_write. Returns false, with errno, if it must not happen. */
 bool call_write(int fd, int64_t offset, int64_t length);
-/* The same, once stdio may write at a stream's position. */
+/* Call this after a write of `count` bytes, of which `bytes` has the first `size`. */
+void call_written(int fd, ssize_t count, const void *bytes, size_t size);
+/* The same as call_write, once stdio may write at a stream's position. */
 bool call_stream_moved(FILE *stream);
 void call_stream_closes(FILE *stream);
 void call_duplicated(int from, int to);

@@ -32,13 +32,8 @@ static void move_descriptor(int fd)
 
 static void move_mapping(struct mapping *mapping)
 {
-    char place[PATH_MAX];
-    struct stat status;
-    if (!files_follow(mapping->path) || stat(mapping->path, &status) != 0)
-        return;
-    if (status.st_size > KEPT_MOST_COPIED || !scratch_change(mapping->path, 0, place) ||
-        !mapping_move(mapping, place, true))
-        (void)mapping_move(mapping, mapping->path, false);
+    if (files_follow(mapping->path))
+        mapping_protect(mapping, mapping->path);
 }
 
 void detach_now(void)

@@ -2,31 +2,25 @@
 #include "files/files.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "files/alias.h"
 #include "files/arrive.h"
+#include "files/call.h"
+#include "files/children.h"
 #include "files/detach.h"
 #include "files/follow.h"
 #include "files/kept.h"
+#include "files/mappings.h"
 #include "files/rollback.h"
 #include "files/sandbox.h"
 #include "files/scratch.h"
 #include "files/written.h"
 
 static struct bytes newest_record;
-
-static void begin_child(void)
-{
-    files.pid = getpid();
-    journal_close();
-    files_unlock();
-}
 
 static int describe_task(const char *run_directory)
 {
@@ -81,13 +75,11 @@ static int restore(const void *bytes, size_t size)
 
 static int share_progress(void)
 {
-    struct progress *progress =
-        mmap(NULL, sizeof *progress, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (progress == MAP_FAILED || pthread_atfork(files_lock, files_unlock, begin_child) != 0)
+    struct stat status;
+    for (int i = 0; i < 2; i++)
+        files.inherited[i] = fstat(STDOUT_FILENO + i, &status) == 0 ? status.st_ino : 0;
+    if (!call_follow_forks() || !family_begin())
         return error_set(&files.error, ONWARD_ERR_MEMORY, "no memory to follow the files");
-    progress->phase = files.phase;
-    progress->step = files.step;
-    __atomic_store_n(&files.progress, progress, __ATOMIC_RELEASE);
     return ONWARD_OK;
 }
 
@@ -119,6 +111,17 @@ int onward_files_begin(const char *run_directory, int rank, int ranks, int64_t s
     return code;
 }
 
+int onward_files_begin_script(const char *run_directory, int rank, int ranks, int64_t start,
+                              const void *record, size_t size, unsigned options)
+{
+    files_lock();
+    files.is_script = true;
+    files.options = options;
+    int code = begin(run_directory, rank, ranks, start, record, size);
+    files_unlock();
+    return code;
+}
+
 /* Takes the lock, which the caller releases. */
 static int enter(const char *function)
 {
@@ -131,9 +134,14 @@ static int enter(const char *function)
 int onward_files_end_setup(void)
 {
     int code = enter("onward_files_end_setup");
+    if (code == ONWARD_OK && files.is_script && files.phase == FILES_FIRST_SETUP &&
+        files.step < 0) {
+        files.progress->step = files.step = 0;
+        follow_end_setup();
+        children_note(NULL);
+    }
     if (code == ONWARD_OK && files.phase != FILES_DETACHED)
-        files.progress->phase = files.phase =
-            files_are_repeated() ? FILES_REPEATING : FILES_FOLLOWING;
+        family_announce(files.phase = files_are_repeated() ? FILES_REPEATING : FILES_FOLLOWING);
     files_unlock();
     return code;
 }
@@ -150,7 +158,7 @@ int onward_files_arrive(void)
                 funlockfile(follow_stream(fd));
             }
         code = arrive_now();
-        files.progress->phase = files.phase;
+        children_announce();
     }
     files_unlock();
     return code;
@@ -166,6 +174,7 @@ static int note(int64_t step)
     files.progress->step = files.step = step;
     entries_begin(&newest_record);
     follow_note(&newest_record);
+    children_note(&newest_record);
     if (files.rank == 0)
         kept_prune();
     return newest_record.has_failed
@@ -190,8 +199,8 @@ int onward_files_detach(void)
     fflush(NULL);
     int code = enter("onward_files_detach");
     if (code == ONWARD_OK && !files_are_repeated()) {
-        files.progress->phase = FILES_DETACHED;
         detach_now();
+        children_announce();
     }
     files_unlock();
     return code;
@@ -208,6 +217,25 @@ int onward_files_written(const void **list, size_t *size)
     *size = newest.size;
     files_unlock();
     return code;
+}
+
+void onward_files_mapped(int fd)
+{
+    char path[PATH_MAX];
+    if (!call_is_watched())
+        return;
+    call_lock();
+    if (files_are_repeated() && follow_path(fd) && path_join(path, follow_path(fd), ""))
+        mappings_protect(fd, path);
+    follow_mapped(fd);
+    files_unlock();
+}
+
+void onward_files_vouch(int fd)
+{
+    files_lock();
+    follow_vouch(fd);
+    files_unlock();
 }
 
 void onward_files_suspend(void)

@@ -2,7 +2,7 @@
  * they were at the copy. doc/developers/files.md explains how.
  *
  * The library stands in front of the C library, and does nothing before onward_files_begin. All
- * calls are thread-safe. Forked children are followed too; programs that they execute are not.
+ * calls are thread-safe. Forked children are followed too, and the programs that a script executes.
  * Functions that return an int return an enum onward_error. */
 #ifndef FILES_FILES_H
 #define FILES_FILES_H
@@ -20,6 +20,17 @@
  * without progress. Errors: ARGUMENT, ORDER, CORRUPT, IO, NO_SPACE, MEMORY, TIMEOUT. */
 ONWARD_FILES_API int onward_files_begin(const char *run_directory, int rank, int ranks,
                                         int64_t start, const void *record, size_t size);
+
+enum onward_files_option {
+    ONWARD_FILES_GO_BACK = 1,      /* without a record, the files go back to the task's beginning */
+    ONWARD_FILES_HIDE_PREPARED = 2 /* a repeated setup does all its work again (files/prepared.h) */
+};
+
+/* The same for a script, which may have its own checkpoints, commands, and files that it shares
+ * with other tasks. Without a record no file is touched, and no rank waits. */
+ONWARD_FILES_API int onward_files_begin_script(const char *run_directory, int rank, int ranks,
+                                               int64_t start, const void *record, size_t size,
+                                               unsigned options);
 
 /* Ends the setup. A restoring start sees the files that the task has created from now on, while its
  * writes still have no effect. Further calls do nothing. Errors: ORDER. */
@@ -43,6 +54,14 @@ ONWARD_FILES_API int onward_files_detach(void);
 /* Returns the files that this process has changed since the last call, each as "OFFSET PATH" and a
  * zero. The new bytes begin at OFFSET. The list is valid until the next call. Errors: ORDER. */
 ONWARD_FILES_API int onward_files_written(const void **list, size_t *size);
+
+/* The caller has mapped the descriptor's file for writing, and keeps the descriptor open for as
+ * long. Call this before the first write, and again after onward_files_arrive. */
+ONWARD_FILES_API void onward_files_mapped(int fd);
+
+/* The descriptor belongs to HDF5 or a compressor. The caller completes the file before each note,
+ * and opens it again after a restore. */
+ONWARD_FILES_API void onward_files_vouch(int fd);
 
 /* The calling thread is not followed between these two. Pairs may be nested. */
 ONWARD_FILES_API void onward_files_suspend(void);

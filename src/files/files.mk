@@ -6,12 +6,18 @@ libfiles_la_LIBADD = -ldl -lpthread
 libfiles_la_SOURCES = \
 	src/files/alias.c \
 	src/files/alias.h \
+	src/files/appends.c \
+	src/files/appends.h \
 	src/files/arrive.c \
 	src/files/arrive.h \
 	src/files/call.c \
 	src/files/call.h \
+	src/files/children.c \
+	src/files/children.h \
 	src/files/detach.c \
 	src/files/detach.h \
+	src/files/family.c \
+	src/files/family.h \
 	src/files/files.c \
 	src/files/files.h \
 	src/files/first_inputs.c \
@@ -26,6 +32,8 @@ libfiles_la_SOURCES = \
 	src/files/mappings.h \
 	src/files/path.c \
 	src/files/path.h \
+	src/files/prepared.c \
+	src/files/prepared.h \
 	src/files/process.c \
 	src/files/process.h \
 	src/files/rollback.c \
@@ -50,4 +58,4 @@ libonward_files_la_CPPFLAGS = $(libfiles_la_CPPFLAGS)
 libonward_files_la_CFLAGS = $(plain_cflags)
 libonward_files_la_LIBADD = $(libfiles_la_LIBADD)
 libonward_files_la_LDFLAGS = -Wl,--as-needed -shared -no-undefined -version-info 0:0:0
-libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/base/error.c
+libonward_files_la_SOURCES = $(libfiles_la_SOURCES) src/files/wrap_exec.c src/base/error.c

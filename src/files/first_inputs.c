@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "files/family.h"
 #include "files/table.h"
 
 /* These hold for each process. A setup that reads more has a data set, and no settings. */

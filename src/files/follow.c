@@ -7,11 +7,15 @@
 #include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "files/alias.h"
+#include "files/appends.h"
+#include "files/children.h"
+#include "files/family.h"
 #include "files/kept.h"
 #include "files/table.h"
 #include "files/written.h"
@@ -36,7 +40,12 @@ struct file {
     int saved_count;
     int64_t saved_bytes;
     struct timespec synced; /* the time of the last change that has reached the server */
+    struct timespec mapped; /* the time of the last change, at the last note with a mapping */
+    struct appended appended;
+    time_t unseen_s; /* since when an executed program's stdio may append, or 0 */
     uint64_t host;
+    bool is_map_written, is_map_kept;
+    bool has_ranges; /* see appends.h */
     bool is_changed; /* a record or an entry has the file's length, and `exposed` is valid */
     bool is_new;     /* created since the note */
     bool is_used;    /* since the note */
@@ -48,17 +57,26 @@ struct descriptor {
     FILE *stream;
     dev_t device;
     ino_t inode;
-    bool appends;
+    pid_t thread; /* that has opened it after a script's setup, or 0 */
+    bool appends, is_mapped, is_vouched;
+    bool is_fresh;      /* it has not appended yet */
     bool may_overwrite; /* stdio has it, and has stood before the file's end */
 };
 
 static struct table active;
 static struct descriptor descriptors[FOLLOW_DESCRIPTORS];
 static atomic_int descriptor_end;
+static int64_t mapped_bytes; /* of unchanged files, since the note */
+bool follow_is_arriving;
 
 bool follow_may_know(int fd)
 {
     return fd >= 0 && fd < FOLLOW_DESCRIPTORS && descriptors[fd].row;
+}
+
+bool follow_may_append(int fd)
+{
+    return follow_may_know(fd) && descriptors[fd].appends && files.is_script;
 }
 
 int follow_descriptor_end(void)
@@ -110,12 +128,6 @@ FILE *follow_stream(int fd)
     return follow_may_know(fd) ? descriptors[fd].stream : NULL;
 }
 
-void follow_set_stream(int fd, FILE *stream)
-{
-    if (follow_may_know(fd))
-        descriptors[fd].stream = stream;
-}
-
 static struct row *activate(const char *path, const struct stat *status)
 {
     struct statfs system;
@@ -131,6 +143,7 @@ static struct row *activate(const char *path, const struct stat *status)
     struct file *file = row->value;
     if (file->inode != status->st_ino) /* The file is new here, or another rank has replaced it. */
         *file = (struct file){.inode = status->st_ino,
+                              .has_ranges = files.is_script,
                               .host = entry_host(path),
                               .is_on_network = statfs(path, &system) == 0 &&
                                                is_network_file_system(system.f_type)};
@@ -154,7 +167,48 @@ static void begin_change(struct row *row, const struct stat *status)
     file->is_changed = true;
     file->since_s = kept_since(row->path, status);
     expose(file, status->st_size);
-    journal_add(ENTRY_LENGTH, row->path, "", status->st_size);
+    journal_add(ENTRY_LENGTH, row->path, file->has_ranges ? APPENDS_ONLY : "", status->st_size);
+}
+
+/* The file may change in another way than by appends that the wrappers see. */
+static void end_ranges(struct row *row, const struct stat *status)
+{
+    struct file *file = row->value;
+    bool has_begun = file->has_ranges && file->is_changed && !files_are_repeated();
+    file->has_ranges = false;
+    file->is_changed &= !has_begun;
+    if (has_begun)
+        begin_change(row, status);
+}
+
+/* Returns whether stdio may write to the descriptor. */
+static bool is_unseen(int fd)
+{
+    return descriptors[fd].stream || fd == STDOUT_FILENO || fd == STDERR_FILENO;
+}
+
+static bool allows_ranges(int fd)
+{
+    return descriptors[fd].appends && (files.is_executed || !is_unseen(fd));
+}
+
+static void consider_unseen(int fd)
+{
+    struct stat status;
+    struct row *row = files.is_script && is_unseen(fd) ? row_of(fd, &status) : NULL;
+    if (!row)
+        return;
+    children_watch_phase();
+    if (allows_ranges(fd))
+        ((struct file *)row->value)->unseen_s = time(NULL);
+    else
+        end_ranges(row, &status);
+}
+
+void follow_set_stream(int fd, FILE *stream)
+{
+    if (follow_may_know(fd) && (descriptors[fd].stream = stream))
+        consider_unseen(fd);
 }
 
 static bool is_saved(const struct file *file, struct range range)
@@ -198,12 +252,17 @@ static void preserve(struct row *row, int fd, struct range range)
         file->since_s = time(NULL);
 }
 
-bool follow_create(const char *path)
+static bool add_create(const char *path, bool has_ranges)
 {
     char shape[NAME_MAX + 1] = "";
     if (files.phase == FILES_FIRST_SETUP)
         alias_shape(path, shape);
-    return journal_add(ENTRY_CREATE, path, shape, 0);
+    return journal_add(ENTRY_CREATE, path, shape, has_ranges);
+}
+
+bool follow_create(const char *path)
+{
+    return add_create(path, false);
 }
 
 static bool is_open(const struct row *row)
@@ -213,6 +272,11 @@ static bool is_open(const struct row *row)
         if (descriptors[fd].row == row && row_of(fd, &status))
             return true;
     return false;
+}
+
+bool follow_has_open(const char *path)
+{
+    return is_open(table_find(&active, path));
 }
 
 static bool is_new(const struct row *row, const struct stat *status)
@@ -255,6 +319,7 @@ void follow_truncate(const char *path, int64_t length)
         stat(path, &status) == 0 && S_ISREG(status.st_mode) ? activate(path, &status) : NULL;
     if (!row)
         return;
+    end_ranges(row, &status);
     begin_change(row, &status);
     preserve(row, -1, (struct range){length, INT64_MAX});
 }
@@ -263,7 +328,8 @@ bool follow_open(const char *path, int flags)
 {
     struct stat status;
     if (lstat(path, &status) != 0)
-        return errno == ENOENT && (flags & O_CREAT) && follow_create(path);
+        return errno == ENOENT && (flags & O_CREAT) &&
+               add_create(path, files.is_script && (flags & O_APPEND));
     bool fails = (flags & O_CREAT) && (flags & O_EXCL);
     if (S_ISREG(status.st_mode) && (flags & O_TRUNC) && !fails && access(path, W_OK) == 0 &&
         !renew(path, &status))
@@ -280,7 +346,14 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
     if (!row)
         return;
     struct file *file = row->value;
+    bool appends = fcntl(fd, F_GETFL) & O_APPEND;
     written_add(path, status.st_size, is_created);
+    if (!appends && is_created)
+        file->has_ranges = false;
+    else if (!appends)
+        end_ranges(row, &status);
+    if (family_is_child() && is_changed)
+        children_opened(fd, path, status.st_ino, appends);
     if (is_created || (is_changed && files_are_repeated())) {
         expose(file, 0);
         file->is_changed = file->is_new = true;
@@ -295,16 +368,61 @@ void follow_opened(int fd, const char *path, bool is_changed, bool is_created)
     descriptors[fd].may_overwrite = false;
     descriptors[fd].device = status.st_dev;
     descriptors[fd].inode = status.st_ino;
-    descriptors[fd].appends = fcntl(fd, F_GETFL) & O_APPEND;
+    descriptors[fd].appends = appends;
+    descriptors[fd].is_mapped = false;
+    descriptors[fd].is_vouched &= descriptors[fd].row == row && !is_created;
+    descriptors[fd].is_fresh = true;
+    descriptors[fd].thread =
+        files.is_script && files.phase == FILES_FOLLOWING && !follow_is_arriving
+            ? (pid_t)syscall(SYS_gettid)
+            : 0;
     descriptors[fd].row = row;
     descriptor_end = fd < descriptor_end ? descriptor_end : fd + 1;
+    consider_unseen(fd);
+}
+
+void follow_appended(int fd, int64_t count, const void *bytes, size_t size)
+{
+    struct stat status;
+    struct row *row = descriptors[fd].row;
+    struct file *file = row ? row->value : NULL;
+    int64_t end = file && file->has_ranges ? lseek(fd, 0, SEEK_CUR) : -1;
+    if (end < count || (!appends_extend(&file->appended, end - count, end) &&
+                        !(row_of(fd, &status) &&
+                          appends_add(&file->appended, row->path, end - count, end, bytes, size))))
+        return;
+    file->unseen_s = 0;
+    /* A file that is opened for each line reaches its server at once, and so must its range. */
+    if (descriptors[fd].is_fresh && file->is_on_network)
+        journal_sync_amendable();
+    descriptors[fd].is_fresh = false;
+}
+
+/* What a file has gained within a second is taken for the program's own, as with `date >>log`. */
+void follow_claim_unseen(void)
+{
+    char head[64];
+    struct stat status;
+    for (struct row *row = NULL; !files_are_repeated() && (row = table_next(&active, row));) {
+        struct file *file = row->value;
+        int fd = file->has_ranges && file->is_changed && time(NULL) - file->unseen_s <= 1
+                     ? open(row->path, O_RDONLY | O_CLOEXEC)
+                     : -1;
+        ssize_t size =
+            fd >= 0 && fstat(fd, &status) == 0 ? pread(fd, head, sizeof head, file->noted) : 0;
+        if (size > 0)
+            appends_add(&file->appended, row->path, file->noted, status.st_size, head,
+                        (size_t)size);
+        if (fd >= 0)
+            close(fd);
+    }
 }
 
 void follow_duplicated(int from, int to)
 {
     const char *path = follow_path(from);
     if (path && from != to)
-        follow_opened(to, path, false, false);
+        follow_opened(to, path, family_is_child() && follow_is_changed(from), false);
 }
 
 void follow_write(int fd, int64_t offset, int64_t length)
@@ -323,6 +441,8 @@ void follow_write(int fd, int64_t offset, int64_t length)
     /* fstat comes last, since NFS sends all written bytes to its server for it. */
     if ((file->is_changed && is_saved(file, range)) || !row_of(fd, &status))
         return;
+    if (!appends)
+        end_ranges(row, &status);
     begin_change(row, &status);
     if (!appends)
         preserve(row, fd, range);
@@ -392,6 +512,64 @@ static bool is_opaque(int fd, const char *path)
     return fnmatch("*.@(h5|hdf5|nc)", path, FNM_EXTMATCH) == 0;
 }
 
+/* NumPy maps its inputs for writing by default. Such files are kept only within a small budget,
+ * until their times show that they change. */
+static void expose_mapping(int fd)
+{
+    struct stat status;
+    struct row *row = row_of(fd, &status);
+    if (!row)
+        return;
+    struct file *file = row->value;
+    bool is_small = status.st_size <= KEPT_MOST_COPIED;
+    bool has_changed =
+        file->mapped.tv_sec > 0 && memcmp(&file->mapped, &status.st_mtim, sizeof file->mapped) != 0;
+    if (has_changed && !file->is_map_kept && is_small)
+        files_warn(row->path, "is one of many files that are mapped for writing, so a restart may "
+                              "not put it back: map inputs only for reading");
+    if (files.phase == FILES_FOLLOWING)
+        file->mapped = status.st_mtim;
+    file->is_map_written |= has_changed;
+    file->is_map_kept =
+        file->is_map_written || (is_small && (mapped_bytes += status.st_size) <= KEPT_MOST_COPIED);
+    if (file->is_map_kept)
+        follow_write(fd, 0, INT64_MAX);
+}
+
+void follow_mapped(int fd)
+{
+    if (!follow_may_know(fd))
+        return;
+    struct file *file = descriptors[fd].row->value;
+    struct stat status;
+    descriptors[fd].is_mapped = true;
+    file->is_map_written |= file->is_changed && !file->is_map_kept && fstat(fd, &status) == 0 &&
+                            status.st_size <= KEPT_MOST_COPIED;
+    if (!files_are_repeated())
+        expose_mapping(fd);
+}
+
+void follow_vouch(int fd)
+{
+    if (follow_may_know(fd))
+        descriptors[fd].is_vouched = true;
+}
+
+bool follow_is_vouched(const char *path)
+{
+    const struct row *row = table_find(&active, path);
+    for (int fd = 0; row && fd < descriptor_end; fd++)
+        if (descriptors[fd].row == row && descriptors[fd].is_vouched)
+            return true;
+    return false;
+}
+
+static bool is_other_thread(pid_t thread)
+{
+    return thread > 0 && thread != syscall(SYS_gettid) &&
+           syscall(SYS_tgkill, files.pid, thread, 0) == 0;
+}
+
 static void note_descriptor(int fd, struct bytes *record)
 {
     struct stat status;
@@ -407,15 +585,37 @@ static void note_descriptor(int fd, struct bytes *record)
         fdatasync(fd) == 0)
         file->synced = status.st_mtim;
     entry_encode(record, entry_head(ENTRY_POSITION, lseek(fd, 0, SEEK_CUR)), row->path, "");
-    if (!is_opaque(fd, row->path))
+    if (!descriptors[fd].appends && is_other_thread(descriptors[fd].thread))
+        files_warn(row->path, FOLLOW_UNFINISHED, "another thread");
+    if (descriptors[fd].is_vouched || !is_opaque(fd, row->path))
         return;
     entry_encode(record, entry_head(ENTRY_OPAQUE, 0), row->path, "");
     files_warn(row->path, "stays open from step to step in HDF5, netCDF or a compressor, so a "
                           "restart cannot put it back: close it after each write");
 }
 
+void follow_end_setup(void)
+{
+    for (struct row *row = table_next(&active, NULL), *next; row; row = next) {
+        next = table_next(&active, row);
+        if (!is_open(row))
+            follow_removed(row->path);
+        else if (((const struct file *)row->value)->is_changed)
+            journal_add(ENTRY_OUTPUT, row->path, "", 0);
+    }
+}
+
+static bool may_have_ranges(const struct row *row)
+{
+    for (int fd = 0; fd < descriptor_end; fd++)
+        if (descriptors[fd].row == row && !allows_ranges(fd))
+            return false;
+    return files.is_script;
+}
+
 void follow_note(struct bytes *record)
 {
+    mapped_bytes = 0;
     for (int fd = 0; fd < descriptor_end; fd++)
         note_descriptor(fd, record);
     for (struct row *row = table_next(&active, NULL), *next; row; row = next) {
@@ -427,17 +627,20 @@ void follow_note(struct bytes *record)
             continue;
         }
         file->is_used = false;
+        file->has_ranges = may_have_ranges(row);
         if (!file->is_changed)
             continue;
         struct entry_head head = entry_head(ENTRY_LENGTH, status.st_size);
         head.host = file->host;
-        entry_encode(record, head, row->path, "");
+        entry_encode(record, head, row->path, file->has_ranges ? APPENDS_ONLY : "");
         expose(file, status.st_size);
     }
     /* A stream that reads has to move before it writes. Any other may go on writing unseen. */
     for (int fd = 0; fd < descriptor_end; fd++)
         if (follow_stream(fd) && descriptors[fd].may_overwrite && !__freading(follow_stream(fd)))
             follow_write(fd, -1, INT64_MAX);
+        else if (descriptors[fd].is_mapped)
+            expose_mapping(fd);
 }
 
 void follow_forget_changes(void)

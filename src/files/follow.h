@@ -12,8 +12,19 @@
 
 enum { FOLLOW_DESCRIPTORS = 1 << 16 };
 
+#define FOLLOW_UNFINISHED                                                                          \
+    "is being written by %s while onward copies the state, so a restart from that copy leaves it " \
+    "unfinished: wait for the writer before the next step"
+
+/* Descriptors that are opened while this is set are those of the setup. */
+extern bool follow_is_arriving;
+
 /* Returns whether the descriptor may be one of an active file. Needs no lock. */
 bool follow_may_know(int fd);
+/* The same, and it appends for a script. */
+bool follow_may_append(int fd);
+/* Returns whether this process has the file open for writing. */
+bool follow_has_open(const char *path);
 /* Returns a number above all such descriptors. Needs no lock. */
 int follow_descriptor_end(void);
 /* Returns the path of the descriptor's active file, or NULL. */
@@ -43,9 +54,20 @@ void follow_remove(const char *path, bool is_replaced, char *aside);
 
 /* Call these after the operation has succeeded. */
 void follow_opened(int fd, const char *path, bool is_changed, bool is_created);
+void follow_appended(int fd, int64_t count, const void *bytes, size_t size);
 void follow_duplicated(int from, int to);
 void follow_removed(const char *path);
 void follow_renamed(const char *from, const char *to, bool is_directory);
+
+/* The descriptor's file is mapped, so any of its bytes may change unseen after each note. */
+void follow_mapped(int fd);
+/* The caller brings the library that has this descriptor back itself. */
+void follow_vouch(int fd);
+bool follow_is_vouched(const char *path);
+/* An executed program ends, and may have appended through stdio. */
+void follow_claim_unseen(void);
+/* A script's first setup ends. Any later change of a file gets an entry. */
+void follow_end_setup(void);
 
 /* Adds the active files to a record. */
 void follow_note(struct bytes *record);

@@ -15,20 +15,24 @@
 #include "files/first_inputs.h"
 #include "files/table.h"
 
-enum { MARK_NS = 5000000 };
+enum { MARK_NS = 5000000, HIGH_DESCRIPTOR = 200 };
 
 /* The processor time of this thread at its newest ENTRY_CREATE, or 0. */
 static _Thread_local int64_t created_ns __attribute__((tls_model("initial-exec")));
 
-static struct {
-    char created[PATH_MAX]; /* by the newest entry, or "" */
-    int64_t created_step;
+struct journal {
     int fd;
     ino_t inode;
     off_t size, size_before;
-    int64_t time_ns;
+};
+
+static struct journal journal = {.fd = -1}, amendable = {.fd = -1};
+
+static struct {
+    char created[PATH_MAX]; /* by the entry, or "" */
+    int64_t created_step, time_ns;
     struct bytes bytes;
-} journal = {.fd = -1};
+} newest;
 
 struct entry_head entry_head(enum entry_kind kind, int64_t number)
 {
@@ -115,7 +119,7 @@ int entries_parse(struct entries *entries, const void *bytes, size_t size, const
         if (!is_string(path, head.path_bytes, left) ||
             !is_string(path + head.path_bytes, head.other_bytes, left - head.path_bytes))
             break;
-        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_OPAQUE || *path != '/')
+        if ((head.kind == ENTRY_HOME) != (at == 0) || head.kind > ENTRY_PREPARED || *path != '/')
             return error_set(&files.error, ONWARD_ERR_CORRUPT,
                              "%.500s: byte %zu: expected an entry about a file", source, at);
         if (at == 0)
@@ -176,27 +180,51 @@ int entries_publish(const char *name, const void *bytes, size_t size)
 }
 
 /* A program may close descriptors that it does not know, and open others in their place. */
-static bool is_journal_open(void)
+static bool is_open(const struct journal *one)
 {
     struct stat status;
-    return journal.fd >= 0 && fstat(journal.fd, &status) == 0 && status.st_ino == journal.inode &&
+    return one->fd >= 0 && fstat(one->fd, &status) == 0 && status.st_ino == one->inode &&
            status.st_dev == files.run_device;
 }
 
-/* The time tells journals apart if a process ID is used again. */
-static bool open_journal(void)
+/* The time tells journals apart if a process ID is used again. An executed program may unpack a
+ * million files, and must not wait for the server with each. A shell counts on its low descriptors.
+ */
+static bool open_journal(struct journal *one)
 {
     char path[PATH_MAX];
     struct stat status;
-    int flags = O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC;
+    bool waits = files.is_run_on_network && one == &journal && !files.is_executed;
     if (!path_format(path, "%s/journal.%d.%ld.%lld", files.own, files.rank, (long)files.pid,
-                     (long long)journal.time_ns) ||
+                     (long long)newest.time_ns) ||
         !path_make_parents(path))
         return false;
-    journal.fd = open(path, flags | (files.is_run_on_network ? O_DSYNC : 0), 0644);
-    journal.size = 0;
-    journal.inode = journal.fd >= 0 && fstat(journal.fd, &status) == 0 ? status.st_ino : 0;
-    return journal.fd >= 0;
+    one->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | (waits ? O_DSYNC : 0), 0644);
+    int high =
+        files.is_executed && one->fd >= 0 ? fcntl(one->fd, F_DUPFD_CLOEXEC, HIGH_DESCRIPTOR) : -1;
+    if (high >= 0) {
+        close(one->fd);
+        one->fd = high;
+    }
+    one->size = 0;
+    one->inode = one->fd >= 0 && fstat(one->fd, &status) == 0 ? status.st_ino : 0;
+    return one->fd >= 0;
+}
+
+static void close_journal(struct journal *one)
+{
+    if (is_open(one))
+        close(one->fd);
+    one->fd = -1;
+}
+
+static void retract(struct journal *one)
+{
+    if (one->fd >= 0 && ftruncate(one->fd, one->size_before) == 0 &&
+        lseek(one->fd, one->size_before, SEEK_SET) >= 0)
+        one->size = one->size_before;
+    else
+        close_journal(one); /* No entry may follow a torn one. */
 }
 
 uint64_t entry_host(const char *path)
@@ -222,46 +250,70 @@ static int64_t read_clock_ns(clockid_t clock)
     return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number)
+static bool add(struct journal *one, struct entry_head head, const char *path, const char *other)
 {
-    struct entry_head head = entry_head(kind, number);
     int64_t now_ns = read_clock_ns(CLOCK_REALTIME);
-    *journal.created = '\0';
+    *newest.created = '\0';
     /* The order of one process's entries holds even if the clock is set back. */
-    head.time_ns = journal.time_ns = now_ns > journal.time_ns ? now_ns : journal.time_ns + 1;
+    head.time_ns = newest.time_ns = now_ns > newest.time_ns ? now_ns : newest.time_ns + 1;
     head.host = entry_host(path);
-    first_inputs_exclude(kind, path, other);
-    bool is_open = is_journal_open() || open_journal();
-    entries_begin(&journal.bytes);
-    if (journal.size > 0)
-        journal.bytes.size = 0;
-    entry_encode(&journal.bytes, head, path, other);
-    journal.size_before = journal.size;
-    if (is_open && !journal.bytes.has_failed &&
-        write_all(journal.fd, journal.bytes.data, journal.bytes.size)) {
-        journal.size += (off_t)journal.bytes.size;
-        if (kind == ENTRY_CREATE && path_join(journal.created, path, "")) {
-            journal.created_step = files.step;
-            created_ns = read_clock_ns(CLOCK_THREAD_CPUTIME_ID);
-        }
+    first_inputs_exclude(head.kind, path, other);
+    bool is_ready = is_open(one) || open_journal(one);
+    entries_begin(&newest.bytes);
+    if (one->size > 0)
+        newest.bytes.size = 0;
+    entry_encode(&newest.bytes, head, path, other);
+    one->size_before = one->size;
+    if (is_ready && !newest.bytes.has_failed &&
+        write_all(one->fd, newest.bytes.data, newest.bytes.size)) {
+        one->size += (off_t)newest.bytes.size;
         return true;
     }
     int reason = errno;
     files_warn(path, "cannot be put back after a failure, since %.200s cannot be written: %s",
                files.own, strerror(reason));
-    if (is_open)
-        journal_retract();
+    if (is_ready)
+        retract(one);
     errno = reason;
     return false;
 }
 
+bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number)
+{
+    if (!add(&journal, entry_head(kind, number), path, other))
+        return false;
+    if (kind == ENTRY_CREATE && path_join(newest.created, path, "")) {
+        newest.created_step = files.step;
+        created_ns = read_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    }
+    return true;
+}
+
+bool journal_add_amendable(enum entry_kind kind, const char *path, const char *other,
+                           int64_t number, struct journal_place *place)
+{
+    if (!add(&amendable, entry_head(kind, number), path, other))
+        return false;
+    *place = (struct journal_place){amendable.inode, amendable.size - (off_t)strlen(other) - 1};
+    return true;
+}
+
+bool journal_amend(const struct journal_place *place, const char *text)
+{
+    return place->inode == amendable.inode && is_open(&amendable) &&
+           pwrite(amendable.fd, text, strlen(text), place->offset) == (ssize_t)strlen(text);
+}
+
+void journal_sync_amendable(void)
+{
+    if (is_open(&amendable))
+        (void)fdatasync(amendable.fd); /* Without it, the loss of this host repeats some lines. */
+}
+
 void journal_retract(void)
 {
-    *journal.created = '\0';
-    if (journal.fd >= 0 && ftruncate(journal.fd, journal.size_before) == 0)
-        journal.size = journal.size_before;
-    else
-        journal_close(); /* No entry may follow a torn one. */
+    *newest.created = '\0';
+    retract(&journal);
 }
 
 bool journal_may_have_mark(void)
@@ -284,14 +336,13 @@ static bool is_empty(const char *path)
 
 void journal_spare_mark(void)
 {
-    if (*journal.created && journal.created_step == files.step && is_empty(journal.created))
+    if (*newest.created && newest.created_step == files.step && is_empty(newest.created))
         journal_retract();
 }
 
 void journal_close(void)
 {
-    *journal.created = '\0';
-    if (is_journal_open())
-        close(journal.fd);
-    journal.fd = -1;
+    *newest.created = '\0';
+    close_journal(&journal);
+    close_journal(&amendable);
 }

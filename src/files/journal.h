@@ -14,7 +14,8 @@
 enum entry_kind {
     ENTRY_HOME = 1, /* path: the run directory. start, step: of a note. number: task_begin_s */
     /* In journals: */
-    ENTRY_CREATE, /* path does not exist yet. other: the shape of its name in a first setup */
+    ENTRY_CREATE, /* path does not exist yet. other: the shape of its name in a first setup.
+                   * number: 1 if a script creates it to append */
     ENTRY_LENGTH, /* path has `number` bytes, and may grow */
     ENTRY_PATCH,  /* the blob `other` has the bytes of path from offset `number` on */
     ENTRY_WHOLE,  /* the blob `other` has all bytes of path */
@@ -23,7 +24,14 @@ enum entry_kind {
     ENTRY_ROLLED, /* the files are now as at the note of start `other` and step `number` */
     /* In records, with ENTRY_LENGTH: */
     ENTRY_POSITION, /* a descriptor of path stands at `number` */
-    ENTRY_OPAQUE    /* path is open in a library that holds a part of it in memory */
+    ENTRY_OPAQUE,   /* path is open in a library that holds a part of it in memory */
+    /* In the journals of scripts: */
+    ENTRY_BASE,   /* the task begins anew, and the files of earlier starts are originals now */
+    ENTRY_APPEND, /* the process has appended from offset `number` on; see appends.h */
+    ENTRY_READ,   /* the first setup reads path, which is younger than the task */
+    ENTRY_OUTPUT, /* path is still open for writing at the end of the first setup */
+    /* In views: */
+    ENTRY_PREPARED /* see prepared.h */
 };
 
 struct entry_head {
@@ -41,6 +49,11 @@ struct entry {
 struct entries {
     struct entry *at;
     size_t count;
+};
+
+struct journal_place {
+    ino_t inode;
+    off_t offset;
 };
 
 struct bytes {
@@ -65,6 +78,12 @@ int entries_publish(const char *name, const void *bytes, size_t size);
 
 /* Appends to this process's journal. A failure is a warning that names `path`. */
 bool journal_add(enum entry_kind kind, const char *path, const char *other, int64_t number);
+/* The same in a second journal, for which no file server is awaited. journal_amend overwrites the
+ * first bytes of `other`, and returns false if this process has not written that entry. */
+bool journal_add_amendable(enum entry_kind kind, const char *path, const char *other,
+                           int64_t number, struct journal_place *place);
+bool journal_amend(const struct journal_place *place, const char *text);
+void journal_sync_amendable(void);
 /* Takes back the newest entry, whose operation has failed. */
 void journal_retract(void);
 /* A *mark* is an empty file or directory that the newest entry has created, if this thread has

@@ -8,7 +8,16 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-void mappings_visit(void (*visit)(struct mapping *))
+#include "files/kept.h"
+#include "files/scratch.h"
+
+static struct table made_private; /* by "/ADDRESS/PATH" */
+static struct {
+    char place[PATH_MAX];
+    const char *path;
+} wanted;
+
+static void visit_all(const char *kind, void (*visit)(struct mapping *))
 {
     char *line = NULL, *path, access[5];
     size_t room = 0;
@@ -18,7 +27,7 @@ void mappings_visit(void (*visit)(struct mapping *))
     while (maps && getline(&line, &room, maps) > 0) {
         line[strcspn(line, "\n")] = '\0';
         if (sscanf(line, "%p-%p %4s %llx", &begin, &end, access, &offset) != 4 ||
-            strcmp(access, "rw-s") != 0 || !(path = strchr(line, '/')) || !path_exists(path))
+            strcmp(access, kind) != 0 || !(path = strchr(line, '/')) || !path_exists(path))
             continue;
         struct mapping mapping = {begin, (size_t)((char *)end - (char *)begin), (int64_t)offset,
                                   ""};
@@ -28,6 +37,11 @@ void mappings_visit(void (*visit)(struct mapping *))
     if (maps)
         fclose(maps);
     free(line);
+}
+
+void mappings_visit(void (*visit)(struct mapping *))
+{
+    visit_all("rw-s", visit);
 }
 
 bool mapping_move(const struct mapping *mapping, const char *place, bool is_shared)
@@ -43,4 +57,50 @@ bool mapping_move(const struct mapping *mapping, const char *place, bool is_shar
     if (fd >= 0)
         close(fd);
     return is_done;
+}
+
+void mapping_protect(const struct mapping *mapping, const char *path)
+{
+    char place[PATH_MAX];
+    struct stat status;
+    static int64_t copied_bytes; /* A script may map a thousand shards of its data. */
+    if (stat(mapping->path, &status) != 0 ||
+        (status.st_size <= KEPT_MOST_COPIED &&
+         (copied_bytes += status.st_size) <= 4 * KEPT_MOST_COPIED &&
+         scratch_change(path, 0, place) && mapping_move(mapping, place, true)))
+        return;
+    if (!mapping_move(mapping, mapping->path, false))
+        files_warn(path, "is mapped into memory, and may get writes that are repeated");
+    else if (path_format(place, "/%p%s", (void *)mapping->begin, mapping->path))
+        table_add_text(&made_private, place, path);
+}
+
+static void protect_wanted(struct mapping *mapping)
+{
+    if (!strcmp(mapping->path, wanted.place))
+        mapping_protect(mapping, wanted.path);
+}
+
+void mappings_protect(int fd, const char *path)
+{
+    wanted.path = path;
+    if (path_of_descriptor(fd, wanted.place) && !path_below(wanted.place, files.scratch))
+        mappings_visit(protect_wanted);
+}
+
+static void share_again(struct mapping *mapping)
+{
+    char key[PATH_MAX];
+    const struct row *row = path_format(key, "/%p%s", (void *)mapping->begin, mapping->path)
+                                ? table_find(&made_private, key)
+                                : NULL;
+    if (row && !mapping_move(mapping, row->value, true))
+        files_warn(row->value, "is mapped into memory, and what the program writes there is lost");
+}
+
+void mappings_share_again(void)
+{
+    if (made_private.count > 0)
+        visit_all("rw-p", share_again);
+    table_clear(&made_private);
 }

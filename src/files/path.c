@@ -56,6 +56,23 @@ const char *path_name(const char *path)
     return slash ? slash + 1 : path;
 }
 
+bool path_resolve(const char *given, char *path)
+{
+    char head[PATH_MAX], found[PATH_MAX];
+    if (!path_format(head, "%s%s", *given == '/' ? "" : "./", given))
+        return false;
+    size_t skipped = strlen(head) - strlen(given);
+    while (!realpath(head, found))
+        if (!path_go_up(head))
+            return path_join(path, given, "");
+    const char *rest = strlen(head) < skipped ? given : given + strlen(head) - skipped;
+    if (!path_format(path, "%s%s%s", found, *rest && *rest != '/' ? "/" : "", rest))
+        return false;
+    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';)
+        path[--length] = '\0';
+    return true;
+}
+
 bool path_read_link(const char *link, char *target)
 {
     ssize_t length = readlink(link, target, PATH_MAX - 1);

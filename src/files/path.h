@@ -19,6 +19,8 @@ bool path_rebase(char *path, const char *from, const char *to);
 /* Removes the last name. Returns false, and leaves "", if only the root is left. */
 bool path_go_up(char *path);
 const char *path_name(const char *path);
+/* As realpath, but the last names need not exist. */
+bool path_resolve(const char *given, char *path);
 bool path_read_link(const char *link, char *target);
 bool path_of_descriptor(int fd, char *path);
 

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "files/family.h"
 #include "files/table.h"
 
 enum { MOST_WARNINGS = 32 };
@@ -31,6 +32,25 @@ static struct {
 } warnings;
 
 static struct table unfollowed, temporary;
+
+static const char *const cache_variables[] = {"XDG_CACHE_HOME",
+                                              "HF_HOME",
+                                              "HF_HUB_CACHE",
+                                              "HF_DATASETS_CACHE",
+                                              "TORCH_HOME",
+                                              "TORCH_EXTENSIONS_DIR",
+                                              "TRITON_CACHE_DIR",
+                                              "TORCHINDUCTOR_CACHE_DIR",
+                                              "CUDA_CACHE_PATH",
+                                              "PYTHONPYCACHEPREFIX",
+                                              "PMIX_SERVER_TMPDIR",
+                                              "TRANSFORMERS_CACHE",
+                                              "HUGGINGFACE_HUB_CACHE",
+                                              "HF_MODULES_CACHE",
+                                              "TIKTOKEN_CACHE_DIR",
+                                              "NUMBA_CACHE_DIR",
+                                              "MPLCONFIGDIR",
+                                              "WANDB_CACHE_DIR"};
 
 void files_lock(void)
 {
@@ -67,6 +87,8 @@ void files_warn(const char *path, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
+    if (family_is_child())
+        family_warn(path, reason);
     error_set(&warning, ONWARD_ERR_IO, "%.400s: %.300s%s", path, reason,
               warnings.count + 1 == MOST_WARNINGS ? "; further files are not named" : "");
     if ((warnings.texts[warnings.count] = strdup(warning.text)))
@@ -75,6 +97,11 @@ void files_warn(const char *path, const char *format, ...)
 
 const char *files_next_warning(void)
 {
+    for (struct slot *slot = NULL;
+         !family_is_child() && (slot = family_next(SHELF_WARNED, slot));) {
+        files_warn(slot->text, "%s", slot->text + strlen(slot->text) + 1);
+        family_drop(slot);
+    }
     return warnings.taken < warnings.count ? warnings.texts[warnings.taken++] : NULL;
 }
 
@@ -87,11 +114,11 @@ static bool matches(const char *name, const char *const *patterns, size_t count)
 }
 
 /* These names belong to libraries and to onward, wherever they stand in a path. */
-static bool has_foreign_name(const char *path)
+bool files_has_foreign_name(const char *path)
 {
     static const char *const folders[] = {"/__pycache__/",   "/wandb/",         "/mlruns/",
                                           "/site-packages/", "/dist-packages/", "/torchinductor_",
-                                          "/onward-runs/"};
+                                          "/onward-runs/",   "/models--",       "/datasets--"};
     static const char *const names[] = {"*.lock", "*-journal", "*-wal", "*-shm", ".nfs*"};
     char closed[PATH_MAX];
     /* A task that runs inside such a folder has its outputs there. */
@@ -99,6 +126,9 @@ static bool has_foreign_name(const char *path)
     rest = rest ? rest : path_below(path, files.sandbox);
     if (!path_join(closed, rest ? rest : path, "/"))
         return true;
+    /* The user goes on working with a repository, so no rollback may touch it. */
+    if (files.is_script && strstr(closed, "/.git/"))
+        return !files_are_repeated();
     for (size_t i = 0; i < COUNT(folders); i++)
         if (strstr(closed, folders[i]))
             return true;
@@ -116,6 +146,9 @@ static bool is_temporary_of_library(const char *path)
     if (!*rest || (path_below(path, files.first_directory) &&
                    strlen(files.first_directory) > strlen(row->path)))
         return false;
+    for (struct slot *slot = NULL; (slot = family_next(SHELF_PRIVATE, slot));)
+        if (path_below(path, slot->text))
+            return true;
     snprintf(name, sizeof name, "%.*s", (int)strcspn(rest + 1, "/"), rest + 1);
     return matches(name, names, COUNT(names));
 }
@@ -125,12 +158,13 @@ bool files_may_follow(const char *path)
     const struct row *row = *path == '/' ? table_find_above(&unfollowed, path) : NULL;
     bool is_installed = strstr(path, "/site-packages/") || strstr(path, "/dist-packages/");
     return strstr(path, "/..") || path_below(path, files.scratch) ||
-           (row ? row->value != NULL : *path != '/' || !is_installed || !has_foreign_name(path));
+           (row ? row->value != NULL
+                : *path != '/' || !is_installed || !files_has_foreign_name(path));
 }
 
 bool files_follow(const char *path)
 {
-    return !table_find_above(&unfollowed, path) && !has_foreign_name(path) &&
+    return !table_find_above(&unfollowed, path) && !files_has_foreign_name(path) &&
            !is_temporary_of_library(path);
 }
 
@@ -140,7 +174,7 @@ static void add_place(struct table *table, const char *head, const char *tail)
     char given[PATH_MAX], path[PATH_MAX];
     if (!head || !*head || !path_join(given, head, tail))
         return;
-    if ((realpath(given, path) || path_join(path, given, "")) && strcmp(path, "/") != 0 &&
+    if (path_resolve(given, path) && strcmp(path, "/") != 0 &&
         (table == &temporary || !path_below(files.first_directory, path)))
         table_add(table, path);
 }
@@ -149,19 +183,14 @@ void files_find_unfollowed(void)
 {
     static const char *const system[] = {"/dev", "/proc", "/sys", "/etc", "/usr/lib", "/usr/share"};
     static const char *const at_home[] = {"/.cache", "/.triton", "/.nv", "/.config"};
-    static const char *const variables[] = {"XDG_CACHE_HOME",    "HF_HOME",
-                                            "HF_HUB_CACHE",      "HF_DATASETS_CACHE",
-                                            "TORCH_HOME",        "TORCH_EXTENSIONS_DIR",
-                                            "TRITON_CACHE_DIR",  "TORCHINDUCTOR_CACHE_DIR",
-                                            "CUDA_CACHE_PATH",   "PYTHONPYCACHEPREFIX",
-                                            "PMIX_SERVER_TMPDIR"};
     char copies[32];
     for (size_t i = 0; i < COUNT(system); i++)
         add_place(&unfollowed, system[i], "");
     for (size_t i = 0; i < COUNT(at_home); i++)
         add_place(&unfollowed, getenv("HOME"), at_home[i]);
-    for (size_t i = 0; i < COUNT(variables); i++)
-        add_place(&unfollowed, getenv(variables[i]), "");
+    for (size_t i = 0; i < COUNT(cache_variables); i++)
+        add_place(&unfollowed, getenv(cache_variables[i]), "");
+    add_place(&unfollowed, getenv("TRITON_HOME"), "/.triton");
     snprintf(copies, sizeof copies, "/onward-%lu", (unsigned long)geteuid());
     add_place(&unfollowed, getenv("ONWARD_LOCAL_DIR"), copies);
     table_add(&unfollowed, files.run);
@@ -170,13 +199,40 @@ void files_find_unfollowed(void)
     add_place(&temporary, getenv("TMPDIR"), "");
 }
 
+bool files_is_cache_variable(const char *name)
+{
+    return matches(name, cache_variables, COUNT(cache_variables)) || !strcmp(name, "TRITON_HOME");
+}
+
+/* A compiler gets its temporary folder from its parent, so all processes have to agree on it. */
+static void share_private(const char *path, bool is_left)
+{
+    struct slot new = {0};
+    for (struct slot *slot = NULL; (slot = family_next(SHELF_PRIVATE, slot));)
+        if (!strcmp(slot->text, path))
+            family_drop(slot);
+    snprintf(new.text, sizeof new.text, "%s", path);
+    for (struct slot *slot = NULL; is_left && !family_put(SHELF_PRIVATE, &new) &&
+                                   (slot = family_next(SHELF_PRIVATE, slot));) {
+        static unsigned oldest; /* Their makers still know the forgotten ones. */
+        family_drop(&files.progress->slots[SHELF_PRIVATE][oldest++ % FAMILY_SLOTS]);
+    }
+}
+
 void files_leave_alone(const char *path, bool is_left)
 {
+    if (files.is_script && files_is_temporary(path))
+        share_private(path, is_left);
     struct row *row = table_find(&unfollowed, path);
     if (is_left)
         table_add_text(&unfollowed, path, ""); /* The value tells it from the fixed places. */
     else if (row && row->value)
         table_remove(&unfollowed, row);
+}
+
+bool files_is_scripts_temporary(const char *path)
+{
+    return files.is_script && strstr(path, "_ow_") && table_find_above(&temporary, path);
 }
 
 bool files_is_temporary(const char *path)

@@ -20,14 +20,8 @@ enum files_phase {
 /* The steps of a start before its first note. */
 enum { STEP_ROLLBACK = -2, STEP_SETUP = -1 };
 
-/* Forked children share this memory with their parent, and so learn of its progress. */
-struct progress {
-    atomic_int phase;
-    _Atomic int64_t step; /* of the newest note */
-};
-
 struct files_process {
-    struct progress *progress; /* NULL before onward_files_begin */
+    struct progress *progress; /* see family.h; NULL before onward_files_begin */
     enum files_phase phase;    /* as far as this process has caught up */
     int64_t step;
     int64_t start;
@@ -42,6 +36,10 @@ struct files_process {
     char sandbox[PATH_MAX]; /* see sandbox.h; or "" */
     dev_t run_device;
     bool is_run_on_network;
+    bool is_script;     /* see onward_files_begin_script */
+    bool is_executed;   /* this is a program that a script has executed */
+    unsigned options;   /* enum onward_files_option */
+    ino_t inherited[2]; /* the rank's standard output and error */
     struct error error;
 };
 
@@ -65,9 +63,14 @@ const char *files_next_warning(void);
 bool files_follow(const char *path);
 /* The same for a path as the program spells it; true only means that it may be followed. */
 bool files_may_follow(const char *path);
+/* Returns whether only the path's name keeps it from being followed. */
+bool files_has_foreign_name(const char *path);
 void files_find_unfollowed(void);
+bool files_is_cache_variable(const char *name);
 /* A path and all below it are not followed from now on, or are so again. */
 void files_leave_alone(const char *path, bool is_left);
+/* Returns whether the path lies in a temporary file or folder that the script has made itself. */
+bool files_is_scripts_temporary(const char *path);
 /* Returns whether the path's parent is a directory for temporary files. */
 bool files_is_temporary(const char *path);
 

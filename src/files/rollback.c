@@ -9,6 +9,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "files/appends.h"
+#include "files/files.h"
+#include "files/prepared.h"
 #include "files/undo.h"
 
 enum { PATIENCE_S = 600, FIRST_NAP_NS = 500000, LONGEST_NAP_NS = 50000000 };
@@ -23,7 +26,7 @@ static const struct moment beginning = {-1, 0};
 struct rollback {
     struct moment note;
     struct entries history, records;
-    struct table opaque, lost;
+    struct table opaque, lost, ranges;
 };
 
 static bool is_before(struct moment a, struct moment b)
@@ -143,19 +146,56 @@ static size_t previous(const struct entries *history, size_t end, struct moment 
     return 0;
 }
 
+/* Python names the script's temporary files itself, and only those that a rank misses. */
+static void name_unreachable(const struct entry *entry)
+{
+    if (!files_is_scripts_temporary(entry->path) && entry->head.kind != ENTRY_READ)
+        files_warn(entry->path, "is not put back: it lies on another host's own disk");
+}
+
+static bool undo(struct rollback *rollback, const struct entry *entry)
+{
+    enum entry_kind kind = entry->head.kind;
+    struct table *ranges = &rollback->ranges;
+    if (kind == ENTRY_APPEND)
+        return appends_collect(ranges, entry);
+    if ((kind == ENTRY_LENGTH && *entry->other) || kind > ENTRY_OPAQUE)
+        return true;
+    /* The ranges of several ranks are cut together, as each cut moves the bytes behind it. */
+    for (struct row *row = table_next(ranges, NULL), *next; row; row = next) {
+        next = table_next(ranges, row);
+        if ((!strcmp(row->path, entry->path) ||
+             (kind == ENTRY_MOVE && path_below(row->path, entry->other))) &&
+            !appends_cut(ranges, row->path, &rollback->lost))
+            return false;
+    }
+    return undo_entry(entry, &rollback->lost);
+}
+
 static int undo_history(struct rollback *rollback)
 {
     const struct entries *history = &rollback->history;
     for (size_t end = history->count; (end = previous(history, end, rollback->note)) > 0; end--) {
         const struct entry *entry = &history->at[end - 1];
         if (!entry_is_reachable(entry))
-            files_warn(entry->path, "is not put back: it lies on another host's own disk");
-        else if (!table_find(&rollback->opaque, entry->path) && !undo_entry(entry, &rollback->lost))
+            name_unreachable(entry);
+        else if (!table_find(&rollback->opaque, entry->path) && !undo(rollback, entry))
             return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
                                    "putting back %.300s, with its bytes in %.300s", entry->path,
                                    files.own);
     }
+    if (!appends_cut(&rollback->ranges, NULL, &rollback->lost))
+        return error_set_errno(&files.error, ONWARD_ERR_IO, errno, "writing to %.500s", files.own);
     return ONWARD_OK;
+}
+
+/* Returns whether all ranks have only appended to the file of this entry and of those behind it. */
+static bool has_only_ranges(const struct entry *entry, const struct entry *end)
+{
+    for (const struct entry *each = entry; each < end && !strcmp(each->path, entry->path); each++)
+        if (each->head.kind == ENTRY_LENGTH && !*each->other)
+            return false;
+    return true;
 }
 
 static int by_path_and_longest(const void *left, const void *right)
@@ -180,8 +220,9 @@ static int cut_to_records(struct rollback *rollback)
             continue;
         done = entry->path;
         if (!entry_is_reachable(entry))
-            files_warn(entry->path, "is not put back: it lies on another host's own disk");
-        else if (!undo_growth(entry->path, entry->head.number, &rollback->lost))
+            name_unreachable(entry);
+        else if (!has_only_ranges(entry, records->at + records->count) &&
+                 !undo_growth(entry->path, entry->head.number, &rollback->lost))
             return error_set_errno(&files.error, ONWARD_ERR_IO, errno,
                                    "cutting %.300s, with its bytes in %.300s", entry->path,
                                    files.own);
@@ -194,14 +235,16 @@ static int cut_to_records(struct rollback *rollback)
 }
 
 /* The first entry that changes a path tells what the first setup found there. */
-static bool add_to_view(const struct entry *entry, struct table *seen, struct bytes *view)
+static bool add_to_view(const struct entry *entry, const struct prepared *prepared,
+                        struct table *seen, struct bytes *view)
 {
     struct entry_head head = entry->head;
     bool is_first = !table_find(seen, entry->path);
     if (!entry_is_reachable(entry) || head.kind == ENTRY_LENGTH || head.kind == ENTRY_HOME ||
-        path_below(entry->path, files.run))
+        head.kind > ENTRY_OPAQUE || path_below(entry->path, files.run))
         return true;
-    if (head.kind == ENTRY_CREATE && is_first && !is_database_at(entry->path))
+    if (head.kind == ENTRY_CREATE && is_first &&
+        (files.is_script ? !prepared_is_gone(prepared, entry->path) : !is_database_at(entry->path)))
         entry_encode(view, head, entry->path, entry->other);
     head.kind = ENTRY_MOVE;
     if ((entry->head.kind == ENTRY_MOVE || entry->head.kind == ENTRY_WHOLE) && is_first)
@@ -220,17 +263,25 @@ static int publish_view(const struct rollback *rollback)
 {
     const struct entries *history = &rollback->history;
     struct table seen = {0};
+    struct prepared prepared = {0};
     struct bytes view = {0};
     size_t end = history->count, count = 0;
     size_t *live = malloc((history->count + 1) * sizeof *live);
     while (end > 0 && !is_before(moment_of(&history->at[end - 1]), rollback->note))
         end--;
-    for (; live && (end = previous(history, end, beginning)) > 0; end--)
+    for (; live && (end = previous(history, end, beginning)) > 0 &&
+           history->at[end - 1].head.kind != ENTRY_BASE;
+         end--)
         live[count++] = end - 1;
     entries_begin(&view);
     bool has_memory = live != NULL;
+    for (size_t i = count; files.is_script && has_memory && i > 0; i--)
+        has_memory = prepared_add(&prepared, &history->at[live[i - 1]]);
     while (has_memory && count > 0)
-        has_memory = add_to_view(&history->at[live[--count]], &seen, &view);
+        has_memory = add_to_view(&history->at[live[--count]], &prepared, &seen, &view);
+    if (!(files.options & ONWARD_FILES_HIDE_PREPARED))
+        prepared_list(&prepared, &view);
+    prepared_free(&prepared);
     int code = has_memory && !view.has_failed
                    ? entries_publish("view", view.data, view.size)
                    : error_set(&files.error, ONWARD_ERR_MEMORY, "no memory for the task's files");
@@ -266,6 +317,9 @@ static int roll_back(struct rollback *rollback)
         code = read_starts(&rollback->history, &count);
     if (code == ONWARD_OK && rollback->history.count > 0)
         qsort(rollback->history.at, rollback->history.count, sizeof(struct entry), in_order);
+    for (size_t i = 0; rollback->records.count == 0 && i < rollback->history.count; i++)
+        if (rollback->history.at[i].head.kind == ENTRY_BASE)
+            rollback->note = (struct moment){rollback->history.at[i].head.start, STEP_SETUP};
     if (code == ONWARD_OK)
         code = undo_history(rollback);
     if (code == ONWARD_OK)
@@ -287,6 +341,11 @@ int rollback_run(const void *record, size_t size, struct entries *view)
     int count, code = read_starts(NULL, &count);
     if (code != ONWARD_OK || (count == 0 && !record))
         return code;
+    if (!record && files.is_script && !(files.options & ONWARD_FILES_GO_BACK)) {
+        if (files.rank == 0)
+            journal_add(ENTRY_BASE, files.run, "", 0);
+        return ONWARD_OK;
+    }
     snprintf(name, sizeof name, "records/%d", files.rank);
     code = entries_publish(name, record, record ? size : 0);
     if (code == ONWARD_OK && files.rank == 0)
@@ -295,5 +354,6 @@ int rollback_run(const void *record, size_t size, struct entries *view)
     entries_free(&rollback.records);
     table_clear(&rollback.opaque);
     table_clear(&rollback.lost);
+    table_clear(&rollback.ranges);
     return code == ONWARD_OK ? await("view", view, "rank 0 to put the files back") : code;
 }

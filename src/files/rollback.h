@@ -2,8 +2,8 @@
  *
  * Each rank publishes its record. Rank 0 undoes all entries after the note, from the newest on, and
  * cuts the files to the records' lengths. Rank 0 then publishes the *view*, for which the others
- * wait. The view has an ENTRY_CREATE for each path that the task has created, and an ENTRY_MOVE for
- * each original whose bytes now lie elsewhere.
+ * wait. The view has an ENTRY_CREATE for each path that the task has created, an ENTRY_MOVE for
+ * each original whose bytes now lie elsewhere, and a script's ENTRY_PREPARED.
  *
  * A rollback writes its own changes to a journal. A later start can therefore undo a rollback that
  * was interrupted, or one that went back further than the later start's note. */

@@ -15,6 +15,7 @@
 enum { MOST_LINKS = 40 };
 
 static struct table created;   /* by the task, before the copy */
+static struct table prepared;  /* see prepared.h */
 static struct table originals; /* that the task has moved or overwritten, with their new places */
 
 static bool fail(int reason)
@@ -28,6 +29,7 @@ bool scratch_begin(const struct entries *view)
     for (size_t i = 0; i < view->count; i++) {
         const struct entry *entry = &view->at[i];
         if ((entry->head.kind == ENTRY_CREATE && !table_add(&created, entry->path)) ||
+            (entry->head.kind == ENTRY_PREPARED && !table_add(&prepared, entry->path)) ||
             (entry->head.kind == ENTRY_MOVE &&
              !table_add_text(&originals, entry->path, entry->other)))
             return false;
@@ -65,10 +67,27 @@ static bool mark_removed(const char *path)
            (mkdir(mark, 0777) == 0 || errno == EEXIST);
 }
 
+static bool is_prepared(const char *path)
+{
+    return files.phase == FILES_REPEATED_SETUP && table_find_above(&prepared, path);
+}
+
 bool scratch_shows_real(const char *path)
 {
-    return !(files.phase == FILES_REPEATED_SETUP && table_find_above(&created, path)) &&
+    return (files.phase != FILES_REPEATED_SETUP || !table_find_above(&created, path) ||
+            is_prepared(path)) &&
            !is_removed(path);
+}
+
+bool scratch_lists_real(const char *directory, const char *path)
+{
+    return scratch_shows_real(path) && (!is_prepared(path) || scratch_shows_real(directory));
+}
+
+void scratch_prepare_again(const char *path)
+{
+    if (is_prepared(path))
+        (void)mark_removed(path); /* Otherwise the path exists, and the caller says so. */
 }
 
 /* Returns what lies under the scratch tree at this path, or NULL. */
@@ -183,14 +202,16 @@ static bool prepare(const char *path, char *place)
         return false;
     path_go_up(parent);
     scratch_locate(*parent ? parent : "/", place);
-    return access(place, W_OK) == 0 && path_join(place, files.scratch, path) &&
-           path_make_parents(place);
+    return (access(place, W_OK) == 0 || is_prepared(path)) &&
+           path_join(place, files.scratch, path) && path_make_parents(place);
 }
 
-bool scratch_create(const char *path, char *place)
+bool scratch_create(const char *path, bool is_directory, char *place)
 {
     struct stat status;
-    return find_real(path, &status) ? fail(EEXIST) : prepare(path, place);
+    if (!is_directory)
+        scratch_prepare_again(path);
+    return find_real(path, &status) && !is_prepared(path) ? fail(EEXIST) : prepare(path, place);
 }
 
 static bool make_sparse(const char *place, off_t size)

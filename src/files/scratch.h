@@ -21,7 +21,11 @@ bool scratch_canonical(int directory, const char *given, bool follows, char *pat
 
 /* Returns whether the real path shows through the scratch tree. */
 bool scratch_shows_real(const char *path);
-/* The same, and a file or an original lies there. */
+/* The same for the listing of its directory. An output folder looks empty when it is made again. */
+bool scratch_lists_real(const char *directory, const char *path);
+/* The setup creates this path. If it is prepared, the setup does that work again. */
+void scratch_prepare_again(const char *path);
+/* As scratch_shows_real, and a file or an original lies there. */
 bool scratch_has_real(const char *path);
 /* Returns the next original in `directory` that the task has removed since, or NULL. `*cursor`
  * begins as NULL. */
@@ -29,8 +33,8 @@ const char *scratch_next_original(const char *directory, const struct row **curs
 /* Finds where the path lies. A path that the start cannot see gets a place that does not exist.
  * Returns whether the place is in the scratch tree. */
 bool scratch_locate(const char *path, char *place);
-/* Finds where to create the path, which fails if the path exists. */
-bool scratch_create(const char *path, char *place);
+/* Finds where to create the path, which fails if the path exists and is not prepared. */
+bool scratch_create(const char *path, bool is_directory, char *place);
 /* Finds where to change the path's file. A real file is copied, unless `flags` empty it. */
 bool scratch_change(const char *path, int flags, char *place);
 bool scratch_remove(const char *path, bool is_directory);

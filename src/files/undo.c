@@ -55,7 +55,7 @@ bool undo_file(const char *path, struct table *lost)
     return name_cut(blob, path) && move(path, blob, path, lost);
 }
 
-static bool save(int fd, const char *path, int64_t offset, int64_t length)
+bool undo_save(int fd, const char *path, int64_t offset, int64_t length)
 {
     char blob[PATH_MAX];
     return length <= 0 || (name_cut(blob, path) && kept_copy(fd, offset, length, blob) &&
@@ -71,12 +71,25 @@ bool undo_growth(const char *path, int64_t length, struct table *lost)
     if (fd < 0)
         return give_up(path, strerror(errno), lost);
     bool is_done =
-        is_database(fd) || (save(fd, path, length, status.st_size - length) &&
+        is_database(fd) || (undo_save(fd, path, length, status.st_size - length) &&
                             (ftruncate(fd, length) == 0 || give_up(path, strerror(errno), lost)));
     close(fd);
     return is_done;
 }
 
+static bool has_bytes(int fd, int64_t offset, int blob)
+{
+    char here[1 << 14], there[sizeof here];
+    for (int64_t at = 0;;) {
+        ssize_t count = pread(blob, there, sizeof there, at);
+        if (count <= 0 || pread(fd, here, (size_t)count, offset + at) != count ||
+            memcmp(here, there, (size_t)count) != 0)
+            return count == 0;
+        at += count;
+    }
+}
+
+/* A mapped file is kept on suspicion, and must not get a new time if it is only an input. */
 static bool patch(int fd, int blob, const struct entry *entry, struct table *lost)
 {
     struct stat now, saved;
@@ -84,10 +97,12 @@ static bool patch(int fd, int blob, const struct entry *entry, struct table *los
     if (fstat(fd, &now) != 0 || fstat(blob, &saved) != 0)
         return give_up(entry->path, strerror(errno), lost);
     int64_t end = offset + saved.st_size;
-    if (!journal_add(ENTRY_LENGTH, entry->path, "", now.st_size) ||
-        !save(fd, entry->path, offset, (end < now.st_size ? end : now.st_size) - offset))
+    bool is_same = files.is_script && has_bytes(fd, offset, blob);
+    if (!is_same &&
+        (!journal_add(ENTRY_LENGTH, entry->path, "", now.st_size) ||
+         !undo_save(fd, entry->path, offset, (end < now.st_size ? end : now.st_size) - offset)))
         return false;
-    if (!copy_range(blob, 0, fd, offset, saved.st_size))
+    if (!is_same && !copy_range(blob, 0, fd, offset, saved.st_size))
         return give_up(entry->path, strerror(errno), lost);
     if (entry->head.kind == ENTRY_WHOLE)
         table_remove(lost, table_find(lost, entry->path));
@@ -110,12 +125,15 @@ static bool undo_patch(const struct entry *entry, struct table *lost)
     return is_done;
 }
 
-/* A directory stays if it holds files that are not followed. */
-static bool undo_create(const char *path, struct table *lost)
+/* A directory stays if it holds files that are not followed, and a file if others have appended. */
+static bool undo_create(const char *path, bool is_appended, struct table *lost)
 {
     struct stat status;
+    bool exists = lstat(path, &status) == 0;
+    if (exists && is_appended && status.st_size > 0)
+        return true;
     table_rename(lost, path, NULL);
-    if (lstat(path, &status) != 0 || is_database_at(path))
+    if (!exists || is_database_at(path))
         return true;
     if (!S_ISDIR(status.st_mode))
         return undo_file(path, lost);
@@ -164,9 +182,9 @@ bool undo_entry(const struct entry *entry, struct table *lost)
 {
     switch (entry->head.kind) {
     case ENTRY_CREATE:
-        return undo_create(entry->path, lost);
+        return undo_create(entry->path, entry->head.number == 1, lost);
     case ENTRY_LENGTH:
-        return undo_growth(entry->path, entry->head.number, lost);
+        return *entry->other || undo_growth(entry->path, entry->head.number, lost);
     case ENTRY_PATCH:
     case ENTRY_WHOLE:
         return undo_patch(entry, lost);

@@ -11,6 +11,8 @@
 bool undo_entry(const struct entry *entry, struct table *lost);
 /* Cuts a file to `length` bytes, if it has more. */
 bool undo_growth(const char *path, int64_t length, struct table *lost);
+/* Keeps bytes of an open file that are about to be lost. */
+bool undo_save(int fd, const char *path, int64_t offset, int64_t length);
 /* Moves a file to the run directory. */
 bool undo_file(const char *path, struct table *lost);
 

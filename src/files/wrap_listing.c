@@ -70,7 +70,7 @@ static bool is_listed(const struct listing *listing, const char *name, bool is_r
     if (!strcmp(name, ".") || !strcmp(name, "..") ||
         !path_format(path, "%s/%s", listing->path, name))
         return is_real;
-    bool shows_real = !files_follow(path) || scratch_shows_real(path);
+    bool shows_real = !files_follow(path) || scratch_lists_real(listing->path, path);
     return is_real ? shows_real : !shows_real || !scratch_has_real(path);
 }
 

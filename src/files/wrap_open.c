@@ -169,6 +169,22 @@ static int64_t total_length(const struct iovec *pieces, int count)
     return length;
 }
 
+WRAPPER(ssize_t, write, int fd, const void *bytes, size_t size)
+{
+    ssize_t result = call_write(fd, -1, (int64_t)size) ? NEXT(write)(fd, bytes, size) : -1;
+    call_written(fd, result, bytes, size);
+    return result;
+}
+
+WRAPPER(ssize_t, writev, int fd, const struct iovec *pieces, int count)
+{
+    ssize_t result =
+        call_write(fd, -1, total_length(pieces, count)) ? NEXT(writev)(fd, pieces, count) : -1;
+    if (result > 0)
+        call_written(fd, result, pieces->iov_base, pieces->iov_len);
+    return result;
+}
+
 #define WRITES(type, name, fd, offset, length, parameters, arguments)                              \
     WRAPPER(type, name, LIST parameters)                                                           \
     {                                                                                              \
@@ -183,13 +199,10 @@ static int64_t total_length(const struct iovec *pieces, int count)
     }
 
 /* clang-format off */
-WRITES(ssize_t, write, fd, -1, size, (int fd, const void *bytes, size_t size), (fd, bytes, size))
 WRITES(ssize_t, pwrite, fd, offset, size, (int fd, const void *bytes, size_t size, off_t offset),
        (fd, bytes, size, offset))
 WRITES(ssize_t, pwrite64, fd, offset, size, (int fd, const void *bytes, size_t size, off_t offset),
        (fd, bytes, size, offset))
-WRITES(ssize_t, writev, fd, -1, total_length(pieces, count),
-       (int fd, const struct iovec *pieces, int count), (fd, pieces, count))
 WRITES(ssize_t, pwritev, fd, offset, total_length(pieces, count),
        (int fd, const struct iovec *pieces, int count, off_t offset), (fd, pieces, count, offset))
 WRITES(ssize_t, pwritev64, fd, offset, total_length(pieces, count),

@@ -51,7 +51,8 @@ void written_take(struct bytes *list)
         const struct change *change = row->value;
         if (files_are_repeated())
             scratch_locate(row->path, place);
-        if (!change || stat(files_are_repeated() ? place : row->path, &status) != 0 ||
+        if (!change || follow_is_vouched(row->path) ||
+            stat(files_are_repeated() ? place : row->path, &status) != 0 ||
             (!change->is_sure && status.st_size < change->offset))
             continue;
         snprintf(number, sizeof number, "%lld ", (long long)change->offset - 1);

@@ -1,17 +1,28 @@
-"""Lets the script's files follow its state, by libonward-files (doc/developers/files.md)."""
+"""Lets the script's files follow its state, by libonward-files (doc/developers/files.md).
+
+That library sees bytes. The modules files_*.py add what only Python's objects know.
+"""
+import _imp
 import builtins
 import contextlib
 import ctypes
 import functools
 import io
+import json
 import os
+import sys
 import weakref
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Dict, Optional
 
 from .._ranks.imports import after_import
+from . import files_compressed, files_hdf5, files_mapped, files_sqlite, files_temporary, libfiles
+from .libfiles import check, fetch, library, place_of
 
-_library: Any = ctypes.CDLL(None)  # The member has preloaded it.
+suspended, warnings = libfiles.suspended, libfiles.warnings
+_GO_BACK, _HIDE_PREPARED = 1, 2
+_OWN_PART = b"\0" * 64 + b"of the script:"  # of a record. The library takes the zeros for a torn entry.
 _buffered: Any = weakref.WeakSet()
+_plain_loaders = vars(ctypes)["_dlopen"], _imp.create_dynamic
 
 
 def watch(holder: Any) -> None:
@@ -34,7 +45,7 @@ def _hook_safetensors(module: Any) -> None:
     def serialize_file(data: Any, filename: Any, *arguments: Any, **options: Any) -> Any:
         unfinished = f"{os.fspath(filename)}.{os.urandom(4).hex()}"
         with open(unfinished, "xb") as file:
-            real = os.readlink(f"/proc/self/fd/{file.fileno()}")  # A repeated setup writes elsewhere.
+            real = place_of(file.fileno())  # A repeated setup writes elsewhere.
         try:
             with suspended():
                 plain(data, real, *arguments, **options)
@@ -46,13 +57,44 @@ def _hook_safetensors(module: Any) -> None:
     module.serialize_file = serialize_file
 
 
+def _hook_compressor(module: Any) -> None:
+    files_compressed.hook(module)
+    module.open = functools.update_wrapper(functools.partial(_open_watched, module.open), module.open)
+
+
 def watch_writers() -> None:
     """Call this before any library is imported."""
     for name in ("safetensors.torch", "safetensors.numpy"):
         after_import(name, _hook_safetensors)
+    for name in files_compressed.CLASSES:
+        after_import(name, _hook_compressor)
+    after_import("h5py", files_hdf5.hook)
+    after_import("mmap", files_mapped.hook)
+    after_import("sqlite3", files_sqlite.hook)
+    after_import("tempfile", files_temporary.hook)
     # A partial, like the built-in function, does not become a method in a class.
     watched = functools.update_wrapper(functools.partial(_open_watched, io.open), io.open)
     vars(builtins)["open"] = vars(io)["open"] = watched
+
+
+def _find_library(path: Any) -> Any:
+    """The dynamic linker opens files past the wrappers, and so misses one in the scratch tree."""
+    with suspended():
+        if not isinstance(path, str) or "/" not in path or os.path.exists(path):
+            return path
+    with contextlib.suppress(OSError), open(path, "rb") as file:
+        return place_of(file.fileno())
+    return path
+
+
+def _create_dynamic(spec: Any, *rest: Any) -> Any:
+    spec.origin = _find_library(spec.origin)
+    return _plain_loaders[1](spec, *rest)
+
+
+def _load_libraries_from_scratch() -> None:
+    vars(ctypes)["_dlopen"] = lambda path, *rest: _plain_loaders[0](_find_library(path), *rest)
+    vars(sys.modules["_imp"])["create_dynamic"] = _create_dynamic
 
 
 def flush() -> None:
@@ -61,59 +103,61 @@ def flush() -> None:
             holder.flush()
 
 
-def _check(code: int) -> None:
-    if code != 0:
-        _library.onward_files_text.restype = ctypes.c_char_p
-        raise OSError(os.fsdecode(_library.onward_files_text()))
+def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], *, seed: int = 0,
+          goes_back: bool = False, is_careful: bool = False) -> None:
+    """Without a record the files stay as they are, unless `goes_back` asks for the task's beginning.
 
-
-def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes]) -> None:
-    _check(_library.onward_files_begin(os.fsencode(run), rank, ranks, ctypes.c_int64(start), record,
-                                       ctypes.c_size_t(len(record or b""))))
+    `seed` is the same in each start. If `is_careful`, a repeated setup prepares its data again.
+    """
+    of_library, _, own = (record or b"").partition(_OWN_PART)
+    noted = json.loads(own or "{}")
+    files_sqlite.begin(run, rank, start, noted.get("sqlite"), record is not None, goes_back)
+    check((getattr(library, "onward_files_begin_script", None) or library.onward_files_begin)(
+        os.fsencode(run), rank, ranks, ctypes.c_int64(start), record and of_library,
+        ctypes.c_size_t(len(of_library)), goes_back * _GO_BACK | is_careful * _HIDE_PREPARED))
+    files_hdf5.mark_closed(noted.get("hdf5", ()))
+    files_temporary.begin(f"{seed} {rank}", noted.get("temporary"))
+    if record:
+        _load_libraries_from_scratch()
 
 
 def end_setup() -> None:
     flush()
-    _check(_library.onward_files_end_setup())
+    check(library.onward_files_end_setup())
+    files_sqlite.end_setup()
+    files_temporary.end_setup()
 
 
 def arrive() -> None:
     flush()
-    _check(_library.onward_files_arrive())
+    with files_compressed.renewed(), files_hdf5.reopened():
+        check(library.onward_files_arrive())
+    files_mapped.arrive()
+    files_sqlite.arrive()
+    vars(ctypes)["_dlopen"], vars(sys.modules["_imp"])["create_dynamic"] = _plain_loaders
 
 
 def note(step: int) -> bytes:
-    record, size = ctypes.c_void_p(), ctypes.c_size_t()
     flush()
-    _check(_library.onward_files_note(ctypes.c_int64(step), ctypes.byref(record), ctypes.byref(size)))
-    return ctypes.string_at(record, size.value)
+    files_compressed.complete()
+    own = {"hdf5": files_hdf5.complete(), "sqlite": files_sqlite.note(), "temporary": files_temporary.note()}
+    return fetch(library.onward_files_note, ctypes.c_int64(step)) + _OWN_PART + json.dumps(own).encode()
 
 
 def detach() -> None:
     """From now on no write of this rank reaches the user's files. The rank still sees its own writes."""
     flush()
-    _check(_library.onward_files_detach())
+    files_hdf5.mark_closed(files_hdf5.complete())
+    files_sqlite.detach()
+    check(library.onward_files_detach())
+    _load_libraries_from_scratch()
 
 
 def written() -> Dict[str, int]:
-    """Returns the files that this rank has changed since the last call, with the offsets of their new bytes."""
-    found, size = ctypes.c_void_p(), ctypes.c_size_t()
+    """Returns the files that this rank has changed since the last call, and where their new bytes begin.
+
+    The bytes of an open HDF5 or compressed file depend on the moments of the copies, so it is left out.
+    """
     flush()
-    _check(_library.onward_files_written(ctypes.byref(found), ctypes.byref(size)))
-    pairs = (each.split(b" ", 1) for each in ctypes.string_at(found, size.value).split(b"\0")[:-1])
+    pairs = (each.split(b" ", 1) for each in fetch(library.onward_files_written).split(b"\0")[:-1])
     return {os.fsdecode(path): int(offset) for offset, path in pairs}
-
-
-def warnings() -> List[str]:
-    _library.onward_files_warning.restype = ctypes.c_char_p
-    texts: Iterator[bytes] = iter(_library.onward_files_warning, None)
-    return [os.fsdecode(text) for text in texts]
-
-
-@contextlib.contextmanager
-def suspended() -> Iterator[None]:
-    _library.onward_files_suspend()
-    try:
-        yield
-    finally:
-        _library.onward_files_resume()

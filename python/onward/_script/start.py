@@ -61,7 +61,10 @@ class Start:
         self.chance = Chance(self.manifest["chance"] if self.manifest else self._read_shared_chance())
         choices.is_used = True
         stack_dump.offer()
-        files.begin(run, self.rank, self.ranks, self.member.facts["start"], record)
+        number = self.member.facts["start"]
+        files.begin(run, self.rank, self.ranks, number, record, seed=self.chance.record["seed"],
+                    goes_back=os.path.exists(os.path.join(run, "script", f"relearned.{number - 1}")),
+                    is_careful=self.member.facts["is_careful"] or os.path.exists(self.own_file("failed")))
         if self.manifest:
             self.signals.begin()
             self.output.mute()
@@ -138,6 +141,7 @@ class Start:
         """Starts the task again, with the loops of these files followed."""
         with open(self.own_file("learned"), "w") as file:
             json.dump(sorted({*rewriting.learned, *lessons}), file)
+        open(os.path.join(self.run, "script", f"relearned.{self.member.facts['start']}"), "w").close()
         self.member.say(
             member.RESTART,
             f"the training loop is in {', '.join(paths)}: the script starts once more, "
