@@ -285,6 +285,9 @@ class Maker:
         if is_claimed:
             self._made[number] = live
         state = self.value(node)
+        if is_claimed and row and not row.fits(live, state):
+            is_claimed = False
+            del self._made[number]
         if row and row.make and not is_claimed and number not in self._made:
             try:
                 live = row.make(kind, state)

@@ -12,10 +12,14 @@ class Value(NamedTuple):
 
 
 class Calls(NamedTuple):
-    """`make` creates an object for `put`, from the class and the state. None: the object must exist."""
+    """`make` creates an object for `put`, from the class and the state. None: the object must exist.
+
+    `fits` says whether a present object can take the state, which one of another file cannot.
+    """
     get: Callable[[Any], Any]
     put: Callable[[Any, Any], Any]
     make: Optional[Callable[[Any, Any], Any]] = None
+    fits: Callable[[Any, Any], bool] = lambda _object, _state: True
 
 
 class Shell(NamedTuple):

@@ -1,0 +1,158 @@
+"""A script's files end as they do without onward, and onward destroys none."""
+import contextlib
+import glob
+import os
+import shutil
+import sqlite3
+import subprocess
+import sys
+import threading
+
+import pytest
+
+
+@pytest.fixture(autouse=True)
+def own_temporary_folder(tmp_path, monkeypatch):
+    (tmp_path / "tmp").mkdir()
+    monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
+    monkeypatch.setattr("tempfile.tempdir", None)
+
+
+def come_back(made, **variables):
+    """Kills the script in step 10, and then goes on from step 5 and from step 8."""
+    expected = made.run_plain(**variables)["value"]
+    starts = [made.start(KILL="10", **variables), made.start(5, KILL="6", **variables)]
+    assert max(made.snapshots) >= 9 and starts[1].status != 0, made.text("work.err")
+    starts.append(made.start(8, **variables))
+    assert [(each.difference, each.warnings) for each in starts] == [(None, [])] * 3
+    assert starts[2].result.get("value") == expected, made.text("work.err")
+
+
+@pytest.mark.parametrize("shape", ["commands", "prepares", "compiles", "compressed", "temporary"])
+def test_files_come_back(task, shape):
+    if shape == "compiles" and not shutil.which("cc"):
+        pytest.skip("no compiler")
+    come_back(task(f"shapes_files.{shape}"))
+
+
+@pytest.mark.parametrize("version", ["earliest", "latest"])
+def test_hdf5_comes_back(task, version):
+    pytest.importorskip("h5py")
+    come_back(task("shapes_files.hdf5"), LIBVER=version)
+
+
+@pytest.mark.parametrize("journal", ["delete", "wal"])
+def test_database_comes_back(task, journal):
+    come_back(task("shapes_files.database"), JOURNAL=journal)
+
+
+def test_mappings_come_back(task):
+    made = task("shapes_files.mapped")
+    for folder in (made.plain, made.work):
+        (folder / "given").write_bytes(b"ab")
+        os.utime(folder / "given", (1e9, 1e9))
+    come_back(made)
+
+
+def test_without_saved_state_no_file_is_touched(task):
+    made = task("shapes_files.own_checkpoints")
+    assert made.start(END="3").status != 0
+    assert made.start().result["value"] == "4"
+
+
+def test_earlier_starts_leave_originals(task):
+    made = task("shapes_files.shared_table")
+    made.start(saves=lambda _: False)
+    made.start()
+    assert made.start(5).result["value"].count("own 11") == 2
+
+
+def test_lines_of_others_stay(task):
+    def append_in_the_pause():
+        while not (made.work / "pause.lock").exists():
+            threading.Event().wait(0.01)
+        with open(made.work / "table", "a") as file:
+            file.write("other 1\n")
+        (made.work / "pause.lock").write_text("")
+
+    made, other = task("shapes_files.shared_table"), threading.Thread(target=append_in_the_pause, daemon=True)
+    other.start()
+    made.start(KILL="11")
+    with open(made.work / "table", "a") as file:
+        file.write("other 2\n")
+    assert made.start(5).warnings == []
+    own = [f"own {step}" for step in range(12)]
+    assert (made.work / "table").read_text().splitlines() == [*own[:5], "other 1", "other 2", *own[5:]]
+    with open(made.work / "table", "a") as file:
+        print("other 3", file=file, flush=True)
+        assert "some lines may repeat" in made.start(8).warnings[0]
+    assert (made.work / "table").read_text().count("other") == 3
+
+
+def test_rows_of_others_stay(task):
+    made = task("shapes_files.shared_database")
+    made.start(KILL="10")
+    with contextlib.closing(sqlite3.connect(made.work / "shared.db", isolation_level=None)) as base:
+        base.execute("insert into t values ('other', 0)")
+        again = made.start(5)
+    assert (again.warnings, again.result["value"]) == ([], [["'other'", "1"], ["'own'", "12"]])
+
+
+def test_lost_temporary_files_are_named(task, tmp_path):
+    made = task("shapes_files.temporary")
+    made.start(KILL="10")
+    for path in glob.glob(f"{tmp_path}/tmp/*/log"):
+        shutil.rmtree(os.path.dirname(path))
+    assert any("/log: is a temporary file" in each for each in made.start(5).warnings)
+
+
+def test_unfinished_files_are_named(task):
+    warnings = "\n".join(task("shapes_files.unfinished").start().warnings)
+    assert "by-thread: is being written by another thread" in warnings
+    assert "by-child: is being written by another process" in warnings
+
+
+def test_static_program_is_named(task, tmp_path):
+    program = str(tmp_path / "static")
+    if not shutil.which("cc") or subprocess.run(["cc", "-static", "-xc", "-o", program, "-"],
+                                                input=b"int main() { return 0; }").returncode:
+        pytest.skip("no static C library")
+    warnings = task("shapes_files.static_program").start(STATIC=program).warnings
+    assert "static: is a static program" in warnings[0]
+
+
+_WITNESS = """
+import os, sys
+from onward._script import files
+files.watch_writers()
+files.begin("run", 0, 1, 1, None)
+import gzip, h5py, numpy, sqlite3
+base, table = sqlite3.connect("a.db"), h5py.File("a.h5", "w")
+mapped, packed = numpy.memmap("map", "u1", "w+", shape=1), gzip.open("a.gz", "wb")
+base.execute("create table t (x)")
+for step in (1, 2):
+    base.execute("insert into t values (?)", [step])
+    table[str(step)] = mapped[0] = step
+    packed.write(b"%d" % step)
+    os.system(f"echo {step} >>log")
+    if step == 1:
+        files.end_setup()
+        files.note(1)
+        files.detach()
+base.commit(), table.close(), packed.close()
+print(len(sqlite3.connect("a.db").execute("select * from t").fetchall()), len(h5py.File("a.h5")),
+      open("map").read() == "\\2", gzip.open("a.gz").read(), open("log").read().split())
+"""
+
+
+def test_witness_steps_change_nothing(tmp_path):
+    h5py = pytest.importorskip("h5py")
+    (tmp_path / "run").mkdir()
+    (tmp_path / "witness.py").write_text(_WITNESS)
+    seen = subprocess.check_output([sys.executable, "witness.py"], cwd=tmp_path, text=True)
+    assert seen == "2 2 True b'12' ['1', '2']\n"
+    base = sqlite3.connect(tmp_path / "a.db")
+    with contextlib.closing(base), h5py.File(tmp_path / "a.h5") as table:
+        assert (base.execute("select * from t").fetchall(), list(table)) == ([], ["1"])
+    assert [(tmp_path / name).read_text() for name in ("map", "log")] == ["\1", "1\n"]
+    assert subprocess.check_output(["gzip", "-dc", tmp_path / "a.gz"]) == b"1"
