@@ -406,6 +406,7 @@ static void stop_with_witnesses(struct member *member)
         return;
     }
     copies_write_now(ow);
+    await_witnesses(member, begin_s);
     member->is_over |= !team_max(&member->team, &nothing, 1);
     if (member->is_over)
         return;

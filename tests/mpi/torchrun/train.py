@@ -39,6 +39,7 @@ def obey(step, rank):
                 os.kill(os.getpid(), signal.SIGSTOP if cue == "stop" else signal.SIGKILL)
             raise RuntimeError("a read has failed")
     await_removal(f"wait.{step}")
+    time.sleep(float(os.environ.get("PAUSE_S", 0)))
     sick = f"{CUES}/sick.{os.uname().nodename}"
     if os.path.exists(sick) and step >= int(open(sick).read()):
         raise RuntimeError("this host cannot read")
