@@ -28,7 +28,7 @@ pkgconfig_DATA = onward.pc
 nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/architecture.md \
 	doc/developers/benchmarks.md \
-	doc/developers/checkpoints.md \
+	doc/developers/check.md doc/developers/checkpoints.md \
 	doc/developers/copies.md \
 	doc/developers/files.md \
 	doc/developers/kept.md \
