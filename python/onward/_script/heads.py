@@ -3,8 +3,7 @@
 Such a *head* may label the data of its epoch, or weigh its samples. A light copy has no weights, so the
 modules that a head calls are noted as they are called. A new start loads them at the same calls.
 """
-import time
-from typing import Any, Callable, List, Optional
+from typing import Any, Callable, ContextManager, List, Optional
 
 import torch
 
@@ -44,8 +43,9 @@ def _watch(where: Place, meet: Callable[[Any], None]) -> None:
     where.end_head, torch.nn.Module.__call__ = end, call
 
 
-def note(where: Place, is_constant: Callable[[Any], bool], spend: Callable[[float], None]) -> Copy:
-    """Returns a copy that fills as the head runs. `spend` gets the seconds that this takes."""
+def note(where: Place, is_constant: Callable[[Any], bool],
+         working: Callable[[], ContextManager[None]]) -> Copy:
+    """Returns a copy that fills as the head runs, each time within working()."""
     copy, known = Copy({"calls": []}, []), set()
 
     def keep(storage: Any) -> Optional[int]:
@@ -56,10 +56,9 @@ def note(where: Place, is_constant: Callable[[Any], bool], spend: Callable[[floa
         return len(copy.blobs) - 1
 
     def meet(module: Any) -> None:
-        begin_s = time.monotonic()
-        copy.tree["calls"].append(
-            [[each.training for each in module.modules()], list(map(keep, _storages(module)))])
-        spend(time.monotonic() - begin_s)
+        with working():
+            copy.tree["calls"].append(
+                [[each.training for each in module.modules()], list(map(keep, _storages(module)))])
 
     _watch(where, meet)
     return copy

@@ -19,7 +19,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 import torch
 from torch.utils.data import DataLoader
 
-from .._variables.fields import ABSENT
+from .._variables.fields import ABSENT, own_dictionary
 from .._variables.restore import Mismatch
 from .._variables.rules import Kind, kind_of
 from . import generators, loaders
@@ -59,10 +59,10 @@ def _call_of(generator: Any) -> Any:
 
 def _find_draws(source: Any) -> Tuple[List[Any], List[Any]]:
     """Returns what decides a loader's order: its own generators, and its samplers with an epoch."""
-    owners = loaders.samplers_of(source) if isinstance(source, DataLoader) else []
-    found = [vars(each).get("generator") for each in owners]
-    return ([each for each in found if isinstance(each, torch.Generator)],
-            [each for each in owners if type(vars(each).get("epoch")) is int])
+    owners = loaders.samplers_of(source) if issubclass(type(source), DataLoader) else []
+    found = [own_dictionary(each).get("generator") for each in owners]
+    return ([each for each in found if type(each) is torch.Generator],
+            [each for each in owners if type(own_dictionary(each).get("epoch")) is int])
 
 
 def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:

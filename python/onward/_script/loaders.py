@@ -16,10 +16,11 @@ import torch
 from torch.utils.data import DataLoader, IterableDataset, dataloader
 
 from .._ranks.imports import after_import
+from .._variables.fields import own_dictionary
 from . import place
 from .workers import MOST_AHEAD, Team
 
-_MOST_REFERENCES = 8
+_MOST_REFERENCES = _MOST_SAMPLERS = 8
 _LOADER, _TEAM = "_onward_loader", "_onward_team"
 
 
@@ -69,12 +70,14 @@ def can_skip(iterator: Any) -> bool:
 
 def samplers_of(loader: Any) -> List[Any]:
     """Returns a loader and the samplers that it draws from, also through wrappers."""
-    found = [loader] if loader is not None else []
+    found = [loader]
     for each in found:
-        found += [inner for inner in getattr(each, "__dict__", {}).values() if len(found) < 8
-                  and hasattr(type(inner), "__iter__") and hasattr(inner, "__dict__")
-                  and not isinstance(inner, (torch.utils.data.Dataset, torch.Tensor, dict))
-                  and not is_loader_iterator(inner) and not any(inner is known for known in found)]
+        for inner in own_dictionary(each).values():
+            kind = type(inner)
+            if len(found) < _MOST_SAMPLERS and hasattr(kind, "__iter__") and kind.__dictoffset__ \
+                    and not issubclass(kind, (torch.Tensor, dict)) and not is_loader_iterator(inner) \
+                    and not any(inner is known for known in (loader.dataset, *found)):
+                found.append(inner)
     return found
 
 
@@ -91,7 +94,7 @@ class Loaders:
                  name_unsaved: Callable[[str], None]) -> None:
         self.stand_ins: Optional[Dict[int, Any]] = None  # by the dataset's id, while a start is on its way
         self.to_skip = 0  # how many more items are taken with stand-ins
-        self.has_random_workers = False
+        self.has_workers = False
         self._take, self._opened, self._note_batch = take, opened, note_batch
         self._name_unsaved = name_unsaved
         self._skipping_teams: Set[Team] = set()
@@ -129,6 +132,7 @@ class Loaders:
         plain_reset, plain_get = kind._reset, kind._get_data
 
         def reset(iterator: Any, loader: Any, first_iter: bool = False) -> None:
+            self.has_workers = True
             if first_iter and place.is_on() and is_indexed(iterator) and Team.can_follow(iterator):
                 vars(iterator)[_TEAM] = Team(iterator, self._name_unsaved)
             if team := team_of(iterator):

@@ -246,14 +246,14 @@ def name_lessons(path: str, line: int) -> Set[str]:
 
 
 def compile_followed(source: bytes, path: str, *functions: str) -> types.CodeType:
-    tree = ast.parse(source, path)
-    _rewrite(tree, os.path.basename(path), b"numba" in source, _find_training_names(tree), functions)
-    followed.add(path)
-    try:
-        return compile(tree, path, "exec", dont_inherit=True)
-    except SyntaxError:  # Python limits how deep blocks nest. An error of the user's comes again.
-        followed.discard(path)
-        return compile(source, path, "exec", dont_inherit=True)
+    # Python limits how deep blocks and expressions nest. An error of the user's comes again below.
+    with contextlib.suppress(SyntaxError, RecursionError):
+        tree = ast.parse(source, path)
+        _rewrite(tree, os.path.basename(path), b"numba" in source, _find_training_names(tree), functions)
+        code = compile(tree, path, "exec", dont_inherit=True)
+        followed.add(path)
+        return code
+    return compile(source, path, "exec", dont_inherit=True)
 
 
 def _compile_cached(source: bytes, path: str) -> types.CodeType:

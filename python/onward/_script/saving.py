@@ -30,9 +30,16 @@ class Saver:
         self._threads = threads
         self._begin_s, self._light_s, self._top_s = time.monotonic(), 0.0, 0.0
 
-    def _spend(self, seconds: float) -> None:
-        self._light_s += seconds
-        self._top_s += seconds
+    @contextlib.contextmanager
+    def _copying_top(self, loop: Loop) -> Iterator[None]:
+        """Counts the time. A turn whose copy has failed cannot be saved."""
+        begin_s, is_done = time.monotonic(), False
+        with self._surviving(), undisturbed():
+            yield
+            is_done = True
+        loop.top_copy = loop.top_copy if is_done else None
+        self._light_s += time.monotonic() - begin_s
+        self._top_s += time.monotonic() - begin_s
 
     def _is_constant(self, storage: Any) -> bool:
         before = self._state.baseline and self._state.baseline.checksums.get(storage._cdata)
@@ -47,10 +54,9 @@ class Saver:
                 and self._light_s > _LIGHT_SHARE * (begin_s - self._begin_s):
             return
         self._top_s = 0.0
-        with self._surviving(), undisturbed():
+        with self._copying_top(loop):
             loop.top_copy = self._state.copy(loop, True)[0]
-            loop.head_copy = heads.note(self._place, self._is_constant, self._spend)
-        self._spend(time.monotonic() - begin_s)
+            loop.head_copy = heads.note(self._place, self._is_constant, lambda: self._copying_top(loop))
 
     def copy_exit(self, is_outermost: bool) -> Optional[Copy]:
         """The code between two trainings may export the model, or make data or a teacher of it. So the copy

@@ -3,7 +3,7 @@ import ctypes
 import os
 import sys
 import time
-from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple
+from typing import Any, Collection, Dict, List, NamedTuple, Optional, Tuple
 
 from .._variables import choices
 from .._variables.baseline import Baseline
@@ -40,17 +40,15 @@ def running_frames(innermost: Any, outermost: Any) -> List[Any]:
 
 
 class State:
-    """`chance` is the record of chance.py."""
+    """`start` is the Start of this rank."""
 
-    def __init__(self, iterators: Iterators, outermost_frame: Callable[[], Any],
-                 tracker_counts: Dict[str, int], chance: Dict[str, Any]) -> None:
+    def __init__(self, start: Any, iterators: Iterators) -> None:
         self.baseline: Optional[Baseline] = None
-        self._iterators, self._outermost_frame = iterators, outermost_frame
-        self._tracker_counts, self._chance = tracker_counts, chance
+        self._start, self._iterators = start, iterators
 
     def _functions(self, loop: Loop) -> Dict[str, Any]:
         """A module's variables are its globals, which the baseline finds by itself."""
-        frames = [each for each in running_frames(loop.frame, self._outermost_frame())
+        frames = [each for each in running_frames(loop.frame, self._start.outermost_frame)
                   if each.f_code.co_name != "<module>"]
         return {**{f"{depth}:{frame.f_code.co_name}": frame for depth, frame in enumerate(frames)},
                 **self._iterators.threads.find_servants()}
@@ -67,14 +65,18 @@ class State:
 
     def walk(self, loop: Loop) -> Baseline:
         self._iterators.threads.settle(has_jobs=False)
-        return Baseline(self._scopes(self._functions(loop)), Sight())
+        try:
+            return Baseline(self._scopes(self._functions(loop)), Sight())
+        except Exception as error:
+            self._start.give_up(f"onward's search of the variables has failed: {type(error).__name__}: {error}")
+            return Baseline({}, Sight(), has_modules=False)
 
     def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = ()) -> Tuple[Copy, Capture]:
         assert self.baseline
         frames = self._functions(loop)
         capture = Capture(self.baseline, self._iterators.describe, is_light, frames, left_out)
         extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
-                 "counts": {"step": self._iterators.step, "trackers": self._tracker_counts},
+                 "counts": {"step": self._iterators.step, "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "handed": [each.handed and each.handed.items for each in loop.place.stack]}
         tree = capture.run(self._scopes(frames), extra)
@@ -142,9 +144,9 @@ class State:
                 each.handed = each.handed or Handed()
                 each.handed.items = items
         generators.write(generators.everywhere(), extra["generators"])
-        began = self._chance["began"]  # A copy of format 1 has no clocks, and counts the time in between.
+        began = self._start.chance.record["began"]  # A copy of format 1 has no clocks.
         clocks.go_on_from(extra.get("clocks") or [began[name] + time.time() - began["time"]
                                                   for name in clocks.NAMES])
         iterators.step = extra["counts"]["step"]
-        self._tracker_counts.update(extra["counts"]["trackers"])
+        self._start.trackers.counts.update(extra["counts"]["trackers"])
         return restore

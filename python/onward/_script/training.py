@@ -24,7 +24,7 @@ def begin(start: Any, where: Place) -> Steps:
     collector, transfer = Collector(), Transfer(start.snapshot)
     iterators = Iterators(collector.note_batch, collector.note_indices, tell, start.show_life,
                           start.name_unsaved)
-    state = State(iterators, lambda: start.outermost_frame, start.trackers.counts, start.chance.record)
+    state = State(start, iterators)
     updates = Updates(start, where, collector.note_loss)
     updates.before_first_gradient = iterators.threads.end_setup
     saver = Saver(start, where, state, transfer, updates, iterators.threads)

@@ -67,9 +67,10 @@ class _Worker:
     def __init__(self, fetcher: Any) -> None:
         roots = {f"{module}.{name}": value for module, each in own_modules().items()
                  for name, value in list(vars(each).items()) if generators.is_generator(value)}
-        with undisturbed():
-            self._baseline = Baseline({"data": {"dataset": fetcher.dataset, "collate": fetcher.collate_fn,
-                                                **roots}}, _WorkerSight(), has_modules=False)
+        roots.update(dataset=fetcher.dataset, collate=fetcher.collate_fn)
+        self._baseline = Baseline({}, _WorkerSight(), has_modules=False)
+        with contextlib.suppress(Exception), undisturbed():  # The check finds out if the dataset mattered.
+            self._baseline = Baseline({"data": roots}, _WorkerSight(), has_modules=False)
         self._beginning = self._unsent = self._take_snapshot()
 
     def _take_snapshot(self) -> Optional[bytes]:
