@@ -75,6 +75,8 @@ class State:
         assert self.baseline
         frames = self._functions(loop)
         capture = Capture(self.baseline, self._iterators.describe, is_light, frames, left_out)
+        # Loading processes keep the data that they were forked with, and no later load reaches them.
+        capture.has_data = self._iterators.loaders.has_workers
         extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
                  "counts": {"step": self._iterators.step, "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],

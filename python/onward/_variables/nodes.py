@@ -27,7 +27,7 @@ KEEP = ["keep"]
 CHANGES = "changes, and onward cannot copy a {kind}"
 _LATE = "has a {kind} that was made after the first step, and onward cannot make one"
 _INNER = "inner"  # a step into an object that the baseline has no path for
-_LIGHT_BYTES, _BLOB_BYTES, _DEEPEST = 8 << 20, 1024, 1000
+_LIGHT_BYTES, _DATA_BYTES, _BLOB_BYTES, _DEEPEST = 8 << 20, 1 << 29, 1024, 1000
 _BY_PARTS = (MethodType, types.BuiltinFunctionType, types.MethodWrapperType, functools.partial,
              staticmethod, classmethod, memoryview)
 _STREAMS = ("stdout", "stderr", "stdin", "__stdout__", "__stderr__")
@@ -44,6 +44,7 @@ class Omission(NamedTuple):
 
 class Nodes:
     """Capture says what the arguments mean."""
+    has_data = False  # A light copy also holds long containers, and much more memory of the host.
 
     def __init__(self, baseline: Baseline, describe_iterator: Callable[[Any], Any], is_light: bool,
                  frames: Optional[Dict[str, Any]] = None, left_out: Collection[int] = ()) -> None:
@@ -78,7 +79,8 @@ class Nodes:
     def _fits(self, size: int, device: Any = None) -> bool:
         if not self._is_light:
             return True
-        fits = self._light_bytes + size <= _LIGHT_BYTES and (device is None or device.type == "cpu")
+        fits = self._light_bytes + size <= (_DATA_BYTES if self.has_data else _LIGHT_BYTES) \
+            and (device is None or device.type == "cpu")
         self._light_bytes += size if fits else 0
         self._gaps += not fits
         return fits
@@ -189,7 +191,7 @@ class Nodes:
             return self._slots(items, before)
         if items is not None and not is_map and is_flat(items):
             return ["flat", list(items), getattr(value, "maxlen", None) if type(value) is not list else None]
-        if self._is_light and len(value) > LONG:
+        if self._is_light and len(value) > LONG and not self.has_data:
             self._gaps += 1
             return KEEP
         if items is None:
