@@ -169,6 +169,45 @@ def late_wrapper():
     return plain, seen
 
 
+def late_models_in_epochs():
+    """The step that a restart repeats in the saved epoch needs the average and the new optimizer."""
+    model, average = network(), None
+    optimizer = torch.optim.SGD(model[-1].parameters(), 1e-2)
+    schedule = torch.optim.lr_scheduler.StepLR(optimizer, 2, 0.9)
+    for epoch in range(4):
+        if epoch == 1:
+            average = torch.optim.swa_utils.AveragedModel(model)
+            optimizer = torch.optim.SGD([{"params": model[index].parameters()} for index in (0, 4)], 1e-2,
+                                        0.9)
+            schedule = torch.optim.lr_scheduler.LambdaLR(optimizer,
+                                                         [lambda _: 0.5, lambda index: 1 / (1 + index)])
+        for _ in range(3):
+            train(model, optimizer)
+            schedule.step()
+            if epoch > 0:
+                average.update_parameters(model)
+    return model, average
+
+
+class Bar:
+    """As the progress bar of Ultralytics, it holds the iterator that the loop drains."""
+
+    def __init__(self, items):
+        self.items = items
+
+    def __iter__(self):
+        yield from self.items
+
+
+def inner_iterators():
+    model, optimizer = begin()
+    for epoch in range(3):
+        bar, weights = Bar(enumerate(each for each in torch.randn(4, 4, 4))), model.parameters()
+        for _, x in bar:
+            update(model, optimizer, x)
+    return model, next(weights)
+
+
 def arrays():
     model, optimizer = begin()
     ring, weights = numpy.zeros(2400).reshape(600, 4), model[0].bias.detach()

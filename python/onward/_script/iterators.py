@@ -337,6 +337,9 @@ class Iterators:
         return [each for each in self._records.values()
                 if (each.step, each.name) == (step, name) and each.get() is not None]
 
+    def counted_ones(self) -> List[Any]:
+        return [each.get() for each in self._records.values()]
+
     def describe(self, iterator: Any) -> Optional[Dict[str, Any]]:
         record = self._find(iterator)
         if not record:

@@ -64,6 +64,9 @@ class Restorer:
     def load_top(self, copy: Any, head_copy: Any) -> None:
         if self._place.end_head:
             self._place.end_head()
+        if copy["tree"].get("lacks_young_model"):  # The repeated step needs it, and only the full copy has it.
+            with self._finding_way():
+                self._state.load_variables(self._state.open(self._place.stack[-1], self._full_copy()), False)
         self.load_exit(copy)
         if head_copy and head_copy["tree"]["calls"]:
             heads.load(self._place, self._unpack(head_copy))

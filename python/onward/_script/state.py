@@ -81,6 +81,8 @@ class State:
                  "counts": {"step": self._iterators.step, "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "handed": [each.handed and each.handed.items for each in loop.place.stack]}
+        capture.replayed = \
+            lambda: [*(each.iterator for each in loop.place.stack), *self._iterators.counted_ones()]
         tree = capture.run(self._scopes(frames), extra)
         tree["pulls"] = capture.node(loop.pulls and self._iterators.describe_record(loop.pulls.records[0]))
         return Copy(tree, capture.blobs), capture
@@ -95,10 +97,11 @@ class State:
         return restore.value(copy.tree["pulls"]) if "pulls" in copy.tree else \
             restore.value(copy.tree["extra"])["pulls"]
 
-    def _load_variables(self, restore: Restore) -> None:
+    def load_variables(self, restore: Restore, has_memories: bool = True) -> None:
         self._iterators.threads.settle()
         with undisturbed():
-            restore.load_memories()
+            if has_memories:
+                restore.load_memories()
             scopes = self._scopes(restore.frames)
             restore.load_objects(scopes)
         for name, frame in restore.frames.items():
@@ -123,7 +126,7 @@ class State:
         restore.iterators.update({number: each for number, each in enumerate(found) if each is not ABSENT})
         for number in rounds[0] + ([] if rounds[1] else [each for each in rounds[2] if each not in missing]):
             iterators.advance(found[number], places[number])
-        self._load_variables(restore)
+        self.load_variables(restore)
         late = rounds[1] + [each for each in rounds[2] if rounds[1] or each in missing]
         for number in late:
             if number in missing:
@@ -131,7 +134,7 @@ class State:
             if found[number] is not ABSENT:
                 iterators.advance(restore.iterators.setdefault(number, found[number]), places[number])
         if any(found[number] is not ABSENT for number in late):
-            self._load_variables(restore)
+            self.load_variables(restore)
 
     def load(self, loop: Loop, copy: Copy) -> Restore:
         iterators, restore = self._iterators, self.open(loop, copy)

@@ -81,11 +81,12 @@ _EMPTY = Contents([], [], [])
 
 class Entry:
     __slots__ = ("parent", "step", "kind", "is_heavy", "was_empty", "identity", "weak", "strong", "items",
-                 "fields", "mark", "type", "error", "is_stale")
+                 "fields", "mark", "type", "error", "is_stale", "version")
 
     def __init__(self, parent: Optional["Entry"], step: Tuple[str, Any], value: Any, kind: Kind) -> None:
         self.parent, self.step, self.kind = parent, step, kind
         self.type = type(value)
+        self.version: Optional[int] = None  # counts the changes of a tensor that has no plain memory
         self.is_heavy = self.was_empty = False
         self.is_stale = False  # A restore has replaced an object that this one holds.
         self.error: Optional[Exception] = None  # why the walk could not look into the object
@@ -257,7 +258,7 @@ class Baseline:
             if data.numel() <= SMALL_BYTES and self.settings and not is_heavy(tensor):
                 self.small_memories[entry.mark[0]] = data.clone()
         elif self.sight.is_complete and (tensor.layout is not torch.strided or tensor.is_quantized):
-            entry.mark = memory.count_changes(tensor)
+            entry.version = memory.count_changes(tensor)
 
     def _visit_array(self, entry: Entry, array: Any) -> Any:
         """Returns the objects in the array. A writable mapping behind it gets an entry, too."""

@@ -10,7 +10,7 @@ from . import arrays, fields, memory, protocol, rules, settings
 from .baseline import SMALL_BYTES, Baseline, Entry, describe_opaque, has_members
 from .concurrency import QUEUES
 from .fields import ABSENT, is_a, items_of, keys_of
-from .nodes import CHANGES, KEEP, Nodes
+from .nodes import KEEP, Nodes
 from .ownership import own_modules
 from .rules import Kind
 
@@ -57,6 +57,7 @@ class Capture(Nodes):
             "paths": self._paths,
             "objects": self._objects,
             "is_light": self._is_light,
+            "lacks_young_model": self.lacks_young_model,
         }
 
     def objects(self) -> List[Any]:
@@ -99,7 +100,7 @@ class Capture(Nodes):
                 return None
             key, data, before = id(value), memory.array_bytes(value), entry.mark
         else:
-            if type(entry.mark) is not tuple or entry.mark[0] in self.storages \
+            if not entry.mark or entry.mark[0] in self.storages \
                     or memory.geometry(value) != entry.mark:
                 return None
             key, storage = entry.mark[0], value.untyped_storage()
@@ -150,7 +151,7 @@ class Capture(Nodes):
         if entry.mark is None:
             self._name(value, _HIDDEN)
         elif protocol.fingerprint(value, self._baseline.find) != entry.mark:
-            node = self._by_parts(value, lambda _: self._name(value, CHANGES))
+            node = self._by_parts(value, self._keep_source)
             found.update({"parts": node} if node[0] == "new" else {})
 
     def _compare(self, entry: Entry, value: Any, found: Dict[str, Any]) -> None:
@@ -163,8 +164,8 @@ class Capture(Nodes):
             if not (contents.has_values(items) and (not contents.keys or contents.has_keys(keys_of(value)))):
                 found["items"] = self._items(value, contents)
         elif entry.kind is Kind.TENSOR:
-            if type(entry.mark) is int:  # It has no plain memory, but counts its changes.
-                if memory.count_changes(value) != entry.mark:
+            if entry.version is not None:
+                if memory.count_changes(value) != entry.version:
                     found["numbers"] = self._inner(value.detach())
             elif memory.geometry(value) != entry.mark:
                 found["view"] = self._view(value)

@@ -73,11 +73,11 @@ ROWS = (
     _row("Its bytes are copied with the tensors that show them.", Young.KEPT,
          "torch.UntypedStorage torch.TypedStorage"),
     _row("It sends values to a tracker. The files and the tracker's run are restored by themselves.",
-         Young.KEPT,
+         Young.KEPT_OR_COPIED,
          "torch.SummaryWriter torch.FileWriter tensorboardX.SummaryWriter tensorboard.EventFileWriter "
          "wandb.Run wandb.Config wandb.Summary mlflow.MlflowClient mlflow.ActiveRun swanlab.SwanLabRun "
          "comet_ml.CommonExperiment comet_ml.BaseExperiment clearml.Task clearml.Logger neptune.Run aim.Run"),
-    _row("It shows progress on a console.", Young.KEPT,
+    _row("It shows progress on a console.", Young.KEPT_OR_COPIED,
          "rich.Console rich.Progress rich.Live rich.Status loguru.Logger lightning.ProgressBar "
          "pytorch_lightning.ProgressBar colorama.StreamWrapper"),
     _row("It measures this process.", Young.KEPT_OR_COPIED,

@@ -414,6 +414,9 @@ class Maker:
             return _MAKERS[form](self, live, node[1], *parts)
         if tag == "tuple":
             return tuple(self._item_values(live if type(live) is tuple else None, ["list", node[1]]))
+        if tag == "spare":
+            is_there = name_class(type(live)) == node[1] and node[2][1] not in self._made
+            return self._made.setdefault(node[2][1], live) if is_there else self.value(node[2])
         if tag == "keep":
             return self._lack(node[1], live) if len(node) > 1 else live
         found = self._look_up(node, live)

@@ -53,6 +53,8 @@ class Nodes:
         self.uncopyable: Dict[str, Omission] = {}  # by the name of the variable
         self.storages: Dict[int, Any] = {}  # the node of each storage that was seen
         self.is_untimely = False  # A restore would not be exact, and one step later it is.
+        self.replayed: Callable[[], List[Any]] = list  # gives the iterators that a restore advances
+        self.lacks_young_model = False  # This light copy leaves out a young model or optimizer.
         self._baseline, self._sight, self._describe_iterator = baseline, baseline.sight, describe_iterator
         self._is_light, self._light_bytes, self._left_out = is_light, 0, left_out
         self._is_complete = baseline.sight.is_complete
@@ -137,6 +139,14 @@ class Nodes:
     def _keep(self, value: Any) -> Any:
         """Is for an object without state that counts, which a restore cannot make."""
         return KEEP if self._has_precedent(value) or self._is_made_again() else self._name(value, _LATE)
+
+    @functools.cached_property
+    def _sources(self) -> Dict[int, Any]:
+        return protocol.sources_of(self.replayed())
+
+    def _keep_source(self, value: Any) -> Any:
+        """An iterator comes to its place along with one that takes its items."""
+        return KEEP if id(value) in self._sources else self._name(value)
 
     def _complain(self, value: Any) -> Any:
         complaint = complaint_row(type(value)) if self._is_complete else None
@@ -259,7 +269,7 @@ class Nodes:
         if kind is tuple:
             return ["tuple", list(value) if is_flat(value) else self._list(value)]
         if self._is_light and is_heavy(value):
-            self._gaps += 1
+            self._gaps, self.lacks_young_model = self._gaps + 1, True
             return KEEP
         if how is Kind.ARRAY:
             return self._array(value)
@@ -284,6 +294,8 @@ class Nodes:
         if kind is FunctionType:
             return self._keep(value) if torch_private.is_compiled(value) else \
                 self._new(value, self._describe_function)
+        if how is Kind.ITERATOR:
+            return self._by_parts(value, self._keep_source)
         if how is not Kind.OBJECT or issubclass(kind, _BY_PARTS) or id(kind) in self._by_protocol:
             return self._by_parts(value)
         return self._complain(value) or self._by_fields(value)
@@ -328,7 +340,14 @@ class Nodes:
         young = row.young if row else Young.KEPT
         if young is Young.KEPT or young is Young.KEPT_OR_COPIED and self._has_precedent(value):
             return self._keep(value)
-        return self._by_parts(value, self._keep)
+        if young is Young.COPIED:
+            return self._by_parts(value, self._keep)
+        # The protocol of a tracker's client could connect, or start a run, so only known ways are taken.
+        found = self._by_parts(value, self._keep) if protocol.is_safe(type(value)) else self._keep(value)
+        if found[0] == "new":
+            found = ["spare", name_class(type(value)), found]
+            self._seen[id(value)] = found, value
+        return found
 
     def _by_parts(self, value: Any, otherwise: Optional[Callable[[Any], Any]] = None) -> Any:
         """Half of an object is of no use to its __setstate__, so any gap is one of the whole object."""

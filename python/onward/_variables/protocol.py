@@ -9,6 +9,7 @@ import ctypes
 import functools
 import gc
 import hashlib
+import inspect
 import io
 import mmap
 import pickle
@@ -20,8 +21,8 @@ import types
 import warnings
 import weakref
 import zlib
-from types import FrameType, GeneratorType
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
+from types import CellType, FrameType, GeneratorType
+from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, Optional
 
 import torch
 
@@ -30,6 +31,8 @@ from . import fields, names
 from .rows import cached, find_row
 from .rules import SCALARS, Kind, goes_by_protocol, inherits, kind_of
 
+_FEW = 64
+_CLIENTS = ("aim", "clearml", "comet_ml", "loguru", "mlflow", "neptune", "swanlab", "tensorboard", "wandb")
 _PROTOCOL = 4  # With 5, some libraries hand out buffers that only pickle itself can use.
 
 
@@ -117,14 +120,30 @@ def _split_writer(writer: Any) -> Any:
 
 
 def _split_generator(generator: Any) -> Any:
-    if generator.gi_frame:
-        raise TypeError("a generator cannot be pickled")
-    return make_ended_generator, ()
+    """A generator that has not begun is its call."""
+    if not generator.gi_frame:
+        return make_ended_generator, ()
+    code = generator.gi_code
+    if inspect.getgeneratorstate(generator) != inspect.GEN_CREATED \
+            or code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS):
+        raise TypeError("a running generator cannot be pickled")
+    function = next(each for each in gc.get_referents(generator) if getattr(each, "__code__", None) is code)
+    values = generator.gi_frame.f_locals
+    named = code.co_varnames[code.co_argcount:code.co_argcount + code.co_kwonlyargcount]
+    return functools.partial(function, **{name: values[name] for name in named}), \
+        tuple(values[name] for name in code.co_varnames[:code.co_argcount])
 
 
 def _split_method(method: Any) -> Any:
     """pickle would look the method up by its name, which an object may have given to something else."""
     return types.MethodType, (method.__func__, method.__self__)
+
+
+def _split_summary_writer(writer: Any) -> Any:
+    """A closed writer opens a new file only once it is used again."""
+    if writer.all_writers is None:
+        return copyreg.__newobj__, (type(writer),), dict(vars(writer))  # type: ignore
+    return type(writer), (getattr(writer, "log_dir", None) or writer.logdir,)
 
 
 def _split_stream(stream: Any) -> Any:
@@ -154,8 +173,9 @@ _SPLITTERS: Dict[Any, Callable[[Any], Any]] = {
     **dict.fromkeys((FrameType, types.TracebackType, "contextlib._GeneratorContextManagerBase",
                      "weakref.finalize", "multiprocessing.Finalize", "_contextvars.Token"),
                     lambda _: (make_nothing, ())),
-    "contextlib._BaseExitStack": lambda stack: (type(stack), ()),
-    "psutil.Process": lambda process: (type(process), ()),
+    **dict.fromkeys(("contextlib._BaseExitStack", "psutil.Process", "rich.Console", "rich.Progress",
+                     "rich.Live"), lambda each: (type(each), ())),
+    **dict.fromkeys(("torch.SummaryWriter", "tensorboardX.SummaryWriter"), _split_summary_writer),
     **dict.fromkeys(("torch.OpOverload", "torch.OpOverloadPacket"),
                     lambda each: (names.look_up, (f"torch:ops.{each}",))),
 }
@@ -171,6 +191,11 @@ def has_own_protocol(kind: type) -> bool:
     return any(name in vars(each)
                for each in kind.__mro__ if each.__module__ not in ("builtins", "collections")
                for name in ("__reduce_ex__", "__reduce__", "__getstate__", "__setstate__"))
+
+
+def is_safe(kind: type) -> bool:
+    return bool(_splitter(kind)) or not any(
+        str(each.__module__).startswith(_CLIENTS) for each in kind.__mro__)
 
 
 @contextlib.contextmanager
@@ -278,6 +303,29 @@ def fingerprint(value: Any, is_watched: Callable[[Any], Any]) -> Optional[Any]:
         return _Digest(value, is_watched).sum
     except Exception:  # An object of pybind11 is only a pointer to its state.
         return None if inherits(kind, "pybind11_object") else _glance(value)
+
+
+def sources_of(iterators: Iterable[Any]) -> Dict[int, Any]:
+    """Returns the iterators from which these may take their items, by their ids.
+
+    The search goes through iterators, and through one other object between two of them, such as `self`.
+    """
+    found: Dict[int, Any] = {}
+    pending = [(each, 0) for each in iterators]
+    for value, hops in pending:
+        kind = type(value)
+        is_iterator = hasattr(kind, "__next__")
+        if is_iterator and id(value) not in found:
+            found[id(value)], hops = value, 0
+        elif is_iterator or hops > 1 \
+                or kind_of(kind) is not Kind.OBJECT and kind not in (CellType, FrameType) \
+                or issubclass(kind, (list, tuple, dict)) and len(value) > _FEW:
+            continue
+        held = fields.read(value).values() if kind_of(kind) is Kind.OBJECT else ()
+        hops += kind not in (CellType, FrameType, tuple, list)
+        pending += [(each, hops) for each in (*held, *gc.get_referents(value))
+                    if not (kind in (tuple, list, FrameType) and type(each) in (tuple, list, FrameType))]
+    return found
 
 
 def _are_alike(one: Any, other: Any, is_watched: Callable[[Any], Any]) -> bool:

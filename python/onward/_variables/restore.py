@@ -82,6 +82,7 @@ class Restore(Maker):
         self._made.clear()
         self._claimed.clear()
         tree, baseline = self._tree, self._baseline
+        goes_back |= self._is_complete and tree.get("lacks_young_model", False)  # A full copy has come first.
         if "settings" in tree:  # Imports need the path.
             settings.write(baseline.settings, self.value(tree["settings"]))
         modules = [(_import(name, path), *nodes) for name, (path, *nodes) in tree.get("modules", {}).items()]
