@@ -191,8 +191,23 @@ void alias_created(const char *made, bool is_directory)
     }
 }
 
+static void settle(const char *made, bool is_copied);
+
+/* A directory that was renamed into its place has files that nobody has created under that name. */
+static void settle_inside(const char *made, const char *place)
+{
+    char inner[PATH_MAX];
+    DIR *directory = opendir(place);
+    for (struct dirent *entry; directory && (entry = readdir(directory));)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            path_format(inner, "%s/%s", made, entry->d_name))
+            settle(inner, true);
+    if (directory)
+        closedir(directory);
+}
+
 /* A setup may fill a host's own disk, which is empty on a new host. */
-static void settle(const char *made, bool is_of_program)
+static void settle(const char *made, bool is_copied)
 {
     char path[PATH_MAX], place[PATH_MAX];
     struct stat status;
@@ -202,20 +217,20 @@ static void settle(const char *made, bool is_of_program)
     alias_apply_all(path);
     if (!is_unknown(path))
         return;
+    is_copied |= files.is_script && (entry_host(path) || files_is_scripts_temporary(path));
     const char *first = S_ISDIR(status.st_mode) ? NULL : match(made, path, false);
     if (first)
         add(path, first);
-    else if (!S_ISDIR(status.st_mode) &&
-             (is_of_program ||
-              (files.is_script && (entry_host(path) || files_is_scripts_temporary(path))))) {
-        if (follow_create(path) && (!path_make_parents(path) || !path_copy(place, path)))
-            journal_retract();
-    } else if (!S_ISDIR(status.st_mode))
+    else if (!S_ISDIR(status.st_mode) && !is_copied)
         table_add_text(&names.orphans, path, place);
     else if (follow_create(path) &&
              (!path_make_parents(path) ||
-              mkdir(path, files.is_script ? status.st_mode & 0777 : 0777) != 0))
+              (S_ISDIR(status.st_mode)
+                   ? mkdir(path, files.is_script ? status.st_mode & 0777 : 0777) != 0
+                   : !path_copy(place, path))))
         journal_retract();
+    if (is_copied && S_ISDIR(status.st_mode))
+        settle_inside(made, place);
 }
 
 static void settle_for_programs(void)

@@ -29,6 +29,9 @@ struct progress {
     _Atomic int64_t step;      /* of the newest note */
     struct files_process rank; /* as it was when it began */
     int fd;                    /* of this memory, in a script's rank */
+    _Atomic int64_t mark_ns;   /* when a program has ended that left an empty file, or 0 */
+    off_t mark_offset;         /* of that file's entry, which is the last of */
+    char mark_journal[PATH_MAX];
     struct slot slots[SHELVES][FAMILY_SLOTS];
 };
 

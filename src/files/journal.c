@@ -12,10 +12,11 @@
 #include <unistd.h>
 
 #include "base/grow.h"
+#include "files/family.h"
 #include "files/first_inputs.h"
 #include "files/table.h"
 
-enum { MARK_NS = 5000000, HIGH_DESCRIPTOR = 200 };
+enum { MARK_NS = 5000000, PASSED_MARK_NS = 50000000, HIGH_DESCRIPTOR = 200 };
 
 /* The processor time of this thread at its newest ENTRY_CREATE, or 0. */
 static _Thread_local int64_t created_ns __attribute__((tls_model("initial-exec")));
@@ -316,9 +317,19 @@ void journal_retract(void)
     retract(&journal);
 }
 
-bool journal_may_have_mark(void)
+static bool has_own_mark(void)
 {
     return created_ns > 0 && read_clock_ns(CLOCK_THREAD_CPUTIME_ID) - created_ns < MARK_NS;
+}
+
+static bool has_passed_mark(void)
+{
+    return read_clock_ns(CLOCK_MONOTONIC) - files.progress->mark_ns < PASSED_MARK_NS;
+}
+
+bool journal_may_have_mark(void)
+{
+    return has_own_mark() || has_passed_mark();
 }
 
 static bool is_empty(const char *path)
@@ -334,10 +345,27 @@ static bool is_empty(const char *path)
     return count <= 2;
 }
 
+static bool is_newest_a_mark(void)
+{
+    return *newest.created && newest.created_step == files.step && is_empty(newest.created);
+}
+
 void journal_spare_mark(void)
 {
-    if (*newest.created && newest.created_step == files.step && is_empty(newest.created))
+    if (has_own_mark() && is_newest_a_mark())
         journal_retract();
+    else if (has_passed_mark() &&
+             truncate(files.progress->mark_journal, files.progress->mark_offset) == 0)
+        files.progress->mark_ns = 0;
+}
+
+void journal_pass_mark(void)
+{
+    if (!is_newest_a_mark() || !is_open(&journal) ||
+        !path_of_descriptor(journal.fd, files.progress->mark_journal))
+        return;
+    files.progress->mark_offset = journal.size_before;
+    files.progress->mark_ns = read_clock_ns(CLOCK_MONOTONIC);
 }
 
 void journal_close(void)

@@ -90,6 +90,8 @@ void journal_retract(void);
  * hardly computed since. The first call needs no lock. The second takes the mark's entry back. */
 bool journal_may_have_mark(void);
 void journal_spare_mark(void);
+/* An executed program such as touch ends. Its mark counts as the rank's for a moment. */
+void journal_pass_mark(void);
 /* The next entry begins a new journal. For a forked child. */
 void journal_close(void);
 /* Returns the field `host` for an entry about this path. */

@@ -251,7 +251,7 @@ static bool add_to_view(const struct entry *entry, const struct prepared *prepar
         entry_encode(view, head, entry->path, entry->other);
     head.kind = ENTRY_CREATE;
     if (entry->head.kind == ENTRY_MOVE && !path_below(entry->other, files.run)) {
-        if (!table_find(seen, entry->other))
+        if (!table_find(seen, entry->other) && !prepared_is_gone(prepared, entry->other))
             entry_encode(view, head, entry->other, "");
         if (!table_add(seen, entry->other))
             return false;

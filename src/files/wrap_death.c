@@ -14,7 +14,8 @@
 
 static void spare_mark(void)
 {
-    if (!call_is_watched() || !journal_may_have_mark() || getpid() != files.pid)
+    if (!call_is_watched() || files.is_executed || !journal_may_have_mark() ||
+        getpid() != files.pid)
         return;
     files_lock();
     journal_spare_mark();

@@ -288,6 +288,7 @@ __attribute__((destructor)) static void end_program(void)
         return;
     fflush(stdout);
     call_lock();
+    journal_pass_mark();
     follow_claim_unseen();
     files_unlock();
 }

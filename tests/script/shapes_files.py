@@ -76,6 +76,40 @@ def commands():
     return tree("out"), tree("old"), seen
 
 
+def learned_loop():
+    with open("log", "a") as file:
+        file.write("setup")
+    model, optimizer = begin()
+    [update(model, optimizer, torch.randn(4, 4)) for _ in range(STEPS)]
+    return read("log")
+
+
+def saves_in_the_background():
+    """A process that the setup has started writes the checkpoints, as that of async_save does."""
+    found = os.listdir("out")
+    code = "import sys\nfor line in sys.stdin: open('out/' + line.strip(), 'x').close(); print(flush=True)"
+    saver = subprocess.Popen([sys.executable, "-Sc", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                             bufsize=0)
+    train, numbers = steps()
+    for step in numbers:
+        train()
+        saver.stdin.write(b"%d\n" % step)
+        assert saver.stdout.readline() and not found
+    saver.communicate()
+    return sorted(os.listdir("out"))
+
+
+def stages():
+    train, numbers = steps()
+    os.system("test -d local || { mkdir -p part/a && echo data >part/a/b && mv part local; }")
+    for step in numbers:
+        train()
+        if step == 7 and not os.path.exists("died"):
+            os.system("touch died")
+            os.kill(os.getpid(), 9)
+    return tree("local")
+
+
 def static_program():
     train, numbers = steps()
     subprocess.run([os.environ["STATIC"], "--version"], stdout=subprocess.DEVNULL)

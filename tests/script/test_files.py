@@ -19,10 +19,9 @@ def own_temporary_folder(tmp_path, monkeypatch):
 
 
 def come_back(made, **variables):
-    """Kills the script in step 10, and then goes on from step 5 and from step 8."""
+    """Kills the script in step 10, goes on from step 5, stops it behind step 8, and goes on."""
     expected = made.run_plain(**variables)["value"]
-    starts = [made.start(KILL="10", **variables), made.start(5, KILL="6", **variables)]
-    assert max(made.snapshots) >= 9 and starts[1].status != 0, made.text("work.err")
+    starts = [made.start(KILL="10", **variables), made.start(5, stop=8, **variables)]
     starts.append(made.start(8, **variables))
     assert [(each.difference, each.warnings) for each in starts] == [(None, [])] * 3
     assert starts[2].result.get("value") == expected, made.text("work.err")
@@ -60,11 +59,33 @@ def test_without_saved_state_no_file_is_touched(task):
     assert made.start().result["value"] == "4"
 
 
+def test_files_go_back_when_a_loop_is_learned(task):
+    made = task("shapes_files.learned_loop")
+    assert made.start().restart
+    assert made.start().result["value"] == "'setup'"
+
+
+def test_background_checkpoints_are_hidden_from_the_setup(task):
+    made = task("shapes_files.saves_in_the_background")
+    for folder in (made.plain, made.work):
+        (folder / "out").mkdir()
+    expected = made.run_plain()["value"]
+    made.start(KILL="10")
+    assert made.start(5).result["value"] == expected, made.text("work.err")
+
+
 def test_earlier_starts_leave_originals(task):
     made = task("shapes_files.shared_table")
     made.start(saves=lambda _: False)
     made.start()
     assert made.start(5).result["value"].count("own 11") == 2
+
+
+def test_commands_fill_an_empty_disk_again_and_may_mark_a_failure(task):
+    made = task("shapes_files.stages")
+    assert made.start().status != 0
+    shutil.rmtree(made.work / "local")
+    assert made.start(5).result["value"][-1] == ["'local/a/b'", "'data\\n'"]
 
 
 def test_lines_of_others_stay(task):

@@ -156,8 +156,9 @@ def detach() -> None:
 def written() -> Dict[str, int]:
     """Returns the files that this rank has changed since the last call, and where their new bytes begin.
 
-    The bytes of an open HDF5 or compressed file depend on the moments of the copies, so it is left out.
+    Databases are left out, and so are open HDF5 and compressed files: their bytes depend on the copies.
     """
     flush()
     pairs = (each.split(b" ", 1) for each in fetch(library.onward_files_written).split(b"\0")[:-1])
-    return {os.fsdecode(path): int(offset) for offset, path in pairs}
+    return {os.fsdecode(path): int(offset) for offset, path in pairs
+            if os.fsdecode(path) not in files_sqlite.paths}

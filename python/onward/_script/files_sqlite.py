@@ -13,7 +13,7 @@ import sys
 import threading
 import urllib.parse
 import weakref
-from typing import Any, Callable, Dict, Iterator, List, Optional
+from typing import Any, Callable, Dict, Iterator, List, Optional, Set
 
 from .._variables.ownership import is_own_file
 from . import sqlite_changes, sqlite_log
@@ -40,6 +40,7 @@ class _Task:
 
 
 _links: Any = weakref.WeakSet()
+paths: Set[str] = set()  # of all databases that the script has opened
 
 
 class _Link:
@@ -374,6 +375,7 @@ def hook(sqlite3: Any) -> None:
         link.move(_Task.phase != "real" and (not is_real or is_own and _Task.phase == "setup" and (
             os.path.getsize(path) == 0 or bool(_Task.log.of_task(path)))))
         _links.add(link)
+        paths.add(path)
         return connection
 
     sqlite3.connect = sqlite3.dbapi2.connect = connect
