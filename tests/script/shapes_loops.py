@@ -253,6 +253,36 @@ def lasting_workers_reset():
     return model
 
 
+class Epochs:
+    """As in Keras: a generator in a field opens the next epoch's loader at the end of each epoch."""
+
+    def __init__(self, data):
+        self.data, self.batches, self.turns = data, None, None
+
+    def count(self):
+        self.batches = iter(DataLoader(self.data, 4, shuffle=True))
+        yield from range(len(self.data) // 4)
+        self.batches = iter(DataLoader(self.data, 4))
+
+    def __iter__(self):
+        self.turns = self.count()
+        return self
+
+    def __next__(self):
+        next(self.turns)
+        return next(self.batches)
+
+
+def generator_in_field():
+    model, optimizer = begin()
+    training, checks, sums = Epochs(Items(36)), Epochs(Items(8)), []
+    for _ in range(4):
+        for x in training:
+            update(model, optimizer, x)
+        sums += [x.sum() for x in checks]
+    return model, sums
+
+
 def labels_from_the_model():
     model, optimizer = begin()
     data = torch.randn(36, 4)

@@ -8,7 +8,7 @@ from test_shapes import begun, comes_back
 SHAPES = """generator_in_loop generator_by_next generator_in_slices generator_for_each_epoch
     generator_of_epochs generator_in_list generator_then_loop comprehension_of_models comprehension_of_steps
     engine_gradient without_autograd augmenting_workers persistent_augmenting_workers workers_ahead
-    lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model
+    lasting_iterator lasting_workers lasting_workers_reset labels_from_the_model generator_in_field
     large_labels_from_the_epoch_before teacher_from_the_first_phase thread_prefetches thread_for_each_epoch
     thread_serves saves_in_the_background""".split()
 

@@ -19,6 +19,7 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 import torch
 from torch.utils.data import DataLoader
 
+from .._variables.baseline import LONG
 from .._variables.fields import ABSENT, own_dictionary
 from .._variables.restore import Mismatch
 from .._variables.rules import Kind, kind_of
@@ -32,6 +33,7 @@ _PLAIN = frozenset(type(iter(each)) for each in _SAMPLES) | {type(reversed([])),
 _CONTAINERS = (list, tuple, range, dict, set, str)
 _TRANSPARENT = (enumerate, zip, map, itertools.islice)  # These take one item of each source for their own.
 _MOST_NOTES, _MOST_RECORDS, _PROGRESS_S, _RUN = 64, 256, 5.0, 1024
+_HOLDER_DEPTH = 4
 _QUEUE_S = 600.0  # for one item of a thread
 _numbers = itertools.count(1)
 
@@ -70,6 +72,14 @@ def _set_epochs(samplers: List[Any], epochs: List[Any]) -> None:
         sampler.epoch = epoch
 
 
+def _list_parts(value: Any) -> List[Any]:
+    """Returns the iterators that an iterator may take its items from."""
+    parts = gc.get_referents(value) if type(value) in (GeneratorType, *_TRANSPARENT) else \
+        list(own_dictionary(value).values())
+    parts += [inner for each in parts if type(each) in (list, tuple) and len(each) <= LONG for inner in each]
+    return [each for each in parts if hasattr(type(each), "__iter__") and type(each) not in _CONTAINERS]
+
+
 def _taker(iterator: Any) -> Callable[[], Any]:
     return functools.partial(iterator.get, timeout=_QUEUE_S) if isinstance(iterator, queue.Queue) else \
         iterator.__next__
@@ -80,6 +90,7 @@ class Record:
 
     def __init__(self, iterator: Any, step: int, origin: Any = None) -> None:
         self.step, self.origin = step, origin
+        self.ordinal = 0  # among the iterators of the same name that were met in that step
         self.name = getattr(iterator, "__qualname__", type(iterator).__name__)
         self.weak = weakref.ref(iterator) if type(iterator).__weakrefoffset__ else None
         self.strong = None if self.weak else iterator
@@ -159,6 +170,7 @@ class Iterators:
                  tell: Callable[[str], None], show_life: Callable[[], None],
                  name_unsaved: Callable[[str], None]) -> None:
         self.step = 0
+        self.met: List[Any] = [0, {}]  # a step, and its newest ordinal for each name. This is state.
         self.loaders = Loaders(self._fetch, self._open, note_batch, note_indices, name_unsaved)
         self.threads = Threads(lambda line, get: self.pull([self._record(line)], get, False), show_life)
         self.pending: List[Callable[[], Any]] = []  # to call once the variables are loaded
@@ -179,6 +191,9 @@ class Iterators:
             self.forget_dead()
         self._records.pop(id(iterator), None)
         record = self._records[id(iterator)] = Record(iterator, self.step, origin)
+        if self.met[0] != self.step:
+            self.met = [self.step, {}]
+        record.ordinal = self.met[1][record.name] = self.met[1].get(record.name, -1) + 1
         if self._pulling:
             record.maker = weakref.ref(self._pulling[0])
         return record
@@ -340,8 +355,22 @@ class Iterators:
     def counted_ones(self) -> List[Any]:
         return [each.get() for each in self._records.values()]
 
-    def describe(self, iterator: Any) -> Optional[Dict[str, Any]]:
+    def _find_holder(self, iterator: Any, loops: List[Any]) -> Optional[Record]:
+        """Returns the record of an object that has the iterator in a field, and whose items are counted."""
+        for record in (*(loop.pulls.records[0] for loop in loops if loop.pulls), *self._records.values()):
+            held = [record.get()]
+            for _ in range(_HOLDER_DEPTH):
+                held = [inner for each in held for inner in _list_parts(each)]
+                if any(each is iterator for each in held):
+                    return record
+        return None
+
+    def describe(self, loops: List[Any], iterator: Any) -> Optional[Dict[str, Any]]:
+        """`loops` are the running ones."""
         record = self._find(iterator)
+        if not record and type(iterator) is GeneratorType and (holder := self._find_holder(iterator, loops)):
+            record = Record(iterator, -1)  # The holder's pulls bring it to its place.
+            record.outer, record.maker = holder.number, weakref.ref(holder)
         if not record:
             return None
         maker = record.maker()
@@ -351,7 +380,7 @@ class Iterators:
             "step": record.step,
             "name": record.name,
             "origin": record.origin,
-            "twin": self._twins(record.step, record.name).index(record),
+            "ordinal": record.ordinal,
             "is_nested": record.outer is not None,
             "is_made_by_outer": bool(is_made_by_outer),
             "is_plain_loader": record.is_plain_loader,
@@ -371,7 +400,9 @@ class Iterators:
                 and not saved["has_ended"]
             return ABSENT if is_reused else of_baseline
         twins = self._twins(saved["step"], saved["name"])
-        return twins[saved["twin"]].get() if saved["twin"] < len(twins) else ABSENT
+        twins = twins[saved["twin"]:] if "twin" in saved else \
+            [each for each in twins if each.ordinal == saved["ordinal"]]  # Format 1 counts the living ones.
+        return twins[0].get() if twins else ABSENT
 
     def make_again(self, saved: Dict[str, Any], origin: Any) -> Any:
         """An outer iterator makes its inner ones again, and leaves them in their variables."""
@@ -388,7 +419,8 @@ class Iterators:
             generators.write(self._generators_of(origin), saved["opening"] or [])
             _set_epochs(_find_draws(origin)[1], saved.get("opening_epochs", []))
             iterator = loaders.open_plainly(origin) if saved.get("is_plain_loader") else self._iter(origin)
-        self._record(iterator).step = saved["step"]
+        record = self._record(iterator)
+        record.step, record.ordinal = saved["step"], saved.get("ordinal", 0)
         return iterator
 
     def advance(self, iterator: Any, saved: Dict[str, Any]) -> None:

@@ -1,5 +1,6 @@
 """Copies and loads all that a script has at the top of a loop: variables, iterators, chance and time."""
 import ctypes
+import functools
 import os
 import sys
 import time
@@ -74,11 +75,13 @@ class State:
     def copy(self, loop: Loop, is_light: bool, left_out: Collection[int] = ()) -> Tuple[Copy, Capture]:
         assert self.baseline
         frames = self._functions(loop)
-        capture = Capture(self.baseline, self._iterators.describe, is_light, frames, left_out)
+        capture = Capture(self.baseline, functools.partial(self._iterators.describe, loop.place.stack),
+                          is_light, frames, left_out)
         # Loading processes keep the data that they were forked with, and no later load reaches them.
         capture.has_data = self._iterators.loaders.has_workers
         extra = {"generators": generators.read(generators.everywhere()), "clocks": clocks.read(),
-                 "counts": {"step": self._iterators.step, "trackers": self._start.trackers.counts},
+                 "counts": {"step": self._iterators.step, "met": self._iterators.met,
+                            "trackers": self._start.trackers.counts},
                  "kept": [] if is_light else [get() for get, _ in choices.kept_by_calls],
                  "handed": [each.handed and each.handed.items for each in loop.place.stack]}
         capture.replayed = \
@@ -152,6 +155,6 @@ class State:
         began = self._start.chance.record["began"]  # A copy of format 1 has no clocks.
         clocks.go_on_from(extra.get("clocks") or [began[name] + time.time() - began["time"]
                                                   for name in clocks.NAMES])
-        iterators.step = extra["counts"]["step"]
+        iterators.step, iterators.met = extra["counts"]["step"], extra["counts"].get("met", [0, {}])
         self._start.trackers.counts.update(extra["counts"]["trackers"])
         return restore

@@ -9,7 +9,7 @@ mpi_tests += \
 	tests/mpi/torchrun/script_units.mpi \
 	tests/mpi/torchrun/script_witness.mpi
 EXTRA_DIST += tests/mpi/lib/torchrun.sh tests/mpi/torchrun/held_orders.c tests/mpi/torchrun/train.py \
-	tests/script/shapes_loops.py tests/script/test_loops.py \
+	tests/script/shapes_loops.py tests/script/test_loops.py tests/script/composer.py tests/script/test_generated.py \
 	tests/script/shapes_check.py tests/script/test_check.py \
 	tests/script/conftest.py tests/script/shapes.py tests/script/test_entry.py \
 	tests/script/test_member.py tests/script/test_preload.py tests/script/test_shapes.py \
