@@ -220,7 +220,8 @@ class Steps:
         if self._judge.has_drifted:
             self._history = self._number
         else:
-            self._written.compare(new.step)
+            with contextlib.suppress(OSError):  # A full disk is the script's to find.
+                self._written.compare(new.step)
         sizes = self._sizes_after(new.step)
         self._note(new._replace(output_bytes=sizes[0], error_bytes=sizes[1]))
         self._prepare_repeating()
