@@ -15,6 +15,7 @@ from . import place, rewriting
 NAMES = ("time", "monotonic", "perf_counter")
 _PLAIN = {name: getattr(time, name) for name in NAMES}
 _offsets_s = dict.fromkeys(NAMES, 0.0)
+was_read = False  # by the script's own code or its trainer; written.py resets this
 
 
 def import_name(module: str, name: str) -> Any:
@@ -35,11 +36,13 @@ def _package(frame: Any) -> str:
 
 def offset_s(name: str, caller: Any) -> float:
     """Returns what to add to a clock for the code in the frame `caller`."""
-    if is_own_file(caller.f_code.co_filename):
-        return _offsets_s[name]
+    global was_read
     package = _package(caller)
+    if is_own_file(caller.f_code.co_filename) or name == "time" and package in rewriting.trainer_packages:
+        was_read = True
+        return _offsets_s[name]
     if name == "time":
-        return _offsets_s[name] if package in rewriting.trainer_packages else 0.0
+        return 0.0
     # A library's other threads time their waits by monotonic(), and those must not jump.
     return _offsets_s[name] if package != "onward" and (name == "perf_counter" or place.is_on()) else 0.0
 
