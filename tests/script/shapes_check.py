@@ -93,9 +93,11 @@ def varies_later():
 
 def by_hand():
     weights = torch.randn(4, requires_grad=True)
-    for _ in range(STEPS):
+    for step in range(STEPS):
         gradient, = torch.autograd.grad((weights - torch.randn(4)).square().sum(), weights)
-        weights.data -= (0.1 + 1e-4 * hidden("weights")) * gradient
+        amount, where = hidden(os.environ["HIDDEN"]), os.environ["HIDDEN"]
+        weights.data -= (0.1 + 1e-4 * amount * (where == "weights")) * gradient
+        print(step, amount * (where == "output"))
     return weights
 
 

@@ -109,9 +109,17 @@ def test_stop_among_the_witness_steps_of_a_stop(task):
     ("[3] eta: 0:01:02 data: 0.0021 max mem: 5120", "[3] eta: 1:00:00 data: 0.3 max mem: 9", True),
     ("lr: 1e-05", "lr: 2e-05", False),
     ("7 0.25", "8 0.25", False),
+    ("7 0.25 11", "7 0.25 12", True),
 ])
 def test_measurements_are_no_difference(one, other, is_same):
-    assert (written._find_missing(f"{one}\n", f"{other}\n", "", False) is None) == is_same
+    assert (written._find_missing(f"{one}\n", f"{other}\n", "", False, True) is None) == is_same
+
+
+def test_bare_number_counts_in_steps_that_read_no_clock(task):
+    made = task("shapes_check.by_hand")
+    made.start(saves=never, stop=20, HIDDEN="output")
+    again = made.start(20, never, HIDDEN="output")
+    assert ['lacks the line "20 16"' in each for each in again.warnings] == [True]
 
 
 def test_journal_of_an_earlier_release_is_compared(task):

@@ -1,12 +1,13 @@
 """Notes the lines that witness steps print or write into text files, and looks for them after a resume.
 
 Measured times differ in each run, and no second run shows which numbers those are. So a number counts only if
-the words around it give no hint of a measurement. A fraction without any label does not count.
+the words around it give no hint of a measurement. A number without any words counts if it is whole, and
+either begins its line or comes from steps in which the script has read no clock.
 """
 import re
 from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 
-from . import files, notes
+from . import clocks, files, notes
 
 _NOTED_BYTES, _SEARCHED_BYTES, _MOST_FILES = 1 << 16, 1 << 20, 32
 _STREAMS = ("standard output", "standard error")
@@ -22,26 +23,27 @@ _MEASURES = re.compile(r"\w*(time|sec|flop|mem|stamp|laten|speed|throughput|elap
                        r"|hours?")
 
 
-def _split(line: str, label: str = "") -> Tuple[str, List[str]]:
+def _split(line: str, label: str, is_timed: bool) -> Tuple[str, List[str]]:
     """Returns the line without its numbers, and those of the numbers that count."""
     line, numbers, end = _CLOCK.sub("", line), [], 0
     for found in _NUMERAL.finditer(line):
         words, unit = _WORD.findall(f"{label} {line[end:found.start()]}"), _UNIT.match(line, found.end())
         number, end = _NUMBER.fullmatch(found[0]), unit.end() if unit else found.end()
         is_measure = unit or any(_MEASURES.fullmatch(word.lower()) for word in words)
-        if number and not is_measure and (words or not number[1]):
+        is_count = number and not number[1] and not (is_timed and line[:found.start()].strip())
+        if number and not is_measure and (words or is_count):
             numbers.append(found[0])
     return re.sub(r"[\W_]+", " ", _NUMERAL.sub("", line)).strip(), numbers
 
 
-def _describe(text: str, head: str) -> Iterator[Tuple[str, str, List[str]]]:
+def _describe(text: str, head: str, is_timed: bool) -> Iterator[Tuple[str, str, List[str]]]:
     """`head` is a file's first line, which labels a table's columns. A progress bar depends on the clock."""
     separator = "\t" if "\t" in head else ","
     labels = head.split(separator)
     for line in text.replace("\r\n", "\n").split("\n")[:-1]:
         cells = line.split(separator)
         is_row = len(cells) == len(labels) > 1 and not any(_NUMBER.fullmatch(each.strip()) for each in labels)
-        parts = [_split(*each) for each in zip(cells, labels)] if is_row else [_split(line)]
+        parts = [_split(*each, is_timed) for each in (zip(cells, labels) if is_row else [(line, "")])]
         if "\r" not in line and "\b" not in line and line.strip():
             yield line, ",".join(shape for shape, _ in parts), [each for _, found in parts for each in found]
 
@@ -58,11 +60,11 @@ def _read(path: str, offset: int, count: int) -> Optional[Tuple[str, str]]:
     return None if b"\0" in head + data else (head.decode(errors="replace"), data.decode(errors="replace"))
 
 
-def _find_missing(expected: str, got: str, head: str, needs_shape: bool) -> Optional[str]:
+def _find_missing(expected: str, got: str, head: str, needs_shape: bool, is_timed: bool) -> Optional[str]:
     """Other ranks may write into the same file, so further lines are no difference."""
-    lines = {(shape, *numbers) for _, shape, numbers in _describe(got, head)}
+    lines = {(shape, *numbers) for _, shape, numbers in _describe(got, head, is_timed)}
     shapes = {each[0] for each in lines}
-    return next((line for line, shape, numbers in _describe(expected, head)
+    return next((line for line, shape, numbers in _describe(expected, head, is_timed)
                  if (shape, *numbers) not in lines and (shape in shapes or not needs_shape)), None)
 
 
@@ -88,16 +90,18 @@ class Written:
         """`sizes` are those of the logs at the saved step."""
         noted = notes.read(self._path)
         self._expected, self._sizes = noted if noted and noted["origin"] == origin else None, sizes
+        clocks.was_read = False
 
     def _differences(self) -> Iterator[Tuple[str, Optional[str]]]:
         logs = self._start.output.read_logs(self._sizes)
         for name, expected, got in zip(_STREAMS, self._expected["output"], logs):
             # Libraries warn once in each process, and do so on standard error.
-            yield name, _find_missing(expected, got.decode(errors="replace"), "", name == _STREAMS[1])
+            text = got.decode(errors="replace")
+            yield name, _find_missing(expected, text, "", name == _STREAMS[1], clocks.was_read)
         files.flush()
         for path, offset, expected in self._expected["files"]:
             found = _read(path, offset, _SEARCHED_BYTES)  # A missing file may have the time in its name.
-            yield path, found and _find_missing(expected, found[1], found[0], False)
+            yield path, found and _find_missing(expected, found[1], found[0], False, clocks.was_read)
 
     def compare(self, step: int) -> None:
         if not self._expected or self._expected["step"] != step:
