@@ -112,7 +112,7 @@ def begin(run: str, rank: int, ranks: int, start: int, record: Optional[bytes], 
     of_library, _, own = (record or b"").partition(_OWN_PART)
     noted = json.loads(own or "{}")
     files_sqlite.begin(run, rank, start, noted.get("sqlite"), record is not None, goes_back)
-    check((getattr(library, "onward_files_begin_script", None) or library.onward_files_begin)(
+    check(library.onward_files_begin_script(
         os.fsencode(run), rank, ranks, ctypes.c_int64(start), record and of_library,
         ctypes.c_size_t(len(of_library)), goes_back * _GO_BACK | is_careful * _HIDE_PREPARED))
     files_hdf5.mark_closed(noted.get("hdf5", ()))

@@ -68,7 +68,7 @@ def hook(module: Any) -> None:
 
 
 def _vouch(writer: Any) -> None:
-    getattr(library, "onward_files_vouch", int)(writer.fileno())
+    library.onward_files_vouch(writer.fileno())
 
 
 def _list_open() -> List[Any]:

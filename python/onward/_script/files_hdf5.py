@@ -24,7 +24,7 @@ def _is_writable(file: Any) -> bool:
 
 
 def _vouch(file: Any) -> None:
-    getattr(library, "onward_files_vouch", int)(file.get_vfd_handle())
+    library.onward_files_vouch(file.get_vfd_handle())
 
 
 def hook(h5py: Any) -> None:

@@ -9,10 +9,6 @@ from .libfiles import library, path_of, suspended
 _descriptors: Any = weakref.WeakKeyDictionary()  # of the writable mappings
 
 
-def _tell(descriptor: int) -> None:
-    getattr(library, "onward_files_mapped", int)(descriptor)
-
-
 def hook(module: Any) -> None:
     plain = module.mmap
 
@@ -39,7 +35,8 @@ def hook(module: Any) -> None:
                     new.onward_origin = path_of(fileno), given.get("offset", 0), access
                 if access == module.ACCESS_WRITE and given.get("trackfd", True) \
                         and os.path.sameopenfile(fileno, own):
-                    _tell(_descriptors.setdefault(new, os.dup2(fileno, own, inheritable=False)))
+                    _descriptors[new] = os.dup2(fileno, own, inheritable=False)
+                    library.onward_files_mapped(own)
             return new
 
     module.mmap = mmap
@@ -48,4 +45,4 @@ def hook(module: Any) -> None:
 def arrive() -> None:
     for mapping, descriptor in list(_descriptors.items()):
         if not mapping.closed:
-            _tell(descriptor)
+            library.onward_files_mapped(descriptor)
