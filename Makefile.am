@@ -42,6 +42,7 @@ nobase_dist_doc_DATA = README.md CHANGELOG.md CONTRIBUTING.md LICENSE \
 	doc/developers/ranks.md \
 	doc/developers/scale.md \
 	doc/developers/scripts.md \
+	doc/developers/variables.md \
 	doc/developers/slow.md \
 	doc/developers/sharding.md \
 	doc/developers/spawn.md \

@@ -1,0 +1,89 @@
+"""Goes through the tables of harmless types and of settings, without running a script."""
+import argparse
+import contextlib
+import functools
+import importlib
+import json
+import random
+import re
+import socket
+import sys
+import typing
+import weakref
+
+import pytest
+import torch
+
+from onward._variables import harmless, settings
+from onward._variables.baseline import Baseline
+from onward._variables.capture import Capture
+from onward._variables.restore import Restore
+from onward._variables.sight import Sight, undisturbed
+
+
+def of(module, make):
+    return lambda: make(pytest.importorskip(module))
+
+
+# Each row has a sample, by the first words of its reason.
+SAMPLES = {
+    "It is a library's code": lambda: torch.ops.aten.add.Tensor,
+    "It describes a type": lambda: typing.Dict[str, int],
+    "It cannot change": lambda: re.compile("a+"),
+    "It is an input": of("PIL.Image", lambda module: module.open("sample.png")),
+    "It only shows": lambda: weakref.ref(torch.nn.Module),
+    "It tells of an error": lambda: FileNotFoundError(2, "gone"),
+    "It has no state": random.SystemRandom,
+    "It is a cache": lambda: functools.lru_cache(2)(abs),
+    "It is set up once": of("tokenizers", lambda module: module.Tokenizer(module.models.BPE())),
+    "It describes how work": of("torch.distributed.tensor", lambda module: module.Shard(0)),
+    "It stands for an exchange": torch.futures.Future,
+    "It belongs to the connection": torch.distributed.HashStore,
+    "It is compiled code": torch.fx.Graph,
+    "It belongs to the graph": lambda: torch.ones(1, requires_grad=True).sin().grad_fn,
+    "Its bytes are copied": lambda: torch.ones(1).untyped_storage(),
+    "It sends values": of("torch.utils.tensorboard", lambda module: module.SummaryWriter("board")),
+    "It shows progress": of("rich.progress", lambda module: module.Progress()),
+    "It measures": of("psutil", lambda module: module.Process()),
+    "It profiles": lambda: torch.profiler.record_function("step"),
+    "It is a connection": socket.socket,
+    "It belongs to a call": contextlib.ExitStack,
+    "It has done its work": argparse.ArgumentParser,
+}
+
+
+def copied(before, after, live):
+    """Returns what a copy of `after` names, and what a restore makes of it in a process that has `live`."""
+    with undisturbed():
+        holder = list(before)
+        capture = Capture(Baseline({"0:f": {"holder": holder}}, Sight(), False), lambda _: None, False)
+        holder[:] = after
+        tree, loaded = json.loads(json.dumps(capture.run({}, None))), list(live)
+        baseline = Baseline({"0:f": {"holder": loaded}}, Sight(), False)
+        Restore(baseline, tree, capture.blobs.__getitem__).load_objects({})
+    return list(capture.uncopyable), loaded[0]
+
+
+@pytest.mark.parametrize("row", harmless.ROWS, ids=lambda row: row.reason[:30])
+def test_row(row, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with contextlib.suppress(ImportError):
+        importlib.import_module("PIL.Image").new("L", (2, 2)).save("sample.png")
+    make, = [each for words, each in SAMPLES.items() if row.reason.startswith(words)]
+    first, second, own = make(), make(), make()
+    assert harmless.harmless_row(type(first)) is row
+    assert copied([first], [first], [own]) == ([], own)
+    named, replaced = copied([first], [second], [own])
+    assert not named and (row.young is harmless.Young.COPIED or replaced is own)
+    named, made = copied([], [second], [])
+    assert bool(named) == (made is None)
+    assert not named or row.young is not harmless.Young.COPIED
+    assert named or row.young is not harmless.Young.KEPT
+
+
+def test_each_setting_can_be_read_and_written():
+    before = settings.read()
+    assert len(settings.ROWS.keys() - before.keys()) <= 12  # An older PyTorch lacks some.
+    for name in settings.ROWS.keys() & before.keys() - {"matmul precision", "cudnn.allow_tf32", "threads"}:
+        settings.ROWS[name].put(before[name])
+    assert settings.changes(before) == {} and sys.path == before["sys.path"]
